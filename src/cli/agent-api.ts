@@ -21,7 +21,7 @@ import {
 } from '../wire/http/client.ts';
 import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
-import { CommandError, type Terminal } from './command.ts';
+import { type CommandClient, CommandError, type Terminal } from './command.ts';
 import {
   type Connection,
   connectionOf,
@@ -178,7 +178,8 @@ export async function usingAgent<T>(
   work: (api: AgentApi) => Promise<T>,
 ): Promise<T> {
   const connection = await connectionOf(invocation);
-  const client = await clientOf(connection, invocation);
+  const client =
+    invocation.terminal.connect?.(connection) ?? (await clientOf(connection, invocation));
   const seen: Seen = { failure: false, isForbidden: false, denyByDefault: false };
   try {
     return await work(apiOf(client, connection, invocation.flags, seen));
@@ -206,7 +207,7 @@ interface Seen {
   denyByDefault: boolean;
 }
 
-function apiOf(client: HttpClient, connection: Connection, flags: Flags, seen: Seen): AgentApi {
+function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen: Seen): AgentApi {
   const { url, token } = connection;
   const common: Query = {
     dc: flags.has('datacenter') ? flags.string('datacenter') : undefined,

@@ -4,6 +4,9 @@
  */
 
 import type { ArgumentKind, FlagSpec, Flags } from '../config/flag-syntax.ts';
+import type { AgentAddress, HttpClient } from '../wire/http/client.ts';
+
+export type CommandClient = Pick<HttpClient, 'request' | 'stream' | 'upload' | 'close'>;
 
 /** Where a command writes, and what it can read from its environment. */
 export interface Terminal {
@@ -22,6 +25,8 @@ export interface Terminal {
   readonly ask?: ((question: string) => Promise<string>) | undefined;
   /** Reads standard input to its end, for commands that accept `-`. */
   readInput(): Promise<Buffer>;
+  /** The client with which a command calls its agent; by default one over HTTP. Simulations set it. */
+  readonly connect?: (agent: Pick<AgentAddress, 'url' | 'token'>) => CommandClient;
 }
 
 /** The headings of `--help`, in their order. */

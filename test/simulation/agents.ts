@@ -48,6 +48,8 @@ function seedOfCommit(): number {
 const files = filesBelow(join(ROOT, 'test'))
   .map((file) => `test/${file}`)
   .filter((file) => file.endsWith('.test.ts') && !file.startsWith('test/interop/'))
+  // Its seeds find faults that nobody has met yet, so it has its own command: `npm run sim:everything`.
+  .filter((file) => !file.startsWith('test/simulation/everything/'))
   .filter((file) => wanted.length === 0 || wanted.some((part) => file.includes(part)))
   .filter((file) => readFileSync(join(ROOT, file), 'utf8').includes("/support/seeds.ts'"))
   .sort();

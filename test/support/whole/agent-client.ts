@@ -27,6 +27,8 @@ export function createSimulatedClient(
   agent: () => AgentAtWork | undefined,
   clock: Clock,
   token = '',
+  /** Whether a body that is made while it is sent, such as a snapshot, is read too. */
+  { readsChunks = false } = {},
 ): AgentClient {
   const request = async (asked: Request): Promise<Answer> => {
     await trip(clock);
@@ -35,7 +37,7 @@ export function createSimulatedClient(
     const { signal, end } = limited(at.gone, asked, clock);
     try {
       const answer = await Promise.race([
-        answerOf(at.context, { token, ...asked }, signal),
+        answerOf(at.context, { token, readsChunks, ...asked }, signal),
         failed(signal),
       ]);
       await trip(clock);
@@ -56,7 +58,7 @@ export function createSimulatedClient(
 
 async function answerOf(
   context: HttpContext,
-  asked: Request & { readonly token: string },
+  asked: Request & { readonly token: string; readonly readsChunks: boolean },
   signal: AbortSignal,
 ): Promise<Answer> {
   const body = Buffer.from(asked.body ?? '');
@@ -78,7 +80,9 @@ async function answerOf(
   );
   const headers: Record<string, string> = {};
   for (const [name, value] of Object.entries(answer.headers)) headers[name.toLowerCase()] = value;
-  return { status: answer.status, headers, body: Buffer.from(answer.body ?? '') };
+  const chunks: Uint8Array[] = [Buffer.from(answer.body ?? '')];
+  if (asked.readsChunks) for await (const chunk of answer.chunks ?? []) chunks.push(chunk);
+  return { status: answer.status, headers, body: Buffer.concat(chunks) };
 }
 
 /** Beyond this number, Node warns of a leak. */

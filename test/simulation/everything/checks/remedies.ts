@@ -1,0 +1,30 @@
+/** Follows the remedies that the status prints, as an operator would. */
+
+import { attempt } from '../operator.ts';
+import type { Scene } from '../scene.ts';
+import { type Shown, textOfProblems } from './status.ts';
+
+/**
+ * The commands of remedies that the operator runs without further thought, and the flags that they
+ * then need. Others give something up, such as `federation remove`, or only explain.
+ */
+const HARMLESS: Readonly<Record<string, readonly string[]>> = {
+  'federation rotate': ['-yes'],
+  'federation set-address': [],
+  'backup now': [],
+  'operator join-primary': [],
+};
+
+/** Resolves with whether the remedy has a command to run. */
+export async function followRemedy(scene: Scene, problem: Shown): Promise<boolean> {
+  for (const { Args, Blanks, Datacenter } of problem.RemedyParts ?? []) {
+    const command = Args?.slice(0, 2).join(' ') ?? '';
+    const flags = HARMLESS[command];
+    if (flags === undefined || Blanks?.length) continue;
+    const place = scene.datacenters.find(({ name }) => name === (Datacenter || problem.Site));
+    scene.say(textOfProblems([problem]));
+    await attempt(scene, place ?? problem.at, [command, ...flags, ...(Args?.slice(2) ?? [])]);
+    return true;
+  }
+  return false;
+}

@@ -1,0 +1,127 @@
+/** A node of `mobius start` on its host. It is started again whenever it ends, as systemd would. */
+
+import { SECOND_MS } from '../../../src/base/time.ts';
+import type { Datacenter, Scene } from './scene.ts';
+import { type Host, KILLED, type Outcome, type Process, type Undo } from './stage.ts';
+
+const RESTART_MS = 2 * SECOND_MS;
+const GATEWAY_PORT = 8443;
+/** Idle gossip and the flight recorder are most of the cost of a simulation. */
+const SETTINGS = {
+  gossip_lan: { gossip_interval: '1s' },
+  gossip_wan: { gossip_interval: '2s' },
+  recorder: { max_mb: 0 },
+};
+
+export interface NodePlan {
+  readonly name: string;
+  readonly datacenter: Datacenter;
+  readonly role: 'server' | 'client';
+  /** The DNS name of its gateway, if that accepts connections. */
+  readonly wanName: string | undefined;
+}
+
+export class Node implements NodePlan {
+  readonly name: string;
+  readonly datacenter: Datacenter;
+  readonly role: 'server' | 'client';
+  readonly wanName: string | undefined;
+  readonly host: Host;
+  readonly dataDir: string;
+  isReady = false;
+  /** The last start that has failed by itself, unless one has succeeded since. */
+  refusal: Outcome | undefined;
+  readonly #scene: Scene;
+  #process: Process | undefined;
+  /** The number of reasons for which it is kept off. */
+  #holds = 0;
+  #isRetired = false;
+
+  constructor(scene: Scene, plan: NodePlan, host = scene.stage.host(plan.name)) {
+    this.#scene = scene;
+    this.name = plan.name;
+    this.datacenter = plan.datacenter;
+    this.role = plan.role;
+    this.wanName = plan.wanName;
+    this.host = host;
+    this.dataDir = `${host.home}/data`;
+    if (plan.wanName !== undefined) scene.stage.name(plan.wanName, host);
+  }
+
+  get wanAddress(): string | undefined {
+    return this.wanName && `${this.wanName}:${GATEWAY_PORT}`;
+  }
+
+  /** The flags that say where the node is, for its first start. */
+  get place(): readonly string[] {
+    const gateway = this.wanAddress === undefined ? [] : [`-wan-address=${this.wanAddress}`];
+    return [`-node=${this.name}`, `-address=${this.host.address}`, ...gateway];
+  }
+
+  /**
+   * Runs `start` with the flags of a setup, such as `-join`, and repeats that if a fault kills it.
+   * Resolves when the node is ready, with the exit code 0, or when the command has refused.
+   */
+  async setUp(flags: readonly string[]): Promise<Outcome> {
+    const { files, home } = this.host;
+    const written = files.write(`${home}/settings.json`, JSON.stringify(SETTINGS));
+    const isWritten = await written.then(() => true).catch(() => false);
+    if (!isWritten) return { exit: 1, stdout: '', stderr: 'the settings cannot be written' };
+    for (let stdout = ''; ; ) {
+      const process = await this.#start(flags);
+      if (await process?.ready) {
+        void this.#keepRunning();
+        return { exit: 0, stdout: stdout + process?.output(), stderr: '' };
+      }
+      const outcome = (await process?.ended) ?? { exit: 1, stdout, stderr: 'it is retired' };
+      stdout += outcome.stdout;
+      if (outcome.exit !== KILLED) return { ...outcome, stdout };
+    }
+  }
+
+  async #start(flags: readonly string[]): Promise<Process | undefined> {
+    while (this.#holds > 0 && !this.#isRetired) await this.#scene.stage.pause(SECOND_MS / 2);
+    if (this.#isRetired) return undefined;
+    const usual = [`-data-dir=${this.dataDir}`, `-config-file=${this.host.home}/settings.json`];
+    const process = this.host.start([...usual, ...flags]);
+    this.#process = process;
+    void process.ready.then((isReady) => {
+      this.isReady = isReady;
+      if (isReady) this.refusal = undefined;
+    });
+    void process.ended.then(() => {
+      this.isReady = false;
+    });
+    return process;
+  }
+
+  async #keepRunning(): Promise<void> {
+    for (let process = this.#process; process; process = await this.#start([])) {
+      const outcome = await process.ended;
+      if (outcome.exit === 0 || outcome.exit === KILLED) continue;
+      if (this.refusal === undefined) this.#scene.say(`${this.name} ends: ${outcome.stderr}`);
+      this.refusal = outcome;
+      await this.#scene.stage.pause(RESTART_MS);
+    }
+  }
+
+  /** From now on the node is not started, until the result is called. */
+  hold(): Undo {
+    this.#holds += 1;
+    return () => {
+      this.#holds -= 1;
+    };
+  }
+
+  /** Resolves with the outcome of the process that has got the signal. */
+  async stop(): Promise<Outcome | undefined> {
+    this.host.signal('SIGTERM');
+    return this.#process?.ended;
+  }
+
+  /** Its host loses power, and the node is never started again. */
+  retire(): void {
+    this.#isRetired = true;
+    this.host.cutPower();
+  }
+}

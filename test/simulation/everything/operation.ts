@@ -1,0 +1,22 @@
+/** The form of the files in `operations/` and `faults/`. */
+
+import type { Scene } from './scene.ts';
+import type { Undo } from './stage.ts';
+
+/**
+ * Chooses what to do, and returns `undefined` if the federation has nothing to do it to. `run` does
+ * it with the operator's commands while faults happen, and records what they have reported.
+ */
+export type Operation = (
+  scene: Scene,
+) => { readonly text: string; run(): Promise<void> } | undefined;
+
+/** Begins a fault, or returns `undefined` if nothing can have it now. */
+export type Fault = (scene: Scene) => Promise<BegunFault | undefined>;
+
+export interface BegunFault {
+  readonly text: string;
+  readonly end: Undo;
+  /** For a fault that takes time to have an effect. */
+  readonly atLeastMs?: number;
+}

@@ -1,0 +1,45 @@
+/** All that the operator can do. A seed draws from these with equal chances. */
+
+import type { Operation } from '../operation.ts';
+import { apart } from './apart.ts';
+import { backUp } from './back-up.ts';
+import { deny } from './deny.ts';
+import { expel } from './expel.ts';
+import { expose } from './expose.ts';
+import { goBack } from './go-back.ts';
+import { joinDatacenter, joinNode } from './join.ts';
+import { peer } from './peer.ts';
+import { promote } from './promote.ts';
+import { promoteByForce } from './promote-by-force.ts';
+import { remove } from './remove.ts';
+import { repairLog } from './repair-log.ts';
+import { restart } from './restart.ts';
+import { restore } from './restore.ts';
+import { restoreTwice } from './restore-twice.ts';
+import { restoreWithoutKeeperServer } from './restore-without-keeper-server.ts';
+import { rotate } from './rotate.ts';
+import { share } from './share.ts';
+import { undo } from './undo.ts';
+
+export const OPERATIONS = Object.entries<Operation>({
+  apart,
+  backUp,
+  deny,
+  expel,
+  expose,
+  goBack,
+  joinDatacenter,
+  joinNode,
+  peer,
+  promote,
+  promoteByForce,
+  remove,
+  repairLog,
+  restoreTwice,
+  restoreWithoutKeeperServer,
+  restart,
+  restore,
+  rotate,
+  share,
+  undo,
+});

@@ -1,0 +1,72 @@
+/** One host exposes a port, and another one reaches it. */
+
+import type { Node } from '../node.ts';
+import type { Operation } from '../operation.ts';
+import { insist } from '../operator.ts';
+import type { Route, Scene } from '../scene.ts';
+
+/** A route's port of `reach` is this much above its exposed port. */
+const REACH_ABOVE = 10_000;
+
+export const expose: Operation = (scene) => {
+  const [from, to] = [scene.pick(scene.nodes), scene.pick(scene.nodes)];
+  if (!from || !to || !mayCall(from, to)) return undefined;
+  const state = scene.random.chance(0.25) ? 'denied' : 'works';
+  const text = `connects ${from.name} to ${to.name}${state === 'denied' ? ', for a caller that is not allowed' : ''}`;
+  return { text, run: () => connect(scene, from, to, state) };
+};
+
+/** A site or a peer exchanges services only with its partner. */
+function mayCall({ datacenter: one }: Node, { datacenter: other }: Node): boolean {
+  if (one === other || (one.partner === undefined && other.partner === undefined)) return true;
+  return one.partner === other || other.partner === one;
+}
+
+export function isForeign({ from, to }: Route): boolean {
+  const [one, other] = [from.datacenter, to.datacenter];
+  return one !== other && (one.partner ?? other.partner) !== undefined;
+}
+
+export async function connect(scene: Scene, from: Node, to: Node, state: 'works' | 'denied') {
+  const number = scene.number();
+  const caller = `${state === 'works' ? 'till' : 'stranger'}${number}`;
+  const port = REACH_ABOVE + 5000 + number;
+  const route: Route = { caller, service: `stock${number}`, port, from, to, state: 'changing' };
+  if (state === 'denied') route.state = state;
+  scene.routes = [...scene.routes, route];
+  await exposeEnd(scene, route, state === 'works' ? caller : `till${number}`);
+  await reachEnd(scene, route);
+  route.state = state;
+}
+
+/** `allowed` is the caller that gets an intention. */
+export async function exposeEnd(scene: Scene, route: Route, allowed?: string): Promise<void> {
+  const { from, to, service, port } = route;
+  const at = isForeign(route) ? `@${from.datacenter.name}` : '';
+  const allow = allowed === undefined ? [] : [`-allow=${allowed}${at}`];
+  serve(route);
+  await insist(scene, to, ['expose', ...allow, service, `${port - REACH_ABOVE}`]);
+}
+
+export function serve({ to, port }: Route): void {
+  to.host.serve(port - REACH_ABOVE);
+}
+
+export async function reachEnd(scene: Scene, route: Route): Promise<void> {
+  const { from, to, caller, service, port } = route;
+  const isNamed = isForeign(route) || scene.random.chance(0.5);
+  const name = isNamed ? `${service}.${to.datacenter.name}` : service;
+  await insist(scene, from, ['reach', `-as=${caller}`, name, `${port}`]);
+}
+
+/** Before hosts go for good, the operator closes the ports that lead to them. */
+export async function disconnect(scene: Scene, leaving: readonly Node[]): Promise<void> {
+  const ending = scene.routes.filter(({ from, to }) =>
+    [from, to].some((one) => leaving.includes(one)),
+  );
+  scene.routes = scene.routes.filter((route) => !ending.includes(route));
+  for (const { from, port } of ending) {
+    if (!leaving.includes(from))
+      await insist(scene, from, ['reach', '-remove', `${port}`], /leads to|no port/i);
+  }
+}

@@ -1,0 +1,32 @@
+/** Another federation becomes a cluster peer of the primary. */
+
+import type { Operation } from '../operation.ts';
+import { answerOf, insist } from '../operator.ts';
+import type { Datacenter, Scene } from '../scene.ts';
+import { found } from './join.ts';
+
+export const peer: Operation = (scene) => {
+  const hasPeer = scene.datacenters.some(({ kind }) => kind === 'peer');
+  if (hasPeer || scene.primary.kind !== 'hub') return undefined;
+  return { text: 'adds a peer', run: async () => void (await addPeer(scene)) };
+};
+
+export async function addPeer(scene: Scene): Promise<Datacenter> {
+  const partner = scene.primary;
+  const acme = await found(scene, { name: 'acme', kind: 'peer', partner, token: '', nodes: [] });
+  for (const end of [acme, partner]) await allowNames(scene, end);
+  const made = await insist(scene, acme, ['peering generate-token', `-name=${partner.name}`]);
+  const token = `-peering-token=${made.stdout.trim()}`;
+  await insist(scene, partner, ['peering establish', '-name=acme', token]);
+  return acme;
+}
+
+/** Gateways forward to a peer's DNS name only if it is listed. */
+async function allowNames(scene: Scene, datacenter: Datacenter): Promise<void> {
+  const path = '/v1/config/proxy-defaults/global';
+  const { status, text } = await answerOf(scene, datacenter, { path });
+  const entry = status === 200 ? JSON.parse(text) : { Kind: 'proxy-defaults', Name: 'global' };
+  const Config = { ...entry.Config, peer_destinations: ['*.example'] };
+  const body = JSON.stringify({ ...entry, Config });
+  await answerOf(scene, datacenter, { method: 'PUT', path: '/v1/config', body });
+}

@@ -1,0 +1,24 @@
+/** The primary is lost for good. Another datacenter takes its role, and removes it. */
+
+import type { Operation } from '../operation.ts';
+import { insist } from '../operator.ts';
+import { disconnect } from './expose.ts';
+import { recordPrimary } from './promote.ts';
+import { isDispensable, removeDatacenter } from './remove.ts';
+
+export const promoteByForce: Operation = (scene) => {
+  const { primary } = scene;
+  const next = scene.pick(scene.members.slice(1).filter(({ kind }) => kind === 'hub'));
+  // What the primary has not passed on may be lost, and the operator would have to repeat it.
+  if (next === undefined || !scene.isAsHealed || !isDispensable(scene, primary)) return undefined;
+  return {
+    text: `has lost ${primary.name}, and makes ${next.name} the primary by force`,
+    async run() {
+      await disconnect(scene, primary.nodes);
+      for (const node of primary.nodes) node.retire();
+      await insist(scene, next, ['federation promote', '-yes', '-force', next.name]);
+      recordPrimary(scene, next);
+      await removeDatacenter(scene, primary);
+    },
+  };
+};

@@ -1,0 +1,28 @@
+/**
+ * The steps of an upgrade: each node of a datacenter is stopped and started, one at a time. The
+ * simulator has only one release.
+ */
+
+import { MINUTE_MS } from '../../../../src/base/time.ts';
+import type { Operation } from '../operation.ts';
+import { Violation } from '../scene.ts';
+
+export const restart: Operation = (scene) => {
+  const datacenter = scene.pick(scene.datacenters);
+  if (datacenter === undefined) return undefined;
+  return {
+    text: `restarts the nodes of ${datacenter.name}, one at a time`,
+    async run() {
+      for (const node of datacenter.nodes) {
+        scene.say(`${node.name} gets SIGTERM.`);
+        const hangs = scene.stage.pause(5 * MINUTE_MS).then(() => 'hangs' as const);
+        if ((await Promise.race([node.stop(), hangs])) === 'hangs') {
+          throw new Violation(`${node.name} still runs five minutes after SIGTERM.`);
+        }
+        await scene.until(`The restart of ${node.name}`, async () =>
+          node.isReady ? undefined : (node.refusal?.stderr ?? 'it is not ready'),
+        );
+      }
+    },
+  };
+};

@@ -1,0 +1,74 @@
+/** A datacenter loses all its servers, and is restored from the copy at its keeper. */
+
+import { SECOND_MS } from '../../../../src/base/time.ts';
+import { checkWrites } from '../checks/writes.ts';
+import { Node } from '../node.ts';
+import type { Operation } from '../operation.ts';
+import { insist, nodeAt, setUp } from '../operator.ts';
+import { type Datacenter, type Scene, serversOf } from '../scene.ts';
+import { backUpNow } from './back-up.ts';
+import { replace } from './replace.ts';
+
+export const restore: Operation = (scene) => {
+  const lost = scene.pick(scene.datacenters.filter(({ copies }) => copies !== undefined));
+  if (lost === undefined) return undefined;
+  return {
+    text: `restores ${lost.name} after the loss of all its servers`,
+    async run() {
+      const fromMs = await backUpNow(scene, lost);
+      await scene.stage.pause(scene.random.between(0, 5 * SECOND_MS));
+      await loseAndRestore(scene, lost, fromMs);
+    },
+  };
+};
+
+/** `fromMs`: the newest backup was begun then. */
+export async function loseAndRestore(
+  scene: Scene,
+  datacenter: Datacenter,
+  fromMs: number,
+  under = scene.pick(['its name', 'its name', 'a new name'] as const),
+) {
+  const servers = serversOf(datacenter);
+  const [first] = servers as readonly [Node];
+  // The DNS name of the first server is given to the new host, so that spokes and sites find it.
+  const host = scene.stage.host(`${datacenter.name}-${scene.number()}`);
+  const name = under === 'its name' ? first.name : host.name;
+  scene.say(`Lost with their disks: ${servers.map((one) => one.host.name).join(', ')}.`);
+  const node = new Node(scene, { ...first, name }, host);
+  // What a server of the same name had exposed comes back by itself.
+  await replace(
+    scene,
+    servers,
+    node,
+    (lost) => lost.name !== name,
+    async () => {
+      await setUp(scene, node, await flagsFor(scene, node));
+      scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
+    },
+  );
+  await checkWrites(scene, datacenter);
+}
+
+async function flagsFor(scene: Scene, { datacenter, host, place, wanName }: Node) {
+  const { keeper, recoveryKey } = datacenter.copies as NonNullable<Datacenter['copies']>;
+  await host.files.write(`${host.home}/recovery.key`, recoveryKey);
+  const { wanAddress } = nodeAt(scene, keeper);
+  const source = wanAddress ? `${keeper.name}@${wanAddress}` : `${host.home}/copy.snap.age`;
+  if (wanAddress === undefined) {
+    const at = nodeAt(scene, keeper);
+    const file = `${at.host.home}/${scene.number()}.snap.age`;
+    await insist(scene, at, ['backup fetch', `-output=${file}`, datacenter.name]);
+    await host.files.write(source, (await at.host.files.read(file)) ?? '');
+  }
+  // Without another datacenter, none can confirm that this one is lost.
+  const isAlone = scene.members.length === 1 && datacenter === scene.primary;
+  return [
+    ...place,
+    ...(wanName === undefined ? ['-dial-out'] : []),
+    ...(isAlone ? ['-force'] : []),
+    `-datacenter=${datacenter.name}`,
+    `-recovery-key=${host.home}/recovery.key`,
+    `-restore=${source}`,
+  ];
+}

@@ -1,0 +1,130 @@
+/** How the operator runs commands: on a host that works, and again and again while faults last. */
+
+import { MINUTE_MS } from '../../../src/base/time.ts';
+import type { Node } from './node.ts';
+import { type Datacenter, type Scene, serversOf, Violation } from './scene.ts';
+import type { Answer, Outcome, Request } from './stage.ts';
+
+/** After this time the operator presses Ctrl-C. */
+const COMMAND_MS = 5 * MINUTE_MS;
+const INTERRUPTED = 130;
+const SHOWN_LINES_MAX = 6;
+
+/** The words of a command, such as `federation expel`, and then its flags and arguments. */
+export type Line = readonly [command: string, ...rest: string[]];
+
+/** A node, or any server of a datacenter. */
+type Place = Node | Datacenter;
+
+export function nodeAt(scene: Scene, place: Place, random = scene.random): Node {
+  if ('host' in place) return place;
+  const servers = serversOf(place);
+  const ready = servers.filter(({ isReady }) => isReady);
+  return scene.pick(ready.length > 0 ? ready : servers, random) as Node;
+}
+
+/** Runs a command once, and leaves it out of the story. */
+export function run(scene: Scene, node: Node, [command, ...rest]: Line): Promise<Outcome> {
+  const words = [...command.split(' '), `-data-dir=${node.dataDir}`, ...rest];
+  const interrupted = { exit: INTERRUPTED, stdout: '', stderr: 'It does not end.' };
+  return Promise.race([
+    node.host.run(words, node.datacenter.token || undefined),
+    scene.stage.pause(COMMAND_MS).then(() => interrupted),
+  ]);
+}
+
+/** Runs a command once. */
+export async function attempt(scene: Scene, place: Place, line: Line): Promise<Outcome> {
+  const node = nodeAt(scene, place);
+  const outcome = await run(scene, node, line);
+  tell(scene, node, line, outcome);
+  return outcome;
+}
+
+/**
+ * Repeats a command until it succeeds. `isDoneAlready` is the error with which it refuses when an
+ * earlier try has taken effect.
+ */
+export async function insist(scene: Scene, place: Place, line: Line, isDoneAlready?: RegExp) {
+  let last: Outcome | undefined;
+  await scene.until(`"mobius ${shown(line)}"`, async () => {
+    const node = nodeAt(scene, place);
+    scene.commandBegins();
+    const outcome = await run(scene, node, line);
+    if (outcome.exit === 0 || outcome.stderr !== last?.stderr) tell(scene, node, line, outcome);
+    const isDone = outcome.exit === 0 || (last && isDoneAlready?.test(outcome.stderr));
+    last = outcome;
+    return isDone ? undefined : outcome.stdout + outcome.stderr;
+  });
+  return last as Outcome;
+}
+
+/** Repeats a first `start`, such as one with `-join`, until the node is ready. */
+export async function setUp(scene: Scene, node: Node, flags: readonly string[]) {
+  let [stdout, stderr, last] = ['', '', flags];
+  scene.newcomer = node;
+  await scene.until(`The start of ${node.name}`, async () => {
+    const filled = withNamedBackup(node.datacenter, flags, stderr) ?? last;
+    last = filled;
+    const line = ['start', ...filled] as const;
+    scene.commandBegins();
+    const outcome = await node.setUp(filled);
+    const told = { ...outcome, stdout: messagesIn(outcome.stdout) };
+    if (outcome.exit === 0 || outcome.stderr !== stderr) tell(scene, node, line, told);
+    stdout += `${told.stdout}\n`;
+    stderr = outcome.stderr;
+    return outcome.exit === 0 ? undefined : stderr;
+  });
+  scene.newcomer = undefined;
+  return stdout;
+}
+
+/** A restore that is in doubt offers backups. The operator names the one that is known to be right. */
+function withNamedBackup({ newestBackup }: Datacenter, flags: readonly string[], refusal: string) {
+  if (newestBackup === undefined || !refusal.includes('Name one')) return undefined;
+  const source = new RegExp(`\\S+/${newestBackup}\\.snap(\\.age)?`).exec(refusal)?.[0];
+  if (source === undefined) return undefined;
+  return flags.map((flag) => (flag.startsWith('-restore=') ? `-restore=${source}` : flag));
+}
+
+function messagesIn(output: string): string {
+  const lines = output.split('\n').filter(Boolean);
+  return lines.map((line) => (line.startsWith('{') ? JSON.parse(line).msg : line)).join('\n');
+}
+
+function shown(line: Line): string {
+  return line.map((word) => word.replace(/(=.{60}).{40,}/, '$1…')).join(' ');
+}
+
+function tell(scene: Scene, node: Node, line: Line, { exit, stdout, stderr }: Outcome): void {
+  const isTold = exit !== 0 || line[0] === 'start';
+  const lines = isTold ? `${stdout}\n${stderr}`.split('\n').filter(Boolean) : [];
+  const result = exit === 0 ? '' : `  # fails with ${exit}`;
+  const said = lines.slice(-SHOWN_LINES_MAX).join('\n');
+  scene.say(`${node.host.name}$ mobius ${shown(line)}${result}\n${said}`);
+}
+
+/** One request with the operator's token. */
+export function ask(node: Node, method: Request['method'], path: string, body = '') {
+  return node.host.request({ token: node.datacenter.token, method, path, body });
+}
+
+/** Repeats a request until a server gives an answer that is no failure. */
+export async function answerOf(
+  scene: Scene,
+  place: Place,
+  request: Pick<Request, 'path'> & Partial<Request>,
+): Promise<Answer> {
+  let answer: Answer = { status: 0, text: '' };
+  await scene.until(`The request ${request.path}`, async () => {
+    const { host, datacenter } = nodeAt(scene, place);
+    answer = await host.request({ token: datacenter.token, method: 'GET', ...request });
+    return [200, 404].includes(answer.status) ? undefined : `${answer.status} ${answer.text}`;
+  });
+  return answer;
+}
+
+/** For what must be true as soon as a command has reported it. */
+export function demand(isTrue: boolean, otherwise: string): void {
+  if (!isTrue) throw new Violation(`A reported success is not true: ${otherwise}`);
+}

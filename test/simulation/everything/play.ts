@@ -1,0 +1,101 @@
+/** One seed: builds a federation, and plays acts of operations and faults while the checks run. */
+
+import { SECOND_MS } from '../../../src/base/time.ts';
+import { createSeededRandom } from '../../../src/world/simulated/random.ts';
+import { build } from './build.ts';
+import { Callers } from './checks/calls.ts';
+import { untilHealed } from './checks/healing.ts';
+import { keepWriting } from './checks/writes.ts';
+import { FAULTS } from './faults/all.ts';
+import type { Fault } from './operation.ts';
+import { OPERATIONS } from './operations/all.ts';
+import type { Scene } from './scene.ts';
+
+const ACTS = 2;
+const OPERATIONS_OF_AN_ACT = 3;
+const FAULT_MS_MAX = 60 * SECOND_MS;
+
+type Named<T> = readonly (readonly [name: string, T])[];
+
+/** Rejects with a `Violation`, or with an error of the test itself. */
+export function play(scene: Scene): Promise<void> {
+  return Promise.race([playActs(scene), scene.violated]);
+}
+
+async function playActs(scene: Scene): Promise<void> {
+  const callers = new Callers(scene);
+  await build(scene);
+  scene.beside(keepWriting(scene));
+  scene.beside(callers.keepCalling());
+  await untilHealed(scene);
+  for (let act = 1; act <= ACTS; act += 1) {
+    const count = scene.pick([1, 2, 2, 3]) ?? 1;
+    const operated = operate(scene, act);
+    const faults = Array.from({ length: count }, async (_, turn) => {
+      await untilOnset(scene, operated);
+      await suffer(scene, callers, drawn(FAULTS, scene.seed, act, turn));
+    });
+    await Promise.all([...faults, operated]);
+    await untilHealed(scene);
+  }
+}
+
+/**
+ * The order in which one turn of an act tries the operations or faults, until one applies. It
+ * depends only on the seed and their names, so neither a change of the product nor a further
+ * operation reorders it.
+ */
+function drawn<T>(all: Named<T>, seed: number, act: number, turn: number): Named<T> {
+  const rank = (name: string) => createSeededRandom(`${seed} ${act} ${turn} ${name}`).float();
+  return all.toSorted(([one], [other]) => rank(one) - rank(other));
+}
+
+/** The names of the operation and of the fault that a seed tries first. */
+export function openingOf(seed: number): readonly (string | undefined)[] {
+  return [drawn(OPERATIONS, seed, 1, 0)[0]?.[0], drawn(FAULTS, seed, 1, 0)[0]?.[0]];
+}
+
+async function operate(scene: Scene, act: number): Promise<void> {
+  for (let turn = 0; turn < OPERATIONS_OF_AN_ACT; turn += 1) {
+    await scene.stage.pause(anyScale(scene, 15 * SECOND_MS));
+    for (const [name, operation] of drawn(OPERATIONS, scene.seed, act, turn)) {
+      const planned = operation(scene);
+      if (planned === undefined) continue;
+      scene.say(`The operator ${planned.text}.`);
+      scene.played.push(name);
+      scene.isAsHealed = false;
+      await planned.run();
+      break;
+    }
+  }
+}
+
+/** A time from 1 ms on. Milliseconds are as likely as seconds. */
+function anyScale({ random }: Scene, maxMs: number): number {
+  return maxMs ** random.float();
+}
+
+/** Most commands take less than a second, so a fault waits for one, and begins while it runs. */
+async function untilOnset(scene: Scene, operated: Promise<void>): Promise<void> {
+  for (let commands = scene.pick([0, 1, 1, 2, 3, 4, 5]) ?? 0; commands > 0; commands -= 1) {
+    await Promise.race([scene.nextCommand(), operated]);
+  }
+  await scene.stage.pause(anyScale(scene, SECOND_MS));
+}
+
+async function suffer(scene: Scene, callers: Callers, faults: Named<Fault>): Promise<void> {
+  const { stage, random } = scene;
+  for (const [name, fault] of faults) {
+    const begun = await fault(scene);
+    if (begun === undefined) continue;
+    scene.faults.open += 1;
+    scene.say(`Fault: ${begun.text}.`);
+    scene.played.push(name);
+    await stage.pause((begun.atLeastMs ?? SECOND_MS) + FAULT_MS_MAX * random.float() ** 2);
+    while (callers.suspectStatus) await stage.pause(SECOND_MS);
+    begun.end();
+    scene.say(`Over: ${begun.text}.`);
+    scene.faults = { open: scene.faults.open - 1, endedMs: stage.nowMs() };
+    return;
+  }
+}

@@ -1,0 +1,44 @@
+/** The operator's commands as `src/main.ts` has them, with a simulated client in place of HTTP. */
+
+import type { Command, CommandClient } from '../../../../src/cli/command.ts';
+import { backupCommands } from '../../../../src/cli/commands/backup.ts';
+import { configEntryCommands } from '../../../../src/cli/commands/config-entry.ts';
+import { exposeCommands } from '../../../../src/cli/commands/expose.ts';
+import { federationCommands } from '../../../../src/cli/commands/federation.ts';
+import { historyCommands } from '../../../../src/cli/commands/history.ts';
+import { intentionCommands } from '../../../../src/cli/commands/intention.ts';
+import { joinPrimaryCommands } from '../../../../src/cli/commands/join-primary.ts';
+import { kvCommands } from '../../../../src/cli/commands/kv.ts';
+import { kvShareCommands } from '../../../../src/cli/commands/kv-share.ts';
+import { peeringCommands } from '../../../../src/cli/commands/peering.ts';
+import { permitCommand } from '../../../../src/cli/commands/permit.ts';
+import { snapshotCommands } from '../../../../src/cli/commands/snapshot.ts';
+import { statusCommands } from '../../../../src/cli/commands/status.ts';
+import { troubleshootCommands } from '../../../../src/cli/commands/troubleshoot.ts';
+import type { World } from '../../../../src/world/world.ts';
+import type { AgentClient } from '../../../support/whole/agent-client.ts';
+
+export function commandsIn(world: World): readonly Command[] {
+  const { disk } = world;
+  return [
+    ...[backupCommands, federationCommands, historyCommands].flatMap((of) => of(world)),
+    ...[kvShareCommands, troubleshootCommands].flatMap((of) => of(world)),
+    ...[configEntryCommands, exposeCommands, intentionCommands].flatMap((of) => of(disk)),
+    ...[joinPrimaryCommands, kvCommands, peeringCommands].flatMap((of) => of(disk)),
+    ...[snapshotCommands, statusCommands].flatMap((of) => of(disk)),
+    permitCommand(disk),
+  ];
+}
+
+export function commandClient(client: AgentClient): CommandClient {
+  return {
+    request: client.request,
+    stream: async (request, take) => take((await client.expectOk(request)).body),
+    upload: async (request, chunks) => {
+      const all: Uint8Array[] = [];
+      for await (const chunk of chunks) all.push(Buffer.from(chunk));
+      return client.expectOk({ ...request, body: Buffer.concat(all) });
+    },
+    close: () => {},
+  };
+}

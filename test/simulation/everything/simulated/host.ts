@@ -1,0 +1,274 @@
+/** A host in the simulator. It runs the command `start` itself, and the other commands beside it. */
+
+import { EventEmitter, setMaxListeners } from 'node:events';
+import { dirname } from 'node:path';
+import { SECOND_MS } from '../../../../src/base/time.ts';
+import { startCommand } from '../../../../src/cli/commands/start.ts';
+import { openProcessLog } from '../../../../src/cli/process-log.ts';
+import { runCommandLine } from '../../../../src/cli/run.ts';
+import { dialError, systemError } from '../../../../src/world/errors.ts';
+import { pause } from '../../../../src/world/pause.ts';
+import type { SimulatedHost } from '../../../../src/world/simulated/simulation.ts';
+import type {
+  ByteStream,
+  Clock,
+  Disk,
+  Network,
+  TimerId,
+  World,
+} from '../../../../src/world/world.ts';
+import { createMemoryTerminal } from '../../../support/agents/terminal.ts';
+import { type AgentAtWork, createSimulatedClient } from '../../../support/whole/agent-client.ts';
+import type { Answer, Files, Host, Outcome, Process, Request, Undo } from '../stage.ts';
+import { KILLED } from '../stage.ts';
+import { commandClient, commandsIn } from './commands.ts';
+
+const REQUEST_MS = 15 * SECOND_MS;
+const CALL_MS = 5 * SECOND_MS;
+/** Two tries of five seconds, as glibc makes by default. */
+const LOOKUP_MS = 10 * SECOND_MS;
+
+interface Running {
+  readonly signals: EventEmitter;
+  agent?: AgentAtWork;
+  end(exit: number): void;
+}
+
+export class HostInSimulator implements Host {
+  readonly name: string;
+  readonly address: string;
+  readonly home = '/home';
+  readonly files: Files;
+  /** What all its processes have logged. */
+  readonly log: string[] = [];
+  readonly #machine: SimulatedHost;
+  /** It outlasts the processes of this host, as do the commands that use it. */
+  readonly #clock: Clock;
+  readonly #disk: Disk;
+  readonly #ports: number[] = [];
+  #running: Running | undefined;
+  /** The disk operations that wait; absent while the disk works. */
+  #hung: (() => void)[] | undefined;
+  #isResolverSilent = false;
+
+  constructor(machine: SimulatedHost, address: string, clock: Clock) {
+    this.name = machine.name;
+    this.address = address;
+    this.#machine = machine;
+    this.#clock = clock;
+    const disk = machine.disk.door((ms, run) => void clock.setTimeout(run, ms));
+    this.#disk = disk;
+    this.files = {
+      below: async (directory) => machine.disk.files.filter((at) => at.startsWith(`${directory}/`)),
+      read: (path) => disk.readFile(path).then(Buffer.from, () => undefined),
+      write: async (path, content) => {
+        await disk.makeDirectory(dirname(path));
+        await disk.writeFileAtomic(path, Buffer.from(content));
+      },
+      move: (from, to) => disk.rename(from, to).then(() => disk.syncDirectory(dirname(to))),
+      remove: (path) => disk.remove(path).then(() => disk.syncDirectory(dirname(path))),
+    };
+  }
+
+  start(flags: readonly string[]): Process {
+    if (this.#running !== undefined) throw new Error(`${this.name} runs a node already`);
+    const world = this.#worldOfProcess();
+    const terminal = createMemoryTerminal();
+    const gone = new AbortController();
+    setMaxListeners(1000, gone.signal);
+    let tellReady = (_: boolean): void => {};
+    const ready = new Promise<boolean>((resolve) => (tellReady = resolve));
+    const running: Running = { signals: new EventEmitter(), end: () => {} };
+    const ended = new Promise<Outcome>((resolve) => {
+      running.end = (exit) => {
+        gone.abort();
+        tellReady(false);
+        this.log.push(`${terminal.stderr()}(the process ends with ${exit})\n`);
+        resolve({ exit, stdout: terminal.stdout(), stderr: terminal.stderr() });
+      };
+    });
+    this.#running = running;
+    const write = (text: string): void => {
+      if (gone.signal.aborted) return;
+      this.log.push(text);
+      if (text.includes('"msg":"ready"')) tellReady(true);
+    };
+    const command = startCommand({
+      world,
+      hostname: this.name,
+      signals: running.signals,
+      pid: 1,
+      output: 'pipe',
+      program: 'mobius',
+      lockFolder: (folder) => world.disk.makeDirectory(folder).then(() => async () => {}),
+      printMetrics: () => {},
+      openLog: (settings) =>
+        openProcessLog({ write, writableLength: 0, on: () => {} }, world.clock, settings),
+      abort: () => {},
+      built: ({ context }) => {
+        running.agent = { context, gone: gone.signal };
+      },
+      ownApi: () => ({ ...createSimulatedClient(() => running.agent, world.clock), close() {} }),
+    });
+    void runCommandLine('mobius', [command], ['start', ...flags], terminal).then((exit) => {
+      if (this.#running === running) this.#end(exit, 'kill');
+    });
+    return { ready, ended, output: terminal.stdout };
+  }
+
+  async run(words: readonly string[], token?: string): Promise<Outcome> {
+    const machine = this.#machine;
+    const clock = { ...this.#clock, now: () => this.#clock.now() + machine.clockSkewMs };
+    const world = { ...machine.world, clock, disk: this.#disk };
+    const terminal = createMemoryTerminal({ CONSUL_HTTP_TOKEN: token });
+    const connect = (agent: { readonly token?: string }) =>
+      commandClient(this.#client(agent.token ?? ''));
+    const exit = await runCommandLine('mobius', commandsIn(world), words, { ...terminal, connect });
+    return { exit, stdout: terminal.stdout(), stderr: terminal.stderr() };
+  }
+
+  request({ token, ...request }: Request): Promise<Answer> {
+    return this.#client(token)
+      .request({ ...request, timeoutMs: REQUEST_MS })
+      .then(
+        ({ status, body }) => ({ status, text: body.toString('utf8') }),
+        (error: unknown) => ({ status: 0, text: String(error) }),
+      );
+  }
+
+  /** The client calls the agent's code directly, so it must itself wait for a frozen process. */
+  #client(token: string) {
+    const agent = () => this.#running?.agent;
+    const client = createSimulatedClient(agent, this.#clock, token, { readsChunks: true });
+    const thawed =
+      (ask: typeof client.request): typeof client.request =>
+      async (asked) => {
+        if (this.#machine.frozen) await this.#machine.thawed();
+        return ask(asked);
+      };
+    return { request: thawed(client.request), expectOk: thawed(client.expectOk) };
+  }
+
+  serve(port: number): void {
+    if (this.#ports.includes(port)) return;
+    this.#ports.push(port);
+    this.#listen(port);
+  }
+
+  #listen(port: number): void {
+    void this.#machine.world.network.listenTcp({ address: '127.0.0.1', port }, (stream) => {
+      stream.listen({ data: () => {}, end: () => stream.end() });
+      stream.write(Buffer.from(`${this.name}\n`));
+    });
+  }
+
+  call(port: number): Promise<string> {
+    return new Promise((resolve) => {
+      let open: ByteStream | undefined;
+      let received = '';
+      const over = (): void => {
+        this.#clock.clearTimeout(timer);
+        resolve(received.endsWith('\n') ? received.trimEnd() : '');
+        open?.destroy();
+      };
+      const timer = this.#clock.setTimeout(over, CALL_MS);
+      const data = (chunk: Uint8Array): void => {
+        received += Buffer.from(chunk).toString();
+        if (received.endsWith('\n')) over();
+      };
+      const to = { host: '127.0.0.1', port, timeoutMs: CALL_MS };
+      this.#machine.world.network.connectTcp(to).then((stream) => {
+        open = stream;
+        stream.listen({ data, end: over, closed: over });
+      }, over);
+    });
+  }
+
+  signal(signal: 'SIGTERM' | 'SIGKILL'): void {
+    const running = this.#running;
+    if (running === undefined) return;
+    const isHandled = signal === 'SIGTERM' && running.signals.listenerCount(signal) > 0;
+    if (!isHandled) this.#end(KILLED, 'kill');
+    else this.#machine.world.clock.setTimeout(() => running.signals.emit(signal, signal), 0);
+  }
+
+  cutPower(): void {
+    this.#end(KILLED, 'crash');
+  }
+
+  /** The simulator ends all programs of a host together, so those that serve are started again. */
+  #end(exit: number, how: 'kill' | 'crash'): void {
+    const running = this.#running;
+    this.#running = undefined;
+    this.#hung?.splice(0);
+    this.#machine[how]();
+    running?.end(exit);
+    for (const port of this.#ports) this.#listen(port);
+  }
+
+  /** The simulator freezes for a given time, which is extended until the fault ends. */
+  freeze(): Undo {
+    const extend = (): TimerId => {
+      this.#machine.freeze(SECOND_MS);
+      return this.#clock.setTimeout(() => (timer = extend()), SECOND_MS / 2);
+    };
+    let timer = extend();
+    return () => this.#clock.clearTimeout(timer);
+  }
+
+  fillDisk(): Undo {
+    const { disk } = this.#machine;
+    const before = disk.settings;
+    disk.settings = { ...before, capacityBytes: 1 };
+    return () => {
+      disk.settings = before;
+    };
+  }
+
+  hangDisk(): Undo {
+    const waiting: (() => void)[] = [];
+    this.#hung = waiting;
+    return () => {
+      this.#hung = undefined;
+      for (const run of waiting) this.#machine.world.clock.setTimeout(run, 0);
+    };
+  }
+
+  shiftClock(ms: number): Undo {
+    this.#machine.clockSkewMs += ms;
+    return () => {
+      this.#machine.clockSkewMs -= ms;
+    };
+  }
+
+  silenceResolver(): Undo {
+    this.#isResolverSilent = true;
+    return () => {
+      this.#isResolverSilent = false;
+    };
+  }
+
+  /** The simulator's world, with a disk that can hang and a resolver that can be silent. */
+  #worldOfProcess(): World {
+    const { world, disk } = this.#machine;
+    const { clock, network: plain } = world;
+    const isUnanswered = (name: string) => this.#isResolverSilent && name.endsWith('.example');
+    const network: Network = {
+      ...plain,
+      resolve: async (name) => {
+        if (!isUnanswered(name)) return plain.resolve(name);
+        await pause(clock, LOOKUP_MS);
+        throw systemError('EAI_AGAIN', `lookup ${name}`);
+      },
+      connectTcp: async (options) => {
+        if (!isUnanswered(options.host)) return plain.connectTcp(options);
+        await pause(clock, Math.min(LOOKUP_MS, options.timeoutMs));
+        const code = options.timeoutMs < LOOKUP_MS ? 'ETIMEDOUT' : 'EAI_AGAIN';
+        throw dialError(systemError(code, `lookup ${options.host}`), options);
+      },
+    };
+    const later = (ms: number, run: () => void): void =>
+      void clock.setTimeout(() => (this.#hung === undefined ? run() : this.#hung.push(run)), ms);
+    return { ...world, network, disk: disk.door(later) };
+  }
+}

@@ -1,0 +1,54 @@
+/** A process that plays the seeds which it is sent in the simulator, and reports each. */
+
+import { HOUR_MS } from '../../../../src/base/time.ts';
+import { play } from '../play.ts';
+import { Scene, Violation } from '../scene.ts';
+import { makeRepeatable } from './repeatable.ts';
+import { SimulatedStage } from './stage.ts';
+
+export interface Order {
+  readonly seed: number;
+  readonly withLogs: boolean;
+}
+
+export interface Result {
+  readonly seed: number;
+  /** Absent if the seed has passed. */
+  readonly violation: string | undefined;
+  readonly story: readonly string[];
+  readonly played: readonly string[];
+  readonly writes: number;
+  readonly simulatedMs: number;
+  readonly cpuMs: number;
+  /** Of all packets. Two plays of a seed have the same. */
+  readonly hash: string;
+  /** The log of each host, if that was ordered. */
+  readonly logs: Readonly<Record<string, string>>;
+}
+
+/** In a real process, an error that nothing catches ends the node. */
+let uncaught = (_: unknown): void => {};
+process.on('unhandledRejection', (error) => uncaught(error));
+process.on('uncaughtException', (error) => uncaught(error));
+
+async function resultOf({ seed, withLogs }: Order): Promise<Result> {
+  const began = process.cpuUsage();
+  makeRepeatable(seed);
+  const stage = new SimulatedStage(seed);
+  const scene = new Scene(stage, seed);
+  uncaught = (error) => scene.beside(Promise.reject(error));
+  const violation = await stage.simulation.settle(play(scene), 2 * HOUR_MS).then(
+    () => undefined,
+    (error: Error) => (error instanceof Violation ? error.message : (error.stack ?? `${error}`)),
+  );
+  const { user, system } = process.cpuUsage(began);
+  const logged = withLogs ? stage.hosts : [];
+  return {
+    ...{ seed, violation, story: scene.story, played: scene.played, writes: scene.writes.length },
+    ...{ simulatedMs: stage.nowMs(), cpuMs: (user + system) / 1000 },
+    hash: stage.simulation.trace.hash,
+    logs: Object.fromEntries(logged.map(({ name, log }) => [name, log.join('')])),
+  };
+}
+
+process.on('message', (order: Order) => void resultOf(order).then((one) => process.send?.(one)));

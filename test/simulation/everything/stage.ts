@@ -1,0 +1,93 @@
+/**
+ * All that operations, faults and checks may use of the world: hosts, their network, and the time.
+ * `simulated/` implements it with the simulator. Nothing here needs one, so a driver with real
+ * processes can play the same files.
+ */
+
+/** How a command has ended. */
+export interface Outcome {
+  readonly exit: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** The exit code of a process that was killed, or whose host has lost power. */
+export const KILLED = 137;
+
+/** A running `mobius start`. */
+export interface Process {
+  /** Resolves with false if the process ends before it is ready. */
+  readonly ready: Promise<boolean>;
+  readonly ended: Promise<Outcome>;
+  /** Its standard output so far. */
+  output(): string;
+}
+
+export interface Request {
+  readonly token: string;
+  readonly method: 'GET' | 'PUT' | 'DELETE';
+  readonly path: string;
+  readonly body?: string;
+}
+
+/** `status` is 0 if the agent has not answered. */
+export interface Answer {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Ends a fault. */
+export type Undo = () => void;
+
+/** Files as root sees them: neither a hung disk nor the end of a process affects these calls. */
+export interface Files {
+  /** The paths of all files below a directory. */
+  below(directory: string): Promise<readonly string[]>;
+  /** Resolves with `undefined` if the file is missing. */
+  read(path: string): Promise<Buffer | undefined>;
+  /** Makes the directories above the file too. */
+  write(path: string, content: Uint8Array | string): Promise<void>;
+  move(from: string, to: string): Promise<void>;
+  remove(path: string): Promise<void>;
+}
+
+export interface Host {
+  readonly name: string;
+  readonly address: string;
+  /** The directory for all files of this host. */
+  readonly home: string;
+  readonly files: Files;
+  /** Runs `mobius start` with these flags. A host runs one at a time. */
+  start(flags: readonly string[]): Process;
+  /** Runs `mobius` with other words. `token` is its `CONSUL_HTTP_TOKEN`. */
+  run(words: readonly string[], token?: string): Promise<Outcome>;
+  /** Asks the HTTP API of the agent on this host. */
+  request(request: Request): Promise<Answer>;
+  /** Runs a program at a port of 127.0.0.1 for good. It sends the name of the host to each caller. */
+  serve(port: number): void;
+  /** Resolves with the line that a port of 127.0.0.1 sends; '' if there is none within some seconds. */
+  call(port: number): Promise<string>;
+
+  signal(signal: 'SIGTERM' | 'SIGKILL'): void;
+  /** Ends the process at once. Its peers get no reset, and writes without an fsync may be lost. */
+  cutPower(): void;
+  /** As SIGSTOP. */
+  freeze(): Undo;
+  fillDisk(): Undo;
+  hangDisk(): Undo;
+  shiftClock(ms: number): Undo;
+  silenceResolver(): Undo;
+}
+
+export interface Stage {
+  nowMs(): number;
+  pause(ms: number): Promise<void>;
+  /** A new host with an empty disk. */
+  host(name: string): Host;
+  /** Lets a DNS name lead to a host. */
+  name(name: string, host: Host): void;
+  /** Drops all packets from the first hosts to the second ones. */
+  cut(from: readonly Host[], to: readonly Host[]): Undo;
+  /** Resets all connections between them, as a firewall does that has lost its state. */
+  reset(one: readonly Host[], other: readonly Host[]): void;
+}
