@@ -5,6 +5,7 @@
  * paused, and the next carrier begins with all that the other end has not received.
  */
 
+import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
 import {
   encodeFrame,
@@ -22,6 +23,10 @@ const FRAME_WEIGHT = 128;
 /** A connection may always keep this much, so that others which fill the buffers cannot stop it. */
 const KEPT_MIN = 4 * 1024;
 const KEPT_MAX = 8 * 1024 * 1024;
+/** The other end can make frames tiny with its grants, and each acknowledgement moves their list. */
+const KEPT_FRAMES_MAX = 4_096;
+/** A preface of a few bytes makes this end send all its kept frames again. */
+const RESUMPTIONS: BucketRules = { rate: 1, burst: 16 };
 /** Below `KEPT_MIN`, so that a sender which has to wait always gets an acknowledgement. */
 const ACK_AFTER = KEPT_MIN / 2;
 
@@ -82,6 +87,7 @@ export class ResumableConnection implements StreamCarrier {
   /** Carriers that were given up. A reset of one must not overtake the preface of its successor. */
   readonly #former: ByteStream[] = [];
   #attempt = 0;
+  #resumptions = fullBucket(RESUMPTIONS);
   #phase: 'waiting' | 'resuming' | 'running' | 'over' = 'waiting';
   #timer: TimerId | undefined;
   /** The frames that are not acknowledged yet. The first begins at `#acknowledged`. */
@@ -120,7 +126,13 @@ export class ResumableConnection implements StreamCarrier {
     if (this.#carrier !== undefined) this.#former.push(this.#carrier.stream);
     this.#attempt = preface.attempt + 1;
     this.#attach(session, carrier, 'running');
-    if (preface.attempt > 0) {
+    this.#resumptions = takeToken(
+      this.#resumptions,
+      RESUMPTIONS,
+      this.#account.clock.monotonic(),
+    ).bucket;
+    if (this.#resumptions.tokens < 0) this.#fail('too many prefaces');
+    else if (preface.attempt > 0) {
       this.#sendAck();
       if (this.#takeAck(preface.position)) this.#resume();
     }
@@ -191,7 +203,7 @@ export class ResumableConnection implements StreamCarrier {
   }
 
   get #room(): number {
-    if (!this.#isReady) return 0;
+    if (!this.#isReady || this.#kept.length >= KEPT_FRAMES_MAX) return 0;
     const shared = Math.min(KEPT_MAX - this.#keptWeight, this.#account.room);
     return Math.max(0, KEPT_MIN - this.#keptWeight, shared);
   }
