@@ -62,6 +62,8 @@ export class Feed {
   #name = '';
   #journal: string[] = [];
   #journalBytes = 0;
+  /** The last position of each key in the journal. Only there is the key sent. */
+  readonly #latest = new Map<string, number>();
   /** The position of the journal's first key. */
   #first = 0;
   #beganAtMs = 0;
@@ -151,13 +153,11 @@ export class Feed {
   #changes(cursor: ShareCursor): SharePage {
     const tally = this.#tracker.settled ?? this.#tally;
     if (tally === undefined || !this.#knows(cursor)) return SharePage.of({ Kind: 'expired' });
-    const seen = new Set<string>();
     const [set, Deleted]: [SharedKey[], string[]] = [[], []];
     let [Position, size] = [cursor.Position, 0];
     for (; Position < this.#end && size < PAGE_BYTES; Position++) {
       const key = this.#journal[Position - this.#first] ?? '';
-      if (seen.has(key)) continue;
-      seen.add(key);
+      if (this.#latest.get(key) !== Position) continue;
       const entry = tally.rows.get(key);
       if (entry === undefined) Deleted.push(key);
       else set.push(entry);
@@ -188,6 +188,7 @@ export class Feed {
       this.#sent.clear();
     }
     for (const key of changed ?? []) {
+      this.#latest.set(key, this.#end);
       this.#journal.push(key);
       this.#journalBytes += KEY_OVERHEAD + key.length;
     }
@@ -197,8 +198,9 @@ export class Feed {
   #drop(count: number): void {
     for (const key of this.#journal.splice(0, count)) {
       this.#journalBytes -= KEY_OVERHEAD + key.length;
+      if (this.#latest.get(key) === this.#first) this.#latest.delete(key);
+      this.#first += 1;
     }
-    this.#first += count;
     for (const [digest, { position }] of this.#sent) {
       if (position < this.#first) this.#sent.delete(digest);
     }

@@ -5,6 +5,7 @@
 
 import { NS_PER_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
+import { hubIn } from '../../federation/sites/records.ts';
 import {
   type Hold,
   PullReply,
@@ -103,8 +104,7 @@ export class KeyReplica {
     const Reports = await Promise.all(outcomes.map((outcome) => this.#report(outcome)));
     const wait = { MinQueryIndex: 1, MaxQueryTime: waitMs * NS_PER_MS };
     const request = PullRequest.of({ Replica: datacenter, Seen: seen, Reports, ...wait });
-    const isGone = source === datacenter || charterIn(store.view()).Removed.includes(source);
-    const reply = isGone ? PullReply.zero() : await pull(source, request, signal);
+    const reply = this.#isSourceGone() ? PullReply.zero() : await pull(source, request, signal);
     signal.throwIfAborted();
     if (reply.Offers.length > SHARES_MAX || reply.Offers.some(({ Prefix }) => Prefix === '')) {
       throw new Error(`${source} offers more than a datacenter may share`);
@@ -169,6 +169,14 @@ export class KeyReplica {
 
   release(offered: readonly string[]): Promise<void> {
     return this.#deps.change('release', { source: this.#source, offered });
+  }
+
+  /** A site gets keys only from its present hub. It has a new one if the former was removed. */
+  #isSourceGone(): boolean {
+    const [{ datacenter, store }, source] = [this.#deps, this.#source];
+    const hub = hubIn(store.view());
+    if (hub !== null) return hub.name !== source;
+    return source === datacenter || charterIn(store.view()).Removed.includes(source);
   }
 
   async #store(claim: Claim): Promise<void> {

@@ -2,10 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { PageRequest, PullRequest, ShareCursor } from '../../../src/model/kv/key-share.ts';
+import { DirEntry } from '../../../src/model/kv/kv.ts';
 import { matches } from '../../../src/server/shares/records.ts';
 import type { Store } from '../../../src/state/store/store.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
-import { kvDelete, kvDeleteTree } from '../../../src/state/store/write/kv.ts';
+import { kvDelete, kvDeleteTree, kvSet } from '../../../src/state/store/write/kv.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { PREFIX, setKey, sharedPrefix } from '../../support/federation/shared-prefix.ts';
 
@@ -38,6 +39,54 @@ test('one changed key costs one key, and a few after a change of leader', LIMIT,
   changeLeader();
   const [compared = 0, loggedAgain] = await costOf('thirds');
   expect([compared < 12_000, loggedAgain]).toEqual([true, logged]);
+});
+
+test('a replica that was off gets each key once, however often it has changed', LIMIT, async () => {
+  const { simulation, hub, wire, replica, pull } = await scene(10);
+  const shop = replica('shop-1');
+  await simulation.settle(shop.catchUp());
+  const [keys, bytes] = [6, 100_000];
+  for (let round = 0; round < 20; round++) {
+    hub.write((tx) => {
+      for (let at = 0; at < keys; at++) setKey(tx, `${PREFIX}${at}`, `${round}`.padEnd(bytes));
+    });
+    // Another replica follows, so the journal has every round.
+    await simulation.settle(pull('shop-2', PullRequest.zero()));
+  }
+  wire.bytes = 0;
+  await simulation.settle(shop.catchUp());
+  expect(contentOf(shop) === contentOf(hub)).toBe(true);
+  expect(wire.bytes).toBeLessThan((keys + 1) * bytes);
+});
+
+test('odd names, values and flags arrive as they are', LIMIT, async () => {
+  const { simulation, hub, replica } = await scene(1);
+  const names = [
+    '',
+    '/',
+    ' ',
+    'é',
+    'e\u0301',
+    '\uffff',
+    '🥛',
+    'a\nb',
+    '\0',
+    '../x',
+    'x'.repeat(9_999),
+  ];
+  const shop = replica('shop-1');
+  const rowsOf = ({ store }: { readonly store: Store }) =>
+    Array.from(store.view().range(kvsTable, PREFIX), ({ Key, Flags, Value }) => [
+      ...[Key, Flags, Buffer.from(Value ?? []).toString('hex')],
+    ]);
+  for (const Value of [Uint8Array.of(0xff, 0, 0x80), null, new Uint8Array(0)]) {
+    const Flags = 2n ** 64n - 1n - BigInt(Value?.length ?? 1);
+    hub.write((tx) => {
+      for (const name of names) kvSet(tx, DirEntry.of({ Key: PREFIX + name, Flags, Value }));
+    });
+    await simulation.settle(shop.catchUp());
+    expect(rowsOf(shop)).toEqual(rowsOf(hub));
+  }
 });
 
 test('a transfer ends equal, whatever is written between its pages', LIMIT, async () => {

@@ -227,10 +227,20 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       await scene.untilOnline('shop', west);
       await simulation.run(35 * SECOND_MS);
 
+      const sharedBy = async (at: InvitedHost, price: number) => {
+        await scene.json(at, 'PUT', '/v1/kv/prices/milk', `${price}`);
+        await scene.json(at, 'PUT', '/v1/operator/kv-shares?prefix=prices/&to=shop&overwrite=shop');
+        await scene.eventually(async () =>
+          expect(await scene.own(shop, 'GET', '/v1/kv/prices/milk?raw')).toBe(price),
+        );
+      };
+      await sharedBy(hub, 1);
+
       hub.crash();
       await change(west, 'remove?name=hub');
       await scene.untilOnline('shop', west);
       expect(await scene.statusOf('shop', west)).toMatchObject({ Hub: 'west' });
+      await sharedBy(west, 2);
     },
   );
 
