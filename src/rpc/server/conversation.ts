@@ -190,21 +190,20 @@ class Conversation {
     this.#header = undefined;
     this.#busy = true;
     this.#splitter.limit(HEADER_BYTES_MAX);
-    const turn =
-      bytes.length >= LARGE_MESSAGE_BYTES
-        ? this.#ownTurn(bytes.length)
-        : (this.#options.inTurn?.(header, bytes.length, this.#stream.remote) ?? true);
+    const usual = this.#options.inTurn?.(header, bytes.length, this.#stream.remote) ?? true;
+    const turn = bytes.length >= LARGE_MESSAGE_BYTES ? this.#ownTurn(usual, bytes.length) : usual;
     void (turn === true ? this.#answer(header, bytes) : this.#answerLater(turn, header, bytes));
     return false;
   }
 
   /** While it waits, the request counts like an incomplete one. */
-  async #ownTurn(bytes: number): Promise<boolean> {
+  async #ownTurn(usual: boolean | Promise<boolean>, bytes: number): Promise<boolean> {
     this.#waitingBytes = bytes;
-    await ownTurn(this.#options.clock);
+    const isAdmitted = usual === true || (await usual);
+    if (isAdmitted) await ownTurn(this.#options.clock);
     this.#waitingBytes = 0;
     if (!this.#over) this.#hold(this.#splitter.heldBytes);
-    return true;
+    return isAdmitted;
   }
 
   async #answerLater(

@@ -135,6 +135,18 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     expect(relayed.size).toBeLessThanOrEqual(LINK_LIMITS.streams / 4);
     expect(await scene.call(hub, 15_432)).toBe(plant.name);
 
+    // Large requests count against the rate of calls too.
+    const large = Buffer.concat([Buffer.from('c600020000', 'hex'), Buffer.alloc(128 * 1024)]);
+    const [beganMs, count] = [simulation.nowMs, 300];
+    for (let sent = 0; sent < count; sent += 30) {
+      const batch = Array.from({ length: 30 }, () =>
+        link.call('No.Method', large, { ...limits, signal: new AbortController().signal }),
+      );
+      await simulation.settle(Promise.allSettled(batch));
+    }
+    expect(simulation.nowMs - beganMs).toBeGreaterThan(1.9 * SECOND_MS);
+    await simulation.run(5 * SECOND_MS);
+
     // Each announces a text of nearly 2 MiB, and sends half of it.
     const half = Buffer.concat([Buffer.from('db001f0000', 'hex'), Buffer.alloc(1024 * 1024)]);
     const unfinished = encodeRequest({ ServiceMethod: SITE_REPORT.name, Seq: 1 }, half);
