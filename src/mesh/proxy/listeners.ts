@@ -7,6 +7,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { WorkQueue } from '../../base/work-queue.ts';
+import { discard } from '../../world/join.ts';
 import type { ByteStream, Endpoint, Listener, Network } from '../../world/world.ts';
 import type { ListenerSettings } from './settings.ts';
 
@@ -21,15 +22,17 @@ export interface OpenListener {
   readonly endpoint: Endpoint;
 }
 
+type Listens = Pick<Network, 'listenTcp' | 'listenUnix' | 'connectUnix'>;
+
 export class ProxyListeners {
-  readonly #network: Pick<Network, 'listenTcp' | 'listenUnix'>;
+  readonly #network: Listens;
   readonly #accepted: (stream: ByteStream, settings: ListenerSettings) => void;
   /** The open listeners by their address. A listener stays open while its other settings change. */
   readonly #open = new Map<string, OpenListener & { readonly close: Listener['close'] }>();
   readonly #changes = new WorkQueue();
 
   constructor(
-    network: Pick<Network, 'listenTcp' | 'listenUnix'>,
+    network: Listens,
     accepted: (stream: ByteStream, settings: ListenerSettings) => void,
   ) {
     this.#network = network;
@@ -80,10 +83,20 @@ export class ProxyListeners {
     const use = settings.kind === 'upstream' ? 'join-tls' : undefined;
     const listener =
       settings.kind === 'upstream' && settings.socket !== undefined
-        ? await this.#network.listenUnix({ ...settings.socket, user: '', group: '' }, accept)
+        ? await this.#listenUnix(settings.socket, accept)
         : await this.#network.listenTcp({ address, port }, accept, use);
     const { endpoint } = listener;
     this.#open.set(place, { settings, endpoint, close: () => listener.close() });
+  }
+
+  /** Listening replaces a socket at the path, which another program may have taken since the last start. */
+  async #listenUnix(socket: { path: string; mode: string }, accept: (stream: ByteStream) => void) {
+    // Without an answer, the attempt to listen reports what is wrong with the path.
+    const other = await this.#network.connectUnix(socket.path).catch(() => undefined);
+    if (other === undefined)
+      return this.#network.listenUnix({ ...socket, user: '', group: '' }, accept);
+    discard(other);
+    throw new Error('another program listens there');
   }
 }
 

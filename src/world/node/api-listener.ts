@@ -1,7 +1,7 @@
 /** The machine's sockets for the HTTP API: a port or a unix socket, in clear text or with TLS. */
 
 import { once } from 'node:events';
-import { chmod, chown, lstat, readFile, rm } from 'node:fs/promises';
+import { chmod, constants, lchown, lstat, open as openFile, readFile, rm } from 'node:fs/promises';
 import {
   type AddressInfo,
   createServer,
@@ -151,16 +151,42 @@ async function removeOldSocket(path: string): Promise<void> {
   if (old?.isSocket()) await rm(path, { force: true });
 }
 
+/** The flag of Linux's `open` for a descriptor that only names a file. Node has no constant for it. */
+const O_PATH = 0o10000000;
+const DESCRIPTORS = '/proc/self/fd';
+
 /** Sets owner and mode. */
 async function giveSocket({ path, user, group, mode }: SocketFile): Promise<void> {
   if (user !== '' || group !== '') {
     const uid = await idOf(user, '/etc/passwd', 'user');
     const gid = await idOf(group, '/etc/group', 'group');
-    await chown(path, uid ?? process.getuid?.() ?? 0, gid ?? process.getgid?.() ?? 0);
+    await lchown(path, uid ?? process.getuid?.() ?? 0, gid ?? process.getgid?.() ?? 0);
   }
   if (mode === '') return;
   if (!/^[0-7]{1,4}$/.test(mode)) throw new Error(`invalid mode specified: ${mode}`);
-  await chmod(path, Number.parseInt(mode, 8));
+  await setSocketMode(path, Number.parseInt(mode, 8));
+}
+
+/**
+ * Whoever may write the socket's directory can put a link in its place, and `chmod` would follow that
+ * to a file of this user. Linux can name the socket by a descriptor, which no link can replace.
+ */
+async function setSocketMode(path: string, mode: number): Promise<void> {
+  const hasDescriptors =
+    process.platform === 'linux' &&
+    (await lstat(DESCRIPTORS).then(
+      () => true,
+      () => false,
+    ));
+  const file = hasDescriptors ? await openFile(path, O_PATH | constants.O_NOFOLLOW) : undefined;
+  try {
+    if (!(await (file?.stat() ?? lstat(path))).isSocket()) {
+      throw new Error(`another file has replaced the socket ${path}`);
+    }
+    await chmod(file ? `${DESCRIPTORS}/${file.fd}` : path, mode);
+  } finally {
+    await file?.close();
+  }
 }
 
 /** The ID of a user or group, given as name or number; `undefined` for an empty text. */

@@ -226,6 +226,54 @@ test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (se
   }
   expect((await app.at.ask('', 'PUT', '/v1/agent/expose/api', '{"Port":22}')).status).toBe(403);
 
+  // Neither a permit nor the rights for this agent and a service open more than 127.0.0.1.
+  const tokenWith = async (Name: string, more: string): Promise<string> => {
+    const Rules = `agent "app-1" { policy = "write" }\nservice_prefix "" { policy = "write" }\n${more}`;
+    const made = (path: string, body: object) =>
+      hub.at.ask(token, 'PUT', path, JSON.stringify(body));
+    await made('/v1/acl/policy', { Name, Rules });
+    const { SecretID } = JSON.parse((await made('/v1/acl/token', { Policies: [{ Name }] })).text);
+    await shop.at.until(SecretID, '/v1/acl/token/self');
+    return SecretID;
+  };
+  const weak = await tokenWith('weak', 'operator = "read"\nacl = "read"\nmesh = "write"');
+  const strong = await tokenWith('strong', 'operator = "write"');
+  const sidecars = (await app.ask('GET', '/v1/agent/sidecars')).text;
+  const others = ['::1', '::ffff:127.0.0.1', '127.0.0.2', '0.0.0.0', '10.2.0.20', 'localhost'];
+  for (const Host of [...others, 'db.internal', '/run/api.sock']) {
+    const Port = Host.startsWith('/') ? 0 : 7001;
+    for (const [path, body] of [
+      ['/v1/agent/expose/api', { Host, Port }],
+      [`/v1/agent/reach/${Port}`, { Host, As: 'api', Service: 'web' }],
+    ] as const) {
+      const ofWeak = await app.at.ask(weak, 'PUT', path, JSON.stringify(body));
+      expect(ofWeak.status, Host).toBe(403);
+      for (const text of [ofWeak.text, await refusal(path, body)])
+        expect(text, Host).toContain('needs operator:write');
+    }
+  }
+  expect((await app.ask('GET', '/v1/agent/sidecars')).text).toBe(sidecars);
+  for (const [secret, Host] of [
+    [weak, '127.0.0.1'],
+    [strong, '10.2.0.11'],
+  ] as const) {
+    const body = JSON.stringify({ Host, Port: 7001 });
+    expect((await app.at.ask(secret, 'PUT', '/v1/agent/expose/db', body)).status).toBe(200);
+  }
+  // A registration by hand replaces the sidecar, and the agent does not run that one.
+  const proxy = { DestinationServiceName: 'db', LocalServiceSocketPath: '/run/docker.sock' };
+  const byHand = { Kind: 'connect-proxy', Name: 'db-sidecar-proxy', Port: 21_001, Proxy: proxy };
+  const registered = await app.at.ask(
+    weak,
+    'PUT',
+    '/v1/agent/service/register',
+    JSON.stringify(byHand),
+  );
+  expect(registered.status, registered.text).toBe(200);
+  expect((await app.ask('GET', '/v1/agent/sidecars')).text).not.toContain('"db"');
+  for (const id of ['db-sidecar-proxy', 'db'])
+    await app.at.ask(weak, 'PUT', `/v1/agent/service/deregister/${id}`);
+
   const before = await hostTokens();
   for (const { AccessorID } of before)
     await hub.at.ask(token, 'DELETE', `/v1/acl/token/${AccessorID}`);
