@@ -16,6 +16,7 @@ import {
 import { keeperIn } from '../../src/server/restoring/finding/sources.ts';
 import * as marks from '../../src/server/restoring/marks.ts';
 import { deregisterServers, lostServers } from '../../src/server/restoring/servers.ts';
+import { keepRemovals } from '../../src/server/restoring/sites.ts';
 import { forgetUnfinished } from '../../src/server/restoring/succession.ts';
 import type { World } from '../../src/world/world.ts';
 import { writeClients, writeRaft, writeSidecars } from './restored-directory.ts';
@@ -56,6 +57,7 @@ interface Materials {
   sidecars: ReturnType<typeof lostSidecars>;
   standing: federated.Standing;
   present: federated.Present;
+  siteNotes: readonly string[];
   server: federated.RestoredNode;
   before: marks.BeforeMark;
   report: RestoreReport;
@@ -128,8 +130,7 @@ class RestoreSteps {
 
   async load(): Promise<void> {
     const found = this.made('found');
-    const spool = `${this.#request.folder}/restore.tmp`;
-    this.#made.draft = await loadBackup(found, (archive) => openDraft(this.#world, archive, spool));
+    this.#made.draft = await this.#draftOf(found);
     refuseIfRenamed(found, this.#made.draft.meta.Index);
   }
 
@@ -177,8 +178,12 @@ class RestoreSteps {
     await deregisterServers(this.made('draft'));
   }
 
-  update(): Promise<void> {
-    return federated.updateState(this.#successor(), this.made('present'));
+  async update(): Promise<void> {
+    const present = this.made('present');
+    await federated.updateState(this.#successor(), present);
+    if (present.answers.length > 0) return;
+    const [draft, found] = [this.made('draft'), this.made('found')];
+    this.#made.siteNotes = await keepRemovals(draft, found, (later) => this.#draftOf(later));
   }
 
   async replaceServers(): Promise<void> {
@@ -195,9 +200,15 @@ class RestoreSteps {
     const clients = order ? federated.clientsToJoin(draft, order) : new Map();
     await writeClients(this.#world.disk, this.#request.folder, clients);
     const host = { ...this.#request, place: order?.place };
-    const notes = await writeSidecars(this.#world, draft, this.made('sidecars'), host);
+    const ofSidecars = await writeSidecars(this.#world, draft, this.made('sidecars'), host);
+    const notes = [...ofSidecars, ...(this.#made.siteNotes ?? [])];
     const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     this.#made.report = { datacenter, found, atMs: timeOf(found, draft.madeAtMs), notes };
+  }
+
+  #draftOf(found: FoundBackup): Promise<Draft> {
+    const spool = `${this.#request.folder}/restore.tmp`;
+    return loadBackup(found, (archive) => openDraft(this.#world, archive, spool));
   }
 
   #successor(): federated.Successor {

@@ -64,6 +64,8 @@ export interface FoundBackup {
    * For each server that has a copy of the backup, a function that reads its decrypted snapshot.
    */
   readonly copies: readonly (() => AsyncIterable<Uint8Array>)[];
+  /** For a backup that the operator has named: lists the later ones beside it, the newest first. */
+  readonly later?: () => Promise<readonly (() => Promise<FoundBackup>)[]>;
 }
 
 const isEncrypted = ({ Name }: BackupFile): boolean => Name.endsWith(ENCRYPTED_ENDING);
@@ -82,7 +84,8 @@ export async function backupAmong(files: readonly BackupFile[], search: Search) 
   if (wanted !== undefined) {
     const before = all.slice(all.findIndex(({ Name }) => Name === wanted) + 1);
     const earlier = before.find((one) => isEncrypted(one) === wanted.endsWith(ENCRYPTED_ENDING));
-    return namedBackup(copiesOf(wanted), search, earlier && place + earlier.Name);
+    const named = await namedBackup(copiesOf(wanted), search, earlier && place + earlier.Name);
+    return { ...named, later: async () => laterAmong(files, wanted, search) };
   }
   const [newest, ...older] = all.filter(isEncrypted);
   if (newest === undefined) {
@@ -121,6 +124,20 @@ export async function backupAmong(files: readonly BackupFile[], search: Search) 
     earlier: earlier && place + earlier.Name,
     indexMin: earlier?.index ?? 0,
   };
+}
+
+/** For each backup of the same datacenter that is newer than `name`, a function that checks it. */
+export function laterAmong(
+  files: readonly BackupFile[],
+  name: string,
+  search: Pick<Search, 'plainRefusal' | 'opener'>,
+): readonly (() => Promise<FoundBackup>)[] {
+  const own = factsOf(name);
+  if (own === undefined) return [];
+  const sorted = newestFirst([{ Name: name }, ...files], own.datacenter);
+  const names = [...new Set(sorted.map(({ Name }) => Name))];
+  const copiesOf = (later: string) => files.filter(({ Name }) => Name === later);
+  return names.slice(0, names.indexOf(name)).map((one) => () => namedBackup(copiesOf(one), search));
 }
 
 /**

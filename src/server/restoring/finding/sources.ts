@@ -3,7 +3,7 @@
  * backups, and lists the backups in that place. `found.ts` then selects one of them.
  */
 
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileErrorText } from '../../../base/errors/file.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { printable } from '../../../base/text/printable.ts';
@@ -28,6 +28,7 @@ import { RestoreRefusal } from '../refusal.ts';
 import {
   backupAmong,
   type FoundBackup,
+  laterAmong,
   NOT_WRITTEN_THERE,
   namedBackup,
   type Opener,
@@ -61,8 +62,7 @@ export async function findBackup(
   const { disk } = world;
   const kind = (await disk.inspect(text).catch(() => undefined))?.kind;
   const opener = options.keys;
-  if (kind === 'file')
-    return namedBackup([fileAt(disk, text)], { plainRefusal: undefined, opener });
+  if (kind === 'file') return backupInFile(disk, text, opener);
   const wanted = factsOf(basename(text)) && kind === undefined ? basename(text) : undefined;
   const place = (wanted === undefined ? text : dirname(text)).replace(/(?<=.)\/+$/, '');
   const source = await sourceAt(world, place, options, kind);
@@ -96,6 +96,17 @@ function plainRefusalAt(kind: string | undefined, { expectsEncrypted }: SourceOp
   if (kind !== 'directory') return NOT_WRITTEN_THERE;
   if (!expectsEncrypted) return undefined;
   return 'the recovery key cannot show who has made it. To take it, name the file or leave out -recovery-key';
+}
+
+async function backupInFile(disk: Disk, path: string, opener: SourceOptions['keys']) {
+  const search = { plainRefusal: undefined, opener };
+  const found = await namedBackup([fileAt(disk, path)], search);
+  const later = async () => {
+    const names = await disk.list(dirname(path));
+    const files = names.map((name) => fileAt(disk, join(dirname(path), name)));
+    return laterAmong(files, found.name, search);
+  };
+  return { ...found, later };
 }
 
 function fileAt(disk: Disk, path: string): BackupFile {
