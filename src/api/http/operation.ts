@@ -11,6 +11,7 @@ import { badRequest, type HttpAnswer, type HttpRequest } from './message.ts';
 import { EVERYWHERE, type Parameters } from './parameters.ts';
 import { guarded, type Rights } from './rights.ts';
 import type { Method, Route } from './router.ts';
+import { refuseSite } from './site-scope.ts';
 
 /** `name`: what the path has in place of its `{…}`. */
 export type OperationHandler = (
@@ -115,11 +116,21 @@ function endOf(template: string): string {
   return template.includes('}') ? template.slice(template.lastIndexOf('}') + 1) : '';
 }
 
-function handlerOf({ handler, check, unnamed, rights }: Operation): OperationHandler {
+/** Whether the operation acts on the local servers, whichever datacenter a request names. */
+function ignoresDatacenter({ rpc, parameters = {}, template }: PlacedOperation): boolean {
+  const isOfAgent = template.startsWith('/v1/agent/') || template.endsWith('/datacenters');
+  return rpc !== undefined && !('dc' in parameters) && !isOfAgent;
+}
+
+function handlerOf(operation: PlacedOperation): OperationHandler {
+  const { handler, check, unnamed, rights } = operation;
+  const isLocal = ignoresDatacenter(operation);
   const checked: OperationHandler = (http, context, name) => {
     check?.(http, context);
     if (unnamed !== undefined && name === '') throw badRequest(unnamed);
-    return handler(http, context, name);
+    const named = isLocal ? http.query.get('dc') : '';
+    if (named === '' || named === context.agent.own.datacenter) return handler(http, context, name);
+    return refuseSite(http, context).then(() => handler(http, context, name));
   };
   return rights === undefined ? checked : guarded(checked, rights);
 }

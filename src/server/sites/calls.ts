@@ -64,11 +64,17 @@ export function siteRouting(deps: SiteCallDeps): NonNullable<ForwarderOptions['b
   return (datacenter, { name }, request, origin) => {
     const view = deps.store.view();
     const site = siteNamed(view, datacenter.toLowerCase());
-    const isHub = hubIn(view)?.name === datacenter.toLowerCase();
-    if (site === undefined && !isHub) return undefined;
+    const hub = hubIn(view);
+    if (site === undefined && hub === null) return undefined;
     const found = deps.registry.lookup(name);
     if (!found.found) return Promise.reject(new RpcError(found.error));
     const { method } = found.served;
+    if (hub !== null && hub.name !== datacenter.toLowerCase()) {
+      if (routeOf(method, request).to !== 'primary') return undefined;
+      // A site is its own primary, and would carry out a write that is meant for another datacenter.
+      const why = `this is an untrusted site, which reaches no other one. Run this in ${hub.name}`;
+      return Promise.reject(new RpcError(`${NO_PATH_TO_DATACENTER}: ${why}`));
+    }
     if (site === undefined) return toHub(deps, datacenter.toLowerCase(), method, request, origin);
     return toSite(deps, site, method, request as object, origin);
   };

@@ -3,8 +3,10 @@
  * for the others, and a removed one gets nothing. The test plays a host with a copy of a site's disk.
  */
 
+import { createPrivateKey } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
+import type { ApiRoute } from '../../../src/api/http/operation.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { textOf } from '../../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../../src/base/time.ts';
@@ -12,9 +14,11 @@ import { dialHub, siteKeyFrom } from '../../../src/federation/sites/handshake.ts
 import { LINK_LIMITS, SiteLink, type StreamKind } from '../../../src/federation/sites/link.ts';
 import { KeeperRequest } from '../../../src/model/federation/backup.ts';
 import { HubNews, SiteReport } from '../../../src/model/federation/site.ts';
+import { PageRequest, PullReply, SitePullRequest } from '../../../src/model/kv/key-share.ts';
 import { exchangeOnce } from '../../../src/rpc/client/one-shot.ts';
 import { isUnknownMethod } from '../../../src/rpc/errors.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
+import { KEY_SHARE_SITE_PULL } from '../../../src/rpc/methods/key-share.ts';
 import { SITE_KEEP, SITE_REPORT } from '../../../src/rpc/methods/sites.ts';
 import { STATUS_PING } from '../../../src/rpc/methods/status.ts';
 import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
@@ -48,17 +52,52 @@ async function allBytes(disk: Disk, path = '/data'): Promise<Buffer> {
   return Buffer.concat(parts);
 }
 
-/** The tokens, the gossip key, and the first line of each private key of a datacenter. */
+/** A secret as text, and as the bytes that the text stands for, also in the other usual encodings. */
+function formsOf(text: string, encoding: 'hex' | 'base64'): readonly Buffer[] {
+  const bytes = Buffer.from(text.replaceAll('-', ''), encoding);
+  const texts = [text, btoa(text).slice(0, -4), bytes.toString('hex'), bytes.toString('base64url')];
+  return [bytes, ...texts.map((one) => Buffer.from(one))];
+}
+
+/** The tokens, the gossip key, and the first line and the number of each private key of a datacenter. */
 async function secretsOf(scene: SiteScene, at: InvitedHost) {
   const text = (await scene.simulation.settle(allBytes(at.host.world.disk))).toString('latin1');
-  const keys = [...text.matchAll(/PRIVATE KEY-----(?:\\n|\n)([\w+/]{60})/g)].map(
-    ([, line = '']) => line,
-  );
+  const pems = text
+    .replaceAll('\\n', '\n')
+    .match(/-----BEGIN [A-Z ]*PRIVATE KEY-----[\w+/=\n]+-----END [A-Z ]*PRIVATE KEY-----/g);
+  const keys = [...new Set(pems)].flatMap((pem) => {
+    const { d = '' } = createPrivateKey(pem).export({ format: 'jwk' });
+    return [pem.split('\n')[1]?.slice(0, 60) ?? '', Buffer.from(d, 'base64url').toString('base64')];
+  });
   const listed = await scene.own<{ SecretID: string }[]>(at, 'GET', '/v1/acl/tokens');
   const tokens = listed.map(({ SecretID }) => SecretID).filter((one) => one !== 'anonymous');
   const [ring] = await scene.own(at, 'GET', '/v1/operator/keyring');
-  expect([new Set(keys).size > 2, tokens.length > 3]).toEqual([true, true]);
-  return { tokens, all: [...tokens, ...keys, ...Object.keys(ring.Keys)] };
+  expect([new Set(keys).size > 4, tokens.length > 3]).toEqual([true, true]);
+  const all = [
+    ...tokens.flatMap((one) => formsOf(one, 'hex')),
+    ...[...keys, ...Object.keys(ring.Keys)].flatMap((one) => formsOf(one, 'base64')),
+  ];
+  return { tokens, all };
+}
+
+/** Every operation of the HTTP API, with a name where it takes one. */
+const OPERATIONS = HTTP_ROUTE_TABLE.routes
+  .flatMap((route) => (route as ApiRoute).operations)
+  .map(({ verb, template, rpc, parameters }) => ({
+    ...{ verb: verb as 'GET', path: template.replace(/\{\w+\}/g, 'x') },
+    isOfServers:
+      !/^\/v1\/agent\/|\/datacenters$/.test(template) && (rpc ?? parameters?.['dc']) !== undefined,
+  }));
+
+/** The operations on servers that succeed for `dc`, although they cannot have reached it. */
+async function servedFor(at: InvitedHost, token: string, dc: string): Promise<readonly string[]> {
+  const served: string[] = [];
+  for (const { verb, path } of OPERATIONS.filter(({ isOfServers }) => isOfServers)) {
+    const body = path.startsWith('/v1/config') ? '{"Kind":"service-defaults","Name":"a"}' : '{}';
+    const { status } = await at.ask(token, verb, `${path}?dc=${dc}`, body);
+    if (status < 400) served.push(`${verb} ${path}`);
+  }
+  return served;
 }
 
 /** Collects all that a host reads from the TLS connections that it dials. */
@@ -176,6 +215,19 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       await scene.connectBothWays(shop, 'shop', 1631);
       await scene.json(hub, 'PUT', '/v1/kv/private', 'only for the hub');
       await scene.json(hub, 'PUT', '/v1/kv/greeting?dc=shop', 'from an operator');
+      for (const [prefix, to] of [
+        ['prices/', 'shop'],
+        ['wages/', 'plant'],
+      ]) {
+        await scene.json(hub, 'PUT', `/v1/kv/${prefix}a`, `shared with the ${to}`);
+        await scene.json(hub, 'PUT', `/v1/operator/kv-shares?prefix=${prefix}&to=${to}`);
+      }
+      await scene.eventually(() => scene.own(shop, 'GET', '/v1/kv/prices/a'));
+      await scene.eventually(() => scene.own(plant, 'GET', '/v1/kv/wages/a'));
+      for (const { verb, path } of OPERATIONS.filter(
+        (one) => one.isOfServers && one.verb === 'GET',
+      ))
+        await hub.ask(scene.token, verb, `${path}?dc=shop`);
       await scene.json(hub, 'GET', '/v1/federation/status?dc=shop');
       const self = await hub.ask(scene.token, 'GET', '/v1/acl/token/self?dc=shop');
       expect([self.status, self.text]).toEqual([403, expect.stringContaining('never sent')]);
@@ -189,28 +241,27 @@ describe.each(seeds([1]))('seed %i', (seed) => {
         ...received,
         await simulation.settle(allBytes(shop.host.world.disk)),
       ]);
-      expect(Buffer.concat(received).includes('from an operator')).toBe(true);
+      for (const text of ['from an operator', 'shared with the shop'])
+        expect(Buffer.concat(received).includes(text)).toBe(true);
       const foreign = [
         ...(await secretsOf(scene, hub)).all,
         ...(await secretsOf(scene, plant)).all,
       ];
-      expect([...foreign, 'only for the hub'].filter((secret) => held.includes(secret))).toEqual(
-        [],
-      );
+      const secrets = [...foreign, 'only for the hub', 'shared with the plant', 'wages/'];
+      expect(secrets.filter((secret) => held.includes(secret)).map(String)).toEqual([]);
 
       const [{ tokens }, root] = [await secretsOf(scene, shop), await scene.tokenOf(shop)];
       for (const at of [hub, plant]) {
         for (const token of tokens)
           expect((await at.ask(token, 'GET', '/v1/acl/token/self')).status).toBe(403);
       }
-      for (const { path, methods } of HTTP_ROUTE_TABLE.routes) {
-        for (const method of methods as readonly 'GET'[]) {
-          const target = path.endsWith('/') ? `${path}x` : path;
-          const status = async (token: string) =>
-            (await hub.ask(token, method, target, '{}')).status;
-          expect(await status(root), `${method} ${target}`).toBe(await status(MADE_UP));
+      for (const at of [hub, plant]) {
+        for (const { verb, path } of OPERATIONS) {
+          const status = async (token: string) => (await at.ask(token, verb, path, '{}')).status;
+          expect(await status(root), `${verb} ${path}`).toBe(await status(MADE_UP));
         }
       }
+      for (const dc of ['hub', 'plant']) expect(await servedFor(shop, root, dc), dc).toEqual([]);
       for (const [verb, path] of [
         ['GET', '/v1/kv/private'],
         ['PUT', '/v1/config'],
@@ -250,6 +301,10 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       await simulation.run(SECOND_MS);
       expect(calls.map(({ isOpen }) => isOpen)).toEqual([false, false, false]);
       expect(await copy.callPastLink()).toEqual({ isOpen: false });
+      const receivedBefore = received.length;
+      await scene.json(hub, 'PUT', '/v1/kv/prices/a', 'after the removal');
+      await simulation.run(20 * SECOND_MS);
+      expect(Buffer.concat(received.slice(receivedBefore)).includes('prices/')).toBe(false);
       expect([await copy.verdict('shop'), await scene.call(shop, 15_432)]).toEqual([
         expect.stringContaining('removed'),
         '',
@@ -283,6 +338,12 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     const copy = await copyOf(scene, shop);
     shop.crash();
     await simulation.run(5 * SECOND_MS);
+    // While the site is off, an operation that succeeds for it has acted on the hub.
+    expect(await servedFor(hub, scene.token, 'shop')).toEqual([]);
+    expect((await hub.ask(scene.token, 'GET', '/v1/operator/keyring?dc=Shop')).text).toContain(
+      'run it on a host of "shop"',
+    );
+    await scene.json(hub, 'GET', '/v1/operator/keyring?dc=elsewhere');
     let answer = (stream: ByteStream): void => stream.listen({ data: () => {} });
     const link = await copy.link('shop', (stream) => answer(stream));
 
@@ -298,8 +359,21 @@ describe.each(seeds([1]))('seed %i', (seed) => {
         served.push(method.name);
       }
     }
+    expect(METHODS.length).toBeGreaterThan(150);
     const marked = METHODS.filter(({ forSites }) => forSites).map(({ name }) => name);
     expect(served.sort()).toEqual([...marked, SITE_REPORT.name].sort());
+    expect(marked.sort()).toEqual([KEY_SHARE_SITE_PULL.name, SITE_KEEP.name]);
+
+    await scene.json(hub, 'PUT', '/v1/kv/wages/anna', '1');
+    await scene.json(hub, 'PUT', '/v1/operator/kv-shares?prefix=wages/&to=plant');
+    const pull = (Page: PageRequest | null) => {
+      const asPlant = SitePullRequest.of({ Replica: 'plant', Token: scene.token, Page });
+      return link.call(KEY_SHARE_SITE_PULL, encode(SitePullRequest, asPlant));
+    };
+    expect(decode(PullReply, await pull(null)).Offers).toEqual([]);
+    await expect(pull(PageRequest.of({ Prefix: 'wages/' }))).rejects.toThrow(
+      'not shared with shop',
+    );
 
     const Request = KeeperRequest.of({
       Op: 'write',
