@@ -50,7 +50,7 @@ const EXCEPTIONS: readonly Exception[] = [
   [files('src/wire/http/(probe|route)'), ANSWER, 'the callers destroy the stream at their limit'],
   [files('src/cli/commands/troubleshoot-ports'), ANSWER, 'it closes the connection at once'],
   [
-    files('src/agent/checks/probes\\.', 'src/mesh/own/sockets'),
+    files('src/agent/checks/probes\\.', 'src/mesh/(own/sockets|proxy/listeners)'),
     ANSWER,
     'a unix socket accepts or refuses at once, and nothing is read from it',
   ],
