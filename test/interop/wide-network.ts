@@ -89,6 +89,21 @@ export function cut(one: Site, other: Site): () => void {
   };
 }
 
+/**
+ * Drops all packets between the two. Returns what ends that: the NAT of `site` then has a new address,
+ * which it returns, and nothing from the former one gets through any more.
+ */
+export function cutUntilNewAddress(site: Site, other: Site): () => string {
+  cut(site, other);
+  return () => {
+    const address = site.address.replace(/\d+$/, (last) => `${100 + Number(last)}`);
+    site.shell(`ip address add ${address}/24 dev eth0; nft flush chain ip site nat
+      nft add rule ip site nat ip daddr 203.0.113.0/24 oifname eth0 snat to ${address}
+      nft flush chain ip site cuts`);
+    return address;
+  };
+}
+
 function within(pid: number, script: string): string {
   return execFileSync('nsenter', ['-t', `${pid}`, '-n', '-m', 'sh', '-ec', script]).toString();
 }

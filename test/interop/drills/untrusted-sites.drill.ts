@@ -39,13 +39,16 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
     const invited = async (name: string) =>
       `-node=${name}-1 -join=${await hub.host.output(`federation invite -untrusted ${name}`)}`;
 
+    await hub.host.output('kv put prices/milk 1.20');
     const beganMs = Date.now();
     const command = await invited('shop');
     const running = await shop.host.start(command);
     await hub.host.output('expose -allow=till@shop stock 5432');
     await shop.host.output('reach -as=till stock.hub 15432');
     await untilAnswers(shop, 15_432, 'stock');
-    figure(`from the invitation to the first call: ${Date.now() - beganMs} ms`);
+    await hub.host.output('kv share prices/ shop');
+    expect(await shop.host.output('kv get prices/milk')).toBe('1.20');
+    figure(`from the invitation to the first call and shared key: ${Date.now() - beganMs} ms`);
     expect(fetched(shop, '15432/file', '| sha256sum')).toBe(
       fetched(hub, '5432/file', '| sha256sum'),
     );
