@@ -99,6 +99,8 @@ export interface Bus {
    * function that ends it.
    */
   observe(observer: (letter: Envelope) => void): () => void;
+  /** Shows the observers a message that was delivered within a child process. */
+  show(letter: Envelope): void;
   readonly deadLetters: DeadLetters;
   /** Number of messages that were sent and not delivered yet. */
   readonly queued: number;
@@ -199,6 +201,10 @@ class QueueBus implements Bus {
   observe(observer: (letter: Envelope) => void): () => void {
     this.#observers.add(observer);
     return () => void this.#observers.delete(observer);
+  }
+
+  show(letter: Envelope): void {
+    for (const observer of this.#observers) observer(letter);
   }
 
   #enqueue(letter: Envelope): void {

@@ -36,6 +36,8 @@ import { fsmMachine } from './fsm.ts';
 import { admissionMachine } from './gateway/admission.ts';
 import { gatewayMachine } from './gateway/gateway.ts';
 import { gatewayRegistrationMachine } from './gateway/gateway-registration.ts';
+import { gatewayRunnerMachine } from './gateway/gateway-runner.ts';
+import { ownGatewayMachine } from './gateway/own-gateway.ts';
 import { pathMachine } from './gateway/path.ts';
 import { pathsMachine } from './gateway/paths.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
@@ -164,6 +166,8 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   federationAntiEntropyMachine,
   federationPrunerMachine,
   federationPusherMachine,
+  ownGatewayMachine,
+  gatewayRunnerMachine,
   gatewayMachine,
   proxyWatchMachine,
   gatewayRegistrationMachine,

@@ -11,8 +11,6 @@
 import { fromCallback, setup } from 'xstate';
 import type { ProcessLook } from '../src/world/child-processes.ts';
 
-/** How long a process may take to close its connections when the agent stops. */
-export const STOP_LIMIT_MS = 1_000;
 const LOOK_MS = 500;
 /** The pause before a replacement; the longer one if the last process never came to answer. */
 const PAUSE_MS = 100;
@@ -35,6 +33,8 @@ export interface ChildProcessInput {
   readonly memoryBytesMax: number;
   /** It is ended after so many pings in a row without work; `null`: never. */
   readonly unusedPingsMax: number | null;
+  /** How long it may take to close its connections when the agent stops. */
+  readonly stopLimitMs: number;
 }
 
 /** What the looks have shown since the last answer. */
@@ -126,7 +126,7 @@ const childProcess = setup({
   },
   delays: {
     pingInterval: ({ context }) => context.pingMs,
-    stopLimit: STOP_LIMIT_MS,
+    stopLimit: ({ context }) => context.stopLimitMs,
     lookInterval: LOOK_MS,
     pause: ({ context }) => (context.hasAnswered ? PAUSE_MS : FAILED_START_PAUSE_MS),
   },
@@ -250,7 +250,7 @@ export const childProcessMachine = childProcess.createMachine({
       },
     },
     stopping: {
-      description: 'The agent stops, and the actors of the process have a second to end in order.',
+      description: 'The agent stops, and the actors of the process have a moment to end in order.',
       entry: 'askToStop',
       on: { 'process.ended': 'stopped' },
       after: { stopLimit: 'stopped' },

@@ -15,6 +15,7 @@ import type { GatewayMessages } from './routes/gateway.ts';
 import type { GossipMessages } from './routes/gossip.ts';
 import type { HttpMessages } from './routes/http.ts';
 import type { NodeMessages } from './routes/node.ts';
+import type { OwnGatewayMessages } from './routes/own-gateway.ts';
 import type { PeeringMessages } from './routes/peering.ts';
 import type { ProgramMessages } from './routes/programs.ts';
 import type { RaftMessages } from './routes/raft.ts';
@@ -35,6 +36,7 @@ export interface Messages
     GossipMessages,
     HttpMessages,
     NodeMessages,
+    OwnGatewayMessages,
     PeeringMessages,
     ProgramMessages,
     RaftMessages,
@@ -59,6 +61,8 @@ export const STATE_REPORTS: ReadonlySet<string> = new Set([
   'contact.changed',
   'coordinates.changed',
   'gateway-snapshot.changed',
+  'gateway.open',
+  'gateway.wanted',
   'gateways.changed',
   'gateways.ready',
   'lan-members.changed',

@@ -83,6 +83,7 @@ const messages: { readonly [Type in MessageType]?: readonly PathIn<Messages[Type
   'configuration.change': ['change.kind', 'change.address'],
   'contact.changed': ['isCutOff'],
   'datacenter.recovered': ['datacenter'],
+  'gateway.failed': ['reason'],
   'gateway.opened': ['endpoints.*.address', 'endpoints.*.port'],
   'gateway.unreachable': ['address', 'error'],
   'gateways.changed': under('choices', CHOICES),

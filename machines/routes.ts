@@ -12,6 +12,7 @@ import { GATEWAY_ROUTES } from './routes/gateway.ts';
 import { GOSSIP_ROUTES } from './routes/gossip.ts';
 import { HTTP_ROUTES } from './routes/http.ts';
 import { NODE_ROUTES } from './routes/node.ts';
+import { OWN_GATEWAY_ROUTES } from './routes/own-gateway.ts';
 import { PEERING_ROUTES } from './routes/peering.ts';
 import { PROGRAM_ROUTES } from './routes/programs.ts';
 import { RAFT_ROUTES } from './routes/raft.ts';
@@ -39,6 +40,7 @@ export const ROUTES = [
   ...PEERING_ROUTES,
   ...SITE_ROUTES,
   ...GATEWAY_ROUTES,
+  ...OWN_GATEWAY_ROUTES,
   ...HTTP_ROUTES,
   ...CHECKS_ROUTES,
   ...PROGRAM_ROUTES,

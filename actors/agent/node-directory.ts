@@ -69,7 +69,10 @@ class DirectoryWriter {
     this.#node = node;
     this.#files = new NodeFolder(base.world.disk, node.files.folder);
     const publish = base.own('storedNode');
-    this.#publish = (stored) => publish(new Concealed(stored));
+    this.#publish = (stored) => {
+      publish(new Concealed(stored));
+      base.bus.postFor('node-directory').send('own-gateway', { type: 'node.stored' });
+    };
   }
 
   async file(change: FileChange): Promise<void> {

@@ -12,6 +12,7 @@ export function tlsMaterialSpec({ tls, bus }: Pick<Foundation, 'tls' | 'bus'>): 
   const use = (material: TlsMaterial): void => {
     tls.update(material);
     post.send('directory-upkeep', { type: 'certificates.changed' });
+    post.send('own-gateway', { type: 'certificates.changed' });
   };
   const logic = tlsMaterialMachine.provide({
     actions: {

@@ -37,7 +37,7 @@ export function latestNode(opened: ManagedNode, views: AgentViews): ManagedNode 
   };
 }
 
-/** Lets the gateway in this process store that its host is a second copy of the datacenter. */
+/** Lets the node's gateway store that its host is a second copy of the datacenter. */
 export function accuserStore(bus: Bus): (accuser: string | undefined) => Promise<unknown> {
   const post = bus.postFor('own-host');
   return (refusedAsCopyBy) => {

@@ -18,10 +18,10 @@ import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
 
 /**
- * Lets a gateway in the agent's process use the agent's certificate, and refuse the same hosts as
- * the server's RPC port.
+ * A server's tunnels to its local gateways use the agent's certificate, and refuse the same hosts as
+ * its RPC port.
  */
-export function tunnelTrust({
+function tunnelTrust({
   plan: { datacenter },
   tls,
   fsm,

@@ -1,10 +1,8 @@
 /** Keeps expelled nodes out of the TLS connections between agents, in both directions. */
 
-import { X509Certificate } from 'node:crypto';
-import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
-import { certificateRefusal, type MemberCheckInput } from '../../src/federation/members/check.ts';
+import { type MemberCheckInput, peerRefusal } from '../../src/federation/members/check.ts';
 import {
   expulsionsIn,
   memberWithKey,
@@ -12,6 +10,7 @@ import {
 } from '../../src/federation/members/records.ts';
 import { caRoots } from '../../src/state/store/index.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
+import type { StoreReader } from '../../src/state/store/view.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { TlsError } from '../../src/world/errors.ts';
 import type { Network, PeerCertificate } from '../../src/world/world.ts';
@@ -25,24 +24,29 @@ export function peerCheck(
   managed: ManagedNode | undefined,
   store: StoreSource | undefined,
 ): PeerCheck {
-  const signsForAgents = plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled;
   return (peer) => {
-    const view = store?.view();
-    const stored = view === undefined ? [] : expulsionsIn(view);
-    const expulsions = mergedExpulsions(managed?.record.expulsions ?? [], stored);
-    if (peer?.der === undefined || expulsions.length === 0) return undefined;
-    const roots = view && signsForAgents ? caRoots(view).result : [];
-    const facts: MemberCheckInput = {
-      expulsions,
-      trusted: tls.configuredCaPem(),
-      ofMesh: roots.flatMap((root) => [root.RootCert, ...(root.IntermediateCerts ?? [])]),
-      isClient: (spki) => view !== undefined && memberWithKey(view, spki)?.role === 'client',
-    };
-    try {
-      return certificateRefusal(new X509Certificate(peer.der), facts);
-    } catch (error) {
-      return `the certificate cannot be checked: ${textOf(error)}`;
-    }
+    const facts = memberFacts(plan, tls, managed, store?.view());
+    return facts && peerRefusal(peer?.der, facts);
+  };
+}
+
+/** What certificates are checked against; `undefined` as long as no node was expelled. */
+export function memberFacts(
+  plan: AgentPlan,
+  tls: TlsConfigurator,
+  managed: ManagedNode | undefined,
+  view: StoreReader | undefined,
+): MemberCheckInput | undefined {
+  const stored = view === undefined ? [] : expulsionsIn(view);
+  const expulsions = mergedExpulsions(managed?.record.expulsions ?? [], stored);
+  if (expulsions.length === 0) return undefined;
+  const signsForAgents = plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled;
+  const roots = view && signsForAgents ? caRoots(view).result : [];
+  return {
+    expulsions,
+    trusted: tls.configuredCaPem(),
+    ofMesh: roots.flatMap((root) => [root.RootCert, ...(root.IntermediateCerts ?? [])]),
+    isClient: (spki) => view !== undefined && memberWithKey(view, spki)?.role === 'client',
   };
 }
 

@@ -5,6 +5,7 @@
  */
 
 import type { AgentEnding } from '../../machines/agent/agent.ts';
+import type { GatewayState } from '../../machines/gateway/own-gateway.ts';
 import { nodeIdOf } from '../../src/agent/identity.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import type { Recordings } from '../../src/agent/recording/flight-recorder.ts';
@@ -15,7 +16,6 @@ import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { ownHost } from '../../src/federation/paths/own-host.ts';
-import type { TunnelTrust } from '../../src/federation/paths/tunnel.ts';
 import { Warnings } from '../../src/federation/status/warnings.ts';
 import { RUN_BYTES } from '../../src/model/cluster/release.ts';
 import { isLoopback } from '../../src/model/ip.ts';
@@ -41,6 +41,7 @@ import { awaitFirstCertificate } from '../agent/auto-encrypt.ts';
 import { shortageReport } from '../agent/descriptor-shortage.ts';
 import { ownTokens } from '../agent/own-tokens.ts';
 import { type Bus, createBus } from '../bus.ts';
+import { type OwnGatewayDeps, ownGatewaySpec } from '../gateway/own-gateway.ts';
 import type { Inspector } from '../inspector.ts';
 import { childProcessSpec } from '../processes/child-process.ts';
 import { programsInChild } from '../processes/programs.ts';
@@ -51,7 +52,6 @@ import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
 import { auditStream, serverHistory } from './history-parts.ts';
 import { accuserStore, latestNode } from './managed-parts.ts';
-import { tunnelTrust } from './path-parts.ts';
 import { checkedNetwork, peerCheck } from './peer-checks.ts';
 import { agentTree, namesIn } from './tree.ts';
 import { INITIAL_VIEWS } from './views.ts';
@@ -69,6 +69,8 @@ export interface StartRequest {
   readonly readWith?: ReadWith;
   /** The directory of a node that `start` has set up: it renews its certificate, and may invite. */
   readonly managed?: ManagedNode | undefined;
+  /** For a server of `start` with a gateway: the client with which that calls this agent's API. */
+  readonly gatewayClient?: OwnGatewayDeps['client'] | undefined;
   /** Loopback address of the inspector; absent: it is not started. */
   readonly inspectAt?: Endpoint;
   /** What an inspector has recorded before the agent's start. */
@@ -85,12 +87,11 @@ export interface RunningAgent {
   readonly bus: Bus;
   readonly root: Root;
   readonly inspector: Inspector | undefined;
-  /** For a gateway in the same process, which is recorded with the agent. */
   readonly capture: Capture | undefined;
   /** The context of the HTTP API; it exists without a listener too. */
   readonly context: HttpContext;
-  /** For a gateway in the same process. */
-  readonly tunnelTrust: TunnelTrust;
+  /** Whether the gateway of `start` listens. */
+  readonly gateway: () => GatewayState;
   /**
    * Resolves with the reason when the tree has ended; rejects with a failure that the supervisors
    * could not contain.
@@ -146,6 +147,12 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   // The process for programs outlasts all that need it; the sidecars end before their agent's API.
   const agent = [childProcessSpec('programs', around), ...parts.agent];
   const listeners = [...parts.listeners, childProcessSpec('sidecars', around)];
+  const [{ host, fsm }, client] = [base, given.gatewayClient];
+  if (client && host && fsm) {
+    // The gateway is told to stop first, and its process ends last, so it drains meanwhile.
+    agent.unshift(childProcessSpec('gateway', around));
+    listeners.push(ownGatewaySpec(base, { host, client, store: fsm.store }));
+  }
   const tree = agentTree({ ...parts, agent, listeners }, base);
   for (const id of namesIn(tree.children)) housed.add(id);
   inspector ??= await openInspector(request);
@@ -168,7 +175,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     capture,
     context,
     ended,
-    tunnelTrust: tunnelTrust(base),
+    gateway: () => base.views.gateway,
   };
 }
 

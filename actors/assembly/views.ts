@@ -1,5 +1,6 @@
 /** What the actors of an agent publish for synchronous reads, by owner. */
 
+import type { GatewayState } from '../../machines/gateway/own-gateway.ts';
 import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
 import type { Concealed } from '../../src/base/concealed.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -36,6 +37,8 @@ export interface AgentViews {
   readonly local: LocalView;
   /** `own-sidecars`: by the IDs of their registrations. */
   readonly sidecars: ReadonlyMap<string, SidecarState>;
+  /** `own-gateway`: whether the gateway of `start` listens. */
+  readonly gateway: GatewayState;
   /** `dns-token`: empty until the servers have sent one. */
   readonly dnsToken: string;
   /** `links`: the links to other datacenters. */
@@ -84,6 +87,7 @@ export const INITIAL_VIEWS: AgentViews = {
   storedNode: undefined,
   local: EMPTY_LOCAL_VIEW,
   sidecars: new Map(),
+  gateway: { kind: 'closed' },
   dnsToken: '',
   links: new Map(),
   paths: NO_PATHS,

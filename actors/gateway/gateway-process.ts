@@ -1,7 +1,7 @@
 /**
  * Starts the built-in gateway: the gateway itself, the watch of its routes, and its registration,
  * under one supervisor. `connect gateway` runs this in a process of its own, and `mobius start`
- * beside the server.
+ * in a child process of the server (`gateway-runner.ts`).
  */
 
 import type { InspectionEvent } from 'xstate';
@@ -61,8 +61,6 @@ export interface GatewayProcessDeps {
 
 export interface GatewayProcess extends Root {
   readonly counters: () => GatewayCounters;
-  /** Whether all its listeners are open. */
-  readonly listens: () => boolean;
   readonly paths: () => Pick<Paths, 'reportOf' | 'tunnels' | 'limits'> | undefined;
 }
 
@@ -148,5 +146,5 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     agent.report({ ...reporter, Calls }),
   );
   root.ended.then(stopReports, stopReports);
-  return { ...root, counters: gateway.counters, paths: gateway.paths, listens: gateway.listens };
+  return { ...root, counters: gateway.counters, paths: gateway.paths };
 }

@@ -68,7 +68,6 @@ export function createGatewayActor(deps: GatewayDeps): {
   readonly counters: () => GatewayCounters;
   readonly traffic: Pick<TrafficCounts, 'all'>;
   readonly paths: () => Paths | undefined;
-  readonly listens: () => boolean;
 } {
   const { world, log } = deps;
   const services = new ServiceRoutes(deps.mesh, world.clock);
@@ -170,7 +169,6 @@ export function createGatewayActor(deps: GatewayDeps): {
     traffic: services.traffic,
     counters: () => proxy.counters,
     paths: () => paths,
-    listens: () => listeners.length > 0,
   };
 }
 

@@ -11,7 +11,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { ACL_NOT_FOUND } from '../../src/acl/errors.ts';
 import type { LocalView } from '../../src/agent/local/definitions.ts';
 import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
-import { textOf, toError } from '../../src/base/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { fetchHostToken } from '../../src/mesh/own/access.ts';
 import {
@@ -25,7 +25,8 @@ import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
-import { answer, refuse } from '../replies.ts';
+import { OpenCalls } from '../processes/api-calls.ts';
+import { refuse } from '../replies.ts';
 
 /** A host without a permit asks for a token no more often. */
 const RENEWAL_PAUSE_MS = 2_000;
@@ -63,8 +64,7 @@ class SidecarPool {
   readonly #warn: LimitedWarnings;
   /** By `keyOf`. */
   readonly #running = new Map<string, Running>();
-  /** The requests of sidecars that are not answered yet. */
-  readonly #calls = new Map<number, AbortController>();
+  readonly #calls = new OpenCalls();
   /** The keys that the runner was last told, as JSON. An agent without sidecars tells it nothing. */
   #told = '[]';
 
@@ -99,8 +99,7 @@ class SidecarPool {
 
   /** No sidecar listens any more, and none waits for its answers. */
   forgetProcess(): void {
-    for (const call of this.#calls.values()) call.abort();
-    this.#calls.clear();
+    this.#calls.cancelAll();
     for (const running of this.#running.values()) running.state = 'no certificate';
     this.#publishStates();
   }
@@ -125,25 +124,14 @@ class SidecarPool {
     post.send('checks', { type: 'local-proxy.listens', id: running.sidecar.ID });
   }
 
-  serve({ key, call, request, reply }: Message<'sidecar.ask'>): void {
-    const running = this.#running.get(key);
-    if (running === undefined) {
-      refuse(reply, new Error('the sidecar was removed'));
-      return;
-    }
-    const stop = new AbortController();
-    this.#calls.set(call, stop);
-    this.#ask(running, { signal: stop.signal, ...request })
-      // The next process counts its calls from 1 again.
-      .finally(() => this.#calls.get(call) === stop && this.#calls.delete(call))
-      .then(
-        (answered) => answer(reply, answered),
-        (error) => refuse(reply, toError(error)),
-      );
+  serve(question: Message<'sidecar.ask'>): void {
+    const running = this.#running.get(question.key);
+    if (running === undefined) refuse(question.reply, new Error('the sidecar was removed'));
+    else this.#calls.serve(question, (request) => this.#ask(running, request));
   }
 
   cancel(call: number): void {
-    this.#calls.get(call)?.abort();
+    this.#calls.cancel(call);
   }
 
   #keys(): string {

@@ -11,22 +11,14 @@ import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
-import {
-  type HttpAnswer,
-  type HttpRequest,
-  UnexpectedStatusError,
-} from '../../src/wire/http/client.ts';
+import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
 import { dialedLocally } from '../../src/world/local-dials.ts';
 import { soon } from '../../src/world/microtask.ts';
 import type { Network } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { askAgent, type CallMessages } from '../processes/api-calls.ts';
 import type { ChildDeps } from '../processes/kinds.ts';
 import { createConnectProxyActor } from './connect-proxy.ts';
-
-/** For a request without a limit of its own. No blocking query waits longer than ten minutes. */
-const REQUEST_LIMIT_MS = 900_000;
-/** The agent applies a request's own limit, and may repeat the request with a new token. */
-const SLACK_MS = 60_000;
 
 type Wanted = Message<'sidecars.wanted'>;
 /** XState reports the end of each sidecar to this actor. */
@@ -117,21 +109,12 @@ class SidecarRunner {
     this.#post.send('own-sidecars', { type: 'sidecar.changed', key, state });
   }
 
-  async #ask(key: string, { signal, token: _, ...request }: HttpRequest): Promise<HttpAnswer> {
-    if (signal?.aborted) throw new Error('the request was cancelled');
-    const call = ++this.#lastCall;
-    const cancel = (): void => this.#post.send('own-sidecars', { type: 'sidecar.cancel', call });
-    signal?.addEventListener('abort', cancel, { once: true });
-    const timeoutMs = (request.timeoutMs ?? REQUEST_LIMIT_MS) + SLACK_MS;
-    try {
-      const question = { type: 'sidecar.ask', key, call, request } as const;
-      return await this.#post.ask('own-sidecars', question, { timeoutMs });
-    } catch (error) {
-      // An error loses its class between processes, and the sidecar tells refusals by it.
-      const { name, status = 0, body = '' } = error as Partial<UnexpectedStatusError>;
-      throw name === 'UnexpectedStatusError' ? new UnexpectedStatusError(status, body) : error;
-    } finally {
-      signal?.removeEventListener('abort', cancel);
-    }
+  #ask(key: string, request: HttpRequest): Promise<HttpAnswer> {
+    const post = this.#post;
+    const messages: CallMessages = {
+      ask: (call, limit) => post.ask('own-sidecars', { type: 'sidecar.ask', key, ...call }, limit),
+      cancel: (call) => post.send('own-sidecars', { type: 'sidecar.cancel', call }),
+    };
+    return askAgent(messages, ++this.#lastCall, request);
   }
 }

@@ -5,8 +5,9 @@
  *
  *     message                      for an actor at the other end
  *     question → answer | refusal  the other end asks in the sender's name, with the same time limit
- *     ping → pong                  from the parent; the pong tells memory and, if wanted, the actors
+ *     ping → pong                  from the parent; the pong tells memory, gauges and changed actors
  *     stop → stopped               from the parent, which then kills the child
+ *     changed, delivered           states and messages within the child, for inspector and recorder
  *     log                          a line of the child, which the parent writes
  *
  * When too many bytes wait for the other end, questions are refused, and messages and lines are
@@ -17,12 +18,13 @@ import type { Reply } from '../../machines/reply.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
 import type { Channel } from '../../src/world/child-processes.ts';
 import type { Log, LogLine } from '../../src/world/log/log.ts';
+import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
 import type { Bus } from '../bus.ts';
 import type { AnyMessage, Envelope } from '../envelope.ts';
 import { objectOf } from '../handles.ts';
 import { answer, refuse } from '../replies.ts';
+import type { ActorReport } from './actor-list.ts';
 import { decodeData, encodeData } from './encoding.ts';
-import type { ActorReport } from './mirror.ts';
 
 const LENGTH_BYTES = 4;
 const FRAME_BYTES_MAX = 32 * 1024 * 1024;
@@ -31,7 +33,14 @@ const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 /** The frames that are not about messages. */
 export type Signal =
   | { readonly kind: 'ping'; readonly isInspected: boolean }
-  | { readonly kind: 'pong'; readonly memoryBytes: number; readonly actors: readonly ActorReport[] }
+  | {
+      readonly kind: 'pong';
+      readonly memoryBytes: number;
+      readonly gauges: readonly GaugeValue[];
+      readonly actors: readonly ActorReport[];
+    }
+  | { readonly kind: 'changed'; readonly actors: readonly ActorReport[] }
+  | { readonly kind: 'delivered'; readonly letter: Envelope }
   | { readonly kind: 'stop' }
   | { readonly kind: 'stopped' }
   | { readonly kind: 'log'; readonly line: LogLine };
@@ -95,7 +104,8 @@ export class Bridge {
 
   /** Throws if the signal is not data. */
   signal(signal: Signal): void {
-    if (signal.kind !== 'log' || !this.#isFull()) this.#write(signal);
+    const mayBeDropped = ['log', 'changed', 'delivered'].includes(signal.kind);
+    if (!mayBeDropped || !this.#isFull()) this.#write(signal);
   }
 
   /** Sends a message or question to its receiver at the other end. */

@@ -9,22 +9,21 @@ import {
   type ChildProcessEvent,
   type ChildProcessInput,
   childProcessMachine,
-  STOP_LIMIT_MS,
 } from '../../machines/child-process.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { UNKNOWN_LOOK } from '../../src/world/child-processes.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import type { Metrics } from '../../src/world/metrics/metrics.ts';
+import type { GaugeValue, Metrics } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { UndeliveredError } from '../bus.ts';
 import type { Envelope } from '../envelope.ts';
 import { refuse } from '../replies.ts';
+import type { Inspect } from './actor-list.ts';
 import { Connection, childrenOf } from './connection.ts';
 import { CHILD_KINDS, type ChildDeps, type KindName, runsIn } from './kinds.ts';
-import type { Inspect } from './mirror.ts';
 import { ProcessLostError } from './process-lost.ts';
 
 /** Messages that may wait for a process to be started; further ones are refused. */
@@ -35,7 +34,7 @@ const SAME_PROCESS_PING_MS = 60_000;
 
 export interface ChildProcessDeps extends ChildDeps {
   readonly world: World;
-  readonly metrics: Pick<Metrics, 'gauge' | 'count'>;
+  readonly metrics: Pick<Metrics, 'gauge' | 'gauges' | 'count'>;
   /** Returns `undefined` if no inspector runs. */
   readonly inspect: () => Inspect | undefined;
   readonly capture?: Capture | undefined;
@@ -45,6 +44,7 @@ export function childProcessSpec(kind: KindName, deps: ChildProcessDeps): ChildS
   const id = `process.${kind}`;
   const keeper = new ProcessKeeper(kind, deps, deps.log.child(id));
   deps.metrics.gauge('child_process.memory_bytes', () => keeper.memoryBytes(), { kind });
+  deps.metrics.gauges(() => keeper.gauges());
   const logic = childProcessMachine.provide({
     actors: { upkeep: fromCallback(({ self }) => keeper.serve(self._parent as AnyActorRef)) },
     actions: {
@@ -56,10 +56,10 @@ export function childProcessSpec(kind: KindName, deps: ChildProcessDeps): ChildS
       reportLoss: (_, { reason }) => keeper.reportLoss(reason),
     },
   });
-  const { memoryBytesMax, unusedPingsMax } = CHILD_KINDS[kind];
+  const { memoryBytesMax, unusedPingsMax, stopLimitMs } = CHILD_KINDS[kind];
   const pingMs = deps.world.children === undefined ? SAME_PROCESS_PING_MS : PING_MS;
-  const input: ChildProcessInput = { memoryBytesMax, unusedPingsMax, pingMs };
-  return child(id, logic, { input, shutdownMs: 2 * STOP_LIMIT_MS });
+  const input: ChildProcessInput = { memoryBytesMax, unusedPingsMax, stopLimitMs, pingMs };
+  return child(id, logic, { input, shutdownMs: 2 * stopLimitMs });
 }
 
 class ProcessKeeper {
@@ -116,6 +116,10 @@ class ProcessKeeper {
   /** `null` while there is no process. */
   memoryBytes(): number | null {
     return this.#connection?.memoryBytes ?? null;
+  }
+
+  gauges(): readonly GaugeValue[] {
+    return this.#connection?.gauges ?? [];
   }
 
   reportLoss(reason: string): void {

@@ -7,11 +7,18 @@ import type { SupervisorInput } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { Channel } from '../../src/world/child-processes.ts';
 import { createLog, type LogLine } from '../../src/world/log/log.ts';
+import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
 import { createBus } from '../bus.ts';
 import { createSupervisorActor, startRoot } from '../supervisor.ts';
+import { ActorList, recordedLetter } from './actor-list.ts';
 import { Bridge } from './bridge.ts';
-import { type ChildSpecs, type ChildWorld, type KindName, runsIn } from './kinds.ts';
-import { ActorList } from './mirror.ts';
+import {
+  type ChildSpecs,
+  type ChildWorld,
+  type InsideDeps,
+  type KindName,
+  runsIn,
+} from './kinds.ts';
 
 export interface ChildSurroundings {
   readonly world: ChildWorld;
@@ -27,7 +34,15 @@ export function startChildTree(kind: KindName, around: ChildSurroundings): () =>
   const { world, channel, failed } = around;
   const log = createLog((line) => sendLine(bridge, line));
   const bus = createBus({ clock: world.clock, log: log.child('bus') });
-  const all = new ActorList();
+  const all = new ActorList((actors) => bridge.signal({ kind: 'changed', actors }));
+  const families: (() => readonly GaugeValue[])[] = [];
+  const reports: InsideDeps['reports'] = {
+    gauges: (read) => void families.push(read),
+    below: (parent) => all.inspectorBelow(parent),
+    delivered: (letter) => {
+      if (all.isWatched) bridge.signal({ kind: 'delivered', letter: recordedLetter(letter) });
+    },
+  };
   const bridge: Bridge = new Bridge({
     channel,
     bus,
@@ -35,9 +50,10 @@ export function startChildTree(kind: KindName, around: ChildSurroundings): () =>
     broken: failed,
     signalled: (signal) => {
       if (signal.kind === 'ping') {
-        all.sweep();
-        const actors = signal.isInspected ? all.reports() : [];
-        bridge.signal({ kind: 'pong', memoryBytes: around.memoryBytes(), actors });
+        all.isWatched = signal.isInspected;
+        const [memoryBytes, actors] = [around.memoryBytes(), all.sweep()];
+        const gauges = families.flatMap((read) => read());
+        bridge.signal({ kind: 'pong', memoryBytes, gauges, actors });
       } else if (signal.kind === 'stop') {
         // The actors close their connections in the next turn of the event loop.
         const stopped = () => world.clock.setTimeout(() => bridge.signal({ kind: 'stopped' }), 1);
@@ -54,7 +70,7 @@ export function startChildTree(kind: KindName, around: ChildSurroundings): () =>
     intensity: 5,
     periodMs: 10_000,
     backoffMs: [100, 2_000],
-    children: around.specs({ world, bus, log }),
+    children: around.specs({ world, bus, log, reports }),
   };
   const logic = createSupervisorActor({ log, bus });
   const root = startRoot({
@@ -63,7 +79,7 @@ export function startChildTree(kind: KindName, around: ChildSurroundings): () =>
     name: `supervisor.${kind}`,
     clock: world.clock,
     bus,
-    inspect: all.inspect,
+    inspect: all.inspectorBelow(undefined),
   });
   root.ended.catch(failed);
   return () => {

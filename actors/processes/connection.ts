@@ -5,13 +5,15 @@ import type { ChildProcessEvent } from '../../machines/child-process.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import type { ChildProcesses, ProcessLook, RunningChild } from '../../src/world/child-processes.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import type { Bus } from '../bus.ts';
 import { captureEvent } from '../captured-actors.ts';
 import type { Envelope } from '../envelope.ts';
+import type { Inspect } from './actor-list.ts';
 import { Bridge, type Signal } from './bridge.ts';
 import { CHILD_KINDS, type KindName } from './kinds.ts';
-import { type Inspect, Mirror } from './mirror.ts';
+import { Mirror } from './mirror.ts';
 import { childrenInThisProcess } from './same-process.ts';
 
 export interface ConnectionDeps {
@@ -35,6 +37,7 @@ export class Connection {
   readonly pid: number;
   /** As of its last pong; `null` before the first. */
   memoryBytes: number | null = null;
+  gauges: readonly GaugeValue[] = [];
   readonly #deps: ConnectionDeps;
   readonly #child: RunningChild;
   readonly #bridge: Bridge;
@@ -82,19 +85,22 @@ export class Connection {
   close(error: Error): void {
     this.#child.kill();
     this.#bridge.close(error);
-    for (const mirror of this.#mirrors) mirror.show([]);
+    for (const mirror of this.#mirrors) mirror.close();
   }
 
   #read(signal: Signal): void {
-    const { log, tell } = this.#deps;
+    const { log, bus, tell } = this.#deps;
     if (signal.kind === 'log') {
       const { level, actor, text, fields } = signal.line;
       (actor === '' ? log : log.child(actor))[level](text, fields);
     } else if (signal.kind === 'stopped') tell({ type: 'process.ended', reason: 'has stopped' });
+    else if (signal.kind === 'delivered') bus.show(signal.letter);
+    else if (signal.kind === 'changed') for (const one of this.#mirrors) one.show(signal.actors);
     else if (signal.kind === 'pong') {
       const isUnused = !this.#wasUsed && this.#bridge.openQuestions === 0;
       this.#wasUsed = false;
       this.memoryBytes = signal.memoryBytes;
+      this.gauges = signal.gauges;
       for (const mirror of this.#mirrors) mirror.show(signal.actors);
       tell({ type: 'process.answered', memoryBytes: signal.memoryBytes, isUnused });
     }

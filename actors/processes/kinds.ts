@@ -1,16 +1,23 @@
 /** The kinds of child processes that an agent may have: the actors of each, and its limits. */
 
+import type { AnyActorRef } from 'xstate';
 import type { ChildProcessInput } from '../../machines/child-process.ts';
 import type { ActorName, Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import type { Bus } from '../bus.ts';
+import type { Envelope } from '../envelope.ts';
+import type { Inspect } from './actor-list.ts';
 
 const MIB = 1024 * 1024;
 
 /** The part of a world that the kinds need. */
-export type ChildWorld = Pick<World, 'clock' | 'network' | 'programs' | 'random'>;
+export type ChildWorld = Pick<
+  World,
+  'clock' | 'network' | 'programs' | 'random' | 'disk' | 'proxies'
+>;
 
 /** What the actors in a child process have. Everything else must come in a message. */
 export interface ChildDeps {
@@ -19,8 +26,22 @@ export interface ChildDeps {
   readonly log: Log;
 }
 
+/** How a child adds to what its parent shows of the node. */
+interface ChildReports {
+  /** The gauges become the parent's, as of the last ping. */
+  gauges(read: () => readonly GaugeValue[]): void;
+  /** For a further system of actors, whose root is shown below `parent`. */
+  below(parent: AnyActorRef): Inspect;
+  /** For the messages within such a system. */
+  delivered(letter: Envelope): void;
+}
+
+export interface InsideDeps extends ChildDeps {
+  readonly reports: ChildReports;
+}
+
 /** The children of the supervisor in a child process. */
-export type ChildSpecs = (deps: ChildDeps) => readonly ChildSpec[];
+export type ChildSpecs = (deps: InsideDeps) => readonly ChildSpec[];
 
 interface ChildKind extends Omit<ChildProcessInput, 'pingMs'> {
   /** The names in the route table whose messages go to this process. */
@@ -37,6 +58,7 @@ export const CHILD_KINDS = {
     memoryBytesMax: 512 * MIB,
     // Five minutes: the usual intervals of checks are shorter, so these keep their process.
     unusedPingsMax: 300,
+    stopLimitMs: 1_000,
     // Its only users wait for answers, and get refusals.
     lost: (_: Post<'child-process'>) => {},
   },
@@ -46,7 +68,17 @@ export const CHILD_KINDS = {
     memoryBytesMax: 2048 * MIB,
     // A sidecar always has a blocking query open, so only a process without sidecars is unused.
     unusedPingsMax: 300,
+    stopLimitMs: 1_000,
     lost: (post: Post<'child-process'>) => post.send('own-sidecars', { type: 'process.lost' }),
+  },
+  gateway: {
+    actors: ['gateway-runner'],
+    heapBytesMax: 1024 * MIB,
+    memoryBytesMax: 4096 * MIB,
+    unusedPingsMax: null,
+    // Its connections have a second, and the rest are reset after that.
+    stopLimitMs: 3_000,
+    lost: (post: Post<'child-process'>) => post.send('own-gateway', { type: 'process.lost' }),
   },
 } as const satisfies Readonly<Record<string, ChildKind>>;
 

@@ -1,62 +1,31 @@
 /**
- * Shows the actors of a child process to the inspector and the flight recorder of its parent. With
- * each pong the child reports its actors and their states, and the parent keeps a stand-in for
- * each, below the node of that process. Contexts stay in the child.
+ * Shows the actors of a child process to the inspector and the flight recorder of its parent. The
+ * child reports their changes (`actor-list.ts`), and the parent keeps a stand-in for each actor,
+ * below the node of that process.
  */
 
-import { type AnyActorRef, type InspectionEvent, StateMachine, type StateValue } from 'xstate';
+import type { AnyActorRef } from 'xstate';
+import { sameValue } from '../../src/base/same-value.ts';
+import type { ActorReport, Inspect } from './actor-list.ts';
 
-export type Inspect = (event: InspectionEvent) => void;
-
-export interface ActorReport {
-  readonly id: string;
-  readonly systemId: string | undefined;
-  readonly sessionId: string;
-  readonly parentSessionId: string | undefined;
-  /** The ID of its machine, if it has one. */
-  readonly machine: string | undefined;
-  readonly value: StateValue | undefined;
-}
-
-type Reported = AnyActorRef & { readonly logic?: unknown; readonly systemId?: string };
-
-/** The actors of a child process, parents first. */
-export class ActorList {
-  readonly #actors = new Set<Reported>();
-
-  readonly inspect: Inspect = (event) => {
-    if (event.type === '@xstate.actor') this.#actors.add(event.actorRef as Reported);
-  };
-
-  /** Forgets the actors that have ended. */
-  sweep(): void {
-    for (const actor of this.#actors) {
-      if (actor.getSnapshot()?.status !== 'active') this.#actors.delete(actor);
-    }
-  }
-
-  reports(): readonly ActorReport[] {
-    return Array.from(this.#actors, (actor) => {
-      const { id, systemId, sessionId, logic, _parent: parent } = actor;
-      const machine = logic instanceof StateMachine ? logic.id : undefined;
-      const { value } = actor.getSnapshot();
-      return { id, systemId, sessionId, parentSessionId: parent?.sessionId, machine, value };
-    });
-  }
-}
+type Shown = Pick<ActorReport, 'status'> &
+  Partial<Pick<ActorReport, 'value' | 'context' | 'error'>>;
 
 interface StandIn {
   readonly actor: AnyActorRef;
-  readonly state: { snapshot: object; text: string };
+  readonly state: { snapshot: Shown };
 }
 
-const REPORTED = { type: 'process.answered' };
+/** The cause of a change that was found at a ping. */
+const REPORTED = 'process.answered';
 
 export class Mirror {
   readonly #node: AnyActorRef;
   readonly #name: string;
   readonly #inspect: Inspect;
   readonly #standIns = new Map<string, StandIn>();
+  /** The reports that have come before the charts were loaded. */
+  readonly #early: ActorReport[] = [];
   #logicOf: ((machine: string) => unknown) | undefined;
 
   /**
@@ -71,29 +40,45 @@ export class Mirror {
       this.#logicOf = (id) => (id === '' ? undefined : { id });
       return;
     }
-    // The inspector has loaded this already. Until it is here, reports are passed over.
+    // The inspector has loaded this already.
     void import('../../machines/all.ts').then(({ ALL_MACHINES }) => {
       this.#logicOf = (id) => ALL_MACHINES.find((machine) => machine.id === id);
+      this.show(this.#early.splice(0));
     });
   }
 
-  /** Actors that are not reported any more are shown as stopped. */
   show(reports: readonly ActorReport[]): void {
-    if (this.#logicOf === undefined) return;
-    const present = new Set(reports.map(({ sessionId }) => sessionId));
-    for (const [sessionId, standIn] of this.#standIns) {
-      if (present.has(sessionId)) continue;
-      this.#standIns.delete(sessionId);
-      this.#change(standIn, { ...standIn.state.snapshot, status: 'stopped' });
-    }
     for (const report of reports) {
-      const standIn = this.#standIns.get(report.sessionId) ?? this.#add(report);
-      this.#change(standIn, { status: 'active', value: report.value });
+      if (this.#logicOf === undefined) this.#early.push(report);
+      else this.#showOne(report);
     }
   }
 
+  /** Shows all actors as stopped. */
+  close(): void {
+    this.#early.length = 0;
+    for (const standIn of this.#standIns.values()) {
+      this.#change(standIn, { ...standIn.state.snapshot, status: 'stopped' }, 'process.ended');
+    }
+    this.#standIns.clear();
+  }
+
+  #showOne(report: ActorReport): void {
+    const { sessionId, status, value, context, error, cause } = report;
+    const known = this.#standIns.get(sessionId);
+    if (known === undefined && status !== 'active') return;
+    const standIn = known ?? this.#add(report);
+    if (status !== 'active') this.#standIns.delete(sessionId);
+    const before = standIn.state.snapshot;
+    // The recorder tells a change of state by the identity of the value.
+    const isSame = JSON.stringify(value) === JSON.stringify(before.value);
+    if (known && isSame && status === 'active' && sameValue(context, before.context)) return;
+    const snapshot = { status, value: isSame ? before.value : value, context, error };
+    this.#change(standIn, snapshot, cause || REPORTED);
+  }
+
   #add({ id, systemId, sessionId, parentSessionId = '', machine = '' }: ActorReport): StandIn {
-    const state = { snapshot: { status: 'active' }, text: '' };
+    const state = { snapshot: { status: 'active' } };
     const actor = {
       id,
       systemId,
@@ -107,15 +92,13 @@ export class Mirror {
     return { actor, state };
   }
 
-  #change({ actor, state }: StandIn, snapshot: object): void {
-    const text = JSON.stringify(snapshot);
-    if (text === state.text) return;
-    Object.assign(state, { snapshot, text });
+  #change({ actor, state }: StandIn, snapshot: Shown, cause: string): void {
+    state.snapshot = snapshot;
     this.#inspect({
       type: '@xstate.snapshot',
       actorRef: actor,
       rootId: rootOf(actor).sessionId,
-      event: REPORTED,
+      event: { type: cause },
       snapshot: actor.getSnapshot(),
     });
   }

@@ -11,6 +11,7 @@ import {
 } from '../../src/world/child-processes.ts';
 import { soon } from '../../src/world/microtask.ts';
 import type { World } from '../../src/world/world.ts';
+import { gatewayRunnerSpecs } from '../gateway/gateway-runner.ts';
 import { sidecarRunnerSpecs } from '../mesh/sidecar-runner.ts';
 import { startChildTree } from './child-tree.ts';
 import type { ChildSpecs, KindName } from './kinds.ts';
@@ -19,6 +20,7 @@ import { programRunnerSpecs } from './program-runner.ts';
 const SPECS: Readonly<Record<KindName, ChildSpecs>> = {
   programs: programRunnerSpecs,
   sidecars: sidecarRunnerSpecs,
+  gateway: gatewayRunnerSpecs,
 };
 
 export function childrenInThisProcess(world: World): ChildProcesses {

@@ -24,6 +24,8 @@ const messages: ReadonlySet<string> = new Set<MessageType>([
   'replication.succeeded',
   'local-check.feed',
   'local-check.fed',
+  'gateway.ask',
+  'gateway.cancel',
   'sidecar.ask',
   'sidecar.cancel',
 ]);

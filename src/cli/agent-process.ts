@@ -68,6 +68,7 @@ export interface AgentRun {
   /** Reads the configuration with settings from servers as defaults (`auto_config`). */
   readonly readWith?: StartRequest['readWith'];
   readonly managed?: StartRequest['managed'];
+  readonly gatewayClient?: StartRequest['gatewayClient'];
   readonly inspectAt: Endpoint | undefined;
   /** Called as soon as the agent serves requests. A rejection does not end the agent. */
   readonly started: (agent: RunningAgent) => void;
@@ -96,6 +97,7 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
       world,
       log,
       managed: run.managed,
+      gatewayClient: run.gatewayClient,
       planAccepted: run.planAccepted,
       recorder: surroundings.recorder,
       capture: flight?.capture,

@@ -11,6 +11,7 @@ const SPECS: Readonly<Record<KindName, () => Promise<ChildSpecs>>> = {
   programs: async () =>
     (await import('../../actors/processes/program-runner.ts')).programRunnerSpecs,
   sidecars: async () => (await import('../../actors/mesh/sidecar-runner.ts')).sidecarRunnerSpecs,
+  gateway: async () => (await import('../../actors/gateway/gateway-runner.ts')).gatewayRunnerSpecs,
 };
 
 /** The parent puts this text into its log. */

@@ -2,8 +2,10 @@
 
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
+import type { Message } from '../../machines/messages.ts';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { followedTrust } from '../../src/federation/paths/followed-trust.ts';
+import { reportedTrust, type TrustReport } from '../../src/federation/paths/trust-report.ts';
 import { UnexpectedStatusError } from '../../src/wire/http/client.ts';
 import { createMemoryLog, silentLog } from '../../src/world/log/log.ts';
 import type { TlsHandshake } from '../../src/world/world.ts';
@@ -23,6 +25,11 @@ test('it follows expulsions and removals through its agent', { timeout: 600_000 
   const scene = new MemberScene(1);
   const { simulation } = scene;
   const east = await scene.found('east-1', 'east');
+  let report: TrustReport = { problem: 'nothing was reported', isCopy: false };
+  east.agent?.bus.observe(({ message }) => {
+    if (message.type === 'gateway.wanted')
+      report = (message as Message<'gateway.wanted'>).trust.value;
+  });
   const second = await scene.add(east, 'server', 'east-2');
   const west = await scene.add(east, 'datacenter', 'west-1');
   await scene.untilRecorded(east, ['east-1', 'east-2']);
@@ -41,11 +48,20 @@ test('it follows expulsions and removals through its agent', { timeout: 600_000 
     [await scene.forged(second), 'east'],
     [await scene.identity(west), 'west'],
   ] as const;
-  const refusals = () => peers.map(([one, name]) => trust.refusal(shown(one.certPem), name) ?? '');
+  const refusals = (by = trust) =>
+    peers.map(([one, name]) => by.refusal(shown(one.certPem), name) ?? '');
+  // The gateway of `start` gets reports from its agent instead.
+  const ofStart = reportedTrust({
+    clock,
+    latest: () => report,
+    beganMs: 0,
+    noteCopy: async () => {},
+  });
   expect(refusals()).toEqual(peers.map(() => expect.stringContaining('waits for its agent')));
   await simulation.settle(trust.material());
   await simulation.run(SECOND_MS);
   expect(refusals()).toEqual(['', '', '', '']);
+  expect(refusals(ofStart)).toEqual(['', '', '', '']);
 
   await scene.expel(east, 'east-2');
   await simulation.run(SECOND_MS);
@@ -54,6 +70,7 @@ test('it follows expulsions and removals through its agent', { timeout: 600_000 
     expect.stringContaining('not that of a member'),
   ];
   expect(refusals()).toEqual(['', ...expelled, '']);
+  expect(refusals(ofStart)).toEqual(['', 'east-2 was expelled from east', expelled[1], '']);
 
   await scene.json(east, 'PUT', `${FEDERATION}/remove?name=west`);
   await east.until(
@@ -65,9 +82,7 @@ test('it follows expulsions and removals through its agent', { timeout: 600_000 
   const removed = expect.stringContaining('west was removed');
   expect(refusals()).toEqual(['', ...expelled, removed]);
   // The gateway within `start` also refuses a certificate that names no server.
-  expect(east.agent?.tunnelTrust.refusal({ alpn: null, servername: null }, 'west')).toEqual(
-    removed,
-  );
+  expect(ofStart.refusal({ alpn: null, servername: null }, 'west')).toEqual(removed);
 });
 
 test.each([

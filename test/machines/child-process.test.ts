@@ -8,7 +8,7 @@ import { did } from '../support/invariants.ts';
 import { modelTest } from '../support/model-test.ts';
 import { createStepper } from '../support/step.ts';
 
-const INPUT = { pingMs: 1_000, memoryBytesMax: 100, unusedPingsMax: 2 };
+const INPUT = { pingMs: 1_000, memoryBytesMax: 100, unusedPingsMax: 2, stopLimitMs: 1_000 };
 const NEEDED = { type: 'process.needed' };
 const ENDED = { type: 'process.ended', reason: 'was ended by SIGKILL' };
 const answered = (memoryBytes = 1, isUnused = false) => ({

@@ -11,7 +11,7 @@ it('a post accepts the messages of the route table, and no others', () => {
   post.send('raft', { type: 'reload.requested', signal: 'SIGHUP' });
   // @ts-expect-error the process may not send this message to the agent
   post.send('agent', { type: 'leadership.gained' });
-  expectTypeOf<Receivers<'process'>>().toEqualTypeOf<'agent' | 'reload'>();
+  expectTypeOf<Receivers<'process'>>().toEqualTypeOf<'agent' | 'reload' | 'own-gateway'>();
   expectTypeOf<Routed<'process', 'agent'>>().toEqualTypeOf<'shutdown.requested'>();
   expectTypeOf<Routed<'process', 'reload'>>().toEqualTypeOf<'reload.requested'>();
   expectTypeOf<AnswerTo<'members.leave'>>().toEqualTypeOf<null>();

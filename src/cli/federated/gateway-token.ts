@@ -3,14 +3,9 @@
  * when a rotation replaces the token.
  */
 
-import type { AgentClientOptions } from '../../federation/gateway/agent-client.ts';
-import {
-  type HttpAnswer,
-  type HttpRequest,
-  UnexpectedStatusError,
-} from '../../wire/http/client.ts';
+import type { HttpAnswer, HttpClient, HttpRequest } from '../../wire/http/client.ts';
 
-type Client = AgentClientOptions['client'];
+type Client = Pick<HttpClient, 'request'>;
 
 const FORBIDDEN = 403;
 const REGISTER = '/v1/agent/service/register';
@@ -46,12 +41,5 @@ export function followingToken(client: Client, readToken: () => Promise<string>)
     const answer = await client.request(registered).catch(() => undefined);
     if (answer?.status !== 200) registered = before;
   };
-  return {
-    request,
-    expectOk: async (asked) => {
-      const answer = await request(asked);
-      if (answer.status >= 200 && answer.status <= 299) return answer;
-      throw new UnexpectedStatusError(answer.status, answer.body.toString('utf8'));
-    },
-  };
+  return { request };
 }

@@ -4,7 +4,6 @@
  */
 
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
-import type { GatewayProcess } from '../../../actors/gateway/gateway-process.ts';
 import { ANONYMOUS_ACCESSOR } from '../../acl/builtin.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
@@ -57,11 +56,15 @@ export function untilTokenIsKnown(waiting: Waiting): Promise<void> {
 
 /**
  * Resolves when the gateway listens and is registered. The registration alone proves nothing: it
- * may be from the last run, or of a gateway that still waits.
+ * may be from the last run, or of a gateway that still waits. Rejects if the gateway gives up.
  */
-export function untilGatewayListens(waiting: Waiting, gateway: GatewayProcess): Promise<void> {
-  const isRegistered = () => waiting.agent.context.local.view().services.has(GATEWAY_SERVICE);
-  const isOpen = async () => gateway.listens() && isRegistered();
+export function untilGatewayListens(waiting: Waiting): Promise<void> {
+  const { agent } = waiting;
+  const isOpen = async () => {
+    const gateway = agent.gateway();
+    if (gateway.kind === 'failed') throw new Error(gateway.reason);
+    return gateway.kind === 'listening' && agent.context.local.view().services.has(GATEWAY_SERVICE);
+  };
   return until(waiting, isOpen, 'the gateway does not listen');
 }
 
@@ -71,8 +74,11 @@ async function until(
   cause: string,
 ) {
   const warning = clock.setTimeout(() => log.warn('not ready yet', { cause }), WARNING_AFTER_MS);
-  while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, LOOK_MS);
-  clock.clearTimeout(warning);
+  try {
+    while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, LOOK_MS);
+  } finally {
+    clock.clearTimeout(warning);
+  }
 }
 
 /**

@@ -1,12 +1,12 @@
 /**
  * Implements `mobius start` for a node of a federation. It sets the node up if that has not been
- * done, and then runs the agent and its gateway in this process until they are stopped.
+ * done, and then runs the agent, with its gateway in a child process, until it is stopped.
  */
 
 import { resolve } from 'node:path';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { recordedLog } from '../../../actors/flight-recorder.ts';
-import type { GatewayProcess } from '../../../actors/gateway/gateway-process.ts';
+import { startEarly } from '../../../actors/processes/early-start.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import type { AgentPlan } from '../../config/plan.ts';
@@ -19,13 +19,11 @@ import {
   writeNodeRecord,
 } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
-import { pathGauges } from '../../federation/paths/metrics.ts';
 import { HttpClient } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
 import {
   logSettingsOf,
-  type OwnApi,
   openLogOf,
   runAgent,
   type StartSurroundings,
@@ -36,7 +34,7 @@ import { apiOf, refusalText } from '../first-steps.ts';
 import { inspectAddress } from '../inspect-flags.ts';
 import { reportReadyStatus } from '../readiness.ts';
 import { raftRefusal } from './damage-remedy.ts';
-import { startOwnGateway } from './gateway.ts';
+import { openOwnGateway } from './gateway.ts';
 import { type GatewayPlace, placeGateway, withLocalDials } from './gateway-place.ts';
 import { followingToken } from './gateway-token.ts';
 import { federatedFields, federatedWelcome } from './output.ts';
@@ -63,7 +61,10 @@ export async function startFederated(
   const prepared = await unlessInterrupted(prepareNode(surroundings, order), signals, early).catch(
     (error: unknown) => (error instanceof CommandError ? Promise.reject(error) : explained(error)),
   );
-  return run(surroundings, order, { ...prepared, beganMs }).catch(async (error: unknown) => {
+  const ahead = hasGateway(prepared.node.record) ? await startEarly(world, 'gateway') : undefined;
+  const around = { ...surroundings, world: ahead?.world ?? world };
+  const running = run(around, order, { ...prepared, beganMs }).finally(() => ahead?.discard());
+  return running.catch(async (error: unknown) => {
     // The agent may have learned of other servers since its start, which changes the remedy.
     const latest = await ManagedNode.open(prepared.node.files).catch(() => undefined);
     const damage = await raftRefusal(surroundings, order, error, (latest ?? prepared.node).record);
@@ -132,13 +133,15 @@ async function run(
     else terminal.out(federatedWelcome(facts));
     if (surroundings.systemdWaits) void reportReadyStatus(world, log);
   };
+  const client =
+    gateway && (surroundings.ownApi?.() ?? new HttpClient({ url: apiOf(plan), verify: true }));
   let beside: Promise<Error | undefined> = Promise.resolve(undefined);
   const code = await runAgent(around, {
     plan,
     material: loaded.tls,
-    // The gateway writes to the log until it has ended.
     log: { ...quiet.log, close: () => beside.then(quiet.end).then(() => log.close()) },
     managed: node,
+    gatewayClient: client && followingToken(client, () => node.files.read('gatewayToken')),
     readAgain: reload,
     planAccepted: (accepted) => log.setLevel(logSettingsOf(accepted).level),
     inspectAt: inspectAddress(flags, 'agent'),
@@ -146,7 +149,10 @@ async function run(
       const company = { surroundings: around, agent, node, place: gateway, data: prepared.data };
       beside = accompany({ ...company, log: recordedLog(log, agent.capture) }, () => greet(agent));
     },
-  }).finally(quiet.end);
+  }).finally(() => {
+    quiet.end();
+    client?.close();
+  });
   const failure = await beside;
   if (failure !== undefined) throw failure;
   return code;
@@ -175,45 +181,35 @@ interface Company extends Prepared {
   readonly place: GatewayPlace | undefined;
 }
 
-/** Runs the gateway for as long as the agent runs. Resolves with the failure that has ended both. */
+/**
+ * Opens the gateway, and calls `ready` when the node is. Resolves with the failure of a gateway that
+ * cannot start, which ends the agent. Later failures are left to its supervisors.
+ */
 async function accompany(
-  { surroundings: { world, signals, ownApi }, agent, node, log, data, place }: Company,
+  { surroundings: { world, signals }, agent, node: { record }, log, data, place }: Company,
   ready: () => void,
 ) {
   const over = new AbortController();
   const stop = (): void => over.abort();
-  const ended = new Promise((resolve) => over.signal.addEventListener('abort', resolve));
   void agent.ended.then(stop, stop);
-  // The gateway stops first, so that it does not report the loss of its agent.
   for (const signal of STOP_SIGNALS) signals.on(signal, stop);
-  const { record, files } = node;
   const waiting = { agent, record, log, clock: world.clock, signal: over.signal };
   const known = untilTokenIsKnown(waiting);
-  let gateway: GatewayProcess | undefined;
-  let client: OwnApi | undefined;
   try {
     if (place !== undefined) {
       // Only a new node waits for a leader to know its tokens. At later starts the gateway opens at
       // once, so that other datacenters do not wait for an election.
       if (record.founding || data === 'new') await known;
       if (over.signal.aborted) return undefined;
-      client = ownApi?.() ?? new HttpClient({ url: apiOf(agent.plan), verify: true });
-      const withToken = followingToken(client, () => files.read('gatewayToken'));
-      const { tunnelTrust: trust, capture } = agent;
-      gateway = startOwnGateway({ world, log, place, client: withToken, trust, capture });
-      agent.context.metrics.gauges(() => pathGauges(gateway?.paths()));
+      openOwnGateway(world, agent, place);
     }
-    const steps = [known, gateway && untilGatewayListens(waiting, gateway)];
-    void Promise.all(steps).then(() => over.signal.aborted || ready());
-    await Promise.race([ended, gateway?.ended ?? ended]);
-    await gateway?.shutdown();
+    await Promise.all([known, place && untilGatewayListens(waiting)]);
+    if (!over.signal.aborted) ready();
     return undefined;
   } catch (error) {
     void agent.root.shutdown();
-    const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    return new CommandError(`The gateway has failed: ${textOf(cause)}`);
+    return new CommandError(`The gateway has failed: ${textOf(error)}`);
   } finally {
-    client?.close();
     for (const signal of STOP_SIGNALS) signals.off(signal, stop);
   }
 }

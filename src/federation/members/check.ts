@@ -9,6 +9,7 @@
  */
 
 import { X509Certificate } from 'node:crypto';
+import { textOf } from '../../base/errors/text.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { DOMAIN } from '../joining/authority.ts';
 import { hasPass } from './passes.ts';
@@ -42,6 +43,19 @@ export function isSignedBy(certificate: X509Certificate, authority: X509Certific
 
 export function expelledText({ Node, Datacenter }: Expulsion): string {
   return `${Node} was expelled from ${Datacenter}`;
+}
+
+/** As `certificateRefusal`, for the bytes of a certificate. One that cannot be read is refused. */
+export function peerRefusal(
+  der: Uint8Array | undefined,
+  input: MemberCheckInput,
+): string | undefined {
+  if (der === undefined || input.expulsions.length === 0) return undefined;
+  try {
+    return certificateRefusal(new X509Certificate(der), input);
+  } catch (error) {
+    return `the certificate cannot be checked: ${textOf(error)}`;
+  }
 }
 
 /** The reason to refuse the certificate; `undefined` if it is accepted. */

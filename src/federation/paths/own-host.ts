@@ -30,6 +30,8 @@ const FAR_STREAMS_MAX = 128;
 
 export interface OwnHost {
   report(): HostReport;
+  /** The time since the agent's start. */
+  uptimeMs(): number;
   /** The name of the current primary datacenter, which may have moved since the start. */
   primary(): string;
   /**
@@ -68,7 +70,9 @@ export function ownHost({ world, node, storeAccuser, address, store, role }: Own
   let run: string | undefined;
   let farStreams: readonly ByteStream[] = [];
   const isCopy = (): boolean => node.record.refusedAsCopyBy !== undefined;
+  const uptimeMs = (): number => Math.floor(clock.monotonic() - beganMs);
   return {
+    uptimeMs,
     report: () => {
       const { datacenter, expulsions = [], refusedAsCopyBy: refusedBy } = node.record;
       const servers = membersIn(store.view()).filter((one) => one.role === 'server');
@@ -77,7 +81,7 @@ export function ownHost({ world, node, storeAccuser, address, store, role }: Own
         run,
         address,
         startedAtMs,
-        uptimeMs: Math.floor(clock.monotonic() - beganMs),
+        uptimeMs: uptimeMs(),
         restoredAtMs: lastRestoreMs(
           mergedExpulsions(expulsions, expulsionsIn(store.view())),
           datacenter,

@@ -45,10 +45,10 @@ export interface TunnelTrust {
   /** The expulsions that `refusal` applies. */
   expulsions?(): readonly Expulsion[];
   /**
-   * Describes this host in greetings, and records whether it is a clone. Absent unless the gateway
-   * runs in the process of `mobius start`.
+   * Describes this host in greetings, and records whether it is a clone. Absent unless `mobius start`
+   * runs the gateway.
    */
-  readonly host?: OwnHost | undefined;
+  readonly host?: Pick<OwnHost, 'report' | 'primary' | 'isCopy' | 'noteCopy'> | undefined;
 }
 
 /** The reason to refuse a tunnel. `isCopy` also tells the other side that its host is a clone. */

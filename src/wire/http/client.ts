@@ -182,7 +182,8 @@ export class HttpClient {
   }
 }
 
-function ok(answer: HttpAnswer): HttpAnswer {
+/** Throws an `UnexpectedStatusError` for an answer outside 2xx. */
+export function ok(answer: HttpAnswer): HttpAnswer {
   if (answer.status >= 200 && answer.status <= 299) return answer;
   throw new UnexpectedStatusError(answer.status, answer.body.toString('utf8'));
 }

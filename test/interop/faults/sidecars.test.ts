@@ -38,7 +38,8 @@ test('a killed or frozen process for sidecars is replaced', { timeout: 600_000 }
   const server = await host.start(
     `-datacenter=hub -node=hub-1 -address=${ADDRESS} -wan-address=${ADDRESS}:8443`,
   );
-  const logged = (text: string) => server.lines.filter((line) => line.includes(text));
+  const logged = (text: string) =>
+    server.lines.filter((line) => line.includes(text) && line.includes('process.sidecars'));
   const children = (): number[] =>
     logged('a child process is started').map((line) => JSON.parse(line).child);
   const service = createServer((socket) =>

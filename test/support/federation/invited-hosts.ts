@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
 import { openFlightRecorder, recordedLog } from '../../../actors/flight-recorder.ts';
-import { startOwnGateway } from '../../../src/cli/federated/gateway.ts';
+import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { placeGateway } from '../../../src/cli/federated/gateway-place.ts';
 import { followingToken } from '../../../src/cli/federated/gateway-token.ts';
 import { loadNodePlan } from '../../../src/cli/federated/plan.ts';
@@ -134,6 +134,9 @@ export class InvitedHost {
       managed,
       capture,
       recordings,
+      gatewayClient: hasGateway(managed.record)
+        ? followingToken(this.#client(''), () => files.read('gatewayToken'))
+        : undefined,
     });
     recordings?.start();
     const gone = new AbortController();
@@ -143,17 +146,8 @@ export class InvitedHost {
     await untilTokenIsKnown(waiting);
     return async () => {
       if (!hasGateway(managed.record)) return;
-      const client = followingToken(this.#client(''), () => files.read('gatewayToken'));
-      const place = await placeGateway(world, plan, managed.record);
-      const gateway = startOwnGateway({
-        world,
-        log,
-        place,
-        client,
-        trust: agent.tunnelTrust,
-        capture,
-      });
-      await untilGatewayListens(waiting, gateway);
+      openOwnGateway(world, agent, await placeGateway(world, plan, managed.record));
+      await untilGatewayListens(waiting);
     };
   }
 

@@ -1,0 +1,105 @@
+/**
+ * Binds the chart `own-gateway` to the agent's store, certificates and API. `gateway-runner` runs
+ * the gateway itself, in a child process.
+ */
+
+import { fromCallback } from 'xstate';
+import { ownGatewayMachine } from '../../machines/gateway/own-gateway.ts';
+import type { GatewaySettings } from '../../machines/routes/own-gateway.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { Concealed } from '../../src/base/concealed.ts';
+import { textOf, toError } from '../../src/base/errors/text.ts';
+import { sameValue } from '../../src/base/same-value.ts';
+import { removedOthers } from '../../src/federation/members/barred.ts';
+import { expulsionsIn, membersIn } from '../../src/federation/members/records.ts';
+import type { OwnHost } from '../../src/federation/paths/own-host.ts';
+import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { StoreReader } from '../../src/state/store/view.ts';
+import type { HttpClient } from '../../src/wire/http/client.ts';
+import { soon } from '../../src/world/microtask.ts';
+import { child } from '../assembly/child.ts';
+import type { Foundation } from '../assembly/foundation.ts';
+import { memberFacts } from '../assembly/peer-checks.ts';
+import { followStore } from '../federation/store-watch.ts';
+import { OpenCalls } from '../processes/api-calls.ts';
+import { answer, refuse } from '../replies.ts';
+
+export interface OwnGatewayDeps {
+  readonly host: OwnHost;
+  readonly store: StoreSource;
+  /** The client for the agent's HTTP API, which sends the gateway's token. */
+  readonly client: Pick<HttpClient, 'request'>;
+}
+
+export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpec {
+  const { host, store, client } = deps;
+  const { clock } = base.world;
+  const post = base.bus.postFor('own-gateway');
+  const publish = base.own('gateway');
+  const calls = new OpenCalls();
+  let told: TrustReport | undefined;
+  const tell = (settings: GatewaySettings | null, when: 'always' | 'if changed'): void => {
+    const trust = trustIn(store.view(), base, host);
+    if (settings === null || (when === 'if changed' && sameValue(trust, told))) return;
+    told = trust;
+    post.send('gateway-runner', {
+      type: 'gateway.wanted',
+      ...{ settings, trust: new Concealed(trust), uptimeMs: host.uptimeMs(), atMs: clock.now() },
+    });
+  };
+  const logic = ownGatewayMachine.provide({
+    actors: {
+      upkeep: fromCallback(({ sendBack }) => {
+        const read = (reader: StoreReader) => trustIn(reader, base, host);
+        const changed = (): void => soon(() => sendBack({ type: 'store.changed' }));
+        const stop = followStore(store, read, changed);
+        return () => {
+          stop();
+          calls.cancelAll();
+        };
+      }),
+    },
+    actions: {
+      prepare: () => post.send('gateway-runner', { type: 'gateway.prepare' }),
+      tell: (_, { settings, when }) => tell(settings, when),
+      stop: () => post.send('gateway-runner', { type: 'gateway.stop' }),
+      publish: (_, state) => publish(state),
+      serve: (_, question) => calls.serve(question, (request) => client.request(request)),
+      cancel: (_, { call }) => calls.cancel(call),
+      cancelAll: () => calls.cancelAll(),
+      storeVerdict: (_, { settings, accuser, reply }) => {
+        host.noteCopy(accuser).then(
+          () => {
+            tell(settings, 'if changed');
+            answer(reply, null);
+          },
+          (error) => refuse(reply, toError(error)),
+        );
+      },
+    },
+  });
+  return child('own-gateway', logic, { shutdownMs: 1_000 });
+}
+
+/** The gateway uses the agent's certificate, and refuses the same hosts as the server's RPC port. */
+function trustIn(reader: StoreReader, base: Foundation, own: OwnHost): TrustReport {
+  const { plan, tls, managed } = base;
+  try {
+    const members = membersIn(reader);
+    const storedExpulsions = expulsionsIn(reader);
+    const removed = removedOthers(reader, plan.datacenter);
+    const { expulsions = [], ofMesh = [] } = memberFacts(plan, tls, managed, reader) ?? {};
+    const clients = members.filter(({ role }) => role === 'client' && expulsions.length > 0);
+    const { caPem, identity } = tls.configured();
+    if (identity === undefined) throw new Error('the agent has no certificate');
+    const { uptimeMs: _, ...host } = own.report();
+    return {
+      ...{ material: { caPem, identity }, removed, expulsions, storedExpulsions, ofMesh, host },
+      clientKeys: clients.map(({ spki }) => spki),
+      primary: own.primary(),
+    };
+  } catch (error) {
+    return { problem: textOf(error), isCopy: own.isCopy() };
+  }
+}
