@@ -12,6 +12,7 @@ import { discard } from '../../world/join.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import type { Destination, Hop } from './destinations.ts';
+import { DialQueue } from './dial-queue.ts';
 import { NearestUpstream } from './nearest.ts';
 import type { UpstreamSettings } from './settings.ts';
 import { ProxyUpstream } from './upstream.ts';
@@ -42,6 +43,7 @@ export class UpstreamDialer {
   readonly #candidates = new Candidates();
   readonly #upstreams = new WeakMap<UpstreamSettings, ProxyUpstream>();
   readonly #nearest = new WeakMap<UpstreamSettings, NearestUpstream>();
+  readonly #queues = new WeakMap<UpstreamSettings, DialQueue>();
 
   constructor(options: DialerOptions) {
     this.#options = options;
@@ -60,9 +62,11 @@ export class UpstreamDialer {
   }
 
   dial(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
-    return settings.nearest
-      ? this.#dialNearest(settings, identity)
-      : this.#dialIn(settings, identity);
+    const queue = this.#queues.get(settings) ?? new DialQueue(this.#options.world.clock);
+    this.#queues.set(settings, queue);
+    return queue.run(() =>
+      settings.nearest ? this.#dialNearest(settings, identity) : this.#dialIn(settings, identity),
+    );
   }
 
   async #dialNearest(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
