@@ -19,6 +19,7 @@ const ALTERNATING = new Set([
   'large-writes',
   'reads',
   'recorder',
+  'spoke',
   'starts',
 ]);
 /** These import the code that they measure, so an earlier commit must run its own benchmark. */

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { killProgram, type Program, startCommand, temporaryFolder, until } from './program.ts';
-import { MOBIUS } from './real-agent.ts';
+import { type Command, MOBIUS } from './real-agent.ts';
 
 const ENVIRONMENT = {
   ...Object.fromEntries(
@@ -19,10 +19,10 @@ export class Hosts {
   readonly #programs: Program[] = [];
 
   /** `enter` is put in front of each command, to run it in a namespace. */
-  host(name: string, enter: readonly string[] = []): Host {
+  host(name: string, enter: readonly string[] = [], mobius = MOBIUS): Host {
     const folder = join(this.#folder.path, name);
     mkdirSync(folder, { recursive: true });
-    return new Host(folder, enter, this.#programs);
+    return new Host(folder, enter, this.#programs, mobius);
   }
 
   async close(): Promise<void> {
@@ -35,8 +35,10 @@ export class Host {
   readonly folder: string;
   readonly #enter: readonly string[];
   readonly #programs: Program[];
+  readonly #mobius: Command;
 
-  constructor(folder: string, enter: readonly string[], programs: Program[]) {
+  constructor(folder: string, enter: readonly string[], programs: Program[], mobius = MOBIUS) {
+    this.#mobius = mobius;
     this.folder = folder;
     this.#enter = enter;
     this.#programs = programs;
@@ -56,7 +58,7 @@ export class Host {
 
   /** `line` is a command of mobius, whose words contain no blanks. */
   background(line: string): Program {
-    return this.launch([...MOBIUS, ...line.split(' ')]);
+    return this.launch([...this.#mobius, ...line.split(' ')]);
   }
 
   /** Resolves when `mobius start` has logged that it is ready. */
@@ -71,7 +73,7 @@ export class Host {
   }
 
   async run(line: string, input = '') {
-    const [command = '', ...args] = [...this.#enter, ...MOBIUS, ...line.split(' ')];
+    const [command = '', ...args] = [...this.#enter, ...this.#mobius, ...line.split(' ')];
     const child = spawn(command, args, { cwd: this.folder, env: ENVIRONMENT, timeout: READY_MS });
     const texts = { stdout: '', stderr: '' };
     for (const name of ['stdout', 'stderr'] as const) {
