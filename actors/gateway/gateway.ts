@@ -10,7 +10,7 @@ import { toError } from '../../src/base/errors/text.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import type { MeshClient } from '../../src/federation/gateway/mesh-reads.ts';
-import { isLoopback, type PathFinder } from '../../src/federation/gateway/onward.ts';
+import { isIpv4Loopback, type PathFinder } from '../../src/federation/gateway/onward.ts';
 import { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
@@ -31,10 +31,10 @@ function fromOwnLoopback(
   world: TunnelSettings['world'],
   own: readonly Address[],
 ): TunnelSettings['world'] {
-  const sourceAddress = own.find(({ host }) => isLoopback(host))?.host;
+  const sourceAddress = own.find(({ host }) => isIpv4Loopback(host))?.host;
   if (sourceAddress === undefined) return world;
   const connectTcp: Network['connectTcp'] = (to) =>
-    world.network.connectTcp(isLoopback(to.host) ? { ...to, sourceAddress } : to);
+    world.network.connectTcp(isIpv4Loopback(to.host) ? { ...to, sourceAddress } : to);
   return { ...world, network: { ...world.network, connectTcp } };
 }
 
@@ -188,7 +188,7 @@ function createProxy(
   cores: JoinCores,
   paths: PathFinder | undefined,
 ): GatewayProxy {
-  const loopback = own.find(({ host }) => isLoopback(host))?.host;
+  const loopback = own.find(({ host }) => isIpv4Loopback(host))?.host;
   return new GatewayProxy({
     network: world.network,
     clock: world.clock,

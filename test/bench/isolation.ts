@@ -30,12 +30,12 @@ async function startFederation(number: number) {
   const [hub, spoke] = [hosts.host(`hub-${number}`), hosts.host(`shop-${number}`)];
   const [address, port] = [`${NETWORK}.${86 + number}.1`, SERVICE_PORT + number];
   await hub.start(`-datacenter=hub -node=hub-1 -address=${address} -wan-address=${address}:8443`);
-  const invitation = await hub.output('federation invite shop');
+  const invitation = await hub.output('federation invite -data-dir=mobius-data shop');
   await spoke.start(`-join=${invitation} -node=shop-1 -address=${NETWORK}.${86 + number}.2`);
   const token = hub.managementToken();
   await untilReaches(address, 'shop', token);
-  await spoke.output(`expose -token=${token} -allow=till stock ${SERVICE_PORT}`);
-  await hub.output(`reach -as=till stock.shop ${port}`);
+  await spoke.output(`expose -data-dir=mobius-data -allow=till stock ${SERVICE_PORT}`);
+  await hub.output(`reach -data-dir=mobius-data -as=till stock.shop ${port}`);
   await until('the first call', READY_MS, async () => (await flood(port, 1)) === 1);
   return { address, port, token };
 }

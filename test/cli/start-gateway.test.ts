@@ -69,7 +69,8 @@ describe('a node of a federation', () => {
   const at = (last: number): string => `127.${101 + (process.pid % 150)}.38.${last}`;
   /** `FOREIGN` stands for the address of a NAT: it cannot be bound, and nothing answers there. */
   const [OWN, SECOND, FOREIGN] = [at(1), at(2), at(3)];
-  const real = createNodeWorld();
+  // The gateway must see the network below, so it gets no process of its own.
+  const { children: _, ...real } = createNodeWorld();
   let gatewayMayListen = Promise.resolve();
   const network: Network = {
     ...real.network,

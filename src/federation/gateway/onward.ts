@@ -218,7 +218,7 @@ async function dial(
   try {
     const { loopback, paths } = options;
     const { network } = route.datacenter !== undefined && paths !== undefined ? paths : options;
-    const from = loopback !== undefined && isLoopback(host) ? { sourceAddress: loopback } : {};
+    const from = loopback !== undefined && isIpv4Loopback(host) ? { sourceAddress: loopback } : {};
     // The spread comes last, because Node 20 makes a new hidden class each time that a literal
     // begins with a spread and grows.
     return await network.connectTcp({
@@ -234,7 +234,7 @@ async function dial(
   }
 }
 
-/** Loopback addresses of IPv4: 127.0.0.0/8 (RFC 1122, 3.2.1.3). */
-export function isLoopback(host: string): boolean {
-  return host.startsWith('127.');
+/** In 127.0.0.0/8. `::1` does not count: it cannot be the source of a dial to such an address. */
+export function isIpv4Loopback(host: string): boolean {
+  return /^127(\.\d+){3}$/.test(host);
 }

@@ -25,13 +25,13 @@ beforeAll(async () => {
   await once(service.listen({ port: 0, host: '127.0.0.1', backlog: 4_096 }), 'listening');
   const { port } = service.address() as AddressInfo;
   server = await hub.start(`-datacenter=hub -node=hub-1 -address=${HUB} -wan-address=${HUB}:8443`);
-  const invitation = await hub.output('federation invite shop');
+  const invitation = await hub.output('federation invite -data-dir=mobius-data shop');
   spoke = await shop.start(`-join=${invitation} -node=shop-1 -address=${SHOP}`);
   await untilReaches(HUB, 'shop', hub.managementToken());
-  await shop.output(`expose -token=${hub.managementToken()} -allow=till stock ${port}`);
-  await hub.output(`expose -allow=till prices ${port}`);
-  await hub.output(`reach -as=till stock.shop ${FAR_PORT}`);
-  await hub.output(`reach -as=till prices ${NEAR_PORT}`);
+  await shop.output(`expose -data-dir=mobius-data -allow=till stock ${port}`);
+  await hub.output(`expose -data-dir=mobius-data -allow=till prices ${port}`);
+  await hub.output(`reach -data-dir=mobius-data -as=till stock.shop ${FAR_PORT}`);
+  await hub.output(`reach -data-dir=mobius-data -as=till prices ${NEAR_PORT}`);
 }, LIMIT.timeout);
 
 afterAll(async () => {
