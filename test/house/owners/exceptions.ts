@@ -34,6 +34,7 @@ export const SHARED_VALUES: Reasons = {
   MeteredCall:
     'each one counts a single request, and only the conversation of that request changes it',
   PeerLink: 'each stream has one holder at a time, which closes it or hands it on in a message',
+  outagesOf: 'each sidecar has its own; the gateway only uses the same kind of HTTP client',
   Transaction: 'each one lives within a single write or trial write of the store',
   encoderTable: 'it is a buffer that each synchronous call of the LZW encoder overwrites',
   // The live objects of a gateway's tunnels, which its charts know only by their numbers.
