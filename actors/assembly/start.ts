@@ -143,7 +143,8 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
       }, lastAnswerMs);
     },
   });
-  const around = { ...base, world, capture, inspect: () => inspector?.inspect };
+  const memoryLimits = world.children && (await world.memory?.())?.limits;
+  const around = { ...base, world, capture, memoryLimits, inspect: () => inspector?.inspect };
   // The process for programs outlasts all that need it; the sidecars end before their agent's API.
   const agent = [childProcessSpec('programs', around), ...parts.agent];
   const listeners = [...parts.listeners, childProcessSpec('sidecars', around)];

@@ -11,9 +11,11 @@
  *     log                          a line of the child, which the parent writes
  *
  * When too many bytes wait for the other end, questions are refused, and messages and lines are
- * dropped. Answers are always sent: the bus limits the number of open questions.
+ * dropped. Answers are always sent: the bus limits the number of open questions. So are state
+ * reports, which nobody repeats: a gateway that missed one would go on admitting an expelled host.
  */
 
+import { STATE_REPORTS } from '../../machines/messages.ts';
 import type { Reply } from '../../machines/reply.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
 import type { Channel } from '../../src/world/child-processes.ts';
@@ -117,7 +119,9 @@ export class Bridge {
         objectOf(message.stream).destroy();
         throw new Error('a stream cannot leave its process');
       }
-      if (this.#isFull()) throw new Error('too many messages wait for that process');
+      if (this.#isFull() && !STATE_REPORTS.has(message.type)) {
+        throw new Error('too many messages wait for that process');
+      }
       if (reply === undefined) this.#write({ kind: 'message', letter });
       // Without a time limit, the asker has given up already.
       else if (timeoutMs !== undefined) {

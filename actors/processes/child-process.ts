@@ -13,8 +13,11 @@ import {
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { ProcessLosses } from '../../src/federation/status/processes.ts';
+import type { Warnings } from '../../src/federation/status/warnings.ts';
 import { UNKNOWN_LOOK } from '../../src/world/child-processes.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import type { MemoryLimits } from '../../src/world/memory.ts';
 import type { GaugeValue, Metrics } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
@@ -23,7 +26,7 @@ import type { Envelope } from '../envelope.ts';
 import { refuse } from '../replies.ts';
 import type { Inspect } from './actor-list.ts';
 import { Connection, childrenOf } from './connection.ts';
-import { CHILD_KINDS, type ChildDeps, type KindName, runsIn } from './kinds.ts';
+import { CHILD_KINDS, type ChildDeps, type KindName, limitsOf, runsIn } from './kinds.ts';
 import { ProcessLostError } from './process-lost.ts';
 
 /** Messages that may wait for a process to be started; further ones are refused. */
@@ -38,6 +41,10 @@ export interface ChildProcessDeps extends ChildDeps {
   /** Returns `undefined` if no inspector runs. */
   readonly inspect: () => Inspect | undefined;
   readonly capture?: Capture | undefined;
+  /** Those of the agent's own process; `undefined` if they are not known. */
+  readonly memoryLimits: MemoryLimits | undefined;
+  readonly warnings: Pick<Warnings, 'derive'>;
+  readonly plan: { readonly datacenter: string; readonly node: { readonly name: string } };
 }
 
 export function childProcessSpec(kind: KindName, deps: ChildProcessDeps): ChildSpec {
@@ -45,6 +52,8 @@ export function childProcessSpec(kind: KindName, deps: ChildProcessDeps): ChildS
   const keeper = new ProcessKeeper(kind, deps, deps.log.child(id));
   deps.metrics.gauge('child_process.memory_bytes', () => keeper.memoryBytes(), { kind });
   deps.metrics.gauges(() => keeper.gauges());
+  const place = { kind, datacenter: deps.plan.datacenter, node: deps.plan.node.name };
+  deps.warnings.derive(id, () => keeper.losses.warnings(place));
   const logic = childProcessMachine.provide({
     actors: { upkeep: fromCallback(({ self }) => keeper.serve(self._parent as AnyActorRef)) },
     actions: {
@@ -56,13 +65,15 @@ export function childProcessSpec(kind: KindName, deps: ChildProcessDeps): ChildS
       reportLoss: (_, { reason }) => keeper.reportLoss(reason),
     },
   });
-  const { memoryBytesMax, unusedPingsMax, stopLimitMs } = CHILD_KINDS[kind];
+  const { unusedPingsMax, stopLimitMs } = CHILD_KINDS[kind];
+  const { memoryBytesMax } = limitsOf(kind, deps.memoryLimits);
   const pingMs = deps.world.children === undefined ? SAME_PROCESS_PING_MS : PING_MS;
   const input: ChildProcessInput = { memoryBytesMax, unusedPingsMax, stopLimitMs, pingMs };
   return child(id, logic, { input, shutdownMs: 2 * stopLimitMs });
 }
 
 class ProcessKeeper {
+  readonly losses: ProcessLosses;
   readonly #kind: KindName;
   readonly #deps: ChildProcessDeps;
   readonly #log: Log;
@@ -73,6 +84,7 @@ class ProcessKeeper {
   #generation = 0;
 
   constructor(kind: KindName, deps: ChildProcessDeps, log: Log) {
+    this.losses = new ProcessLosses(deps.world.clock);
     this.#kind = kind;
     this.#deps = deps;
     this.#log = log;
@@ -85,6 +97,8 @@ class ProcessKeeper {
       serves: (name) => runsIn(this.#kind, name),
       carry: (letter, timeoutMs) => this.#carry(letter, timeoutMs),
     });
+    // This node was restarted. Its process has ended with it, and the users still need one.
+    if (this.#generation > 0) this.#tellUsers();
     return () => {
       disconnect();
       this.#node = undefined;
@@ -124,7 +138,8 @@ class ProcessKeeper {
 
   reportLoss(reason: string): void {
     this.#deps.metrics.count('child_process.lost', { kind: this.#kind });
-    CHILD_KINDS[this.#kind].lost(this.#deps.bus.postFor('child-process'));
+    this.losses.note(reason);
+    this.#tellUsers();
     const child = this.#connection?.pid;
     this.#log.error('a child process is replaced', { child, reason: `it ${reason}` });
   }
@@ -148,6 +163,7 @@ class ProcessKeeper {
       ...{ children, bus, log: this.#deps.log, node: this.#node, inspect: inspect() },
       capture: this.#deps.capture,
       generation: this.#generation,
+      heapBytesMax: limitsOf(this.#kind, this.#deps.memoryLimits).heapBytesMax,
       tell: (event) => this.#tell(event),
     });
     this.#connection = connection;
@@ -165,6 +181,10 @@ class ProcessKeeper {
       this.#tell({ type: 'process.needed' });
     } else if (reply) refuse(reply, new UndeliveredError(letter, 'queue full'));
     else this.#log.warn('dead letter', { message: letter.message.type, reason: 'queue full' });
+  }
+
+  #tellUsers(): void {
+    CHILD_KINDS[this.#kind].lost(this.#deps.bus.postFor('child-process'));
   }
 
   #tell(event: ChildProcessEvent): void {

@@ -12,7 +12,7 @@ import { captureEvent } from '../captured-actors.ts';
 import type { Envelope } from '../envelope.ts';
 import type { Inspect } from './actor-list.ts';
 import { Bridge, type Signal } from './bridge.ts';
-import { CHILD_KINDS, type KindName } from './kinds.ts';
+import type { KindName } from './kinds.ts';
 import { Mirror } from './mirror.ts';
 import { childrenInThisProcess } from './same-process.ts';
 
@@ -24,6 +24,7 @@ export interface ConnectionDeps {
   /** The actor that stands for the process in the supervisor tree. */
   readonly node: AnyActorRef;
   readonly generation: number;
+  readonly heapBytesMax: number;
   readonly inspect: Inspect | undefined;
   readonly capture: Capture | undefined;
   readonly tell: (event: ChildProcessEvent) => void;
@@ -48,7 +49,7 @@ export class Connection {
     const { children, bus, log, node, generation, inspect, capture, tell } = deps;
     const ended = (reason: string): void => tell({ type: 'process.ended', reason });
     this.#deps = deps;
-    this.#child = children.start({ kind, heapBytesMax: CHILD_KINDS[kind].heapBytesMax, ended });
+    this.#child = children.start({ kind, heapBytesMax: deps.heapBytesMax, ended });
     this.pid = this.#child.pid;
     const name = `${node.sessionId}/${generation}`;
     this.#mirrors = [

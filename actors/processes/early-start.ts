@@ -9,7 +9,7 @@ import type {
   RunningChild,
 } from '../../src/world/child-processes.ts';
 import type { World } from '../../src/world/world.ts';
-import { CHILD_KINDS, type KindName } from './kinds.ts';
+import { type KindName, limitsOf } from './kinds.ts';
 
 export interface EarlyStart {
   /** Its first child of that kind is the one that was started early. */
@@ -26,7 +26,7 @@ export async function startEarly(world: World, kind: KindName): Promise<EarlySta
   let ended: ChildRequest['ended'] = () => {
     spare = undefined;
   };
-  const { heapBytesMax } = CHILD_KINDS[kind];
+  const { heapBytesMax } = limitsOf(kind, (await world.memory?.())?.limits);
   spare = children.start({ kind, heapBytesMax, ended: (reason) => ended(reason) });
   const start: ChildProcesses['start'] = (request) => {
     const taken = spare;

@@ -5,6 +5,7 @@ import type { ChildProcessInput } from '../../machines/child-process.ts';
 import type { ActorName, Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import type { MemoryLimits } from '../../src/world/memory.ts';
 import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import type { Bus } from '../bus.ts';
@@ -12,6 +13,10 @@ import type { Envelope } from '../envelope.ts';
 import type { Inspect } from './actor-list.ts';
 
 const MIB = 1024 * 1024;
+/** Every kind of child needs this heap to work at all. */
+const HEAP_BYTES_MIN = 128 * MIB;
+/** With more of the host's or the container's memory, a child would leave none to its agent. */
+const MEMORY_SHARE_MAX = 3 / 4;
 
 /** The part of a world that the kinds need. */
 export type ChildWorld = Pick<
@@ -83,6 +88,21 @@ export const CHILD_KINDS = {
 } as const satisfies Readonly<Record<string, ChildKind>>;
 
 export type KindName = keyof typeof CHILD_KINDS;
+
+export type ChildLimits = Pick<ChildKind, 'heapBytesMax' | 'memoryBytesMax'>;
+
+/**
+ * The limits of a kind, lowered to fit those of the agent. Otherwise a child in a small container
+ * would never reach its own, and the kernel would choose which process to end.
+ */
+export function limitsOf(kind: KindName, agent: MemoryLimits | undefined): ChildLimits {
+  const { heapBytesMax, memoryBytesMax } = CHILD_KINDS[kind];
+  if (agent === undefined) return { heapBytesMax, memoryBytesMax };
+  return {
+    heapBytesMax: Math.min(heapBytesMax, Math.max(HEAP_BYTES_MIN, agent.heapBytes)),
+    memoryBytesMax: Math.min(memoryBytesMax, Math.floor(MEMORY_SHARE_MAX * agent.totalBytes)),
+  };
+}
 
 export function runsIn(kind: KindName, actor: string): boolean {
   return CHILD_KINDS[kind].actors.some((name) => name === actor);

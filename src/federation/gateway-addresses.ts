@@ -10,7 +10,7 @@ import type { FederationState } from '../model/federation/federation-state.ts';
 
 /** Service metadata key of gateways that forward traffic between servers; its value is `1`. */
 export const FEDERATION_META = 'consul-wan-federation';
-/** The same for the gateway in the process of `mobius start`. */
+/** The same for the gateway of `mobius start`. */
 export const STARTED_META = 'mobius-start';
 export const GATEWAY_KIND = 'mesh-gateway';
 

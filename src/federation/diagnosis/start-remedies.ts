@@ -1,6 +1,6 @@
 /**
  * Replaces the general remedy of a fault with one that fits a datacenter of `mobius start`. Such a
- * datacenter runs its gateway in a server's process, manages tokens, keys and certificates itself,
+ * datacenter runs its gateway beside a server, manages tokens, keys and certificates itself,
  * and refuses the settings that the general remedies name.
  */
 
@@ -137,7 +137,7 @@ function tunnelRemedy(datacenter: string): Remedy {
 
 function downRemedy(setup: Setup, holder: string | undefined): Remedy {
   const { server, gateways } = setup;
-  const start = advice`Start ${holder ?? 'its server'} again: the gateway runs in its process. If it runs, read its log.`;
+  const start = advice`Start ${holder ?? 'its server'} again: the gateway starts with it. If it runs, read its log.`;
   if (server === undefined || gateways.some(({ Node }) => Node === server.Node)) return start;
   return advice`${start} If that host is lost, give another server a gateway. ${addGateway(setup)}`;
 }

@@ -43,7 +43,7 @@ export interface Site {
   /** Why published addresses of the datacenter may not be dialed, by `host:port`. */
   readonly refused?: ReadonlyMap<string, string>;
   /**
-   * The nodes of its gateways, in lower case; `undefined` unless all run in the process of `start`.
+   * The nodes of its gateways, in lower case; `undefined` unless all are run by `start`.
    */
   readonly startedNodes?: ReadonlySet<string> | undefined;
 }

@@ -37,7 +37,7 @@ export const GatewayObservation = struct({
   /** Whether the gateway is not listening because its token lacks rights. */
   Blocked: bool,
   Node: str,
-  /** Whether the gateway runs in the process of a server of `mobius start`. */
+  /** Whether the gateway is run by a server of `mobius start`. */
   Started: bool,
   DialsOut: bool,
 });

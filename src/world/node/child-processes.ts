@@ -21,7 +21,10 @@ import { killGroup, ProcessGroups } from './process-groups.ts';
 import { lookAt } from './process-look.ts';
 
 /** Node and its libraries read these before any code of ours runs. None of them is secret. */
-const EARLY_VARIABLES = ['LD_LIBRARY_PATH', 'NODE_EXTRA_CA_CERTS', 'TMPDIR', 'TZ'];
+const EARLY_VARIABLES = [
+  ...['LD_LIBRARY_PATH', 'TMPDIR', 'TZ'],
+  ...['NODE_EXTRA_CA_CERTS', 'OPENSSL_CONF', 'OPENSSL_MODULES'],
+];
 /** Enough for V8's report of a full heap, or a stack. */
 const LAST_WORDS_MAX = 8_192;
 /** How long the pipes of an ended child are read, if another process keeps them open. */

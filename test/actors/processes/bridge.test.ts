@@ -91,6 +91,17 @@ test('while the other end does not read, questions are refused and messages drop
   expect(log.lines.map(({ text }) => text)).toEqual(['dead letter']);
 });
 
+test('a state report gets through however much waits', async () => {
+  const { near, far, wire } = bridged();
+  const heard: string[] = [];
+  far.bus.receive('sidecar-runner', ({ type }) => heard.push(type));
+  wire.backlogBytes = 64 * 1024 * 1024;
+  const none = { type: 'sidecars.wanted', sidecars: [], localDials: [] } as const;
+  near.bus.postFor('own-sidecars').send('sidecar-runner', none);
+  await settle();
+  expect(heard).toEqual(['sidecars.wanted']);
+});
+
 test('an answer that is too long becomes a refusal, and a false length breaks the bridge', async () => {
   const { far, read, wire } = bridged(100_000);
   far.bus.receive<'program.read'>('program-runner', ({ reply }) =>

@@ -1,6 +1,6 @@
 /**
- * Goal: with a heap of 256 MB, no message of a tunnel ends a server or delays a request by a second,
- * whichever certificate its sender has, and at either end.
+ * Goal: with a heap of 256 MB, no message of a tunnel ends a server or its gateway, or delays a
+ * request by a second, whichever certificate its sender has, and at either end.
  */
 
 import { readFileSync } from 'node:fs';
@@ -110,6 +110,7 @@ async function longestRequestMs(server: Program, address: string, work: () => Pr
   });
   await Promise.all([asking, working]);
   expect(server.child.exitCode).toBeNull();
+  expect(server.lines.filter((line) => line.includes('a child process is replaced'))).toEqual([]);
   return longestMs;
 }
 

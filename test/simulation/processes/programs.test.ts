@@ -13,6 +13,7 @@ import { startRoot } from '../../../actors/supervisor.ts';
 import '../../../machines/all.ts';
 import { ROUTES } from '../../../machines/routes.ts';
 import { Recorder } from '../../../src/api/inspector/recorder.ts';
+import { Warnings } from '../../../src/federation/status/warnings.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { Metrics } from '../../../src/world/metrics/metrics.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
@@ -25,7 +26,10 @@ function node(world: World) {
   const recorder = new Recorder({ now: clock.now, routes: ROUTES });
   const { inspect } = recorder;
   const metrics = new Metrics(clock, 'test');
-  const spec = childProcessSpec('programs', { world, bus, log, metrics, inspect: () => inspect });
+  const spec = childProcessSpec('programs', {
+    ...{ world, bus, log, metrics, inspect: () => inspect, memoryLimits: undefined },
+    ...{ warnings: new Warnings(), plan: { datacenter: 'east', node: { name: 'east-1' } } },
+  });
   const { actor } = startRoot({ ...spec, name: spec.id, clock, bus, inspect });
   afterAll(() => void actor.stop());
   const programs = programsInChild(bus.postFor('programs'));

@@ -1,0 +1,77 @@
+/** Goal: a child process fits the memory of its agent, and none of its losses goes unnoticed. */
+
+import { expect, test } from 'vitest';
+import { createBus } from '../../../actors/bus.ts';
+import { childProcessSpec } from '../../../actors/processes/child-process.ts';
+import { limitsOf } from '../../../actors/processes/kinds.ts';
+import { startRoot } from '../../../actors/supervisor.ts';
+import { Warnings } from '../../../src/federation/status/warnings.ts';
+import { type ChildRequest, UNKNOWN_LOOK } from '../../../src/world/child-processes.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
+import { Metrics } from '../../../src/world/metrics/metrics.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { ManualClock } from '../../support/world/manual-clock.ts';
+import { settle } from '../../support/world/stream-pair.ts';
+
+const MIB = 2 ** 20;
+const SMALL = { heapBytes: 256 * MIB, totalBytes: 512 * MIB };
+
+/** The node for a gateway, whose processes never answer. Its user asks again after each loss. */
+function gatewayNode() {
+  const [clock, log, warnings] = [new ManualClock(), createMemoryLog(), new Warnings()];
+  const bus = createBus({ clock, log });
+  const started: ChildRequest[] = [];
+  const start = (request: ChildRequest) => {
+    started.push(request);
+    const channel = { write: () => {}, backlogBytes: () => 0, listen: () => {} };
+    return { pid: 0, channel, look: () => UNKNOWN_LOOK, kill: () => {} };
+  };
+  const spec = childProcessSpec('gateway', {
+    world: { ...createNodeWorld(), clock, children: async () => ({ start }) },
+    ...{ bus, log, warnings, metrics: new Metrics(clock, 'test'), inspect: () => undefined },
+    ...{ memoryLimits: SMALL, plan: { datacenter: 'east', node: { name: 'east-1' } } },
+  });
+  const run = () => startRoot({ ...spec, name: spec.id, clock, bus }).actor;
+  const need = () => bus.postFor('own-gateway').send('gateway-runner', { type: 'gateway.prepare' });
+  bus.receive('own-gateway', need);
+  const actor = run();
+  need();
+  return { actor, run, clock, started, causes: () => warnings.of('follower').map((w) => w.cause) };
+}
+
+test('the limits of a child are never above what its agent has', async () => {
+  const { actor, started } = gatewayNode();
+  await settle();
+  expect(started).toMatchObject([{ heapBytesMax: 256 * MIB }]);
+  expect(actor.getSnapshot().context).toMatchObject({ memoryBytesMax: 384 * MIB });
+  const large = { heapBytes: 4_096 * MIB, totalBytes: 16_384 * MIB };
+  expect(limitsOf('gateway', large)).toEqual(limitsOf('gateway', undefined));
+  expect(limitsOf('sidecars', { ...SMALL, heapBytes: 64 * MIB }).heapBytesMax).toBe(128 * MIB);
+});
+
+test('a process that fails again and again is a warning, until that has stopped', async () => {
+  const { actor, clock, started, causes } = gatewayNode();
+  await settle();
+  for (let losses = 0; losses < 3; losses += 1) {
+    expect(causes()).toEqual([]);
+    started[losses]?.ended('exited with code 1: Error\n    at somewhere');
+    await settle();
+    await clock.advance(1_000);
+    await settle();
+  }
+  expect(causes()).toEqual([
+    'The process mobius-gateway of east-1 in east has failed at least 3 times in 10 minutes. The last one exited with code 1.',
+  ]);
+  actor.stop();
+  await clock.advance(600_000);
+  expect(causes()).toEqual([]);
+});
+
+test('when the node itself is restarted, its users get a new process', async () => {
+  const { actor, run, started } = gatewayNode();
+  await settle();
+  actor.stop();
+  run();
+  await settle();
+  expect(started).toHaveLength(2);
+});
