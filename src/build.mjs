@@ -100,11 +100,15 @@ function withPlainWrappers(source) {
     .replace(/=__esm\(\{"[^"]+"\(\)\{/g, (head) => '=__esm(()=>{{'.padEnd(head.length));
 }
 
-/** A script that runs `code`, and has a third of its size: every agent keeps it in memory. */
+/**
+ * A script that runs `code`, and has a third of its size: every agent keeps it in memory. The code
+ * gets the text of this script as `CHILD_PROGRAM`, so that a child can start processes too.
+ */
 function selfUnpacking(code) {
-  const packed = `Buffer.from('${gzipSync(code).toString('base64')}','base64')`;
-  const text = `require('node:zlib').gunzipSync(${packed}).toString('latin1')`;
-  return `require('node:vm').compileFunction(${text},['require','module','exports'],{filename:'${CHILD_FILE}'})(require,module,exports)`;
+  const text = `require('node:zlib').gunzipSync(Buffer.from(packed,'base64')).toString('latin1')`;
+  const compiled = `require('node:vm').compileFunction(${text},['require','module','exports','CHILD_PROGRAM'],{filename:'${CHILD_FILE}'})`;
+  const again = `'('+run+')("'+packed+'")'`;
+  return `(function run(packed){${compiled}(require,module,exports,${again})})("${gzipSync(code).toString('base64')}")`;
 }
 
 /** The first words of the commands in a module, and in those from which it imports commands. */
@@ -229,7 +233,8 @@ async function buildBundle() {
     },
     logLevel: 'warning',
   };
-  const child = await build({ ...program, entryPoints: ['src/cli/child-main.ts'] });
+  const { CHILD_PROGRAM: _, ...define } = program.define;
+  const child = await build({ ...program, define, entryPoints: ['src/cli/child-main.ts'] });
   const childCode = inAscii(child.outputFiles[0].text);
   const { metafile, outputFiles } = await build({
     ...program,

@@ -76,7 +76,8 @@ const LOADERS: readonly CommandLoader['load'][] = [
   async () => {
     const { startCommand } = await import('./cli/commands/start.ts');
     const output = process.stdout.isTTY ? 'terminal' : 'pipe';
-    return [startCommand({ ...(await agentSurroundings()), program, output })];
+    const hostCores = availableParallelism();
+    return [startCommand({ ...(await agentSurroundings()), program, output, hostCores })];
   },
   async () => {
     const { systemServiceCommands } = await import('./cli/commands/service.ts');

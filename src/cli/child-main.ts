@@ -2,7 +2,9 @@
 
 import { startChildTree } from '../../actors/processes/child-tree.ts';
 import type { ChildSpecs, KindName } from '../../actors/processes/kinds.ts';
+import { childProgram } from '../world/node/child-program.ts';
 import { createNodeWorld } from '../world/node/node-world.ts';
+import { isSingleExecutable } from '../world/node/own-program.ts';
 import { joinParent } from '../world/node/parent-process.ts';
 import { manyPrograms } from '../world/node/programs.ts';
 
@@ -14,6 +16,9 @@ const SPECS: Readonly<Record<KindName, () => Promise<ChildSpecs>>> = {
   gateway: async () => (await import('../../actors/gateway/gateway-runner.ts')).gatewayRunnerSpecs,
 };
 
+/** In place of a kind: the process forwards bytes for a busy gateway, which has started it. */
+const WORKER = 'forwarding-worker';
+
 /** The parent puts this text into its log. */
 function fail(error: unknown): void {
   process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
@@ -21,12 +26,14 @@ function fail(error: unknown): void {
 }
 
 async function serve(kind: string): Promise<void> {
+  if (kind === WORKER) return void (await import('../world/node/direct/worker-main.ts'));
   const parent = Object.hasOwn(SPECS, kind) && (await joinParent().catch(() => false as const));
   if (parent === false) return fail('An agent starts this program by itself when it needs it.');
   // Otherwise lists of processes would call it `exe`.
   process.title = `mobius-${kind}`;
+  const workers = childProgram(WORKER, isSingleExecutable() ? 'single executable' : 'script');
   startChildTree(kind as KindName, {
-    world: { ...createNodeWorld(), programs: manyPrograms(parent.groups) },
+    world: { ...createNodeWorld(workers), programs: manyPrograms(parent.groups) },
     specs: await SPECS[kind as KindName](),
     channel: parent.channel,
     memoryBytes: () => process.memoryUsage.rss(),

@@ -11,6 +11,7 @@ import { splitHostPort } from '../../base/text/host-port.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { type AgentClient, createAgentClient } from '../../federation/gateway/agent-client.ts';
 import type { Address } from '../../federation/gateway/instances.ts';
+import { defaultCores } from '../../federation/gateway/limits.ts';
 import { listenForScrapes } from '../../federation/gateway/metrics.ts';
 import { listenAddresses, type Registration } from '../../federation/gateway/registration.ts';
 import { followedTrust } from '../../federation/paths/followed-trust.ts';
@@ -34,7 +35,6 @@ import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { TUNNEL_FLAGS, tunnelsOf } from '../tunnel-flags.ts';
 
 const DEFAULT_DRAIN = '10s';
-const DEFAULT_CORES_MAX = 8;
 const CORES_MAX = 256;
 const RECORDER_MIB = 64;
 const ANY_ADDRESSES = ['0.0.0.0', '::'];
@@ -161,10 +161,8 @@ without connections. If one fails, only its connections are closed.`,
   };
 }
 
-/** The other half is left to the system, which does most of the work for a packet, and the agent. */
 function coresOf(flags: Flags, hostCores: number): number {
-  const half = Math.min(Math.ceil(hostCores / 2), DEFAULT_CORES_MAX);
-  const cores = flags.int('cores') ?? half;
+  const cores = flags.int('cores') ?? defaultCores(hostCores);
   if (cores >= 1 && cores <= CORES_MAX) return cores;
   throw refusal(`-cores must be from 1 to ${CORES_MAX}, and is ${cores}`);
 }

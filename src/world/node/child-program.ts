@@ -3,7 +3,7 @@
  * file of the program since this process started, so nothing is read from where they were.
  */
 
-/** A script with the text of `commands/child-process.cjs`. Only the whole bundle has it; see `src/build.mjs`. */
+/** A script with the text of `commands/child-process.cjs`. The whole bundle and its children have it; see `src/build.mjs`. */
 declare const CHILD_PROGRAM: string;
 
 /** The first word of a child's command line, and the name of its file in the build. */

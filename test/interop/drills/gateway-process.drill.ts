@@ -2,9 +2,10 @@
 // it, it is replaced, and it ends with its server. A flood of connections gets through.
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { clientHello } from '../../support/protocols/client-hello.ts';
 import { flood } from '../flood.ts';
 import { figure, NETWORK, type Program } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
@@ -16,7 +17,10 @@ const LIMIT = { timeout: 600_000 };
 const [FAR_PORT, NEAR_PORT] = [15_461, 15_462];
 
 const hosts = new Hosts();
-const [hub, shop] = [hosts.host('hub'), hosts.host('shop')];
+// The hub takes its host for one with four cores, of which the gateway may use two.
+const hub = hosts.host('hub', ['env', 'NODE_OPTIONS=--require=./cores.cjs']);
+writeFileSync(`${hub.folder}/cores.cjs`, "require('node:os').availableParallelism = () => 4;");
+const shop = hosts.host('shop');
 const service = createServer((socket) => socket.on('error', () => {}).pipe(socket));
 let server: Program;
 let spoke: Program;
@@ -70,9 +74,9 @@ async function opened(port: number): Promise<Socket> {
   return socket as Socket;
 }
 
-async function ask(method: 'GET' | 'PUT', path: string): Promise<string> {
+async function ask(method: 'GET' | 'PUT', path: string, body: string | null = null): Promise<string> {
   const headers = { 'X-Consul-Token': hub.managementToken() };
-  return (await fetch(`http://${HUB}:8500/v1/${path}`, { method, headers })).text();
+  return (await fetch(`http://${HUB}:8500/v1/${path}`, { method, headers, body })).text();
 }
 
 test.each(['SIGKILL', 'SIGSTOP'] as const)('after %s it is replaced', LIMIT, async (signal) => {
@@ -103,6 +107,39 @@ test('most of 2,000 connections at once are answered', LIMIT, async () => {
   const answered = await flood(FAR_PORT, 2_000);
   figure(`${answered} of 2,000 in ${Math.round(performance.now() - beganMs)} ms`);
   expect(answered).toBeGreaterThan(1_000);
+});
+
+test('a busy gateway moves connections to a worker, which ends with it', LIMIT, async () => {
+  const sink = createServer((socket) => socket.on('error', () => {}).resume());
+  await once(sink.listen(0, HUB), 'listening');
+  const { port: Port } = sink.address() as AddressInfo;
+  const native = { Name: 'sink', Address: HUB, Port, Connect: { Native: true } };
+  await ask('PUT', 'agent/service/register', JSON.stringify(native));
+  await expect.poll(() => ask('GET', 'catalog/service/sink'), PATIENT).toContain('sink');
+  const { TrustDomain } = JSON.parse(await ask('GET', 'connect/ca/roots'));
+  const hello = await clientHello(`sink.default.hub.internal.${TrustDomain}`);
+  const block = Buffer.alloc(1024 * 1024);
+  const senders = Array.from({ length: 16 }, () => {
+    const socket = connect(8443, HUB).on('error', () => {});
+    const fill = (): void => {
+      while (socket.write(block));
+    };
+    socket.on('drain', fill).write(hello);
+    fill();
+    return socket;
+  });
+  const gateway = gateways(server).at(-1) ?? Number.NaN;
+  const workerOf = () => Number(readFileSync(`/proc/${gateway}/task/${gateway}/children`, 'utf8'));
+  const written = () =>
+    workerOf() && Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${workerOf()}/io`, 'utf8'))?.[1]);
+  await expect.poll(written, PATIENT).toBeGreaterThan(10 * block.length);
+  expect(senders.filter(({ destroyed }) => destroyed)).toEqual([]);
+  const worker = workerOf();
+  process.kill(gateway, 'SIGKILL');
+  await expect.poll(() => isAlive(worker), PATIENT).toBe(false);
+  await expect.poll(() => senders.every(({ destroyed }) => destroyed), PATIENT).toBe(true);
+  sink.close();
+  (await opened(FAR_PORT)).destroy();
 });
 
 test('it ends with its server, in order or after kill -9', LIMIT, async () => {

@@ -8,7 +8,7 @@ import { toError } from '../../../base/errors/text.ts';
 import { JoinedStreams } from '../../join.ts';
 import type { JoinCores, Joined, JoinListener } from '../../join-types.ts';
 import type { DirectStream } from './stream.ts';
-import { ForwardingWorker } from './worker.ts';
+import { ForwardingWorker, type WorkerProgram } from './worker.ts';
 import { PERIOD_MS } from './worker-messages.ts';
 
 /** A pair is considered each time that it has carried this much. */
@@ -16,9 +16,7 @@ const HEAVY_BYTES = 256 * 1024;
 /** After a worker has failed, none is started for this long. */
 const RETRY_MS = 60_000;
 
-export interface WorkerSettings {
-  /** The arguments of Node that run `worker-main.ts`. */
-  readonly args: readonly string[];
+export interface WorkerSettings extends WorkerProgram {
   /** This process gives pairs away from this share of working time on; by default `BUSY`. */
   readonly busyFrom?: number;
 }
@@ -75,7 +73,7 @@ export class Spreading {
     if ([...this.#workers].some((worker) => !worker.isReady)) return;
     if (performance.now() - this.#failedAtMs < RETRY_MS) return;
     try {
-      const worker: ForwardingWorker = new ForwardingWorker(this.#settings.args, (problem) => {
+      const worker: ForwardingWorker = new ForwardingWorker(this.#settings, (problem) => {
         this.#workers.delete(worker);
         this.#changed(problem);
       });

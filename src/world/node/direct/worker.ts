@@ -9,6 +9,15 @@ import type { Order, Report } from './worker-messages.ts';
 /** A worker takes 45 MB, so it ends when it has had no connection for this long. */
 const UNUSED_MS = 60_000;
 
+/** How `worker-main.ts` is run. */
+export interface WorkerProgram {
+  /** By default the executable of this process. */
+  readonly file?: string;
+  readonly args: readonly string[];
+  /** For its standard input. */
+  readonly input?: string;
+}
+
 export interface MovedPair {
   readonly near: DirectStream;
   readonly far: DirectStream;
@@ -26,15 +35,16 @@ export class ForwardingWorker {
   #unused: NodeJS.Timeout | undefined;
   #isOver = false;
 
-  /** `args` are those of Node. `ended` is called once. */
-  constructor(args: readonly string[], ended: (problem?: Error) => void) {
+  /** `ended` is called once. */
+  constructor({ file, args, input }: WorkerProgram, ended: (problem?: Error) => void) {
     this.#ended = ended;
     // It needs no token or other secret of the environment.
-    this.#child = spawn(runningExecutable(), args, {
+    this.#child = spawn(file ?? runningExecutable(), args, {
       argv0: process.execPath,
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      stdio: [input ? 'pipe' : 'ignore', 'ignore', 'pipe', 'ipc'],
       env: {},
     });
+    this.#child.stdin?.on('error', () => {}).end(input);
     // An inherited pipe would become blocking, also for the log of this process.
     this.#child.stderr?.on('data', (text: Buffer) => process.stderr.write(text));
     this.#child.on('message', (report) => this.#read(report as Report));
