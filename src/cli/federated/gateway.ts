@@ -15,7 +15,12 @@ import type { World } from '../../world/world.ts';
 import type { GatewayPlace } from './gateway-place.ts';
 
 /** The agent must have been started with a `gatewayClient`. The gateway stops with it. */
-export function openOwnGateway(world: World, agent: RunningAgent, place: GatewayPlace, hostCores = 1): void {
+export function openOwnGateway(
+  world: World,
+  agent: RunningAgent,
+  place: GatewayPlace,
+  hostCores = 1,
+): void {
   const { listenAt, lan, local, wanAddress, proxySenders } = place;
   const listeners = listenAt.map(addressText);
   const address = addressText(lan);

@@ -186,7 +186,14 @@ interface Company extends Prepared {
  * cannot start, which ends the agent. Later failures are left to its supervisors.
  */
 async function accompany(
-  { surroundings: { world, signals, hostCores }, agent, node: { record }, log, data, place }: Company,
+  {
+    surroundings: { world, signals, hostCores },
+    agent,
+    node: { record },
+    log,
+    data,
+    place,
+  }: Company,
   ready: () => void,
 ) {
   const over = new AbortController();

@@ -74,7 +74,11 @@ async function opened(port: number): Promise<Socket> {
   return socket as Socket;
 }
 
-async function ask(method: 'GET' | 'PUT', path: string, body: string | null = null): Promise<string> {
+async function ask(
+  method: 'GET' | 'PUT',
+  path: string,
+  body: string | null = null,
+): Promise<string> {
   const headers = { 'X-Consul-Token': hub.managementToken() };
   return (await fetch(`http://${HUB}:8500/v1/${path}`, { method, headers, body })).text();
 }
