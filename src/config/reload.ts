@@ -4,6 +4,8 @@
  */
 
 import type { TlsMaterial } from '../wire/tls/configurator.ts';
+import { guardedDisk } from '../world/guarded-disk.ts';
+import type { World } from '../world/world.ts';
 import type { Fragment } from './fragment.ts';
 import { CONFIG_KEYS } from './keys.ts';
 import type { LoadedPlan } from './load.ts';
@@ -18,6 +20,14 @@ export interface ReadAgain {
   readonly taken: readonly string[];
   /** Changed keys that take effect at the next start. */
   readonly waiting: readonly string[];
+}
+
+/**
+ * The world in which a running agent reads its configuration: a file on a mount that hangs fails the
+ * reload, and does not hold up all later ones. The start has no limit, since it may read a slow pipe.
+ */
+export function worldForReloads<Given extends Pick<World, 'disk' | 'clock'>>(world: Given): Given {
+  return { ...world, disk: guardedDisk(world, 'configuration') };
 }
 
 /** `running` holds the settings that the agent started with. Rejects if `load` fails. */

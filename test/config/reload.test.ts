@@ -2,10 +2,12 @@
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type LoadedPlan, loadPlan, requestOfPaths } from '../../src/config/load.ts';
-import { type ReadAgain, readAgain } from '../../src/config/reload.ts';
+import { type ReadAgain, readAgain, worldForReloads } from '../../src/config/reload.ts';
 import { createCa, createCertificate } from '../../src/wire/tls/pki/certificate.ts';
+import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
+import { ManualClock } from '../support/world/manual-clock.ts';
 
 const BASE = 'data_dir = "d" bind_addr = "127.0.0.1"\n';
 const TLS = `${BASE}ca_file = "ca.pem" cert_file = "cert.pem" key_file = "key.pem"`;
@@ -77,4 +79,14 @@ it.each([
   const again = await run();
   await write(file, text);
   await expect(again()).rejects.toThrow(refusal);
+});
+
+it('fails when the file system of a file does not answer', async () => {
+  const clock = new ManualClock();
+  const hung = Object.assign(createMemoryDisk(), { list: () => new Promise<never>(() => {}) });
+  const world = worldForReloads({ ...createNodeWorld(), clock, disk: hung });
+  const loadHung = () => loadPlan(requestOfPaths(['a.hcl'], undefined), world, 'host1');
+  const outcome = readAgain(loadHung, new Map()).catch(String);
+  await clock.advance(15_000);
+  expect(await outcome).toMatch(/a\.hcl.*the file system has not answered for 15 s/);
 });

@@ -86,7 +86,7 @@ const EXCEPTIONS: readonly Exception[] = [
   [
     files('src/config/load'),
     DISK,
-    'the configuration may be a slow pipe at the start, and only one reload runs at a time',
+    'the configuration may be a slow pipe at the start; a reload uses `worldForReloads`',
   ],
   [
     files('src/server/ca/vault/', 'src/federation/backups/s3'),

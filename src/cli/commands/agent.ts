@@ -8,7 +8,7 @@ import { AGENT_FLAGS } from '../../config/flags.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import { loadPlan, requestOfFlags } from '../../config/load.ts';
 import type { AgentPlan } from '../../config/plan.ts';
-import { readAgain } from '../../config/reload.ts';
+import { readAgain, worldForReloads } from '../../config/reload.ts';
 import { tlsPaths } from '../../config/tls-plan.ts';
 import { type AgentSurroundings, logSettingsOf, openLogOf, runAgent } from '../agent-process.ts';
 import { type Command, CommandError } from '../command.ts';
@@ -43,9 +43,10 @@ checks the files, and -plan prints each setting with its source.`,
       const request = requestOfFlags(flags, args());
       if ('refusal' in request) throw new CommandError(`==> ${request.refusal}`);
       let sent: Fragment | undefined;
+      const loaded = await loadPlan({ ...request, introToken }, world, hostname);
+      const later = worldForReloads(world);
       const load = (from = sent) =>
-        loadPlan({ ...request, introToken, sent: from }, world, hostname);
-      const loaded = await load();
+        loadPlan({ ...request, introToken, sent: from }, later, hostname);
       for (const warning of loaded.warnings) terminal.err(`==> ${warning}\n`);
       if (!loaded.ok) throw new CommandError(`==> ${refusalText(loaded)}`);
       const { plan } = loaded;
@@ -74,7 +75,7 @@ checks the files, and -plan prints each setting with its source.`,
         inspectAt: inspectAddress(flags, 'agent'),
         started: (agent) => {
           terminal.out(banner(agent));
-          if (plan.autoReload) stopWatching = reloadOnChange(agent, world, request.paths, plan);
+          if (plan.autoReload) stopWatching = reloadOnChange(agent, later, request.paths, plan);
         },
       }).finally(() => stopWatching());
     },

@@ -10,7 +10,7 @@ import { startEarly } from '../../../actors/processes/early-start.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import type { AgentPlan } from '../../config/plan.ts';
-import { type ReadAgain, readAgain } from '../../config/reload.ts';
+import { type ReadAgain, readAgain, worldForReloads } from '../../config/reload.ts';
 import { withBackups } from '../../federation/backups/settings.ts';
 import {
   hasGateway,
@@ -85,8 +85,7 @@ async function run(
     defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
     flags: withDns(order.logging, flags),
   };
-  const load = () => loadNodePlan(settings, sources, world);
-  const loaded = await load();
+  const loaded = await loadNodePlan(settings, sources, world);
   if (!loaded.ok) throw new CommandError(planRefusal(loaded, world.network.interfaces()));
   const { plan } = loaded;
   const gateway = await gatewayOf(world, plan, prepared.node);
@@ -107,6 +106,7 @@ async function run(
   const ofOwn = (await loadNodePlan(settings, { ...sources, paths: [] }, world)).warnings;
   for (const warning of loaded.warnings) if (!ofOwn.includes(warning)) log.warn(warning);
   const reload = async (): Promise<ReadAgain> => {
+    const load = () => loadNodePlan(settings, sources, worldForReloads(world));
     const read = await readAgain(load, loaded.settings);
     const warnings = read.warnings.filter((warning) => !ofOwn.includes(warning));
     return { ...read, warnings };
