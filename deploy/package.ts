@@ -1,10 +1,11 @@
 /**
- * `npm run package -- --node PATH [--target PATH] [--out DIRECTORY]` builds mobius as one executable
- * for Linux, and packs it as a tarball and as a Debian package. docs/start/install.md explains it.
+ * `npm run package -- --node PATH [--target PATH] [OPTIONS]` builds mobius as one executable for
+ * Linux, and packs it as a tarball and as a Debian package. docs/start/install.md explains it.
  *
- *     --node PATH     `bin/node` of Node 26 for this machine, in an unpacked download with its LICENSE
- *     --target PATH   the same of another architecture, to build for that one
- *     --out DIRECTORY where the files go (default: dist/packages)
+ *     --node PATH      `bin/node` of Node 26 for this machine, in an unpacked download with its LICENSE
+ *     --target PATH    the same of another architecture, to build for that one
+ *     --out DIRECTORY  where the files go (default: dist/packages)
+ *     --maintainer WHO `NAME <ADDRESS>` for the Debian package (default: DEBFULLNAME and DEBEMAIL)
  */
 
 import { execFileSync } from 'node:child_process';
@@ -17,6 +18,7 @@ import { textOf } from '../src/base/errors/text.ts';
 import { MOBIUS_VERSION } from '../src/base/version.ts';
 import { writeDebianPackage, writeTarball } from './package/archives.ts';
 import { contentsOf, licencesOf } from './package/contents.ts';
+import { debianVersion, maintainerOf } from './package/debian-identity.ts';
 import { buildExecutable, DIST } from './package/executable.ts';
 import { builderAt, targetAt } from './package/node-binary.ts';
 
@@ -37,12 +39,14 @@ async function buildPackages(work: string): Promise<void> {
     options: {
       node: { type: 'string' },
       target: { type: 'string' },
+      maintainer: { type: 'string' },
       out: { type: 'string', default: join(DIST, 'packages') },
     },
   });
   if (values.node === undefined) {
     throw new Error('Name the binary of Node 26 to build with: npm run package -- --node PATH');
   }
+  const identity = { version: debianVersion(), maintainer: maintainerOf(values.maintainer) };
   const builder = builderAt(resolve(values.node));
   const target = values.target === undefined ? builder : targetAt(resolve(values.target), builder);
   const out = resolve(values.out);
@@ -56,6 +60,7 @@ async function buildPackages(work: string): Promise<void> {
   const release = {
     executable,
     manPage,
+    identity,
     licences: licencesOf(target),
     contents: contentsOf(builder),
   };

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { MOBIUS_VERSION } from '../../src/base/version.ts';
 import { addFile, TAR } from '../oci.ts';
+import type { DebianIdentity } from './debian-identity.ts';
 import type { Architecture } from './node-binary.ts';
 
 export interface Release {
@@ -15,10 +16,10 @@ export interface Release {
   readonly contents: string;
   /** The page mobius(1), in roff. */
   readonly manPage: string;
+  readonly identity: DebianIdentity;
 }
 
 const DEBIAN_ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' } as const;
-const MAINTAINER = 'The mobius maintainers <mobius@example.org>';
 const DOCUMENTS = 'usr/share/doc/mobius';
 
 /** Debian's rules want the common licences named here, and not quoted. */
@@ -77,25 +78,26 @@ export function writeDebianPackage(
   addFile(root, `${DOCUMENTS}/LICENSES.txt`, release.licences);
   addFile(root, 'usr/share/lintian/overrides/mobius', OVERRIDES);
   addFile(root, `${DOCUMENTS}/contents.cdx.json`, release.contents);
-  writeFileSync(join(root, DOCUMENTS, 'changelog.gz'), gzipSync(changelog(), { level: 9 }));
+  const changes = gzipSync(changelog(release.identity), { level: 9 });
+  writeFileSync(join(root, DOCUMENTS, 'changelog.gz'), changes);
   mkdirSync(join(root, 'usr/share/man/man1'), { recursive: true });
   writeFileSync(
     join(root, 'usr/share/man/man1/mobius.1.gz'),
     gzipSync(release.manPage, { level: 9 }),
   );
   for (const [path, text] of Object.entries(COMPLETIONS)) addFile(root, `usr/share/${path}`, text);
-  addFile(root, 'DEBIAN/control', control(debian, statSync(release.executable).size));
+  addFile(root, 'DEBIAN/control', control(release, debian));
   const file = join(out, `mobius_${MOBIUS_VERSION}_${debian}.deb`);
   execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', root, file]);
   return file;
 }
 
-function control(architecture: string, bytes: number): string {
+function control({ identity, executable }: Release, architecture: string): string {
   return `Package: mobius
-Version: ${MOBIUS_VERSION}
+Version: ${identity.version}
 Architecture: ${architecture}
-Maintainer: ${MAINTAINER}
-Installed-Size: ${Math.ceil(bytes / 1024)}
+Maintainer: ${identity.maintainer}
+Installed-Size: ${Math.ceil(statSync(executable).size / 1024)}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1, libatomic1
 Section: net
 Priority: optional
@@ -106,12 +108,12 @@ Description: service catalog and mesh across datacenters
 `;
 }
 
-function changelog(): string {
+function changelog({ version, maintainer }: DebianIdentity): string {
   const date = new Date().toUTCString().replace('GMT', '+0000');
-  return `mobius (${MOBIUS_VERSION}) unstable; urgency=medium
+  return `mobius (${version}) unstable; urgency=medium
 
   * Release ${MOBIUS_VERSION}. The git history lists the changes.
 
- -- ${MAINTAINER}  ${date}
+ -- ${maintainer}  ${date}
 `;
 }

@@ -72,6 +72,8 @@ test('the program of the Debian package runs without Node, and names its commit'
   const mobius = (args: readonly string[], env = {}): string =>
     execFileSync(join(root, 'usr/bin/mobius'), args, { env, encoding: 'utf8' });
   expect(mobius(['version'])).toMatch(/^mobius v\S+\nRevision [0-9a-f]{8}\+?\n/);
+  const version = output('dpkg-deb', ['--field', join(out, file), 'Version']).trim();
+  expect(mobius(['version'])).toContain(`Revision ${version.split('.').at(-1)}`);
   expect(mobius(['--help'])).toContain('federation');
   expect(mobius([], { COMP_LINE: 'mobius feder' })).toBe('federation\n');
 });
@@ -90,7 +92,8 @@ test('V8 accepts the compiled code that is packed for a command, and for a serve
   const first = (...args: string[]) =>
     String(execFileSync(executable, args, { env })).split('\n')[0];
   expect(first('version')).toBe('commands/version.cjs rejected: false');
-  expect(first('start', '-h')).toBe('mobius.cjs rejected: false');
+  for (const word of ['start', 'agent'])
+    expect(first(word, '-h')).toBe('mobius.cjs rejected: false');
 });
 
 test('the executable runs a check in a child process, also after its file was removed', async () => {
@@ -167,6 +170,7 @@ test.skipIf(!qemu)('the executable for arm64 runs a server under QEMU', async ()
 
 test('it refuses a Node of another line, and a file that is no Node', () => {
   expect(() => pack(`--node=${join(ROOT, 'package.json')}`)).toThrow('is no program for Linux');
+  expect(() => pack(`--node=${node}`, '--maintainer=nobody')).toThrow('is no maintainer');
   if (!process.versions.node.startsWith('26.')) {
     expect(() => pack(`--node=${process.execPath}`)).toThrow(/needs Node 26|LICENSE is missing/);
   }
