@@ -8,12 +8,13 @@
  * Other load of the machine changes CPU times less than times; compare them with that of an empty
  * Node program. `MOBIUS_BENCH_ROUNDS` (default 12) is the number of starts of each kind;
  * `MOBIUS_BENCH_ROWS=first` (a regular expression) selects rows;
- * `MOBIUS_BENCH_OTHER=…/dist/main.js` is another build to compare with.
+ * `MOBIUS_BENCH_OTHER=…/dist/main.js` is another build to compare with, and
+ * `MOBIUS_BENCH_EXECUTABLE=dist/packages/mobius-…-linux-x64` the one file of `npm run package`.
  */
 
 import { readdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { setup as build } from '../interop/build.ts';
 import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { BUNDLE, until } from '../interop/program.ts';
@@ -24,11 +25,13 @@ import {
   runCommand,
   type Started,
   startAsked,
+  untilStartIsReady,
 } from './starts/rows.ts';
 
 const ROUNDS = Number(process.env['MOBIUS_BENCH_ROUNDS'] ?? 12);
 const WANTED = new RegExp(process.env['MOBIUS_BENCH_ROWS'] ?? '', 'i');
 const OTHER = process.env['MOBIUS_BENCH_OTHER'];
+const EXECUTABLE = process.env['MOBIUS_BENCH_EXECUTABLE'];
 /** An agent writes its compiled code for later starts when it has run for some seconds. */
 const CACHED_LIMIT_MS = 60_000;
 
@@ -61,19 +64,22 @@ build();
 const consul = pathOr("Consul's figures", benchConsulPeer());
 const programs: readonly Started[] = [
   { title: 'mobius', command: [process.execPath, BUNDLE] },
+  ...(EXECUTABLE ? [{ title: 'the one file', command: [resolve(EXECUTABLE)] } as const] : []),
   ...(OTHER ? [{ title: 'another build', command: [process.execPath, OTHER] } as const] : []),
   ...(consul === null ? [] : [{ title: 'Consul', command: [consul] } as const]),
 ];
-const cachesOf = (file = ''): readonly string[] =>
+const cachesOf = (file = '', word = 'agent'): readonly string[] =>
   readdirSync(dirname(file))
-    .filter((name) => /^agent-.*\.cache$/.test(name))
+    .filter((name) => name.startsWith(`${word}-`) && name.endsWith('.cache'))
     .map((name) => join(dirname(file), name));
-for (const { command } of programs.filter(({ title }) => title !== 'Consul')) {
+for (const { command } of programs.filter(({ command }) => command[0] === process.execPath)) {
   // V8 would reject one from a run with other options of Node.
   for (const cache of cachesOf(command[1])) rmSync(cache);
   const warming = await startAsked({ title: '', command });
   await until('the cache of compiled code', CACHED_LIMIT_MS, () => cachesOf(command[1]).length > 0);
   await warming.end();
+  for (const cache of cachesOf(command[1], 'start')) rmSync(cache);
+  await untilStartIsReady({ title: '', command }, () => cachesOf(command[1], 'start').length > 0);
 }
 const asked = await startAsked(programs[0] as Started);
 try {

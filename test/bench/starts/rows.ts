@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { startCommand, temporaryFolder, until } from '../../interop/program.ts';
+import { killProgram, startCommand, temporaryFolder, until } from '../../interop/program.ts';
 import { HttpServer, serverName } from '../../interop/raft-server.ts';
 import { cpuNs, residentMib } from '../gossip/usage.ts';
 
@@ -19,8 +19,8 @@ export interface Started {
 
 export interface Figures {
   /** Of all threads and processes, user and system. */
-  readonly cpuMs: number;
-  readonly tookMs: number;
+  readonly cpuMs?: number;
+  readonly tookMs?: number;
   /** Of all servers, at the end of that time. */
   readonly residentMib?: number;
 }
@@ -35,7 +35,8 @@ export interface Row {
 /** Runs a command to its end. */
 export function runCommand([command, ...args]: readonly string[]): Figures {
   const timed = ['-c', 'TIMEFORMAT="%U %S %R"; time "$@" > /dev/null', '-', command ?? '', ...args];
-  const { stderr } = spawnSync('bash', timed, { encoding: 'utf8' });
+  const { stderr, status } = spawnSync('bash', timed, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`${[command, ...args].join(' ')} has failed: ${stderr}`);
   const last = stderr.trim().split('\n').at(-1) ?? '';
   const [user = 0, system = 0, real = 0] = last.split(' ').map(Number);
   return { cpuMs: (user + system) * 1_000, tookMs: real * 1_000 };
@@ -75,6 +76,28 @@ async function startServers(
   }
 }
 
+/** A new server of a federation, with its keys and its gateway. It then runs until `mayEnd`. */
+export async function untilStartIsReady(
+  { title, command: [command, ...args] }: Started,
+  mayEnd = (): boolean => true,
+): Promise<Figures> {
+  if (title === 'Consul') return {};
+  const folder = temporaryFolder();
+  const { host } = serverName(GROUP, 8);
+  const flags = ['-node=one', `-address=${host}`, `-wan-address=${host}:8443`];
+  const beganAt = performance.now();
+  const program = startCommand(command, [...args, 'start', ...flags], process.env, folder.path);
+  try {
+    await untilDone(async () => program.lines.some((line) => line.includes('"msg":"ready"')));
+    const tookMs = performance.now() - beganAt;
+    await until('the cache of compiled code', LIMIT_MS, mayEnd);
+    return { tookMs };
+  } finally {
+    await killProgram(program);
+    folder.remove();
+  }
+}
+
 /** Like `until`, but asks more often. */
 async function untilDone(done: () => Promise<boolean>): Promise<void> {
   const endsAt = performance.now() + LIMIT_MS;
@@ -103,6 +126,7 @@ export function rowsFor(agent: string): readonly Row[] {
   return [
     command('`version`', 'version'),
     command('`kv get`', 'kv', 'get', `-http-addr=${agent}`, 'key'),
+    { title: '`start` until it is ready', shareOfRounds: 1, measure: untilStartIsReady },
     servers('a server until its first answer', 1, answers),
     servers('a new server until its first write', 1, writes),
     servers('three new servers until each accepts a write', 3, writes),
