@@ -1,5 +1,6 @@
-// Two datacenters without an open port join a hub and read each other: one dials it directly, the
-// other may only connect to a real HTTP proxy, which wants a password.
+// Three datacenters without an open port join a hub and read each other. One dials it directly, one
+// may only connect to a real HTTP proxy, which wants a password, and one listens on loopback alone,
+// as in deploy/kubernetes.yaml.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,13 +24,15 @@ test.skipIf(!HAS_NAMESPACES || TINYPROXY === null)(
     const hub = await network.site('hub', { openPort: 443 });
     const shop = await network.site('shop');
     const plant = await behindProxy(network, 'plant');
+    const pod = await network.site('pod');
     const beganMs = Date.now();
     await hub.host.start('-datacenter=hub -node=hub-1 -wan-address=hub.example.com:443');
-    const spokes = { shop, plant };
+    const spokes = { shop, plant, pod };
     await Promise.all(
       Object.entries(spokes).map(async ([name, { host }]) => {
         const invitation = await hub.host.output(`federation invite ${name}`);
-        await host.start(`-node=${name}-1 -join=${invitation}`);
+        const address = name === 'pod' ? ' -address=127.0.0.1' : '';
+        await host.start(`-node=${name}-1 -join=${invitation}${address}`);
       }),
     );
     const token = `-token=${hub.host.managementToken()}`;
@@ -37,6 +40,8 @@ test.skipIf(!HAS_NAMESPACES || TINYPROXY === null)(
       [shop, 'plant'],
       [plant, 'shop'],
       [hub, 'plant'],
+      [pod, 'hub'],
+      [hub, 'pod'],
     ] as const) {
       const reads = async () =>
         (await host.run(`catalog nodes -datacenter=${other} ${token}`)).stdout.includes(
