@@ -3,6 +3,7 @@
 import { expect } from 'vitest';
 import { serverConfig, url, withConfig } from './lone-server.ts';
 import { BUNDLE, killProgram, NETWORK, type Program, startCommand, until } from './program.ts';
+import type { Command } from './real-agent.ts';
 
 const ROOT = '11111111-1111-1111-1111-111111111111';
 const TOGETHER = 24;
@@ -50,12 +51,21 @@ export const FILLINGS = {
   },
 } satisfies Record<string, Filling>;
 
+/** The words before `agent` that start the server of this host. */
+type CommandOf = (heapMib: number, host: number) => Command;
+
+export function withHeap(heapMib: number, build = BUNDLE): Command {
+  return [process.execPath, `--max-old-space-size=${heapMib}`, build];
+}
+
 export class SmallServers {
   programs: Program[] = [];
   readonly #hosts: readonly number[];
+  readonly #commandOf: CommandOf;
 
-  constructor(hosts: readonly number[]) {
+  constructor(hosts: readonly number[], commandOf: CommandOf = (heapMib) => withHeap(heapMib)) {
     this.#hosts = hosts;
+    this.#commandOf = commandOf;
   }
 
   launch(heapMib: number, more: object = {}): void {
@@ -65,12 +75,10 @@ export class SmallServers {
       acl: { enabled: true, default_policy: 'deny', tokens: { master: ROOT, agent: ROOT } },
       ...more,
     };
-    this.programs = this.#hosts.map((host) =>
-      startCommand(process.execPath, [
-        ...[`--max-old-space-size=${heapMib}`, BUNDLE],
-        ...withConfig(serverConfig(host, common)),
-      ]),
-    );
+    this.programs = this.#hosts.map((host) => {
+      const [program, ...args] = this.#commandOf(heapMib, host);
+      return startCommand(program, [...args, ...withConfig(serverConfig(host, common))]);
+    });
   }
 
   /** Resolves when each server serves a consistent read. */
@@ -98,13 +106,13 @@ export class SmallServers {
   }
 
   /** Writes until one is refused, or `countMax` are done. Returns the refusal and the answers. */
-  async fill(filling: Filling, countMax = Infinity) {
+  async fill(filling: Filling, countMax = Infinity, hosts = this.#hosts) {
     const answers = new Map<number, string>();
     let refusal = '';
     let next = 0;
     await together(async () => {
       const at = next++;
-      const { status, text } = await call(this.#hostOf(at), ...filling.write(at));
+      const { status, text } = await call(this.#hostOf(at, hosts), ...filling.write(at));
       expect([200, 507], text).toContain(status);
       if (status === 200) answers.set(at, text);
       else refusal = text;
@@ -124,8 +132,8 @@ export class SmallServers {
     });
   }
 
-  #hostOf(at: number): number {
-    return this.#hosts[at % this.#hosts.length] as number;
+  #hostOf(at: number, hosts = this.#hosts): number {
+    return hosts[at % hosts.length] as number;
   }
 }
 

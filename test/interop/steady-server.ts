@@ -13,7 +13,8 @@ export const LIMIT_MS = 60_000;
 export class SteadyServer {
   /** The command line that starts it. */
   readonly words: readonly string[];
-  readonly #socket: string;
+  /** The path of its API. */
+  readonly socket: string;
   readonly #writer = new KeyWriter({
     prefix: 'steady',
     write: async (key, value) => {
@@ -24,11 +25,11 @@ export class SteadyServer {
   #term = '';
 
   constructor(folder: string, settings: object = {}) {
-    this.#socket = join(folder, 'api');
+    this.socket = join(folder, 'api');
     const config = join(folder, 'server.json');
     const own = {
       ...{ server: true, bootstrap_expect: 1, node_name: 'steady', data_dir: join(folder, 'data') },
-      ...{ bind_addr: `${NETWORK}.53.1`, addresses: { http: `unix://${this.#socket}` } },
+      ...{ bind_addr: `${NETWORK}.53.1`, addresses: { http: `unix://${this.socket}` } },
       ...{
         ports: { dns: -1, grpc: -1, grpc_tls: -1 },
         performance: { raft_multiplier: 1, leave_drain_time: '1ms' },
@@ -40,13 +41,13 @@ export class SteadyServer {
 
   /** The command line of a command that calls this server. */
   command(...words: readonly string[]): readonly string[] {
-    return ['env', `CONSUL_HTTP_ADDR=unix://${this.#socket}`, process.execPath, BUNDLE, ...words];
+    return ['env', `CONSUL_HTTP_ADDR=unix://${this.socket}`, process.execPath, BUNDLE, ...words];
   }
 
   /** Resolves with the body of the answer. `path` is below `/v1/`. */
   call(method: string, path: string, body = ''): Promise<string> {
     const signal = AbortSignal.timeout(LIMIT_MS);
-    const options = { socketPath: this.#socket, method, path: `/v1/${path}`, signal, agent: false };
+    const options = { socketPath: this.socket, method, path: `/v1/${path}`, signal, agent: false };
     return new Promise((resolve, reject) => {
       request(options, (answer) => {
         answer.toArray().then((chunks) => resolve(Buffer.concat(chunks).toString()), reject);
@@ -69,6 +70,10 @@ export class SteadyServer {
     const goal = acknowledged.size + 10;
     await until('further writes', LIMIT_MS, () => acknowledged.size >= goal);
     expect([this.#writer.refused, await this.#currentTerm()]).toEqual([0, this.#term]);
+  }
+
+  get longestGapMs(): number {
+    return Math.round(this.#writer.longestGapMs);
   }
 
   endWrites(): Promise<void> {

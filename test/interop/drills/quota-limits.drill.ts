@@ -1,0 +1,121 @@
+/**
+ * Goal: the quota follows the memory limit of a container, and holds in a group with a server of an
+ * earlier release. The container is a mount namespace with the files in which the kernel states a
+ * limit. Nothing enforces that limit, so the drill compares the highest use of memory with it.
+ */
+
+import { readFileSync, rmSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { HAS_NAMESPACES } from '../fault-lab.ts';
+import { call, FILLINGS, SmallServers, withHeap } from '../filled-servers.ts';
+import { folder, removeFolder } from '../lone-server.ts';
+import { earlierMobiusPeer, NODE_LTS, nodePeer, pathOr } from '../peers/find.ts';
+import { BUNDLE, figure, NETWORK, skipLoudly, until } from '../program.ts';
+import type { Command } from '../real-agent.ts';
+
+const MIB = 2 ** 20;
+const LIMIT_MS = 120_000;
+const QUICK = { performance: { raft_multiplier: 1 } };
+const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer());
+const shipped = pathOr(`the quota on Node ${NODE_LTS}`, nodePeer(NODE_LTS));
+if (!HAS_NAMESPACES) skipLoudly('the quota in a container', 'it needs root and unshare');
+
+const STATE_LIMIT = `mount -t tmpfs none /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory
+  for name in memory.max memory.high memory/memory.limit_in_bytes memory/memory.soft_limit_in_bytes
+  do echo "$0" >/sys/fs/cgroup/$name; done; exec "$@"`;
+
+function inContainer(limitMib: number, ...words: readonly string[]): Command {
+  return [
+    'unshare',
+    '--mount',
+    '--cgroup',
+    'sh',
+    '-ec',
+    STATE_LIMIT,
+    `${limitMib * MIB}`,
+    ...words,
+  ];
+}
+
+function serversOf(...given: ConstructorParameters<typeof SmallServers>): SmallServers {
+  const servers = new SmallServers(...given);
+  onTestFinished(async () => {
+    await servers.kill();
+    for (const host of given[0]) rmSync(`${folder}/data-${host}`, { recursive: true, force: true });
+  });
+  return servers;
+}
+
+afterAll(removeFolder);
+
+describe.skipIf(!HAS_NAMESPACES || shipped === null)('in a container', () => {
+  const cases = (['instances', 'keys'] as const).flatMap((kind) => [
+    ['this Node', kind, [process.execPath]] as const,
+    [`Node ${NODE_LTS}`, kind, [shipped ?? '']] as const,
+    // Node chooses such a heap if only a parent of its control group has the limit.
+    [
+      `Node ${NODE_LTS} with a heap of 4 GiB`,
+      kind,
+      [shipped ?? '', '--max-old-space-size=4096'],
+    ] as const,
+  ]);
+
+  it.each(cases)('of 512 MiB, %s refuses %s before the memory ends', async (title, kind, node) => {
+    const server = serversOf([1], () => inContainer(512, ...node, BUNDLE));
+    await server.start(0, QUICK);
+    const { refusal, answers } = await server.fill(FILLINGS[kind]);
+    expect((await call(1, 'GET /v1/snapshot')).status).toBe(200);
+    await server.removeAQuarter(FILLINGS[kind], answers);
+    await server.fill(FILLINGS[kind]);
+    const status = readFileSync(`/proc/${server.programs[0]?.child.pid}/status`, 'utf8');
+    const peakMib = Math.round(Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024);
+    figure(`${title}: ${answers.size} ${kind}, at most ${peakMib} MiB; ${refusal.slice(0, 150)}`);
+    expect(peakMib).toBeLessThan(512);
+  });
+
+  it.skipIf(totalmem() <= 8192 * MIB)('of 8 GiB, the heap is half of that', async () => {
+    const server = serversOf([1], () => inContainer(8192, shipped ?? '', BUNDLE));
+    await server.start(0, QUICK);
+    const { Gauges } = JSON.parse((await call(1, 'GET /v1/agent/metrics')).text);
+    expect(Gauges).toContainEqual({
+      Name: expect.stringMatching(/store\.quota\.limit_bytes$/),
+      Labels: { part: 'heap' },
+      Value: Math.floor(((4096 - 32) * MIB) / 3),
+    });
+  });
+});
+
+it.skipIf(earlier === null)('a server of an earlier release follows a full store', async () => {
+  const builds = [BUNDLE, BUNDLE, earlier ?? ''];
+  const servers = serversOf([1, 2, 3], (heapMib, host) => withHeap(heapMib, builds[host - 1]));
+  const leads = async (host: number): Promise<void> => {
+    await until(`the lead of n${host}`, LIMIT_MS, async () => {
+      const { text } = await call(1, 'GET /v1/operator/raft/configuration');
+      const { ID, Leader } = JSON.parse(text.startsWith('{') ? text : '{}').Servers?.find(
+        ({ Address }: { Address: string }) => Address === `${NETWORK}.9.${host}:8300`,
+      ) ?? { ID: '', Leader: false };
+      if (ID !== '' && !Leader) await call(1, `POST /v1/operator/raft/transfer-leader?id=${ID}`);
+      return Leader;
+    });
+    // The reports of the servers have fields that the earlier release does not know.
+    await until('three healthy servers', LIMIT_MS, async () =>
+      (await call(host, 'GET /v1/operator/autopilot/health')).text.includes('"FailureTolerance":1'),
+    );
+  };
+  await servers.start(128);
+  await leads(1);
+  const { refusal, answers } = await servers.fill(FILLINGS.instances, Infinity, [1, 2]);
+  figure(`${answers.size} instances, then: ${refusal}`);
+  const passedOn = await call(3, 'PUT /v1/kv/more', 'data');
+  expect(passedOn).toEqual({ status: 500, text: expect.stringContaining('has no room') });
+
+  // It has no quota, so nothing is refused while it leads.
+  await leads(3);
+  expect((await call(1, 'PUT /v1/kv/more', 'data')).status).toBe(200);
+  await leads(2);
+  expect((await call(1, 'PUT /v1/kv/further', 'data')).status).toBe(507);
+  await servers.removeAQuarter(FILLINGS.instances, answers);
+  expect((await call(3, 'PUT /v1/kv/further', 'data')).status).toBe(200);
+  servers.expectRunning();
+});
