@@ -22,6 +22,7 @@ import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 import { firstWord, refusalOf, shortFileOf } from './command-files.ts';
+import { fitHeapToContainer } from './container-heap.ts';
 import { setOptimizer, tuneForRequests, tuneForStart } from './engine.ts';
 
 /** Digest of the bundle, for the name of the cache file: V8 itself only compares source lengths. */
@@ -48,6 +49,7 @@ if (refusal !== undefined) {
 else startWhole();
 
 function startWhole(): void {
+  fitHeapToContainer(word, [...process.execArgv, ...process.argv.slice(1)]);
   tuneForStart();
   const bundle = join(__dirname, 'mobius.cjs');
   const name = `${word}-${process.version}-${process.arch}-${BUNDLE_DIGEST}.cache`;

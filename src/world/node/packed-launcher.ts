@@ -8,6 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { getAsset, getRawAsset } from 'node:sea';
 import { Script } from 'node:vm';
 import { firstWord, shortFileOf } from './command-files.ts';
+import { fitHeapToContainer } from './container-heap.ts';
 import { setOptimizer, tuneForRequests, tuneForStart } from './engine.ts';
 
 /** The names of the assets, as JSON. */
@@ -32,17 +33,19 @@ if (assets.has(short)) run(short);
 else runWhole();
 
 function runWhole(): void {
+  fitHeapToContainer(word, process.argv.slice(2));
   tuneForStart();
   run(BUNDLE, () => {
-    setTimeout(tuneForRequests, STARTED_MS).unref();
+    // V8 accepts compiled code only with the flags with which it was saved.
+    if (CACHES_TO === '') setTimeout(tuneForRequests, STARTED_MS).unref();
     if (word === 'agent' || word === 'start') setOptimizer('off');
   });
 }
 
 /** Returns what the file exports. `compiled` is called between compiling and running. */
 function run(file: string, compiled = (): void => {}): unknown {
-  // The bundle runs several commands, which need different parts of it.
-  const cache = `${file === BUNDLE ? word : file.replace('/', '-')}.cache`;
+  // The bundle has the code that `start` needs, which is most of what its other commands need.
+  const cache = `${file.replace('/', '-')}.cache`;
   // The build emits only ASCII, which is read fastest as latin1.
   const source = Buffer.from(getRawAsset(file) as ArrayBuffer).toString('latin1');
   const script = new Script(`(function (exports, require, module) {${source}\n})`, {
