@@ -1,7 +1,8 @@
 /**
  * Bundles src/main.ts to dist/mobius.cjs, which needs no packages at run time. Also builds a small
  * file in dist/commands for each short-lived command, and dist/main.js, which starts the right
- * file. `--if-needed` skips the build when no source is newer than the bundle.
+ * file. `--if-needed` skips the build when no source is newer than the bundle. With
+ * `--of-commit`, the bundle must also name the present commit, as that of a release must.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -43,6 +44,7 @@ function newest(path) {
 
 function isFresh() {
   if (!existsSync(launcher)) return false;
+  if (process.argv.includes('--of-commit') && !namesCommit()) return false;
   const built = statSync(launcher).mtimeMs;
   return sources.every((name) => newest(join(root, name)) <= built);
 }
@@ -53,6 +55,10 @@ function commit() {
   const git = (...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout?.trim();
   const head = git('rev-parse', '--short=8', 'HEAD') ?? '';
   return head !== '' && git('status', '--porcelain', '--', ...sources) ? `${head}+` : head;
+}
+
+function namesCommit() {
+  return readFileSync(bundle, 'latin1').includes(JSON.stringify(commit()));
 }
 
 /** Another build, or the program itself, may run meanwhile, and must never see half a file. */
