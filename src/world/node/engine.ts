@@ -1,6 +1,14 @@
-/** Settings of V8 for processes that run for long. They affect speed, and when garbage is collected. */
+/**
+ * Settings of V8 for processes that run for long. They affect speed, and when garbage is collected.
+ * Those for the start and for the optimizer are set on Node 20 only: on Node 26, they and their
+ * counterparts cost more CPU time than they save.
+ */
 
 import { memoryLimits, OTHER_BYTES } from './memory.ts';
+
+const IS_NODE_20 = process.versions.node.startsWith('20.');
+/** A later V8 may lack the flag that `sizeHeap` sets, and would print an error each time. */
+const HAS_GROWTH_FLAG = Number.parseInt(process.versions.node, 10) <= 26;
 
 /**
  * Node ships its own modules compiled, but V8 rejects that code once any flag has changed. Those
@@ -48,8 +56,9 @@ const GROWTH_PERCENT_MAX = 300;
 const GROWTH_PERCENT_MIN = 10;
 
 export function tuneForStart(): void {
-  for (const name of NODE_MODULES) process.getBuiltinModule(name);
   memoryLimits();
+  if (!IS_NODE_20) return;
+  for (const name of NODE_MODULES) process.getBuiltinModule(name);
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   setFlagsFromString(`--semi-space-growth-factor=${NEW_SPACE_GROWTH}`);
 }
@@ -59,7 +68,7 @@ export function tuneForStart(): void {
  * nothing calls them afterwards. That costs tens of milliseconds of CPU time.
  */
 export function setOptimizer(state: 'on' | 'off'): void {
-  if (!process.versions.node.startsWith('20.')) return;
+  if (!IS_NODE_20) return;
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   setFlagsFromString(state === 'on' ? '--turbofan' : '--no-turbofan');
 }
@@ -68,12 +77,11 @@ export function setOptimizer(state: 'on' | 'off'): void {
 export function tuneForRequests(): void {
   setOptimizer('on');
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-  // Later versions of Node do not have this flag, and would print an error.
-  if (process.versions.node.startsWith('20.')) {
-    setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
-    afterEachCollection(sizeHeap);
-  }
+  if (IS_NODE_20) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
+  if (HAS_GROWTH_FLAG) afterEachCollection(sizeHeap);
 }
+
+let growthPercent = 0;
 
 /**
  * Sets how far the heap may grow until the next full collection.
@@ -94,7 +102,9 @@ function sizeHeap(): void {
   const freeBytes = memoryLimits().totalBytes - OTHER_BYTES - heapBytes - bufferBytes;
   const fitting = Math.max(GROWTH_PERCENT_MIN, Math.floor((50 * freeBytes) / heapBytes));
   const percent = fitting < Math.max(forBuffers, GROWTH_PERCENT_MAX) ? fitting : forBuffers;
-  setFlagsFromString(`--heap-growing-percent=${percent}`);
+  // After any change of a flag, new threads must compile Node's own modules again.
+  if (percent !== growthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+  growthPercent = percent;
 }
 
 /** Only a full collection finalizes an object. A registry must be reachable to report that. */
