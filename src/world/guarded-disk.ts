@@ -37,6 +37,7 @@ interface Call<Result> {
 }
 
 interface Turn {
+  readonly what: string;
   readonly extraMs: number;
   start(): Promise<void>;
 }
@@ -65,7 +66,7 @@ export function longestCallMs(disk: Disk): number {
 class Place {
   readonly #clock: GuardedWorld['clock'];
   readonly #waiting = new Set<Turn>();
-  #running: { readonly sinceMs: number; readonly extraMs: number } | undefined;
+  #running: (Turn & { readonly sinceMs: number }) | undefined;
 
   constructor(clock: GuardedWorld['clock']) {
     this.#clock = clock;
@@ -80,6 +81,7 @@ class Place {
       let timer: TimerId | undefined;
       let isGivenUp = false;
       const turn: Turn = {
+        what: call.what,
         extraMs: call.extraMs ?? 0,
         start: async () => {
           try {
@@ -103,7 +105,9 @@ class Place {
         isGivenUp = true;
         if (!call.isCleanup) this.#waiting.delete(turn);
         const text = `the file system has not answered for ${Math.round(this.runningMs / SECOND_MS)} s`;
-        reject(systemErrorFrom(Object.assign(new Error(text), { code: 'EHUNG' }), call.what));
+        // The file of this caller may be on another mount, which works.
+        const what = this.#running?.what ?? call.what;
+        reject(systemErrorFrom(Object.assign(new Error(text), { code: 'EHUNG' }), what));
       };
       this.#waiting.add(turn);
       watch();
@@ -114,7 +118,7 @@ class Place {
   async #work(): Promise<void> {
     for (const turn of this.#waiting) {
       this.#waiting.delete(turn);
-      this.#running = { sinceMs: this.#clock.monotonic(), extraMs: turn.extraMs };
+      this.#running = { sinceMs: this.#clock.monotonic(), ...turn };
       await turn.start();
     }
     this.#running = undefined;

@@ -53,7 +53,8 @@ it('has one call outstanding, and fails all others at once when that is overdue'
   expect([patient, elsewhere]).toEqual([{}, { value: false }]);
   expect(longestCallMs(world.disk)).toBe(5_000);
   await clock.advance(200_000);
-  expect(patient.error).toContain('15 s');
+  // It names the call that hangs, and not its own.
+  expect(patient.error).toBe('open /share: the file system has not answered for 15 s');
   expect(calls).toEqual(['list']);
   expect([longestCallMs(world.disk), clock.armed]).toEqual([0, 0]);
   list();
