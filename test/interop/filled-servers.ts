@@ -51,6 +51,19 @@ export const FILLINGS = {
   },
 } satisfies Record<string, Filling>;
 
+/** Instances of 30 KB, so that two thousand fill a heap. */
+export const LARGE: Filling = {
+  write: (at) => {
+    const entries = Array.from({ length: 60 }, (_, key) => [`k${key}`, `${at}`.padEnd(500, 'x')]);
+    const Service = { ID: `job-${at}`, Service: 'job', Meta: Object.fromEntries(entries) };
+    return [
+      'PUT /v1/catalog/register',
+      { Node: `host-${at % 200}`, Address: '127.0.0.9', Service },
+    ];
+  },
+  remove: FILLINGS.instances.remove,
+};
+
 /** The words before `agent` that start the server of this host. */
 type CommandOf = (heapMib: number, host: number) => Command;
 

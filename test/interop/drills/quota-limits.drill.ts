@@ -8,7 +8,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { HAS_NAMESPACES } from '../fault-lab.ts';
-import { call, FILLINGS, SmallServers, withHeap } from '../filled-servers.ts';
+import { call, FILLINGS, LARGE, SmallServers, withHeap } from '../filled-servers.ts';
 import { folder, removeFolder } from '../lone-server.ts';
 import { earlierMobiusPeer, NODE_LTS, nodePeer, pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, skipLoudly, until } from '../program.ts';
@@ -16,6 +16,7 @@ import type { Command } from '../real-agent.ts';
 
 const MIB = 2 ** 20;
 const LIMIT_MS = 120_000;
+const FILLED = { instances: LARGE, keys: FILLINGS.keys };
 const QUICK = { performance: { raft_multiplier: 1 } };
 const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer());
 const shipped = pathOr(`the quota on Node ${NODE_LTS}`, nodePeer(NODE_LTS));
@@ -64,10 +65,10 @@ describe.skipIf(!HAS_NAMESPACES || shipped === null)('in a container', () => {
   it.each(cases)('of 512 MiB, %s refuses %s before the memory ends', async (title, kind, node) => {
     const server = serversOf([1], () => inContainer(512, ...node, BUNDLE));
     await server.start(0, QUICK);
-    const { refusal, answers } = await server.fill(FILLINGS[kind]);
+    const { refusal, answers } = await server.fill(FILLED[kind]);
     expect((await call(1, 'GET /v1/snapshot')).status).toBe(200);
-    await server.removeAQuarter(FILLINGS[kind], answers);
-    await server.fill(FILLINGS[kind]);
+    await server.removeAQuarter(FILLED[kind], answers);
+    await server.fill(FILLED[kind]);
     const status = readFileSync(`/proc/${server.programs[0]?.child.pid}/status`, 'utf8');
     const peakMib = Math.round(Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024);
     figure(`${title}: ${answers.size} ${kind}, at most ${peakMib} MiB; ${refusal.slice(0, 150)}`);
@@ -105,7 +106,7 @@ it.skipIf(earlier === null)('a server of an earlier release follows a full store
   };
   await servers.start(128);
   await leads(1);
-  const { refusal, answers } = await servers.fill(FILLINGS.instances, Infinity, [1, 2]);
+  const { refusal, answers } = await servers.fill(LARGE, Infinity, [1, 2]);
   figure(`${answers.size} instances, then: ${refusal}`);
   const passedOn = await call(3, 'PUT /v1/kv/more', 'data');
   expect(passedOn).toEqual({ status: 500, text: expect.stringContaining('has no room') });
@@ -115,7 +116,7 @@ it.skipIf(earlier === null)('a server of an earlier release follows a full store
   expect((await call(1, 'PUT /v1/kv/more', 'data')).status).toBe(200);
   await leads(2);
   expect((await call(1, 'PUT /v1/kv/further', 'data')).status).toBe(507);
-  await servers.removeAQuarter(FILLINGS.instances, answers);
+  await servers.removeAQuarter(LARGE, answers);
   expect((await call(3, 'PUT /v1/kv/further', 'data')).status).toBe(200);
   servers.expectRunning();
 });

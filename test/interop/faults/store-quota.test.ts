@@ -4,24 +4,11 @@
  */
 
 import { afterAll, expect, it } from 'vitest';
-import { call, FILLINGS, type Filling, SmallServers } from '../filled-servers.ts';
+import { call, LARGE, SmallServers } from '../filled-servers.ts';
 import { removeFolder } from '../lone-server.ts';
 
 const server = new SmallServers([1]);
 const QUICK = { performance: { raft_multiplier: 1 } };
-
-/** Instances of 30 KB, so that two thousand fill a heap. */
-const LARGE: Filling = {
-  write: (at) => {
-    const entries = Array.from({ length: 60 }, (_, key) => [`k${key}`, `${at}`.padEnd(500, 'x')]);
-    const Service = { ID: `job-${at}`, Service: 'job', Meta: Object.fromEntries(entries) };
-    return [
-      'PUT /v1/catalog/register',
-      { Node: `host-${at % 200}`, Address: '127.0.0.9', Service },
-    ];
-  },
-  remove: FILLINGS.instances.remove,
-};
 
 afterAll(async () => {
   await server.kill();
