@@ -3,6 +3,8 @@ import { expect, it } from 'vitest';
 import { borrowCopy, giveBack, READ_BYTES } from '../../src/world/node/direct/buffers.ts';
 
 const SOURCE = new Uint8Array(READ_BYTES + 1);
+/** The buffer that Node shares among short ones. On Node 26 it is a little above `poolSize`. */
+const SHARED_BYTES = Buffer.allocUnsafe(1).buffer.byteLength;
 const length = fc.oneof(
   fc.integer({ min: 1, max: 70_000 }),
   fc.constantFrom(16_383, 16_384, 16_385, 65_536, READ_BYTES, READ_BYTES + 1),
@@ -18,7 +20,7 @@ it('keeps a copy intact until it is given back, in at most twice its size', () =
     });
     for (const { copy, length, mark } of held) {
       expect([copy.length, copy[0], copy.at(-1)]).toEqual([length, mark, mark]);
-      expect(copy.buffer.byteLength).toBeLessThanOrEqual(Math.max(2 * length, Buffer.poolSize));
+      expect(copy.buffer.byteLength).toBeLessThanOrEqual(Math.max(2 * length, SHARED_BYTES));
       giveBack(copy);
     }
   });
