@@ -4,10 +4,10 @@
  *     main thread                                  disk thread
  *     puts the call into `order`, or on the port   sleeps on `order[KIND]`
  *     sets `order[KIND]`, and wakes it         →   makes the call, and clears `order[KIND]`
- *     gets the answer from the port            ←   posts the result or the error
+ *     gets the answer                          ←   sets `order[COUNT]`, or posts the result or the error
  *
- * Reads and writes pass their arguments and bytes through shared memory: a message would cost more
- * CPU time than the system call.
+ * Reads and writes pass their arguments, bytes and results through shared memory: a message would cost
+ * more CPU time than the system call.
  */
 
 import { MessageChannel, Worker } from 'node:worker_threads';
@@ -16,8 +16,10 @@ import { MessageChannel, Worker } from 'node:worker_threads';
 const SHARED_BYTES = 8 * 1024 * 1024;
 
 /** The places in `order`, and the values of its `KIND`. */
-const [KIND, DESCRIPTOR, LENGTH] = [0, 1, 2];
+const [KIND, DESCRIPTOR, LENGTH, COUNT] = [0, 1, 2, 3];
 const [NONE, WRITE, READ, NAMED] = [0, 1, 2, 3];
+/** The `COUNT` of a call whose answer comes on the port. */
+const POSTED = -1;
 
 /**
  * The program of the thread. As text it is the same in the sources, the bundle and the single
@@ -42,10 +44,19 @@ for (;;) {
     answer = { failure: { code, message } };
   }
   Atomics.store(order, ${KIND}, ${NONE});
+  const isCount = typeof answer === 'number';
+  Atomics.store(order, ${COUNT}, isCount ? answer : ${POSTED});
+  Atomics.notify(order, ${COUNT});
+  if (isCount) continue;
   const { value } = answer;
   const isLarge = value instanceof Uint8Array && value.length > 65536;
   port.postMessage(answer, isLarge ? [value.buffer] : []);
 }`;
+
+/** Node 20 has it, but the types of ES2023 do not. */
+const { waitAsync } = Atomics as unknown as {
+  waitAsync(cells: Int32Array, at: number, value: number): { readonly value: unknown };
+};
 
 export type DiskCall = { readonly descriptor: number; readonly position: number } & (
   | { readonly kind: 'write'; readonly chunks: readonly Uint8Array[] }
@@ -71,10 +82,11 @@ export interface DiskThreadListener {
 }
 
 export class DiskThread {
-  readonly #order = new Int32Array(new SharedArrayBuffer(12));
+  readonly #order = new Int32Array(new SharedArrayBuffer(16));
   readonly #position = new Float64Array(new SharedArrayBuffer(8));
   readonly #bytes = new Uint8Array(new SharedArrayBuffer(SHARED_BYTES));
   readonly #port;
+  readonly #listener: DiskThreadListener;
   #job: DiskJob | undefined;
   #isOnline = false;
 
@@ -82,6 +94,7 @@ export class DiskThread {
   constructor(listener: DiskThreadListener) {
     const { port1, port2: port } = new MessageChannel();
     this.#port = port1;
+    this.#listener = listener;
     const worker = new Worker(PROGRAM, {
       eval: true,
       workerData: { order: this.#order, position: this.#position, bytes: this.#bytes, port },
@@ -107,10 +120,7 @@ export class DiskThread {
       this.#job?.reject(new Error(`the thread for the disk has ended: ${cause}`, { cause }));
       listener.ended();
     });
-    port1.on('message', (answer: Answer) => {
-      this.#settle(answer);
-      listener.idle();
-    });
+    port1.on('message', (answer: Answer) => this.#settle(answer));
     port1.unref();
     worker.unref();
   }
@@ -136,12 +146,20 @@ export class DiskThread {
         ? this.#share(call.chunks)
         : Math.min(call.into.length, SHARED_BYTES);
       this.#position[0] = call.position;
+      void this.#awaitCount(job);
       Atomics.store(this.#order, KIND, isWrite ? WRITE : READ);
     } else {
       this.#port.postMessage(call);
       Atomics.store(this.#order, KIND, NAMED);
     }
     Atomics.notify(this.#order, KIND);
+  }
+
+  /** It must begin before the call does, or it could miss its end. */
+  async #awaitCount(job: DiskJob): Promise<void> {
+    await waitAsync(this.#order, COUNT, Atomics.load(this.#order, COUNT)).value;
+    const count = Atomics.load(this.#order, COUNT);
+    if (this.#job === job && count !== POSTED) this.#settle(count);
   }
 
   /** Copies as much as fits, and returns its length. */
@@ -165,5 +183,6 @@ export class DiskThread {
       job.resolve(answer);
     } else if (answer.failure === undefined) job.resolve(answer.value);
     else job.reject(Object.assign(new Error(answer.failure.message), answer.failure));
+    this.#listener.idle();
   }
 }
