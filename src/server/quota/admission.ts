@@ -5,6 +5,7 @@
  */
 
 import type { KVSRequest } from '../../model/kv/kv.ts';
+import type { TxnRequest } from '../../model/kv/txn.ts';
 import { RpcError } from '../../rpc/errors.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
@@ -91,12 +92,10 @@ export class Admission {
     const { request } = write;
     if (isRemoval(write)) return { request, growth: NO_SIZE };
     const { level, limit } = quota();
-    const isKey = write.type === COMMAND_TYPES.KVS;
-    const sentBytes = isKey ? 0 : objectBytes(request);
-    const totalBytes = isKey
-      ? entryBytes((request as KVSRequest).DirEnt)
-      : STORED_FOR_EACH_SENT * sentBytes;
-    const rough = { heapBytes: isKey ? 0 : totalBytes, totalBytes };
+    const keyBytes = bytesOfKeys(write);
+    const sentBytes = keyBytes === undefined ? objectBytes(request) : 0;
+    const heapBytes = STORED_FOR_EACH_SENT * sentBytes;
+    const rough = { heapBytes, totalBytes: keyBytes ?? heapBytes };
     if (level !== 'full' && this.#percentWith(rough) < ROUGH_BELOW_PERCENT) {
       return { request, growth: rough };
     }
@@ -156,6 +155,18 @@ export class Admission {
     refused();
     return new RpcError(refusalText(store.view(), quota().limit, growth));
   }
+}
+
+/** The most that a write of keys alone can add; `undefined` for any other write. */
+function bytesOfKeys({ type, request }: Write): number | undefined {
+  if (type === COMMAND_TYPES.KVS) return entryBytes((request as KVSRequest).DirEnt);
+  if (type !== COMMAND_TYPES.Txn) return undefined;
+  let bytes = 0;
+  for (const { KV } of (request as TxnRequest).Ops ?? []) {
+    if (KV === null) return undefined;
+    bytes += entryBytes(KV.DirEnt);
+  }
+  return bytes;
 }
 
 function adds({ heapBytes, totalBytes }: StoreSize): boolean {

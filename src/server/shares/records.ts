@@ -7,7 +7,8 @@ import * as z from 'zod/mini';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { checkedRecordIn, checkedRecordsIn, TEXTS } from '../../state/store/read/checked-record.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import { systemMetadataTable } from '../../state/store/tables.ts';
+import { type StoreReader, StoreView } from '../../state/store/view.ts';
 
 export const SHARES_ROW = 'key-shares';
 const REPLICA_ROWS = 'key-replicas/';
@@ -63,8 +64,17 @@ export function hasSource(reader: StoreReader, source: string): boolean {
   return systemMetadata(reader, sourceRow(source)).result !== null;
 }
 
+/** By the frozen rows of system metadata, because each write of a key asks for them. */
+const SOURCES = new WeakMap<object, readonly SourceRecord[]>();
+
 export function sourcesIn(reader: StoreReader): readonly SourceRecord[] {
-  return checkedRecordsIn(reader, REPLICA_ROWS, StoredSource);
+  // Other readers watch what they read, or have rows that still change.
+  const rows = reader instanceof StoreView ? reader.trees[systemMetadataTable.slot] : undefined;
+  const known = rows && SOURCES.get(rows);
+  if (known !== undefined) return known;
+  const sources = checkedRecordsIn(reader, REPLICA_ROWS, StoredSource);
+  if (rows !== undefined) SOURCES.set(rows, sources);
+  return sources;
 }
 
 export function sourceIn(reader: StoreReader, source: string): SourceRecord | null {

@@ -87,6 +87,13 @@ export function sizeOf(trees: readonly Rows<unknown>[]): StoreSize {
   return { heapBytes, totalBytes: heapBytes + packedBytes };
 }
 
+/** The size after one tree has been replaced. */
+export function sizeWith(size: StoreSize, before: Rows<unknown>, after: Rows<unknown>): StoreSize {
+  const heapBytes = after.heapBytes - before.heapBytes;
+  const totalBytes = size.totalBytes + heapBytes + after.packedBytes - before.packedBytes;
+  return { heapBytes: size.heapBytes + heapBytes, totalBytes };
+}
+
 export function sumOf(a: StoreSize, b: StoreSize): StoreSize {
   return { heapBytes: a.heapBytes + b.heapBytes, totalBytes: a.totalBytes + b.totalBytes };
 }

@@ -4,9 +4,9 @@
  */
 
 // Imported so that its tables are in the layout before the first store is created.
-import { type StoreSize, sizeOf } from './size.ts';
+import { type StoreSize, sizeOf, sizeWith } from './size.ts';
 import './later-tables.ts';
-import type { RowTree } from './rows.ts';
+import type { Rows, RowTree } from './rows.ts';
 import { layout } from './tables.ts';
 import { type Changes, type Effects, StoreError, Transaction } from './transaction.ts';
 import { StoreView } from './view.ts';
@@ -154,11 +154,14 @@ export class Store implements StoreSource, DryRunStore {
       return effects;
     }
     const trees = this.#view.trees.slice();
+    let { size } = this.#view;
     // `keys` has entries only for trees that were written.
     keys.forEach((_, slot) => {
-      trees[slot] = (this.#trees[slot] as RowTree<unknown>).freeze();
+      const frozen = (this.#trees[slot] as RowTree<unknown>).freeze();
+      size = sizeWith(size, trees[slot] as Rows<unknown>, frozen);
+      trees[slot] = frozen;
     });
-    this.#view = new StoreView(trees, this.#appliedIndex, this.#restores);
+    this.#view = new StoreView(trees, this.#appliedIndex, this.#restores, size);
     for (const changed of this.#followers) changed(keys, deletions);
     this.#kept.wake(keys, deletions);
     this.#waiters.wake(keys, deletions);

@@ -133,7 +133,7 @@ export class Transaction extends TreeReader<RowTree<unknown>> {
       if (!('key' in undo)) deletions.push(undo);
       else if (undo.table.slot !== indexTable.slot) rows.push(undo);
     }
-    if (deletions.length === 0 && rows.length < 2) return { rows, deletions };
+    if (deletions.length === 0 && !hasRepeats(rows)) return { rows, deletions };
     const once = new Map<string, RowChange>();
     const frozen = new Map<number, Rows<unknown>>();
     for (const undo of this.#undo) {
@@ -235,3 +235,18 @@ export class Transaction extends TreeReader<RowTree<unknown>> {
 }
 
 const NO_KEYS: readonly string[] = [];
+/** Comparing so many rows with each other takes less time than hashing their keys. */
+const FEW_ROWS_MAX = 8;
+
+/** Whether a row is written twice. In a long list, equal keys of two tables count as that too. */
+function hasRepeats(rows: readonly RowChange[]): boolean {
+  if (rows.length < 2) return false;
+  if (rows.length <= FEW_ROWS_MAX) {
+    const firstOf = ({ table, key }: RowChange) =>
+      rows.findIndex((row) => row.key === key && row.table.slot === table.slot);
+    return rows.some((row, at) => firstOf(row) < at);
+  }
+  const keys = new Set<string>();
+  for (const { key } of rows) keys.add(key);
+  return keys.size < rows.length;
+}

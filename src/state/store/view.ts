@@ -107,12 +107,19 @@ export class StoreView extends TreeReader {
   readonly number: number;
   #size: StoreSize | undefined;
 
-  constructor(trees: readonly Rows<unknown>[], appliedIndex: number, restores: number) {
+  /** Without `size`, it is added up from all trees when it is first needed. */
+  constructor(
+    trees: readonly Rows<unknown>[],
+    appliedIndex: number,
+    restores: number,
+    size?: StoreSize,
+  ) {
     super(trees);
     views += 1;
     this.number = views;
     this.appliedIndex = appliedIndex;
     this.restores = restores;
+    this.#size = size;
   }
 
   /** An estimate of the memory that the data take. */
