@@ -1,6 +1,6 @@
 /**
- * What the flight recorder costs: reads and writes of three servers with it and without it, and the
- * size of a day of an idle leader.
+ * What the flight recorder costs: reads and writes of three servers with it, beside an earlier build or
+ * else with the recorder turned off, and the size of a day of an idle leader.
  *
  *     npm run bench -- recorder --beside 18dcdde0
  *
@@ -65,8 +65,9 @@ const other = process.env['MOBIUS_BENCH_OTHER'];
 const ours = new Datacenter('mobius', [process.execPath, BUNDLE], 44);
 const datacenters = [
   ours,
-  new Datacenter('recorder off', [process.execPath, BUNDLE], 45, { recorder: { max_mb: 0 } }),
-  ...(other ? [new Datacenter(OTHER_BUILD, [process.execPath, other], 46)] : []),
+  other
+    ? new Datacenter(OTHER_BUILD, [process.execPath, other], 46)
+    : new Datacenter('recorder off', [process.execPath, BUNDLE], 45, { recorder: { max_mb: 0 } }),
 ];
 try {
   await Promise.all(datacenters.map((datacenter) => datacenter.start()));

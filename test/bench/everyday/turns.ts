@@ -42,7 +42,10 @@ export async function withCpu<Result extends { readonly count: number }>(
   return { ...result, cpuUs: (usedNs() - beforeNs) / 1_000 / result.count };
 }
 
-/** Prints each row as soon as it is known. The first program is ours. */
+/**
+ * Prints each row as soon as it is known. The first program is ours. The ratios compare it with the best
+ * peer, or else with the other build.
+ */
 export async function printRows<Program extends { readonly title: string }>(
   rows: readonly Row<Program>[],
   programs: readonly Program[],
@@ -59,7 +62,8 @@ export async function printRows<Program extends { readonly title: string }>(
     if (bare !== undefined) samplers.push(() => bare(programs[0] as Program));
     const all = await medians(samplers, row.warmUps);
     const found = all.slice(0, programs.length);
-    const peers = found.filter((_, at) => at > 0 && titles[at] !== OTHER_BUILD);
+    const others = found.filter((_, at) => at > 0 && titles[at] !== OTHER_BUILD);
+    const peers = others.length > 0 ? others : found.slice(1);
     const print = (title: string, samples: readonly Sample[]): void => {
       const cells = [title, ...samples.map(shown), ...ratios(row.better, samples[0], peers)];
       process.stdout.write(`| ${cells.join(' | ')} |\n`);
