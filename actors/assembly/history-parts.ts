@@ -5,27 +5,35 @@ import { AuditStream } from '../../src/agent/audit/stream.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { advice } from '../../src/base/shell/remedy.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { OwnCall, type ServedMethod } from '../../src/rpc/method.ts';
+import { OwnCall, type RpcOrigin, type ServedMethod } from '../../src/rpc/method.ts';
+import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import type { ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { auditedMethod } from '../../src/server/history/audit.ts';
 import { authorOf } from '../../src/server/history/authors.ts';
 import { recordCommand, recordingCommands } from '../../src/server/history/commands.ts';
+import { HistoryCopier } from '../../src/server/history/copier.ts';
 import { EventNotes, storedSubjects } from '../../src/server/history/events.ts';
 import { ServerHistory } from '../../src/server/history/history.ts';
+import type { HistoryAccess } from '../../src/server/history/read.ts';
 import type { Store } from '../../src/state/store/store.ts';
+import { unmapped } from '../../src/world/addresses.ts';
 import { guardedDisk } from '../../src/world/guarded-disk.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import type { World } from '../../src/world/world.ts';
 import { bufferedWriterSpec } from '../agent/buffered-writer.ts';
+import { everyBeat } from '../every-beat.ts';
 import type { HistoryFeed } from '../server/change-log.ts';
+import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
+import { isServerAt } from './known-servers.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** Without a data directory, the history is in memory. */
 const IN_MEMORY_BYTES_MAX = 16 * MEBIBYTE;
+const COPY_EVERY_MS = 5_000;
 
 /** `undefined` if it is turned off. It must exist before the state machine applies anything. */
 export function serverHistory(plan: AgentPlan, world: World, log: Log, store: Store) {
@@ -128,6 +136,7 @@ export function callRecording(
   { history, audit, world }: Foundation,
   raft: ConsensusParts,
   acls: Tokens,
+  registry: () => RpcRegistry,
 ) {
   const commands = history && {
     history,
@@ -135,6 +144,7 @@ export function callRecording(
       return acls();
     },
     raftApply: raft.raftApply,
+    registry,
     leading: () => raft.consensus.view().role === 'leader',
   };
   return {
@@ -154,8 +164,32 @@ export function callRecording(
 }
 
 /** What the methods of the history need. */
-export function historyAccess({ history }: Foundation, { pool, router }: ServerRpcParts) {
-  return history && { own: history, pool, router: () => router.view() };
+export function historyAccess(
+  { history, tls, plan }: Foundation,
+  { consensus }: ConsensusParts,
+  { pool, router }: ServerRpcParts,
+): HistoryAccess | undefined {
+  // Where the port takes Raft's connections without a server's certificate, Raft trusts the caller anyway.
+  const isOwnServer = ({ tls: peer, remote }: RpcOrigin): boolean => {
+    if (peer !== undefined && tls.isServerOf(peer, plan.datacenter)) return true;
+    if (remote === null || (tls.refusesPlaintext() && tls.verifiesServerHostname())) return false;
+    const { servers } = consensus.view().configuration;
+    return isServerAt({ lan: undefined, wan: undefined }, servers, unmapped(remote.address));
+  };
+  return history && { own: history, pool, router: () => router.view(), isOwnServer };
+}
+
+/** The actor that copies from the other servers what this one lacks of the history. */
+export function historyCopySpecs(access: HistoryAccess | undefined): readonly ChildSpec[] {
+  if (access === undefined) return [];
+  const { clock, log } = access.own.deps;
+  const copier = new HistoryCopier(access);
+  const logic = everyBeat(clock, {
+    intervalMs: COPY_EVERY_MS,
+    run: (signal) => copier.run(signal),
+    failed: (error) => log.error('failed to look for earlier history', { error }),
+  });
+  return [child('history-copier', logic)];
 }
 
 /** What the actor `change-log` passes on to the history. */

@@ -64,7 +64,7 @@ import { endpointDeps, type PortDeps } from './endpoint-deps.ts';
 import { explainMethods, recordingMethods } from './explain-parts.ts';
 import { federationParts } from './federation-parts.ts';
 import { type Foundation, worldAccepting } from './foundation.ts';
-import { callRecording, historyAccess, historyFeed } from './history-parts.ts';
+import { callRecording, historyAccess, historyCopySpecs, historyFeed } from './history-parts.ts';
 import { isServerAt } from './known-servers.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { linksSpec } from './link-parts.ts';
@@ -115,8 +115,13 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const raft = consensusParts(base, fsm, dialer);
   addRaftMetrics(base.metrics, () => raft.consensus.view());
   const stored = storedAcls(base, raft.store);
-  const { wrap, restoring } = callRecording(base, raft, () => acls);
-  const rpc = serverRpcParts(base, { dialer, raft, acls: stored, wrap }, refusalOf);
+  const { wrap, restoring } = callRecording(
+    base,
+    raft,
+    () => acls,
+    () => rpc.server.registry,
+  );
+  const rpc: ServerRpcParts = serverRpcParts(base, { dialer, raft, acls: stored, wrap }, refusalOf);
   const acls: ServerAcls | null = stored && serverAcls(base, raft, stored, rpc.router.forwarder);
   const copies = new Copies(base.world.clock);
   const primary = primaryParts(base, raft, rpc, copies);
@@ -157,7 +162,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     backups: backupDeps(base, raft, rpc),
     ...(base.load && { monitoring: { metrics: base.metrics, load: base.load } }),
   };
-  const history = historyAccess(base, rpc);
+  const history = historyAccess(base, raft, rpc);
   const ofStatus = { changes, history, status, ...overviewDeps(base, changes) };
   serveMethods(base, raft, rpc, { ...ofCallers, ...ofStatus }, primary);
   const shares = shareParts(base, raft, rpc, deps);
@@ -205,6 +210,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
       precautionsSpec(base, status),
       ...peering.children,
       ...backups.children,
+      ...historyCopySpecs(history),
       changeLogSpec(
         base.log.child('change-log'),
         { ...status, members: (pool) => base.views[pool] },

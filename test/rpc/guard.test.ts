@@ -119,6 +119,7 @@ it('only these methods are answered with any token', () => {
     'ConnectCA.Roots',
     'Coordinate.ListDatacenters',
     'FederationState.Push',
+    'History.Copy',
     'Invitation.Redeem',
     'KeyShare.Announce',
     'KeyShare.Pull',

@@ -2,8 +2,10 @@
 
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { HistoryPage, HistoryQuery } from '../../model/history/change.ts';
+import { CopyReply, CopyRequest } from '../../model/history/copy.ts';
 import { Exclusions, RuleRequest, UndoPlan, UndoRequest } from '../../model/history/undo.ts';
 import type { RpcMethod } from '../method.ts';
+import { NOTHING } from '../needs.ts';
 import { entryReadRights } from '../permits/config-entry.ts';
 
 /**
@@ -16,6 +18,16 @@ export const HISTORY_READ: RpcMethod<HistoryQuery, HistoryPage> = {
   reply: HistoryPage,
   needs: { rights: () => [] },
   routing: { to: 'datacenter' },
+  feature: 'status',
+};
+
+/** Only another server of the datacenter may call it, and its connection is the proof. */
+export const HISTORY_COPY: RpcMethod<CopyRequest, CopyReply> = {
+  name: 'History.Copy',
+  request: CopyRequest,
+  reply: CopyReply,
+  needs: NOTHING,
+  routing: { to: 'here', access: 'read' },
   feature: 'status',
 };
 

@@ -1,16 +1,15 @@
 /** `History.*` on a server. */
 
 import { unknownMethodText } from '../../rpc/errors.ts';
-import { RpcError, type RpcMethod, type ServedMethod, serve } from '../../rpc/method.ts';
+import { type MethodName, RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/history.ts';
-import { type HistoryAccess, readHistory } from '../history/read.ts';
+import { serveCopy } from '../history/copy.ts';
+import { type HistoryAccess, readerOf, readHistory } from '../history/read.ts';
 import { rulesIn, writeRule } from '../history/rules.ts';
+import { SEARCH_SLOTS, Slots, UNDO_SLOTS } from '../history/slots.ts';
 import { undo } from '../history/undo.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
-
-/** A search may read all files, and holds one of them in memory. An undo holds its plan. */
-const RUNNING_MAX = { search: 16, undo: 2 };
 
 interface HistoryEndpointDeps extends WriteDeps, Needs<'acls' | 'rpc'> {
   /** Absent: this server keeps no history. */
@@ -19,33 +18,29 @@ interface HistoryEndpointDeps extends WriteDeps, Needs<'acls' | 'rpc'> {
 
 export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMethod[] {
   const { datacenter, store, clock, random, consensus, acls, rpc, history } = deps;
-  const running = { search: 0, undo: 0 };
-  const limited = async <Request, Reply>(
-    { name }: RpcMethod<Request, Reply>,
-    what: keyof typeof running,
-    work: (deps: Parameters<typeof undo>[0]) => Promise<Reply>,
-  ): Promise<Reply> => {
+  const [searches, undos] = [new Slots(SEARCH_SLOTS), new Slots(UNDO_SLOTS)];
+  const depsOf = ({ name }: MethodName) => {
     if (history === undefined) throw new RpcError(unknownMethodText(name));
-    if (running[what] >= RUNNING_MAX[what]) {
-      throw new RpcError(
-        `the history is busy with ${running[what]} other requests: try again later`,
-      );
-    }
-    running[what] += 1;
-    try {
-      return await work({ datacenter, store, clock, random, consensus, acls, rpc, history });
-    } finally {
-      running[what] -= 1;
-    }
+    return { datacenter, store, clock, random, consensus, acls, rpc, history };
   };
   return [
-    serve(method.HISTORY_READ, (query, origin) =>
-      limited(method.HISTORY_READ, 'search', (all) => readHistory(all, query, origin)),
-    ),
+    serve(method.HISTORY_READ, async (query, origin) => {
+      const all = depsOf(method.HISTORY_READ);
+      const caller = await readerOf(all, query, origin);
+      return searches.run(caller, () => readHistory(all, query, origin));
+    }),
 
-    serve(method.HISTORY_UNDO, (request, origin) =>
-      limited(method.HISTORY_UNDO, 'undo', (all) => undo(all, request, origin)),
-    ),
+    serve(method.HISTORY_UNDO, async (request, origin) => {
+      const all = depsOf(method.HISTORY_UNDO);
+      const caller = await readerOf(all, request, origin);
+      return undos.run(caller, () => undo(all, request, origin));
+    }),
+
+    serve(method.HISTORY_COPY, (request, origin) => {
+      const { own, isOwnServer } = depsOf(method.HISTORY_COPY).history;
+      if (isOwnServer(origin)) return serveCopy(own, request);
+      throw new RpcError(`Permission denied: only servers of ${datacenter} may copy its history`);
+    }),
 
     serve(method.HISTORY_SET_RULE, async (request) => {
       await leadingCurrent(deps);

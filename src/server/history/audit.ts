@@ -12,36 +12,9 @@ import { requestKind } from '../../rpc/server/request-limit.ts';
 import type { ServerAcls } from '../endpoints/deps.ts';
 import { authorOf } from './authors.ts';
 import { isCommand } from './commands.ts';
+import { isRoutine, type Named, nameIn } from './requests.ts';
 
-/** What agents and servers do by themselves all day. These calls are listed only when they are refused. */
-const ROUTINE =
-  /^(Coordinate\.Update|Session\.Renew|Traffic\.Report|FederationState\.|Backup\.(Mirror|Shelf)|Status\.)|\.Exchange$/;
 const LOGIN = 'ACL.Login';
-
-/** The fields that name what a request is about. None of them is ever a secret. */
-interface Named {
-  readonly Op?: unknown;
-  readonly Key?: unknown;
-  readonly Prefix?: unknown;
-  readonly Node?: unknown;
-  readonly ServiceName?: unknown;
-  readonly DirEnt?: { readonly Key: string };
-  readonly Entry?: { readonly Kind?: string; readonly Name?: string } | null;
-  readonly Intention?: { readonly SourceName: string; readonly DestinationName: string } | null;
-  readonly Auth?: { readonly AuthMethod: string } | null;
-}
-
-function nameIn(method: string, request: Named): string {
-  const { DirEnt, Entry, Intention, Auth } = request;
-  if (Entry?.Kind) return `${Entry.Kind}/${Entry.Name}`;
-  if (Intention?.DestinationName) return `${Intention.SourceName} -> ${Intention.DestinationName}`;
-  // Elsewhere, `Key` is a gossip key.
-  const key = method.startsWith('KVS.')
-    ? (DirEnt?.Key ?? request.Key ?? request.Prefix)
-    : undefined;
-  const name = key ?? Auth?.AuthMethod ?? request.ServiceName ?? request.Node;
-  return typeof name === 'string' ? name : '';
-}
 
 /** A transaction reports its failures in its reply, and a comparison that fails is answered with `false`. */
 function failureIn(request: Named, reply: unknown): string | undefined {
@@ -60,7 +33,8 @@ export function auditedMethod(
   const { method } = served;
   const { name } = method;
   const isWrite = requestKind(name) === 'write' || isCommand(name);
-  const isAlways = !ROUTINE.test(name) && (isWrite || audit.reads);
+  // Routine calls are listed only when they are refused.
+  const isAlways = !isRoutine(name) && (isWrite || audit.reads);
   const listed: ServedMethod['handle'] = async (given, origin) => {
     const request = (given ?? {}) as Named;
     // A write may delete its own token.

@@ -50,14 +50,14 @@ export function serveWrite<Deps extends Writer, Request, Reply>(
   method: RpcMethod<Request, Reply>,
   handle: (deps: Deps, request: Request, origin: RpcOrigin) => Reply | Promise<Reply>,
 ): ServedMethod {
-  // A spread would freeze the getters among them.
-  const properties = Object.getOwnPropertyDescriptors(deps);
+  // A spread would freeze the getters among them, and defining all of them for each call is slow.
+  const properties = Object.entries(Object.getOwnPropertyDescriptors(deps));
+  const getters = properties.filter(([name, { get }]) => get !== undefined && name !== 'raftApply');
+  const plain = properties.filter(([, { get }]) => get === undefined);
+  const values = { ...Object.fromEntries(plain.map(([name, { value }]) => [name, value])) };
   return serve(method, (request, origin) => {
-    const raftApply = { value: applyFor(deps, request, origin), enumerable: true };
-    return handle(
-      Object.defineProperties({}, { ...properties, raftApply }) as Deps,
-      request,
-      origin,
-    );
+    const own = { ...values, raftApply: applyFor(deps, request, origin) };
+    for (const [name, getter] of getters) Object.defineProperty(own, name, getter);
+    return handle(own as Deps, request, origin);
   });
 }

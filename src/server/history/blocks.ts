@@ -73,13 +73,20 @@ export function joinedExtent(a: Extent, b: Extent): Extent {
 }
 
 export class BlockWriter {
-  #bytes = Buffer.allocUnsafe(FIRST_CAPACITY);
+  #bytes: Buffer;
   #end = BLOCK_HEAD_BYTES;
+  /** A copy of the last author, and the trailer of the last record, which the next may share. */
   #author: Uint8Array | undefined;
+  #trailer: Uint8Array | undefined;
   readonly #oldest = { TimeMs: Infinity, Index: 0, Part: 0 };
   readonly #newest = { TimeMs: -1, Index: 0, Part: 0 };
   #indexMin = Number.MAX_SAFE_INTEGER;
   #indexMax = 0;
+
+  /** With the size that the block is likely to reach, it need not grow. */
+  constructor(capacity = FIRST_CAPACITY) {
+    this.#bytes = Buffer.allocUnsafe(capacity);
+  }
 
   get length(): number {
     return this.#end;
@@ -92,11 +99,13 @@ export class BlockWriter {
     const textBytes = 3 * (characters + Node.length + Service.length + Key.length);
     const valueBytes = (Old?.Bytes?.length ?? 0) + (New?.Bytes?.length ?? 0);
     this.#reserve(RECORD_HEAD_BYTES + OVERHEAD_BYTES + textBytes + valueBytes + trailer.length);
-    const [bytes, start] = [this.#bytes, this.#end];
-    const hasAuthor = this.#author === undefined || !sameBytes(this.#author, trailer);
-    bytes.writeUIntLE(timeMs, start + 4, 6);
-    bytes.writeUIntLE(index, start + 10, 6);
-    bytes.writeUInt32LE(part, start + 16);
+    const bytes = this.#bytes;
+    const start = this.#end;
+    const hasAuthor = trailer !== this.#trailer && !sameBytes(this.#author ?? null, trailer);
+    this.#trailer = trailer;
+    put48(bytes, start + 4, timeMs);
+    put48(bytes, start + 10, index);
+    put32(bytes, start + 16, part);
     bytes[start + 20] = KIND_CODES.get(draft.Kind) ?? 0xff;
     bytes[start + 21] =
       (hasAuthor ? HAS_AUTHOR : 0) | (stamp.isApproximate ? TIME_IS_APPROXIMATE : 0);
@@ -114,13 +123,15 @@ export class BlockWriter {
     this.#text(Key);
     this.#version(Old);
     this.#version(New);
-    bytes.writeUInt32LE(this.#end - start, start);
+    put32(bytes, start, this.#end - start);
     this.#extend(timeMs, index, part);
   }
 
   /** Nothing may be added afterwards. */
   finish(): Block {
-    const bytes = this.#bytes.subarray(0, this.#end);
+    const isRoomy = this.#bytes.length > FIRST_CAPACITY + 2 * this.#end;
+    const used = this.#bytes.subarray(0, this.#end);
+    const bytes = isRoomy ? Buffer.from(used) : used;
     bytes.writeUInt32LE(this.#end - BLOCK_HEAD_BYTES, 0);
     bytes.writeUInt32LE(crc32(bytes.subarray(BLOCK_HEAD_BYTES)), 4);
     const [indexMin, indexMax] = [this.#indexMin, this.#indexMax];
@@ -128,7 +139,8 @@ export class BlockWriter {
   }
 
   #extend(TimeMs: number, Index: number, Part: number): void {
-    const [oldest, newest] = [this.#oldest, this.#newest];
+    const oldest = this.#oldest;
+    const newest = this.#newest;
     if ((TimeMs - oldest.TimeMs || Index - oldest.Index || Part - oldest.Part) < 0) {
       Object.assign(oldest, { TimeMs, Index, Part });
     }
@@ -155,7 +167,8 @@ export class BlockWriter {
   }
 
   #text(text: string): void {
-    const [bytes, start] = [this.#bytes, this.#end + 1];
+    const bytes = this.#bytes;
+    const start = this.#end + 1;
     // Most texts are short and ASCII, and a loop copies them faster than a call into Node.
     let at = 0;
     if (text.length < 0x80) {
@@ -187,10 +200,26 @@ export class BlockWriter {
     const hasFlags = version.Flags !== 0n;
     const state = version.Withheld === '' ? PRESENT : STATES.indexOf(version.Withheld);
     bytes[this.#end] = state | (hasFlags ? HAS_FLAGS : 0);
-    this.#end = bytes.writeUIntLE(version.Index, this.#end + 1, 6);
+    put48(bytes, this.#end + 1, version.Index);
+    this.#end += 7;
     if (hasFlags) this.#end = bytes.writeBigUInt64LE(version.Flags, this.#end);
     this.#raw(version.Bytes);
   }
+}
+
+/** Node's own methods check their arguments, which takes longer than the write. */
+function put32(bytes: Buffer, at: number, value: number): void {
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+}
+
+function put48(bytes: Buffer, at: number, value: number): void {
+  const high = Math.floor(value / 2 ** 32);
+  put32(bytes, at, value - high * 2 ** 32);
+  bytes[at + 4] = high;
+  bytes[at + 5] = high >>> 8;
 }
 
 /** The sound blocks of a file. `isWhole` is false if the file is damaged from some block on. */

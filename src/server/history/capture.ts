@@ -26,11 +26,11 @@ import { aclTokensTable, kvsTable } from '../../state/store/tables.ts';
 import type { RowChange, TreeDeletion, Written } from '../../state/store/transaction.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Clock } from '../../world/world.ts';
-import { type Block, BlockWriter, type Stamp } from './blocks.ts';
+import { type Block, BlockWriter, type Extent, type Stamp } from './blocks.ts';
 import { DESCRIBERS, type Draft, keyDraft } from './describe.ts';
 import { type Lane, laneOf } from './lanes.ts';
 import { erasedThrough, isExcluded, type Rule, rulesIn, unlessErased } from './rules.ts';
-import { covers, joined } from './spans.ts';
+import { covers, joined, overlapOf } from './spans.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** What may wait for the disk. */
@@ -38,11 +38,16 @@ const PENDING_BYTES_MAX = 32 * MEBIBYTE;
 /** From this size on, the writer does not wait for the next second. */
 const URGENT_BYTES = 2 * MEBIBYTE;
 const BLOCK_BYTES = 60 * 1024;
+/** A block that follows a full one gets this room at once. */
+const FULL_BLOCK_BYTES = 64 * 1024;
 /** What a finished block takes in memory beyond its records, however few they are. */
 const BLOCK_COST_BYTES = 2 * 1024;
 /** A deletion of more keys is described later, in turns, from the frozen rows. */
 const KEYS_AT_ONCE_MAX = 256;
 const DELETIONS_MAX = 64;
+/** So is a transaction of more rows, such as the first one of a replica, unless so many writes wait. */
+const ROWS_AT_ONCE_MAX = 2_048;
+const TRANSACTIONS_MAX = 4;
 /** Commands that wait until the spans have been read from the disk, which may never succeed. */
 const EARLY_MAX = 50_000;
 const SPANS_MAX = 128;
@@ -53,8 +58,8 @@ export interface PendingBlock extends Block {
   readonly lane: Lane;
 }
 
-/** The keys of a large deletion that have no records yet. */
-export interface PendingDeletion {
+/** The changes of a large deletion or transaction that have no records yet. */
+export interface LargeWrite {
   readonly stamp: Stamp;
   readonly drafts: Iterator<Draft | null>;
   part: number;
@@ -69,6 +74,31 @@ export interface Progress {
   readonly log: number;
 }
 
+/** A temporary file with records of another server. */
+export interface CopiedFile extends Extent {
+  readonly path: string;
+  readonly lane: Lane;
+  readonly bytes: number;
+  readonly isFormer: boolean;
+}
+
+/** What was copied from one server. */
+export interface Copy {
+  /** `Progress.log` when the copy began. */
+  readonly log: number;
+  readonly files: readonly CopiedFile[];
+  readonly spans: readonly Span[];
+  readonly newestMs: number;
+  /** The records up to these points are within the spans, and yet not in the files. */
+  readonly removed: readonly {
+    readonly lane: string;
+    readonly index: number;
+    readonly timeMs: number;
+  }[];
+  /** All servers have been asked for the events from before the first start. */
+  readonly isLast: boolean;
+}
+
 interface CaptureDeps {
   readonly clock: Clock;
   readonly node: string;
@@ -77,13 +107,15 @@ interface CaptureDeps {
 }
 
 export class Capture implements FsmObserver {
-  /** Finished blocks and large deletions, the oldest first. The writer removes what it has stored. */
+  /** Finished blocks, large writes and copies, the oldest first. The writer removes what it has stored. */
   readonly blocks: PendingBlock[] = [];
-  readonly deletions: PendingDeletion[] = [];
+  readonly large: LargeWrite[] = [];
+  readonly copies: Copy[] = [];
   /** Older writes were recorded after newer ones, so an erasure that was done may concern them. */
   hasFilledGap = false;
   readonly #deps: CaptureDeps;
   readonly #open = new Map<Lane, BlockWriter>();
+  readonly #busy = new Set<Lane>();
   #bytes = 0;
   #progress: Progress = { covered: [], newestMs: 0, log: 0 };
   /** What has happened before `begin`; `undefined` afterwards. */
@@ -93,7 +125,7 @@ export class Capture implements FsmObserver {
   /** Whether a change of the running batch was lost, and whether nothing is recorded for now. */
   #isBatchLost = false;
   #isFull = false;
-  #large = { bytes: LARGE.burstBytes, atMs: 0 };
+  readonly #allowance = { bytes: LARGE.burstBytes, atMs: 0 };
   #notes: number;
   #wake: (() => void) | undefined;
 
@@ -108,7 +140,7 @@ export class Capture implements FsmObserver {
   }
 
   get hasPending(): boolean {
-    return this.#bytes > 0 || this.deletions.length > 0;
+    return this.#bytes > 0 || this.large.length > 0;
   }
 
   /** `wake` is called when the records should be written without delay. */
@@ -130,7 +162,8 @@ export class Capture implements FsmObserver {
   applied(command: AppliedCommand): void {
     if (command.type === COMMAND_TYPES.SystemMetadata) this.#rules = rulesIn(command.tx);
     if (!RECORDED_COMMANDS.has(command.type)) return;
-    const [rules, outcome] = [this.#rules, command.tx.outcome()];
+    const rules = this.#rules;
+    const outcome = command.tx.outcome();
     if (this.#early === undefined) this.#record(command, outcome, rules);
     else this.#postpone(() => this.#record(command, outcome, rules));
   }
@@ -155,6 +188,22 @@ export class Capture implements FsmObserver {
     this.#wake?.();
   }
 
+  /** Queues a copy for the writer. */
+  offer(copy: Copy): void {
+    this.copies.push(copy);
+    this.#wake?.();
+  }
+
+  /** Adds the spans of a copy. False if the log has brought some of its writes in the meantime. */
+  include({ spans, ...copy }: Copy): boolean {
+    const { covered, newestMs, log } = this.#progress;
+    const isKnown = spans.some((span) => covered.some((own) => overlapOf(own, span)));
+    if (isKnown || copy.log !== log) return false;
+    const all = joined([...covered, ...spans]).slice(-SPANS_MAX);
+    this.#progress = { covered: all, newestMs: Math.max(newestMs, copy.newestMs), log };
+    return true;
+  }
+
   /** A position for an event that is happening now. */
   noteOf(fields: Partial<StoredChange>): Partial<StoredChange> {
     this.#notes = (this.#notes + 1) % 2 ** 31;
@@ -173,7 +222,7 @@ export class Capture implements FsmObserver {
     let writer = this.#open.get(lane);
     const before = writer?.length ?? 0;
     if (writer === undefined) {
-      writer = new BlockWriter();
+      writer = new BlockWriter(this.#busy.delete(lane) ? FULL_BLOCK_BYTES : undefined);
       this.#open.set(lane, writer);
     }
     writer.add(stamp, part, draft);
@@ -181,6 +230,7 @@ export class Capture implements FsmObserver {
     if (this.#bytes >= PENDING_BYTES_MAX) this.#isFull = true;
     if (writer.length < BLOCK_BYTES) return;
     this.#finish(lane, writer);
+    this.#busy.add(lane);
     if (this.#bytes >= URGENT_BYTES) this.#wake?.();
   }
 
@@ -223,7 +273,8 @@ export class Capture implements FsmObserver {
   }
 
   #cover(After: number, Through: number, entries: readonly LogCommand[]): void {
-    const [first, last] = [entries[0], entries.at(-1)];
+    const first = entries[0];
+    const last = entries.at(-1);
     const isLost = this.#isBatchLost;
     this.#isBatchLost = false;
     if (last !== undefined) this.#isKnown(last);
@@ -267,6 +318,14 @@ export class Capture implements FsmObserver {
     const { Op } = (body ?? {}) as { readonly Op?: string };
     const isLocking =
       type === COMMAND_TYPES.KVS ? Op === 'lock' || Op === 'unlock' : type !== COMMAND_TYPES.Txn;
+    if (rows.length > ROWS_AT_ONCE_MAX) {
+      const stamp = this.#stampOf(command);
+      const drafts = this.#allDrafts({ rows, deletions }, tx, isLocking, rules, stamp.timeMs);
+      const write = { stamp, part: 1, drafts };
+      if (this.large.length < TRANSACTIONS_MAX) this.#addLarge(write);
+      else while (!this.describeMore(write, Infinity));
+      return;
+    }
     const drafts: Draft[] = [];
     for (const row of rows) {
       for (const draft of draftsOf(row, tx, isLocking)) drafts.push(draft);
@@ -280,24 +339,41 @@ export class Capture implements FsmObserver {
       part += 1;
     }
     if (deletions.length === 0) return;
-    this.#addDeletion({ stamp, part, drafts: deletedKeys(deletions, rows, tx, rules) });
+    this.#addLarge({ stamp, part, drafts: deletedKeys(deletions, rows, tx, rules) });
   }
 
-  #addDeletion(deletion: PendingDeletion): void {
-    if (this.describeMore(deletion, KEYS_AT_ONCE_MAX)) return;
-    if (this.deletions.length < DELETIONS_MAX) this.deletions.push(deletion);
+  /** The same changes in the same order as `#describe` finds for a smaller write. */
+  *#allDrafts(
+    { rows, deletions }: Written,
+    stored: StoreReader,
+    isLocking: boolean,
+    rules: readonly Rule[],
+    timeMs: number,
+  ): Generator<Draft | null> {
+    for (const row of rows) {
+      for (const draft of draftsOf(row, stored, isLocking)) {
+        const kept = byRules(draft, rules);
+        yield kept && this.#withinRate(kept, timeMs);
+      }
+    }
+    if (deletions.length > 0) yield* deletedKeys(deletions, rows, stored, rules);
+  }
+
+  #addLarge(write: LargeWrite): void {
+    if (this.describeMore(write, KEYS_AT_ONCE_MAX)) return;
+    if (this.large.length < DELETIONS_MAX) this.large.push(write);
     else this.#isBatchLost = true;
     this.#wake?.();
   }
 
-  /** Records up to so many keys of a deletion, and no more than a block. True if none is left. */
-  describeMore(deletion: PendingDeletion, keysMax: number): boolean {
+  /** Records up to so many changes of a write, and no more than a block. True if none is left. */
+  describeMore(write: LargeWrite, changesMax: number): boolean {
     const bytesMax = this.#bytes + BLOCK_BYTES;
-    for (let keys = 0; keys < keysMax && this.#bytes < bytesMax; keys++) {
-      const next = deletion.drafts.next();
+    for (let changes = 0; changes < changesMax && this.#bytes < bytesMax; changes++) {
+      const next = write.drafts.next();
       if (next.done === true) return true;
-      if (next.value !== null) this.add(deletion.stamp, deletion.part, next.value);
-      deletion.part += 1;
+      if (next.value !== null) this.add(write.stamp, write.part, next.value);
+      write.part += 1;
     }
     return false;
   }
@@ -317,13 +393,15 @@ export class Capture implements FsmObserver {
   #withinRate(draft: Draft, nowMs: number): Draft {
     const bytes = (draft.Old?.Bytes?.length ?? 0) + (draft.New?.Bytes?.length ?? 0);
     if (bytes < LARGE.fromBytes || (draft.Kind !== 'key' && draft.Kind !== 'lock')) return draft;
-    const earned = (Math.max(0, nowMs - this.#large.atMs) / SECOND_MS) * LARGE.bytesPerSecond;
-    this.#large = { bytes: Math.min(LARGE.burstBytes, this.#large.bytes + earned), atMs: nowMs };
+    const allowance = this.#allowance;
+    const earned = (Math.max(0, nowMs - allowance.atMs) / SECOND_MS) * LARGE.bytesPerSecond;
+    allowance.bytes = Math.min(LARGE.burstBytes, allowance.bytes + earned);
+    allowance.atMs = nowMs;
     const afforded = (version: Version | null): Version | null => {
       if (!version?.Bytes) return version;
-      if (version.Bytes.length > this.#large.bytes)
+      if (version.Bytes.length > allowance.bytes)
         return { ...version, Bytes: null, Withheld: 'skipped' };
-      this.#large.bytes -= version.Bytes.length;
+      allowance.bytes -= version.Bytes.length;
       return version;
     };
     // The old value first: an undo needs it, and the new one is in the store.

@@ -4,15 +4,21 @@
  * key or a token in it cannot get into the history.
  */
 
+import type { SiteCall } from '../../model/federation/site.ts';
 import { type Author, StoredChange } from '../../model/history/change.ts';
 import { TxnRequest } from '../../model/kv/txn.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
+import { SITE_CALL } from '../../rpc/methods/sites.ts';
+import type { RpcRegistry } from '../../rpc/server/registry.ts';
+import { requestKind } from '../../rpc/server/request-limit.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { WithTrailer } from '../../state/fsm/trailer.ts';
+import { tryDecode } from '../../wire/msgpack/schema.ts';
 import type { RaftApply, ServerAcls } from '../endpoints/deps.ts';
 import { authorOf } from './authors.ts';
 import type { ServerHistory } from './history.ts';
-import { entryNamed } from './visible.ts';
+import { isRoutine, nameIn } from './requests.ts';
+import { AT_SITE, entryNamed } from './visible.ts';
 
 const WORD_LENGTH_MAX = 256;
 
@@ -108,17 +114,36 @@ export function isCommand(method: string): boolean {
   return Object.hasOwn(COMMANDS, method);
 }
 
+/**
+ * What an operator has asked an untrusted site to change. The site's own history cannot name that
+ * operator. Only the request is described, because a site may lie in its reply.
+ */
+function sentToSite(registry: RpcRegistry, { Site, Method, Body }: SiteCall): Command | undefined {
+  const isWrite = requestKind(Method) === 'write' && !isRoutine(Method);
+  const found = registry.lookup(Method);
+  if (!found.found || !(isWrite || isCommand(Method))) return undefined;
+  const decoded = tryDecode(found.served.method.request, Body ?? new Uint8Array(0));
+  const request = (decoded.ok ? decoded.value : {}) as Fields;
+  const asked = isCommand(Method)
+    ? COMMANDS[Method]?.(request, { value: true, Applied: request['DryRun'] !== true })
+    : { Name: Method, words: [request['Op'], nameIn(Method, request)] };
+  return asked && { Name: `${AT_SITE} ${Site}:`, words: [asked.Name, ...(asked.words ?? [])] };
+}
+
 export interface CommandDeps {
   readonly history: ServerHistory;
   readonly acls: Pick<ServerAcls, 'tokenOf'> | null;
   readonly raftApply: RaftApply;
   readonly leading: () => boolean;
+  readonly registry: () => RpcRegistry;
 }
 
 /** The same method. If it is an operator's command, each call that succeeds is recorded. */
 export function recordingCommands(served: ServedMethod, deps: CommandDeps): ServedMethod {
   const { method } = served;
-  const describe = isCommand(method.name) ? COMMANDS[method.name] : undefined;
+  const toSite: Describe = (call) => sentToSite(deps.registry(), call as SiteCall);
+  const listed = isCommand(method.name) ? COMMANDS[method.name] : undefined;
+  const describe = method.name === SITE_CALL.name ? toSite : listed;
   if (describe === undefined) return served;
   let lastRun: unknown;
   return {

@@ -90,14 +90,15 @@ export function keyDraft(
   isLocking: boolean,
 ): Draft {
   const { Key, Flags } = (after ?? before) as DirEntry;
-  const [held, holds] = [before?.Session ?? '', after?.Session ?? ''];
+  const held = before?.Session ?? '';
+  const holds = after?.Session ?? '';
   const isLock =
     isLocking ||
     (after !== undefined && held !== holds) ||
     (Flags !== 0n && LOCK_FLAGS.includes(Flags)) ||
     Key.startsWith(REMOTE_EXEC_PREFIX);
-  const [old, now] = [keyVersion(before, stored), keyVersion(after, stored)];
-  const draft = draftOf(isLock ? 'lock' : 'key', Key, old, now);
+  const kind = isLock ? 'lock' : 'key';
+  const draft = draftOf(kind, Key, keyVersion(before, stored), keyVersion(after, stored));
   if (after === undefined || held === holds) return draft;
   return { ...draft, Text: holds === '' ? 'released' : 'acquired' };
 }

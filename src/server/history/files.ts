@@ -9,7 +9,7 @@ import { checkedJson, hasChecksum, readCheckedJson } from '../../agent/data/chec
 import { codeOf } from '../../world/errors.ts';
 import type { Disk } from '../../world/world.ts';
 import { BlockReader, blocksIn, type Extent, joinedExtent } from './blocks.ts';
-import type { PendingBlock, Progress } from './capture.ts';
+import type { CopiedFile, Copy, PendingBlock, Progress } from './capture.ts';
 import { LANES, type Lane, SHARES } from './lanes.ts';
 import { erasedThrough, type Rule } from './rules.ts';
 
@@ -22,6 +22,9 @@ const FILE_BYTES = { min: 16 * 1024, max: 8 * 1024 * 1024 };
 const FILE_AGE_SHARE = 1 / 16;
 /** Raft needs the same disk: the history takes at most this share of what would be free without it. */
 const DISK_SHARE = 1 / 4;
+
+/** `Segment.log` of a copy of a former log, whose number only its own server knows. */
+const FORMER_LOG = -1;
 
 const Place = z.object({ TimeMs: z.number(), Index: z.number(), Part: z.number() });
 const SegmentRecord = z.object({
@@ -51,6 +54,8 @@ const IndexRecord = z.object({
   ),
   /** The digest of the rules by which the files were last searched for values to erase. */
   erased: z.string(),
+  /** When the directory was made. Absent once the other servers have been asked for earlier events. */
+  createdMs: z.optional(z.number()),
 });
 
 /** One file. */
@@ -70,6 +75,8 @@ export class HistoryFiles {
   readonly #limits: HistoryLimits;
   /** For each lane, the file that this run has written to. */
   readonly #sound = new Map<Lane, number>();
+  /** The copied files that have their final names, and are not listed yet. */
+  readonly #renamed = new WeakMap<CopiedFile, number>();
   #index = EMPTY;
   #next = 1;
   #roomBytes = Infinity;
@@ -91,7 +98,7 @@ export class HistoryFiles {
   }
 
   /** Resolves with `rebuilt` if the index was damaged or missing: it then covers nothing. */
-  async load(): Promise<'read' | 'rebuilt'> {
+  async load(nowMs: number): Promise<'read' | 'rebuilt'> {
     const names: readonly string[] = await this.#disk
       .list(this.#directory)
       .catch((error: unknown) => {
@@ -105,7 +112,7 @@ export class HistoryFiles {
     this.#next = Math.max(0, ...files.map(({ number }) => number)) + 1;
     const stored = names.includes(INDEX_FILE) ? await this.#storedIndex() : undefined;
     if (stored === undefined) {
-      this.#index = { ...EMPTY, segments: await this.#surveyed(files) };
+      this.#index = { ...EMPTY, segments: await this.#surveyed(files), createdMs: nowMs };
       return files.length > 0 || names.includes(INDEX_FILE) ? 'rebuilt' : 'read';
     }
     this.#next = Math.max(this.#next, ...stored.segments.map(({ number }) => number + 1));
@@ -173,6 +180,37 @@ export class HistoryFiles {
     stored(taken);
   }
 
+  /** Gives the files of a copy their final names. After a failure it can be called again. */
+  async named({ files, log }: Copy): Promise<readonly Segment[]> {
+    const segments: Segment[] = [];
+    for (const file of files) {
+      const { path, isFormer, ...about } = file;
+      const number = this.#renamed.get(file) ?? this.#next++;
+      const segment = { number, log: isFormer ? FORMER_LOG : log, ...about };
+      this.#renamed.set(file, number);
+      // A file that is in neither place is a gap, as any other listed file that is missing.
+      if (await this.#disk.exists(path)) await this.#disk.rename(path, this.#pathOf(segment));
+      segments.push(segment);
+    }
+    return segments;
+  }
+
+  /** Lists the files of a copy. Its source may not have carried out every erasure yet. */
+  include({ removed: points, log, isLast }: Copy, copied: readonly Segment[]): void {
+    const { createdMs, ...before } = this.#index;
+    const removed = { ...before.removed };
+    for (const { lane, ...point } of points)
+      removed[lane] = later(removed[lane], { log, ...point });
+    // They come first, because new records are added to the last file of their lane.
+    const segments = [...copied, ...before.segments];
+    const erased = copied.length > 0 ? '' : before.erased;
+    this.#index = { ...before, segments, removed, erased, ...(!isLast && { createdMs }) };
+  }
+
+  async discard(segments: readonly Segment[]): Promise<void> {
+    for (const segment of segments) await this.#disk.remove(this.#pathOf(segment));
+  }
+
   hasExpired(nowMs: number): boolean {
     return this.#index.segments.some((one) => this.#isExpired(one, nowMs));
   }
@@ -182,9 +220,8 @@ export class HistoryFiles {
     const gone: Segment[] = [];
     for (let next = this.#surplus(nowMs); next !== undefined; next = this.#surplus(nowMs)) {
       const { lane, log, indexMax, newest } = next;
-      const before = this.#index.removed[lane];
-      const index = Math.max(indexMax, before?.log === log ? before.index : 0);
-      const point = { log, index, timeMs: Math.max(newest.TimeMs, before?.timeMs ?? 0) };
+      const last = { log, index: indexMax, timeMs: newest.TimeMs };
+      const point = later(this.#index.removed[lane], last);
       const segments = this.#index.segments.filter((one) => one !== next);
       this.#index = {
         ...this.#index,
@@ -194,7 +231,7 @@ export class HistoryFiles {
       gone.push(next);
     }
     // Before the index is written, which a full disk would prevent. A listed file that is missing is a gap.
-    for (const segment of gone) await this.#disk.remove(this.#pathOf(segment));
+    await this.discard(gone);
   }
 
   /** Overwrites the values that the rules name. */
@@ -228,12 +265,12 @@ export class HistoryFiles {
     this.#saved = text;
   }
 
-  get #bytesMax(): number {
+  get bytesMax(): number {
     return Math.min(this.#limits.bytesMax, this.#roomBytes);
   }
 
   get #fileBytes(): number {
-    return Math.min(FILE_BYTES.max, Math.max(FILE_BYTES.min, this.#bytesMax / FILES));
+    return Math.min(FILE_BYTES.max, Math.max(FILE_BYTES.min, this.bytesMax / FILES));
   }
 
   #hasRoom(segment: Segment, block: PendingBlock, log: number): boolean {
@@ -272,11 +309,12 @@ export class HistoryFiles {
   #surplus(nowMs: number): Segment | undefined {
     const { segments } = this.#index;
     const expired = segments.find((one) => this.#isExpired(one, nowMs));
-    if (expired !== undefined || this.bytes <= this.#bytesMax * (1 - 4 / FILES)) return expired;
+    if (expired !== undefined || this.bytes <= this.bytesMax * (1 - 4 / FILES)) return expired;
     const loadOf = (lane: Lane): number =>
       segments.reduce((sum, one) => sum + (one.lane === lane ? one.bytes : 0), 0) / SHARES[lane];
     const [fullest] = LANES.toSorted((a, b) => loadOf(b) - loadOf(a));
-    return segments.find(({ lane }) => lane === fullest);
+    const ofLane = segments.filter(({ lane }) => lane === fullest);
+    return ofLane.sort((a, b) => a.log - b.log || a.newest.TimeMs - b.newest.TimeMs)[0];
   }
 
   #pathOf(file: Pick<Segment, 'lane' | 'number'>): string {
@@ -300,6 +338,16 @@ export class HistoryFiles {
     }
     return segments;
   }
+}
+
+type Point = Index['removed'][string];
+
+/** Indexes can be compared only within one log. */
+function later(known: Point | undefined, point: Point): Point {
+  if (known === undefined) return point;
+  const log = Math.max(known.log, point.log);
+  const index = Math.max(...[known, point].map((one) => (one.log === log ? one.index : 0)));
+  return { log, index, timeMs: Math.max(known.timeMs, point.timeMs) };
 }
 
 function nameOf({ lane, number }: Pick<Segment, 'lane' | 'number'>): string {

@@ -11,11 +11,11 @@ import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Clock, Disk } from '../../world/world.ts';
-import { Capture, type PendingBlock } from './capture.ts';
+import { Capture, type Copy, type PendingBlock } from './capture.ts';
 import { HistoryFiles, type HistoryLimits, INDEX_FILE } from './files.ts';
 import { digestOf, rulesIn } from './rules.ts';
 
-/** Keys of a large deletion between two looks at the clock, and blocks between two writes. */
+/** Changes of a large write between two looks at the clock, and blocks between two writes. */
 const KEYS_PER_STEP = 128;
 const BLOCKS_PER_WRITE = 32;
 const SETTLING = { limitMs: 5 * SECOND_MS, stepMs: 20 };
@@ -53,6 +53,18 @@ export class ServerHistory {
     });
   }
 
+  get isLoaded(): boolean {
+    return this.#isLoaded;
+  }
+
+  /** Whether the datacenter was there before this directory, and not all servers have been asked yet. */
+  get lacksEarlierEvents(): boolean {
+    const { createdMs, segments } = this.files.index;
+    if (createdMs === undefined) return false;
+    const hasSnapshot = (this.capture.progress.covered.at(-1)?.After ?? 0) > 0;
+    return hasSnapshot || segments.some((one) => one.indexMax > 0 && one.oldest.TimeMs < createdMs);
+  }
+
   /** Records an event that this server has observed. */
   note(fields: Partial<StoredChange>): void {
     this.capture.addNote(StoredChange.of(this.capture.noteOf(fields)));
@@ -60,7 +72,7 @@ export class ServerHistory {
 
   async load(): Promise<void> {
     if (this.#isLoaded) return;
-    if ((await this.files.load()) === 'rebuilt') {
+    if ((await this.files.load(this.deps.clock.now())) === 'rebuilt') {
       this.deps.log.warn(
         'the index of the history was missing or damaged, and is rebuilt from its files',
         { file: `${this.deps.directory}/${INDEX_FILE}` },
@@ -73,24 +85,28 @@ export class ServerHistory {
 
   /** An idle server has nothing to write: its spans grow, but a restart would apply the log again. */
   hasWork(): boolean {
-    return (
-      this.capture.hasPending || this.#mustErase() || this.files.hasExpired(this.deps.clock.now())
-    );
+    const { capture, files, deps } = this;
+    if (capture.hasPending || capture.copies.length > 0) return true;
+    return this.#mustErase() || files.hasExpired(deps.clock.now());
   }
 
   /** Stores all that has been captured so far. After a failure it can be called again. */
   async write(): Promise<void> {
     const { capture, files } = this;
+    for (const copy of [...capture.copies]) {
+      await this.#adopt(copy);
+      capture.copies.shift();
+    }
     const { progress } = capture;
     const mustErase = this.#mustErase();
     const [rules, digest] = [mustErase ? rulesIn(this.deps.stored()) : [], this.#digest];
     const turns = new Turns(this.deps.clock);
-    for (const deletion of [...capture.deletions]) {
-      while (!capture.describeMore(deletion, KEYS_PER_STEP)) {
+    for (const write of [...capture.large]) {
+      while (!capture.describeMore(write, KEYS_PER_STEP)) {
         if (capture.blocks.length >= BLOCKS_PER_WRITE) await this.#storeBlocks();
         if (turns.over) await turns.next();
       }
-      capture.deletions.shift();
+      capture.large.shift();
     }
     await this.#storeBlocks();
     await files.trim(this.deps.clock.now());
@@ -98,14 +114,22 @@ export class ServerHistory {
     await files.commit(progress);
   }
 
-  /** Waits, for a limited time, until the files are known and large deletions are described. */
+  /** Waits, for a limited time, until the files are known and large writes are described. */
   async settled(): Promise<void> {
     const { clock } = this.deps;
     const untilMs = clock.monotonic() + SETTLING.limitMs;
-    while (!this.#isLoaded || this.capture.deletions.length > 0) {
+    while (!this.#isLoaded || this.capture.large.length > 0) {
       if (clock.monotonic() >= untilMs) return;
       await pause(clock, SETTLING.stepMs);
     }
+  }
+
+  /** Files and spans are added in one step, so that no reader and no commit has only one of them. */
+  async #adopt(copy: Copy): Promise<void> {
+    const { capture, files } = this;
+    const segments = await files.named(copy);
+    if (capture.include(copy)) files.include(copy, segments);
+    else await files.discard(segments);
   }
 
   async #storeBlocks(): Promise<void> {

@@ -31,7 +31,7 @@ export async function ownPage(
   // All of this is taken in one step, so that a write in between neither hides nor doubles a record.
   capture.finishBlocks();
   const { covered, log } = capture.progress;
-  const lost: Span[] = capture.deletions.map(({ stamp: { index, timeMs } }) => ({
+  const lost: Span[] = capture.large.map(({ stamp: { index, timeMs } }) => ({
     ...{ After: index - 1, Through: index, FromMs: timeMs, ToMs: timeMs },
   }));
   const isHidden = (lane: Lane) => lane === 'keys' && reader.may?.readsNoKeyUnder?.('') === true;
@@ -60,7 +60,8 @@ export async function ownPage(
   const index = Math.max(0, ...removed.map((point) => (point.log === log ? point.index : 0)));
   const timeMs = Math.max(oldestMs, ...removed.map((point) => point.timeMs));
   const Covered = from(lost.reduce(without, covered), index, timeMs);
-  return { ...selection.page(), Covered, Unanswered: [] };
+  const Unanswered = history.isLoaded ? [] : [`${deps.node}: its history cannot be read`];
+  return { ...selection.page(), Covered, Unanswered };
 }
 
 /** A file that cannot be read is a gap, which another server may fill. */

@@ -32,6 +32,8 @@ import { gapsIn, joined } from './spans.ts';
 import { type Reader, seesChange, shownAuthor } from './visible.ts';
 
 const LIMIT_MAX = 10_000;
+/** Each server gives so many more than are asked for, because several lines of one event become one. */
+const SPARE = 50;
 /** How much longer than this server the others may take. */
 const PATIENCE_MS = 2 * SECOND_MS;
 const LEADER_PATIENCE_MS = 4 * SECOND_MS;
@@ -42,6 +44,8 @@ export interface HistoryAccess {
   readonly own: ServerHistory;
   readonly pool: Pick<RpcPool, 'call' | 'lacks'>;
   readonly router: () => RouterView;
+  /** Whether the caller is another server of this datacenter. */
+  readonly isOwnServer: (origin: RpcOrigin) => boolean;
 }
 
 export interface HistoryReadDeps extends ReadDeps, Needs<'acls'> {
@@ -59,8 +63,11 @@ export async function readHistory(
 ): Promise<HistoryPage> {
   const query = { ...asked, Limit: Math.min(LIMIT_MAX, Math.max(1, asked.Limit)) };
   const { own, router, pool } = deps.history;
-  if (query.Scope === 'own')
-    return ownPage(own, query, await readerOf(deps, query, origin), origin.signal);
+  if (query.Scope === 'own') {
+    const reader = await readerOf(deps, query, origin);
+    const page = await ownPage(own, query, reader, origin.signal);
+    return { ...page, Unanswered: shownServers(reader, page.Unanswered) };
+  }
   const { leader, leading } = router();
   if (query.Scope === 'all' || leading || leader === null) return gathered(deps, query, origin);
   const done = new AbortController();
@@ -100,13 +107,14 @@ async function gathered(
   const done = new AbortController();
   const signal = anySignal(origin.signal, done.signal);
   const answers = new Map<string, HistoryPage | string>();
+  const ofEach = { ...query, Limit: query.Limit + SPARE };
   const all = Promise.all(
     others.map(async (server) =>
-      answers.set(server.node, await pageOf(deps, server, query, signal)),
+      answers.set(server.node, await pageOf(deps, server, ofEach, signal)),
     ),
   );
   try {
-    const first = await ownPage(own, query, reader, signal);
+    const first = await ownPage(own, ofEach, reader, signal);
     await Promise.race([all, pauseUnless(signal, deps.clock, PATIENCE_MS)]);
     const theirs = others.map(
       ({ node }) => [node, answers.get(node) ?? 'no answer in time'] as const,
@@ -119,22 +127,27 @@ async function gathered(
       ),
     ];
     const Unanswered = [
+      ...pages.flatMap((page) => page.Unanswered),
       ...theirs.flatMap(([node, page]) => (typeof page === 'string' ? [`${node}: ${page}`] : [])),
       ...unavailable.map(({ node }) => `${node}: it is not alive`),
     ];
-    const isOperator = reader.may?.allows('operator:read') ?? true;
     return {
       ...merged(pages, query, { index: applied, nowMs: Math.floor(deps.clock.now()) }),
-      Unanswered: isOperator ? Unanswered : Unanswered.map(() => 'a server'),
+      Unanswered: shownServers(reader, Unanswered),
     };
   } finally {
     done.abort();
   }
 }
 
-async function readerOf(
-  deps: HistoryReadDeps,
-  query: HistoryQuery,
+function shownServers({ may }: Reader, servers: readonly string[]): readonly string[] {
+  return may === null || may.allows('operator:read') ? servers : servers.map(() => 'a server');
+}
+
+/** Rejects if the token is not known. */
+export async function readerOf(
+  deps: Needs<'acls'>,
+  query: Pick<HistoryQuery, 'Token' | 'Name'>,
   origin: RpcOrigin,
 ): Promise<Reader> {
   const { acls } = deps;
@@ -178,7 +191,10 @@ function merged(
   present: { readonly index: number; readonly nowMs: number },
 ) {
   const { index, nowMs } = present;
-  const known = joined(pages.flatMap(({ Covered }) => Covered));
+  const spans = joined(pages.flatMap(({ Covered }) => Covered));
+  // If no server can read its files, the history is not empty: all of it is missing.
+  const isUnread = spans.length === 0 && pages.some(({ Unanswered }) => Unanswered.length > 0);
+  const known = isUnread ? [{ After: 0, Through: 0, FromMs: 0, ToMs: 0 }] : spans;
   const isCurrent = (known.at(-1)?.Through ?? 0) >= index;
   const now = { After: index, Through: index, FromMs: nowMs, ToMs: nowMs };
   const Covered = isCurrent ? known : [...known, now];
@@ -200,7 +216,10 @@ function markOf(gap: Span, { SinceMs, Before, Index }: HistoryQuery): readonly S
   if (!isOfIndex || gap.ToMs <= SinceMs || (isLater && !(isUntil && gap.FromMs < Before.TimeMs)))
     return [];
   const [from, to] = [gap.FromMs, gap.ToMs].map((ms) => new Date(ms).toISOString());
-  const Text = `Changes between ${from} and ${to} may be missing: a snapshot was restored, or no server that answers could record them.`;
+  const Text =
+    gap.FromMs === 0
+      ? `Changes before ${to} may be missing: no server that answers can read its history.`
+      : `Changes between ${from} and ${to} may be missing: a snapshot was restored, or no server that answers could record them.`;
   const TimeMs = isLater ? Before.TimeMs - 1 : gap.ToMs;
   return [StoredChange.of({ ...position, TimeMs, Kind: 'gap', Health: 'warning', Text })];
 }

@@ -13,6 +13,7 @@ import {
   type Version,
 } from '../../model/history/change.ts';
 import { mergedPages, PAGE_BYTES_MAX, type Page, valueBytesOf } from '../../model/history/pages.ts';
+import { NO_AUTHOR } from '../../state/fsm/trailer.ts';
 import { BlockReader, type Extent } from './blocks.ts';
 import type { Draft } from './describe.ts';
 import { erasedThrough, type Rule, unlessErased } from './rules.ts';
@@ -34,6 +35,13 @@ interface Group {
   /** What all their names begin with, and their action if all have the same. */
   prefix: string;
   action: string;
+}
+
+/** The author of the records of a block that have the same `authorPlace`, or who has observed them. */
+interface Origin {
+  readonly place: number;
+  readonly author: Author;
+  readonly seenBy: string;
 }
 
 export function kindsOf({ Kinds, All, Name }: HistoryQuery): ReadonlySet<string> {
@@ -79,16 +87,14 @@ export class Selection {
     const { Index, By, Limit } = this.#query;
     if (isFormer && Index > 0) return;
     const record = new BlockReader(block);
-    let known: { readonly place: number; readonly author: Author } | undefined;
+    let known: Origin | undefined;
     while (record.next()) {
       if (!this.#isWithin(record) || !this.#mayBeNamed(record)) continue;
-      if (known?.place !== record.authorPlace) {
-        known = { place: record.authorPlace, author: shownAuthor(this.#reader, record.author()) };
-      }
+      if (known?.place !== record.authorPlace) known = this.#originOf(record);
       if (By !== '' && !isBy(known.author, By)) continue;
       const draft = record.draft();
       if (this.#isNamed(draft) && seesChange(this.#reader, draft)) {
-        this.#add(record, draft, known.author, isFormer);
+        this.#add(record, draft, known, isFormer);
       }
     }
     if (this.#found.length > 2 * Limit || this.#bytes > 2 * PAGE_BYTES_MAX) this.#shorten();
@@ -104,6 +110,13 @@ export class Selection {
       ...[...summaries].map((key) => summaryOf(this.#groups.get(key) as Group)),
     ];
     return { Changes: Changes.sort((a, b) => comparePositions(b, a)), Next: this.#end };
+  }
+
+  /** An event that was copied from another server names that server. */
+  #originOf(record: BlockReader): Origin {
+    const [place, author] = [record.authorPlace, record.author()];
+    if (author.By === '') return { place, author: NO_AUTHOR, seenBy: author.From || this.#node };
+    return { place, author: shownAuthor(this.#reader, author), seenBy: '' };
   }
 
   #isWithin(record: BlockReader): boolean {
@@ -139,7 +152,8 @@ export class Selection {
     return isSame && name.toLowerCase().startsWith(start);
   }
 
-  #add(record: BlockReader, draft: Draft, Author: Author, IsOfFormerLog: boolean): void {
+  #add(record: BlockReader, draft: Draft, origin: Origin, IsOfFormerLog: boolean): void {
+    const { author: Author, seenBy: SeenBy } = origin;
     const { All } = this.#query;
     const { TimeMs, Index, Part, Kind } = record;
     const key = All || Index === 0 || Part === 0 ? '' : groupKey(record);
@@ -156,7 +170,7 @@ export class Selection {
     const change: StoredChange = {
       ...{ TimeMs, Index, Part, Author, IsOfFormerLog, Count: 0, IsFlapping: false },
       TimeIsApproximate: record.isApproximate,
-      SeenBy: Author.By === '' ? this.#node : '',
+      SeenBy,
       ...draft,
       Old: this.#shown(unlessErased(draft.Old, erased)),
       New: this.#shown(unlessErased(draft.New, erased)),

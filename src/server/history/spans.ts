@@ -60,3 +60,20 @@ export function gapsIn(spans: readonly Span[]): readonly Span[] {
     return { After, Through: next.After, FromMs: Math.min(ToMs, next.FromMs), ToMs: next.FromMs };
   });
 }
+
+/** The writes before the first span, and those between the spans. */
+export function lacksIn(spans: readonly Span[]): readonly Span[] {
+  const [first] = spans;
+  if (first === undefined || first.After === 0) return gapsIn(spans);
+  return [{ After: 0, Through: first.After, FromMs: 0, ToMs: first.FromMs }, ...gapsIn(spans)];
+}
+
+/** `undefined` if they have no write in common. */
+export function overlapOf(a: Span, b: Span): Span | undefined {
+  const [After, Through] = [Math.max(a.After, b.After), Math.min(a.Through, b.Through)];
+  if (After >= Through) return undefined;
+  // Each end has the time of the span that sets it.
+  const { FromMs } = a.After > b.After ? a : b;
+  const { ToMs } = a.Through < b.Through ? a : b;
+  return { After, Through, FromMs, ToMs: Math.max(FromMs, ToMs) };
+}

@@ -7,6 +7,9 @@ import { mayReadEntry } from '../../rpc/permits/config-entry.ts';
 import { seesOnNode, seesService } from '../../rpc/visible.ts';
 import type { Draft } from './describe.ts';
 
+/** The beginning of the name of a command that was sent to an untrusted site. */
+export const AT_SITE = 'sent to the site';
+
 export interface Reader {
   /** `null`: ACLs are disabled. */
   readonly may: Authorizer | null;
@@ -46,6 +49,9 @@ export function seesChange(reader: Reader, { Kind, Name, Node, Service, Key }: D
     case 'member':
       return seesOnNode(may, { Node, ServiceName: Service });
     default:
+      // It may name anything at that site, which only those may read who may also write there.
+      if (Kind === 'command' && Name.startsWith(AT_SITE))
+        return may.allows('operator:write') && may.allows('acl:write');
       // Commands and other events, as in the status of the federation.
       return (
         may.allows('operator:read') &&

@@ -114,6 +114,7 @@ describe('the tree of an agent', () => {
           upkeep
           precautions
           beside-consul
+          history-copier
           change-log
           leader-duties
           alpn-listener

@@ -2,8 +2,11 @@
 
 import { expect, it } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
-import { HistoryQuery } from '../../../src/model/history/change.ts';
+import { HistoryQuery, type StoredChange } from '../../../src/model/history/change.ts';
+import type { CopyRequest } from '../../../src/model/history/copy.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv/kv.ts';
+import { TxnOp, TxnRequest } from '../../../src/model/kv/txn.ts';
+import { copyFrom, serveCopy } from '../../../src/server/history/copy.ts';
 import { ServerHistory } from '../../../src/server/history/history.ts';
 import { ownPage } from '../../../src/server/history/own-page.ts';
 import { gapsIn } from '../../../src/server/history/spans.ts';
@@ -19,9 +22,9 @@ import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 const MEBIBYTE = 1024 * 1024;
 const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
 
-function setUp(bytesMax = 256 * MEBIBYTE) {
-  const simulation = createSimulation({ seed: 1 });
-  const host = simulation.host({ name: 'server', addresses: ['10.0.0.1'] });
+function setUp(bytesMax = 256 * MEBIBYTE, simulation = createSimulation({ seed: 1 }), number = 1) {
+  const node = `server${number}`;
+  const host = simulation.host({ name: node, addresses: [`10.0.0.${number}`] });
   const log: LogCommand[] = [];
   const start = async (isLoaded = true) => {
     const [{ world }, store] = [host, new Store()];
@@ -30,7 +33,7 @@ function setUp(bytesMax = 256 * MEBIBYTE) {
       reading: guardedDisk(world, 'history', 'brief'),
     };
     const history = new ServerHistory({
-      ...{ node: 'server', directory: '/history', disks, clock: world.clock, log: silentLog },
+      ...{ node, directory: '/history', disks, clock: world.clock, log: silentLog },
       ...{ bytesMax, ageMaxMs: 30 * DAY_MS, stored: () => store.view() },
     });
     const fsm = new Fsm({ log: silentLog, store, observer: history.capture });
@@ -40,7 +43,28 @@ function setUp(bytesMax = 256 * MEBIBYTE) {
     if (isLoaded) await load();
     return {
       load,
+      history,
       capture: history.capture,
+      /** Goes on after `index`, as from a snapshot. */
+      skipTo(index: number): void {
+        history.capture.replaced(index, store.view());
+      },
+      async copyFrom(source: ServerHistory): Promise<void> {
+        const ask = (request: CopyRequest) => serveCopy(source, request);
+        const { signal } = new AbortController();
+        const copy = await simulation.settle(copyFrom(history, { node: 'other', ask }, signal));
+        if (copy !== undefined) history.capture.offer(copy);
+      },
+      putAll(keys: readonly string[]): void {
+        const Ops = keys.map((Key) =>
+          TxnOp.of({ KV: { Verb: 'set', DirEnt: DirEntry.of({ Key, Value: Buffer.from(Key) }) } }),
+        );
+        const data = encodeCommand(COMMAND_TYPES.Txn, TxnRequest, TxnRequest.of({ Ops }));
+        const [index, appendedAtMs] = [log.length + 1, world.clock.now()];
+        const entry = { index, term: 1, data, extensions: null, appendedAtMs };
+        log.push(entry);
+        fsm.apply([entry], index);
+      },
       put(Key: string, value: string, more: Partial<LogCommand> = {}, Flags = 0n): void {
         const DirEnt = DirEntry.of({ Key, Value: Buffer.from(value), Flags });
         const data = encodeCommand(
@@ -228,4 +252,81 @@ it('records a new log that uses the indexes of the former one again', async () =
     ['a', true],
   ]);
   expect((await second.read({ Index: 1 })).Changes).toMatchObject([{ Name: 'c' }]);
+});
+
+it('describes a large transaction after it is applied, and loses none of many', async () => {
+  const server = await setUp().start();
+  const keys = (round: number) => Array.from({ length: 3_000 }, (_, at) => `${round}/${at}`);
+  server.putAll(keys(0));
+  server.capture.finishBlocks();
+  expect(server.capture.blocks.map(({ newest }) => newest.Part)).toEqual([256]);
+  for (let round = 1; round < 6; round++) server.putAll(keys(round));
+  await server.write();
+  const { Changes, Covered } = await server.read();
+  expect(Changes.map(({ Count }) => Count)).toEqual(Array(6).fill(3_000));
+  expect(Covered).toMatchObject([{ After: 0, Through: 6 }]);
+  for (const Index of [1, 6]) {
+    expect((await server.read({ Index, Part: 3_000, All: true })).Changes).toMatchObject([
+      { Name: `${Index - 1}/2999` },
+    ]);
+  }
+});
+
+/** A server with 60 writes and an event, and a new one that begins with a snapshot of them. */
+async function withNewServer(limits: { old?: number; new?: number } = {}) {
+  const first = setUp(limits.old);
+  const old = await first.start();
+  old.history.note({ Kind: 'link', Name: 'shop', Action: 'down', Text: 'The link is down.' });
+  for (let at = 0; at < 60; at++) {
+    old.put(`key/${at}`, 'x'.repeat(10_000));
+    await old.write();
+  }
+  const second = setUp(limits.new, first.simulation, 2);
+  const begin = async () => {
+    const server = await second.start();
+    server.skipTo(60);
+    return server;
+  };
+  return { first, old, second, begin };
+}
+
+it('copies each write and event once, although a first copy was lost with the power', async () => {
+  const { old, second, begin } = await withNewServer();
+  await (await begin()).copyFrom(old.history);
+  second.host.crash();
+  const server = await begin();
+  for (let round = 0; round < 2; round++) {
+    await server.copyFrom(old.history);
+    await server.write();
+  }
+  second.host.crash();
+  const [copy, original] = [await (await begin()).read(), await old.read()];
+  expect(copy.Covered).toMatchObject([{ After: 0, Through: 60 }]);
+  const plain = ({ New, ...change }: StoredChange) => ({ ...change, New: `${New?.Bytes}` });
+  expect(copy.Changes.map(plain)).toEqual(
+    original.Changes.map((one) => plain({ ...one, SeenBy: one.SeenBy && 'other' })),
+  );
+  expect(second.host.disk.files.filter((path) => path.includes('copied'))).toEqual([]);
+});
+
+it.each(['old', 'new'])(
+  'does not claim the writes for which the %s server has had no room',
+  async (which) => {
+    const { old, second, begin } = await withNewServer({ old: MEBIBYTE, [which]: MEBIBYTE / 4 });
+    const server = await begin();
+    await server.copyFrom(old.history);
+    await server.write();
+    const { Changes, Covered } = await server.read({ Kinds: ['key'] });
+    expect(Changes.length).toBeGreaterThan(10);
+    expect(Covered).toMatchObject([{ After: 60 - Changes.length, Through: 60 }]);
+    expect(second.host.disk.usedBytes).toBeLessThan(MEBIBYTE / 4);
+  },
+);
+
+it('copies nothing from a server with a damaged file', async () => {
+  const { first, old, second, begin } = await withNewServer({ old: MEBIBYTE });
+  first.host.disk.flipBit(first.host.disk.files.find((path) => path.includes('keys-')) ?? '', 200);
+  const server = await begin();
+  await expect(server.copyFrom(old.history)).rejects.toThrow('is damaged');
+  expect(second.host.disk.files).toEqual([]);
 });

@@ -83,6 +83,9 @@ describe('reading', () => {
       (await texts('kind=leader&dc=dc1')).filter((text) => text.includes('is the leader')),
     ).toHaveLength(1);
     expect((await texts('kind=link&dc=dc1')).at(-1)).toBe('dc1 reaches dc2.');
+    expect(await root('GET /v1/history?kind=link&dc=dc1&limit=1')).toMatchObject({
+      Entries: [{ Text: 'dc1 reaches dc2.' }],
+    });
   });
 
   it('lists a command with its author', async () => {

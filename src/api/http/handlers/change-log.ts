@@ -16,7 +16,7 @@ const changesJson = list(jsonOf(Change));
 
 export const CHANGE_LOG_ROUTES = routesOf({
   'GET /v1/federation/changes': {
-    says: 'Lists what has happened to leader, members, gateways, links and checks.',
+    says: 'Lists what one server has observed since its start. `GET /v1/history` replaces it.',
     parameters: READ,
     rpc: OPERATOR_CHANGES,
     reply: changesJson,

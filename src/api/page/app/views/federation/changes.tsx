@@ -17,7 +17,7 @@ export function Changes({ version }: { readonly version: string }) {
   const { entries, error } = history;
   return (
     <Section
-      title="Last changes"
+      title="Recent history"
       actions={<Button href={href(['history'])}>Show the history</Button>}
     >
       {error !== undefined && <HistoryFailure error={error} />}

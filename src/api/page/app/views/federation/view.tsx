@@ -1,6 +1,6 @@
 /**
  * The first screen, which answers "is everything well?" as `mobius status` does: one sentence, the
- * problems, a row for each datacenter and peer, the links between them, and the last changes.
+ * problems, a row for each datacenter and peer, the links between them, and the recent history.
  */
 
 import { api, type Target } from '../../../../../wire/http/api.ts';
