@@ -1,50 +1,39 @@
 /**
- * Goal: a link is cut and mended, a server is killed, and all restart. From one archive of `debug`, a
- * real browser then steps through the lost link on both sides. After joins, a login, a rotation and a
- * restore, no recording and no archive has a secret or a stored value.
+ * Goal: the gateways are cut, the leader is killed, an intention is changed, all is mended, and all servers
+ * restart. `history` then tells that story, and from one archive of `debug`, a real browser steps through
+ * the lost link on both sides. After joins, a login, a rotation and a restore, no recording and no archive
+ * has a secret or a stored value.
  *
- * `MOBIUS_PAGE_PICTURES=DIRECTORY` keeps pictures of the page.
+ * `MOBIUS_PAGE_PICTURES=DIRECTORY` keeps pictures of the page, and the archive that it shows.
  */
 
 import { createSign, generateKeyPairSync, randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type Socket } from 'node:net';
+import { copyFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { History } from '../../../src/model/history/entry.ts';
 import { filesOfArchive, keysIn, secretsIn } from '../../support/recording/secret-search.ts';
 import { CHROMIUM, flawsOf, startBrowser, WAIT } from '../page/browser.ts';
 import { legibilityOf, openInspector } from '../page/inspector.ts';
-import { killProgram, NETWORK, type Program, pause, skipLoudly, until } from '../program.ts';
+import {
+  figure,
+  killProgram,
+  NETWORK,
+  type Program,
+  pause,
+  skipLoudly,
+  until,
+} from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
+import { wire } from './wire.ts';
 
 if (CHROMIUM === undefined) skipLoudly('the flight recorder', 'chromium is not on the PATH');
 
-const POLL = { timeout: READY_MS, interval: 250 };
+const POLL = { timeout: READY_MS, interval: 500 };
+const KEPT = process.env['MOBIUS_PAGE_PICTURES'];
 const VALUE = `plain words ${randomBytes(6).toString('hex')}`;
-
-/** The public address of a gateway. While it is cut, it resets all connections. */
-function wire(publicHost: string, host: string) {
-  const sockets = new Set<Socket>();
-  let isCut = false;
-  const server = createServer((near) => {
-    if (isCut) return void near.resetAndDestroy();
-    const far = connect(8443, host);
-    for (const [from, to] of [
-      [near, far],
-      [far, near],
-    ] as const) {
-      sockets.add(from);
-      from.on('error', () => {}).on('close', () => sockets.delete(from) && to.destroy());
-      from.pipe(to);
-    }
-  }).listen(8443, publicHost);
-  const cut = (is: boolean): void => {
-    isCut = is;
-    if (isCut) for (const socket of sockets) socket.destroy();
-  };
-  return { cut, close: () => void server.close() };
-}
 
 describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => {
   const hosts = new Hosts();
@@ -52,16 +41,18 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     const [address, publicHost] = [`${NETWORK}.${number}.1`, `${NETWORK}.${number}.9`];
     const place = `-node=${name} -address=${address}`;
     const gateway = `-wan-address=${publicHost}:8443 -gateway-address=${address}:8443`;
-    return { host: hosts.host(name), address, publicHost, place, gateway };
+    return { name, host: hosts.host(name), address, publicHost, place, gateway };
   };
   const [east, west, second] = [nodeAt('east-1', 81), nodeAt('west-1', 82), nodeAt('east-2', 83)];
   type Node = typeof east;
-  const nodes = [east, west, second];
+  const third = nodeAt('east-3', 84);
+  const nodes = [east, west, second, third];
   const wires: ReturnType<typeof wire>[] = [];
   const programs = new Map<Node, Program>();
   const secrets = new Set([VALUE]);
   let token = '';
   let cutAtMs = 0;
+  let killed = east;
   let browser: Browser;
   let page: Page;
   let faults: readonly string[];
@@ -87,9 +78,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
       () => programs.get(node)?.lines.some((line) => pattern.test(line)) ?? false,
     );
   const untilAnswers = (node: Node, call: string, part: string) =>
-    until(`${part} in ${call}`, READY_MS, async () =>
-      (await ask(node, call).catch(() => '')).includes(part),
-    );
+    vi.waitFor(async () => expect(await ask(node, call)).toContain(part), POLL);
   const untilLinked = async (): Promise<void> => {
     await untilReaches(east.address, 'west', token);
     await untilReaches(west.address, 'east', token);
@@ -170,6 +159,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     for (const [node, words] of [
       [west, 'west'],
       [second, '-server east-2'],
+      [third, '-server east-3'],
     ] as const) {
       const invitation = await east.host.output(`federation invite ${words}`);
       secrets.add(invitation);
@@ -179,32 +169,52 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
       );
     }
     await untilLinked();
+    await until('three voters', READY_MS, async () => {
+      const peers = await ask(east, 'GET operator/raft/configuration').catch(() => '');
+      return peers.match(/"Voter":true/g)?.length === 3;
+    });
     await logIn();
     await storeValues();
     await gatherSecrets();
     await east.host.output('snapshot save state.snap');
     await east.host.output('snapshot restore state.snap');
     await untilLinked();
-    await east.host.output('federation rotate -yes');
+    // It waits for services to renew their certificates, and may take longer than other commands.
+    const rotation = east.host.background('federation rotate -yes');
+    await rotation.ended;
+    expect(rotation.child.exitCode, rotation.lines.join('\n')).toBe(0);
     token = east.host.managementToken();
     watchWithToken();
     await untilLinked();
     await gatherSecrets();
 
+    const intention = 'PUT connect/intentions/exact?source=till&destination=stock';
+    await ask(east, intention, { Action: 'allow' });
+    await untilAnswers(west, 'GET config/service-intentions', 'till');
+
     await pause(5_000);
     cutAtMs = Date.now();
     for (const { cut } of wires) cut(true);
-    await ask(east, 'PUT connect/intentions/exact?source=till&destination=stock', {
-      Action: 'deny',
-    });
     for (const node of [east, west]) {
       await untilAnswers(node, 'GET federation/status', '"down"');
     }
-    await pause(10_000);
+    await untilAnswers(east, 'GET history?dc=east&kind=link&limit=1', 'critical');
+    await pause(3_000);
+    const leader = await ask(east, 'GET status/leader');
+    killed = nodes.find(({ address }) => leader.includes(`${address}:`)) ?? east;
+    await killProgram(programs.get(killed) as Program);
+    await until('a write through the new leader', READY_MS, () =>
+      ask(killed === east ? second : east, intention, { Action: 'deny' }).then(
+        Boolean,
+        () => false,
+      ),
+    );
+    await start(killed);
+    await pause(5_000);
     for (const { cut } of wires) cut(false);
     await untilLinked();
-    await untilAnswers(west, 'GET config/service-intentions', 'till');
-    await pause(2_000);
+    await untilAnswers(west, 'GET config/service-intentions', 'deny');
+    await pause(3_000);
     await Promise.all([...programs.values()].map(killProgram));
     await Promise.all(nodes.map((node) => start(node)));
     await untilLinked();
@@ -217,6 +227,34 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     for (const { close } of wires) close();
   });
 
+  test('the history tells the story in order', async () => {
+    const since = new Date(cutAtMs).toISOString();
+    const story = await east.host.output(`history -since=${since}`);
+    figure(story);
+    const lines = story.split('\n');
+    const { Entries }: History = JSON.parse(
+      await ask(east, `GET history?kind=link&since=${since}`),
+    );
+    for (const side of ['east', 'west']) {
+      // Its words depend on how the first call after the cut has failed.
+      const lost = Entries.findLast(({ Datacenter }) => Datacenter === side);
+      expect(lost).toMatchObject({ Health: 'critical' });
+      let at = lines.findIndex((line) => line.includes(` ${side}  ${lost?.Text}`));
+      expect(at).toBeGreaterThanOrEqual(0);
+      for (const event of [
+        new RegExp(`(?!${killed.name})east-\\d is the leader of east`),
+        /intention till -> stock: allow -> deny +token .*, from 127\..* #\d+$/,
+        new RegExp(`The server ${killed.name} has started`),
+        new RegExp(` ${side} reaches (east|west)\\.`),
+        /The server west-1 has started/,
+      ]) {
+        at = lines.findIndex((line, place) => place >= at && event.test(line));
+        expect(at, String(event)).toBeGreaterThanOrEqual(0);
+      }
+    }
+    expect(lines.filter((line) => line.includes('allow -> deny'))).toHaveLength(1);
+  });
+
   test('one archive has all servers, the status and the explanations', async () => {
     const line = 'debug -since=1h -scope=federation -duration=10s -interval=10s -output=incident';
     const running = east.host.run(line);
@@ -224,9 +262,11 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     await ask(east, 'PUT kv/password', `${VALUE} again`);
     const { code, stdout, stderr } = await running;
     expect(code, stderr).toBe(0);
-    expect(stdout).toContain('recordings of: east-1.east, east-2.east, west-1.west');
+    expect(stdout).toContain('recordings of: east-1.east, east-2.east, east-3.east, west-1.west');
     expect(stderr).not.toMatch(/Missing: The (recording|status|explanation)/);
-    const files = await filesOfArchive(readFileSync(join(east.host.folder, 'incident.tar.gz')));
+    const archive = join(east.host.folder, 'incident.tar.gz');
+    if (KEPT !== undefined) copyFileSync(archive, join(KEPT, 'incident.tar.gz'));
+    const files = await filesOfArchive(readFileSync(archive));
     expect([...files.keys()]).toEqual(
       expect.arrayContaining(['status/federation.json', 'status/explain.west.east.json']),
     );
@@ -234,6 +274,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
       'Failed to run watch handler',
     );
     expect(secrets.size).toBeGreaterThan(20);
+    figure(`${files.size} files of the archive are searched for ${secrets.size} secrets`);
     expect(secretsIn(files, secrets)).toEqual([]);
   });
 
@@ -272,8 +313,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
   }
 
   async function picture(name: string): Promise<void> {
-    const directory = process.env['MOBIUS_PAGE_PICTURES'];
-    if (directory !== undefined) await page.screenshot({ path: join(directory, `${name}.png`) });
+    if (KEPT !== undefined) await page.screenshot({ path: join(KEPT, `${name}.png`) });
   }
 
   test('a browser steps through the lost link on both sides', async () => {
@@ -281,6 +321,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     expect(await page.locator('.lane a').allTextContents()).toEqual([
       'east-1.east',
       'east-2.east',
+      'east-3.east',
       'west-1.west',
     ]);
     await picture('recording-all');

@@ -1,10 +1,10 @@
 /**
  * Goal: a gateway is cut, a leader is killed, an intention is changed, and all is mended. After all
- * servers have restarted, `mobius history` tells that story in order. And the authors that mobius adds to
- * Raft's entries and to RPC headers harm neither Consul nor an earlier release.
+ * servers have restarted, `mobius history` tells that story in order, and `undo` takes back the intention
+ * and a deletion of 10,000 keys. And the authors that mobius adds to Raft's entries and to RPC headers harm
+ * neither Consul nor an earlier release.
  */
 
-import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { History } from '../../../src/model/history/entry.ts';
@@ -20,6 +20,7 @@ import {
 } from '../program.ts';
 import { realAgent } from '../real-agent.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
+import { wire } from './wire.ts';
 
 const consul = pathOr('a group with Consul', newerConsulPeer());
 const earlier = pathOr('a group with an earlier release', earlierMobiusPeer());
@@ -42,29 +43,6 @@ async function ask(address: string, line: string, token = '', body?: string): Pr
   return answer?.ok ? answer.text() : '';
 }
 
-/** The public address of a gateway. While it is cut, it resets all connections. */
-function wire(publicHost: string, host: string): (isCut: boolean) => void {
-  const sockets = new Set<Socket>();
-  let isCut = false;
-  const server = createServer((near) => {
-    if (isCut) return void near.resetAndDestroy();
-    const far = connect(8443, host);
-    for (const [from, to] of [
-      [near, far],
-      [far, near],
-    ] as const) {
-      sockets.add(from);
-      from.on('error', () => {}).on('close', () => sockets.delete(from) && to.destroy());
-      from.pipe(to);
-    }
-  }).listen(8443, publicHost);
-  onTestFinished(() => void server.close());
-  return (is) => {
-    isCut = is;
-    if (isCut) for (const socket of sockets) socket.destroy();
-  };
-}
-
 test('the history tells an incident in order, after all servers have restarted', {
   timeout: 900_000,
 }, async () => {
@@ -76,7 +54,8 @@ test('the history tells an incident in order, after all servers have restarted',
     programs.set(name, await hosts.host(name).start(flags));
   const placed = (name: string): string => `-node=${name} -address=${addressOf(name)}`;
   const invited = async (what: string) => `-join=${await hub.output(`federation invite ${what}`)}`;
-  const cut = wire(door, shopAddress);
+  const { cut, close } = wire(door, shopAddress);
+  onTestFinished(close);
   await start('hub-1', `${placed('hub-1')} -datacenter=hub -wan-address=${addressOf('hub-1')}`);
   for (const name of ['hub-2', 'hub-3']) {
     await start(
@@ -89,7 +68,7 @@ test('the history tells an incident in order, after all servers have restarted',
   const token = hub.managementToken();
   const told = (name: string, part: string) =>
     until(part, READY_MS, async () =>
-      (await ask(addressOf(name), 'GET history?limit=15&dc=hub', token)).includes(part),
+      (await ask(addressOf(name), 'GET history?kind=link&limit=1&dc=hub', token)).includes(part),
     );
   await untilReaches(addressOf('hub-1'), 'shop', token);
   await until('three voters', READY_MS, async () => {
@@ -120,13 +99,17 @@ test('the history tells an incident in order, after all servers have restarted',
   const story = await hub.output(`history -since=${since}`);
   figure(story);
   const lines = story.split('\n');
-  let at = 0;
+  // The words for the lost link depend on how the first call after the cut has failed.
+  const links = await ask(addressOf('hub-1'), `GET history?dc=hub&kind=link&since=${since}`, token);
+  const lost = (JSON.parse(links) as History).Entries.at(-1);
+  expect(lost).toMatchObject({ Name: 'shop', Health: expect.not.stringMatching('passing') });
+  let at = lines.findIndex((line) => line.includes(`${lost?.Text}`));
+  expect(at).toBeGreaterThanOrEqual(0);
   for (const event of [
-    / hub {2}.*(cannot reach|does not reach|reset|refuse)/,
     /hub-[23] is the leader of hub/,
     /intention till -> stock: allow -> deny +token .*, from 127\..* #\d+$/,
     /The server hub-1 has started/,
-    /hub reaches shop/,
+    / hub reaches shop\./,
     /The server shop-1 has started/,
   ]) {
     at = lines.findIndex((line, place) => place >= at && event.test(line));
@@ -138,6 +121,29 @@ test('the history tells an incident in order, after all servers have restarted',
   figure(await hub.output(`history ${id}`));
   figure(await hub.output(`history undo -yes ${id}`));
   expect(await hub.output('intention check till stock')).toBe('Allowed');
+
+  // One command brings back 10,000 deleted keys, and keeps the one that was written since.
+  for (let first = 0; first < 10_000; first += 125) {
+    const operations = Array.from({ length: 125 }, (_, at) => ({
+      KV: { Verb: 'set', Key: `till/${first + at}`, Value: btoa(`value ${first + at}`) },
+    }));
+    expect(await ask(addressOf('hub-1'), 'PUT txn', token, JSON.stringify(operations))).not.toBe(
+      '',
+    );
+  }
+  await hub.output('kv delete -recurse till/');
+  await hub.output('kv put till/5 newer');
+  const listed = await hub.output('history -prefix=till/ -limit=2');
+  const [, deletion] = /10000 keys below till\/: deleted.*#(\d+)/.exec(listed) ?? [];
+  const undone = await hub.output(`history undo -yes ${deletion}`);
+  expect(undone).toContain('Done: 9999 put back, 1 kept.');
+  const keys: { Key: string; Value: string }[] = JSON.parse(
+    await ask(addressOf('hub-2'), 'GET kv/till/?recurse', token),
+  );
+  expect(keys).toHaveLength(10_000);
+  expect(keys.filter(({ Key, Value }) => atob(Value) !== `value ${Key.slice(5)}`)).toMatchObject([
+    { Key: 'till/5', Value: btoa('newer') },
+  ]);
 });
 
 test.skipIf(consul === null || earlier === null)(

@@ -70,7 +70,7 @@ export interface Legibility {
   readonly smallestPx: number;
 }
 
-/** Measures every line of text that the window shows. A list may go on below its scrolling edge. */
+/** Measures every line of text that the window shows. A list may go on beyond its scrolling edges. */
 export function legibilityOf(page: Page): Promise<Legibility> {
   return page.evaluate<Legibility>(`(() => {
     const flaws = [];
@@ -97,7 +97,8 @@ export function legibilityOf(page: Page): Promise<Legibility> {
       range.selectNodeContents(node);
       for (const { left, right, top, bottom } of range.getClientRects()) {
         if (list && (top >= edge.bottom || bottom <= edge.top)) continue;
-        const area = { left, right, top, bottom: list ? Math.min(bottom, edge.bottom) : bottom };
+        const [above, below] = list ? [edge.top, edge.bottom] : [-Infinity, Infinity];
+        const area = { left, right, top: Math.max(top, above), bottom: Math.min(bottom, below) };
         if (!holds(edge, area)) flaws.push('cut off: ' + text);
         const box = group && (group.querySelector('rect') ??
           document.querySelector('rect[data-box="' + group.dataset.box + '"]'));
