@@ -110,6 +110,7 @@ function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | unde
   }
   if (sources.nowMs - pair.lastMs > FAILING_MS) return undefined;
   const { datacenter: site } = sources;
+  if (source === '') return ofUnknownCaller(site, pair, since);
   const troubleshoot = mobius('troubleshoot call', { as: source }, destination);
   return namedProblem(
     {
@@ -123,5 +124,23 @@ function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | unde
       remedy: advice`Run ${troubleshoot} on the host of ${source}: it names the hop that fails.`,
     },
     { Services: [source, destination] },
+  );
+}
+
+/** A caller whose certificate was refused has no name. */
+function ofUnknownCaller(site: string, pair: RefusedPair, since: string): NamedProblem {
+  const { Destination: destination, Reason } = pair;
+  return namedProblem(
+    {
+      kind: 'calls.failing',
+      health: 'warning',
+      site,
+      subject: destination,
+      key: `calls.failing::${destination}`,
+      since,
+      cause: sentence(`Calls to ${destination} fail in ${site}: ${Reason}`),
+      remedy: advice`Compare the clocks of the hosts of ${destination} and of its callers, and check that those hosts reach their servers. The caller may also be a stranger.`,
+    },
+    { Services: [destination] },
   );
 }

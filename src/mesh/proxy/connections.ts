@@ -25,6 +25,12 @@ import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
 import type { UpstreamDialer } from './dialer.ts';
 import type { InboundSettings, ListenerSettings, UpstreamSettings } from './settings.ts';
 
+/** Fixed texts, since anybody can present a certificate. Such a caller is counted without a name. */
+const CERTIFICATE_REFUSALS: Partial<Record<TlsError['failure'], string>> = {
+  expired: 'the certificate of the caller has expired or is not yet valid',
+  untrusted: 'the certificate of the caller is signed by an unknown authority',
+};
+
 /** The most open connections of one proxy. Further ones are reset at once. */
 const CONNECTIONS_MAX = 20_000;
 const MIN_VERSION = 'TLSv1.2';
@@ -82,6 +88,11 @@ export class ProxyConnections {
       if (error instanceof TlsError && error.failure === 'closed' && listener.kind === 'inbound') {
         this.#options.log.debug('a client disconnected before it sent a certificate');
         return;
+      }
+      // In TLS 1.3 the caller's handshake has succeeded by then, so only this end can count the call.
+      const doubt = error instanceof TlsError && CERTIFICATE_REFUSALS[error.failure];
+      if (doubt && listener.kind === 'inbound') {
+        countRefusal(this.#options.traffic.of('service', '', ''), doubt);
       }
       const subject = listener.kind === 'inbound' ? service : listener.name;
       const text =

@@ -293,3 +293,18 @@ test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (se
   expect((await hub.ask('DELETE', '/v1/agent/reach/7000')).text).toContain('deleted');
   expect(await hostTokens()).toEqual([]);
 });
+
+test('the status shows calls that fail at the certificate of the caller', {
+  timeout: 600_000,
+}, async () => {
+  const { simulation, hub, shop, token } = await federation(1);
+  await shop.serve(5432);
+  await shop.make('/v1/agent/expose/stock', { Port: 5432, Allow: ['till'] });
+  await hub.make('/v1/agent/reach/15432', { As: 'till', Service: 'stock' });
+  await hub.reaches(15432, 'shop-1');
+  await simulation.run(10 * SECOND_MS);
+  shop.at.host.clockSkewMs = -600 * SECOND_MS;
+  expect(await hub.call(15432)).toBe('');
+  const cause = 'Calls to stock fail in shop: the certificate of the caller has expired or is not';
+  await hub.at.until(token, '/v1/overview', (text) => text.includes(cause));
+});
