@@ -19,12 +19,15 @@ export function placeText(place: string): string {
 }
 
 export function keyOf({
+  SeenBy,
   Source,
   SourceDatacenter,
   Destination,
   DestinationDatacenter,
 }: Calls): string {
-  return [Destination, DestinationDatacenter, Source || '~', SourceDatacenter].join(' ');
+  // Neither gateways nor callers whose certificate was refused have a name.
+  const source = Source || (SeenBy === 'service' ? '~?' : '~');
+  return [Destination, DestinationDatacenter, source, SourceDatacenter].join(' ');
 }
 
 /** Both ends count a call. Only the service's end knows whether it was let in. */

@@ -44,7 +44,7 @@ const COLUMNS: readonly Column<Calls>[] = [
       one.SeenBy === 'gateway' ? (
         <End name="gateways" dc={one.DestinationDatacenter} />
       ) : (
-        <End name={one.Source} dc={one.SourceDatacenter} />
+        <End name={one.Source || 'unknown callers'} dc={one.SourceDatacenter} />
       ),
   },
   { title: 'To', cell: (one) => <End name={one.Destination} dc={one.DestinationDatacenter} /> },
