@@ -116,7 +116,7 @@ async function request(
   const plan = JSON.parse(text) as RotationPlan;
   note({ ...plan, ManagementToken: '' });
   if (plan.Refusals.length === 0) return plan;
-  throw new CommandError(section('Nothing was changed:', plan.Refusals).trimEnd());
+  throw new CommandError(section('No secret was replaced:', plan.Refusals).trimEnd());
 }
 
 function failure(status: number, text: string): string {
