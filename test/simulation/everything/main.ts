@@ -1,10 +1,12 @@
 /**
- * `npm run sim:everything`: plays seeds of the test in which everything happens at once.
+ * `npm run sim:everything -- [SEED …]`: plays seeds of the test in which everything happens at once:
+ * those that are named, or else a range.
  *
  *     --seeds N         number of seeds (default 20)
  *     --seed S          the first (default 1)
  *     --jobs N          processes (default: cores)
  *     --with NAME       only seeds that try this operation or fault first, such as restore
+ *     --until-failure   stop at the first seed that fails
  *     --story           print the story of the seeds that pass too
  *     --logs DIRECTORY  write the log of each host of a failing seed there; with --story, of all seeds
  *     --bug NAME        plant a bug of ../mutants first
@@ -23,7 +25,8 @@ import type { Result } from './simulated/worker.ts';
 /** A process is replaced after so many seeds, since ended simulations stay in its memory. */
 const SEEDS_OF_A_PROCESS = 25;
 
-const { values: options } = parseArgs({
+const { values: options, positionals: named } = parseArgs({
+  allowPositionals: true,
   options: {
     seeds: { type: 'string', default: '20' },
     seed: { type: 'string', default: '1' },
@@ -31,6 +34,7 @@ const { values: options } = parseArgs({
     story: { type: 'boolean', default: false },
     logs: { type: 'string' },
     with: { type: 'string' },
+    'until-failure': { type: 'boolean', default: false },
     bug: { type: 'string' },
   },
 });
@@ -38,20 +42,23 @@ const { values: options } = parseArgs({
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-function wholeNumber(name: 'seeds' | 'seed' | 'jobs'): number {
-  if (/^[1-9]\d*$/.test(options[name])) return Number(options[name]);
-  throw new Error(`--${name} takes a whole number from 1 on, not ${JSON.stringify(options[name])}`);
+function wholeNumber(text: string): number {
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new Error(`${JSON.stringify(text)} is no whole number from 1 on`);
 }
 
 const failed: number[] = [];
 const played = new Map<string, number>();
-let cpuMs = 0;
+const waiting = named.map(wholeNumber);
+let [count, cpuMs] = [0, 0];
 
 function report(result: Result): void {
   const { seed, violation, story, writes, simulatedMs, hash } = result;
   cpuMs += result.cpuMs;
   for (const name of result.played) played.set(name, (played.get(name) ?? 0) + 1);
+  count += 1;
   if (violation !== undefined) failed.push(seed);
+  if (violation !== undefined && options['until-failure']) waiting.length = 0;
   if (violation !== undefined) say(`FAILED ${failureText(result)}\n`);
   else if (options.story) say(story.join('\n'));
   const cost = `${seconds(simulatedMs)} in ${seconds(result.cpuMs)} of CPU`;
@@ -64,13 +71,16 @@ function report(result: Result): void {
   }
 }
 
-const [first, count, jobs] = [wholeNumber('seed'), wholeNumber('seeds'), wholeNumber('jobs')];
+const [first, wanted, jobs] = [
+  wholeNumber(options.seed),
+  wholeNumber(options.seeds),
+  wholeNumber(options.jobs),
+];
 const names = [...OPERATIONS, ...FAULTS].map(([name]) => name);
 if (options.with !== undefined && !names.includes(options.with)) {
   throw new Error(`--with takes one of ${names.join(', ')}`);
 }
-const waiting: number[] = [];
-for (let seed = first; waiting.length < count; seed += 1) {
+for (let seed = first; named.length === 0 && waiting.length < wanted; seed += 1) {
   if (options.with === undefined || openingOf(seed).includes(options.with)) waiting.push(seed);
 }
 const bundle = await bundleWorker(options.bug);
@@ -97,6 +107,6 @@ say(
     .map(([name, times]) => `${name} ${times}`)
     .join(', ')}`,
 );
-say(`${count} seeds from ${first} on, ${seconds(cpuMs / count)} of CPU each`);
+say(`${count} seeds, ${seconds(cpuMs / count)} of CPU each`);
 say(failed.length === 0 ? 'no violation' : `violations in the seeds ${failed.join(', ')}`);
 process.exitCode = failed.length === 0 ? 0 : 1;

@@ -17,6 +17,6 @@ export type Fault = (scene: Scene) => Promise<BegunFault | undefined>;
 export interface BegunFault {
   readonly text: string;
   readonly end: Undo;
-  /** For a fault that takes time to have an effect. */
-  readonly atLeastMs?: number;
+  /** For a fault that takes time to have an effect: it lasts until after this. */
+  readonly inEffect?: Promise<void> | undefined;
 }

@@ -91,7 +91,8 @@ async function suffer(scene: Scene, callers: Callers, faults: Named<Fault>): Pro
     scene.faults.open += 1;
     scene.say(`Fault: ${begun.text}.`);
     scene.played.push(name);
-    await stage.pause((begun.atLeastMs ?? SECOND_MS) + FAULT_MS_MAX * random.float() ** 2);
+    await begun.inEffect;
+    await stage.pause(SECOND_MS + FAULT_MS_MAX * random.float() ** 2);
     while (callers.suspectStatus) await stage.pause(SECOND_MS);
     begun.end();
     scene.say(`Over: ${begun.text}.`);

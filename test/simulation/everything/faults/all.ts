@@ -5,7 +5,7 @@ import { clockJump } from './clock.ts';
 import { clone } from './clone.ts';
 import { freeze, kill, powerLoss } from './crash.ts';
 import { cutHost, cutLink, reset } from './cut.ts';
-import { damagedFile } from './damage.ts';
+import { damagedFile, damagedRegistration } from './damage.ts';
 import { fullDisk, hungDisk } from './disk.ts';
 import { silentResolver } from './resolver.ts';
 
@@ -15,6 +15,7 @@ export const FAULTS = Object.entries<Fault>({
   cutHost,
   cutLink,
   damagedFile,
+  damagedRegistration,
   freeze,
   fullDisk,
   hungDisk,

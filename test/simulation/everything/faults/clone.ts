@@ -1,8 +1,9 @@
 /** The disk image of the only server of a spoke is started a second time, in another network. */
 
-import { SECOND_MS } from '../../../../src/base/time.ts';
+import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { Node } from '../node.ts';
-import { serversOf } from '../scene.ts';
+import { serve } from '../operations/expose.ts';
+import { type Scene, serversOf } from '../scene.ts';
 import { cutBothWays } from './cut.ts';
 import { onHost } from './victim.ts';
 
@@ -30,9 +31,30 @@ export const clone = onHost(async (original, scene) => {
     await copy.host.files.write(copy.dataDir + path.slice(dataDir.length), content);
   }
   release();
-  scene.beside(
-    stage.pause(HEAD_START_MS).then(() => copy.setUp([`-address=${copy.host.address}`])),
-  );
-  const text = `is copied to ${copy.host.name}, which starts 20 s later`;
-  return [text, () => copy.retire(), 2 * HEAD_START_MS];
+  const text = `is copied to ${copy.host.name}, which is started later`;
+  return [text, () => copy.retire(), startLater(scene, original, copy)];
 }, isOnlyServerOfSpoke);
+
+/** A copy that has never run beside the original is admitted without it, as the manual says. */
+async function startLater(scene: Scene, original: Node, copy: Node): Promise<void> {
+  if (!(await runsUndisturbed(scene, original))) return;
+  for (const route of scene.routes) if (route.to === original) serve({ ...route, to: copy });
+  scene.say(`${copy.host.name} starts.`);
+  scene.beside(copy.setUp([`-address=${copy.host.address}`]));
+  if (!(await runsUndisturbed(scene, original))) return;
+  scene.say(`${original.host.name} is off for 20 s, while its copy runs.`);
+  const release = original.hold();
+  original.host.signal('SIGKILL');
+  await scene.stage.pause(HEAD_START_MS).then(release);
+}
+
+/** Resolves with whether the original has run for 20 s without another fault. It may be lost first. */
+async function runsUndisturbed(scene: Scene, original: Node): Promise<boolean> {
+  const isCalm = () => original.isReady && scene.faults.open === 1;
+  const endMs = scene.stage.nowMs() + 2 * MINUTE_MS;
+  for (let calmMs = 0; calmMs < HEAD_START_MS; calmMs = isCalm() ? calmMs + SECOND_MS : 0) {
+    if (scene.stage.nowMs() > endMs || !original.datacenter.nodes.includes(original)) return false;
+    await scene.stage.pause(SECOND_MS);
+  }
+  return true;
+}

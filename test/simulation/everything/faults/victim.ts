@@ -7,7 +7,7 @@ import type { Host, Undo } from '../stage.ts';
 
 const suffering = new WeakSet<Host>();
 
-type Begun = readonly [text: string, end: Undo, atLeastMs?: number];
+type Begun = readonly [text: string, end: Undo, inEffect?: Promise<void>];
 
 /** A fault of one host that `mayHaveIt`. A node that is joining or being restored is preferred. */
 export function onHost(
@@ -20,11 +20,11 @@ export function onHost(
     const node = scene.pick(candidates.filter((one) => mayHaveIt(one) && !suffering.has(one.host)));
     if (node === undefined) return undefined;
     suffering.add(node.host);
-    const [text, undo, atLeastMs] = await begin(node, scene);
+    const [text, undo, inEffect] = await begin(node, scene);
     const end = (): void => {
       suffering.delete(node.host);
       undo();
     };
-    return { text: `${node.host.name} ${text}`, end, ...(atLeastMs && { atLeastMs }) };
+    return { text: `${node.host.name} ${text}`, end, inEffect };
   };
 }

@@ -8,6 +8,9 @@ import type { Route, Scene } from '../scene.ts';
 /** A route's port of `reach` is this much above its exposed port. */
 const REACH_ABOVE = 10_000;
 
+/** How `-remove` refuses when it is repeated. */
+const GONE = /reaches nothing|no such sidecar|exposes no|not expose/;
+
 export const expose: Operation = (scene) => {
   const [from, to] = [scene.pick(scene.nodes), scene.pick(scene.nodes)];
   if (!from || !to || !mayCall(from, to)) return undefined;
@@ -59,14 +62,19 @@ export async function reachEnd(scene: Scene, route: Route): Promise<void> {
   await insist(scene, from, ['reach', `-as=${caller}`, name, `${port}`]);
 }
 
-/** Before hosts go for good, the operator closes the ports that lead to them. */
-export async function disconnect(scene: Scene, leaving: readonly Node[]): Promise<void> {
-  const ending = scene.routes.filter(({ from, to }) =>
-    [from, to].some((one) => leaving.includes(one)),
+/** Before hosts go for good, the operator removes the other ends of their routes, except of `kept`. */
+export async function disconnect(
+  scene: Scene,
+  leaving: readonly Node[],
+  kept: readonly Route[] = [],
+) {
+  const ending = scene.routes.filter(
+    (route) =>
+      !kept.includes(route) && (leaving.includes(route.from) || leaving.includes(route.to)),
   );
   scene.routes = scene.routes.filter((route) => !ending.includes(route));
-  for (const { from, port } of ending) {
-    if (!leaving.includes(from))
-      await insist(scene, from, ['reach', '-remove', `${port}`], /leads to|no port/i);
+  for (const { from, to, service, port } of ending) {
+    if (!leaving.includes(from)) await insist(scene, from, ['reach', '-remove', `${port}`], GONE);
+    if (!leaving.includes(to)) await insist(scene, to, ['expose', '-remove', service], GONE);
   }
 }

@@ -21,12 +21,13 @@ export async function removeDatacenter(scene: Scene, removed: Datacenter): Promi
   const ofSite = scene.routes.filter(
     ({ from, to }) => kind === 'site' && from.datacenter === removed && to.datacenter !== removed,
   );
-  await disconnect(scene, nodes);
+  const working = ofSite.filter(({ state }) => state === 'works');
+  for (const route of working) route.state = 'changing';
+  await disconnect(scene, nodes, ofSite);
   scene.datacenters = scene.datacenters.filter((one) => one !== removed);
   const more = kind === 'site' ? [] : ['-delete-tokens'];
   await insist(scene, scene.primary, ['federation remove', '-yes', ...more, name]);
-  for (const route of ofSite) if (route.state === 'works') route.state = 'closing';
-  scene.routes = [...scene.routes, ...ofSite];
+  for (const route of working) route.state = 'closing';
   const doubt = () => traceOf(scene, removed);
   scene.claims.set(`removed ${name}`, { text: `${name} is removed`, doubt });
   for (const owner of scene.datacenters.filter(({ copies }) => copies?.keeper === removed)) {

@@ -30,8 +30,9 @@ export async function loseAndRestore(
   under = scene.pick(['its name', 'its name', 'a new name'] as const),
 ) {
   const servers = serversOf(datacenter);
-  const [first] = servers as readonly [Node];
-  // The DNS name of the first server is given to the new host, so that spokes and sites find it.
+  const hasRoutes = (one: Node) => scene.routes.some(({ from, to }) => from === one || to === one);
+  const first = (servers.find(hasRoutes) ?? servers[0]) as Node;
+  // The DNS name of one server is given to the new host, so that spokes and sites find it.
   const host = scene.stage.host(`${datacenter.name}-${scene.number()}`);
   const name = under === 'its name' ? first.name : host.name;
   scene.say(`Lost with their disks: ${servers.map((one) => one.host.name).join(', ')}.`);

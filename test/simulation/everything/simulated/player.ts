@@ -48,7 +48,7 @@ export class Player {
 }
 
 export function failureText({ seed, story, violation }: Result): string {
-  const repeat = `npm run sim:everything -- --seed ${seed} --seeds 1 --logs DIRECTORY`;
+  const repeat = `npm run sim:everything -- ${seed} --logs DIRECTORY`;
   return [`seed ${seed}: ${violation}`, '', ...story, '', violation, `to repeat: ${repeat}`].join(
     '\n',
   );
