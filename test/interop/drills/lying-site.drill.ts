@@ -190,8 +190,15 @@ test('a site that lies changes nothing for the others', async () => {
   for (const [what, lie] of lies(atHub)) {
     const opened = (stream: ByteStream): void =>
       stream.listen({ data: () => void stream.write(liar.answer) });
+    const connection = (await dial()).take();
+    const write = connection.write.bind(connection);
+    let sentBytes = 0;
+    connection.write = (chunk) => {
+      sentBytes += chunk.length;
+      return write(chunk);
+    };
     const link = new SiteLink({
-      ...{ connection: (await dial()).take(), side: 'dialer', clock: world.clock },
+      ...{ connection, side: 'dialer', clock: world.clock },
       listener: { opened, silenceChanged: () => {}, closed: () => {} },
       resumable: { streams: new ResumableStreams(world, LINK_RESUMPTION), peer: 'hub' },
     });
@@ -215,7 +222,7 @@ test('a site that lies changes nothing for the others', async () => {
     await lying;
     link.close('the lie is over');
     figure(
-      `${what}: a write has waited for at most ${most.waitMs} ms of work; ${most.mib} MiB resident`,
+      `${what}, ${Math.round(sentBytes / 1024)} KiB: a write has waited for at most ${most.waitMs} ms of work; ${most.mib} MiB resident`,
     );
     expect.soft(most.waitMs, what).toBeLessThan(1_000);
   }
