@@ -86,9 +86,7 @@ export function receivedShares(
     return [...prefixes].sort().map((Prefix) => {
       const named = { Prefix, Source: source, Replica: sources.datacenter };
       const outcome = outcomes.find(({ prefix }) => prefix === Prefix);
-      // A leader that has never reached the source does not know how old its keys are.
-      const LagMs = following?.lastRoundMs === null ? null : lagMs;
-      if (error !== '') return { ...named, State: 'failing', LagMs, Problem: error };
+      if (error !== '') return { ...named, State: 'failing', LagMs: lagMs, Problem: error };
       if (outcome === undefined) return { ...named, State: 'unknown', LagMs: null, Problem: '' };
       if (outcome.hold)
         return { ...named, State: outcome.hold, LagMs: lagMs, Problem: outcome.problem };

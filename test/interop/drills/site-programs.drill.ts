@@ -156,7 +156,7 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
     figure(`from the restart to its first own call: ${Date.now() - beganMs} ms`);
     expect(await shop.host.output('expose')).toMatch(/menu\.sock +\d+ +listening/);
     expect((await shop.host.run('kv put prices/milk 0')).stderr).toContain('read-only replica');
-    expect(await shop.host.output('kv shares')).toMatch(/prices\/ +hub +shop +failing +-/);
+    expect(await shop.host.output('kv shares')).toMatch(/prices\/ +hub +shop +failing/);
 
     const template = '{{ range ls "prices/" }}{{ .Key }}={{ .Value }};{{ end }}';
     writeFileSync(`${page}.tpl`, template);

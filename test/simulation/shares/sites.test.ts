@@ -56,8 +56,7 @@ test('a site keeps its keys and its connections while its line is down', {
   await shop.start();
   await simulation.run(10 * SECOND_MS);
   expect(await price()).toBe(2);
-  // It cannot know for how long its keys have been outdated.
   expect((await scene.own<KeySharing>(shop, 'GET', SHARES)).Received).toMatchObject([
-    { State: 'failing', LagMs: null },
+    { State: 'failing', Problem: expect.stringContaining('hub') },
   ]);
 });
