@@ -165,6 +165,20 @@ function only(modules) {
 }
 
 /**
+ * Only a simulated world runs the actors of children in the agent's process, and no build has such
+ * a world. Every agent would otherwise load the gateway and the sidecars at its start.
+ */
+const withRealChildren = {
+  name: 'with-real-children',
+  setup({ onLoad }) {
+    onLoad({ filter: /actors.processes.same-process\.ts$/ }, () => ({
+      contents:
+        "export function childrenInThisProcess() { throw new Error('this world has no child processes'); }",
+    }));
+  },
+};
+
+/**
  * One small file for each short command: V8 reads a whole file before it runs any of it, and with
  * the complete bundle that takes half of a short command's time.
  */
@@ -248,7 +262,7 @@ async function buildBundle() {
     outfile: bundle,
     sourcemap: 'linked',
     metafile: true,
-    plugins: [inspectorPage(`./commands/${INSPECTOR_FILE}`), webPage(page)],
+    plugins: [inspectorPage(`./commands/${INSPECTOR_FILE}`), webPage(page), withRealChildren],
   });
   await buildCommands(build, { ...program, plugins: [inspectorPage(`./${INSPECTOR_FILE}`)] });
   replace(join(commands, CHILD_FILE), childCode);

@@ -1,6 +1,7 @@
 /**
  * Child processes for a world that has none, such as a simulated one. Their actors run in this
  * process, but on a bus of their own, and their messages are encoded as they are for a real child.
+ * `src/build.mjs` leaves this file out of the program.
  */
 
 import { textOf } from '../../src/base/errors/text.ts';

@@ -45,7 +45,10 @@ type Federation = Awaited<ReturnType<typeof startFederation>>;
 /** The times of writes to `written`, while downloads run through `loaded`. */
 async function writeTimes(written: Federation, loaded: Federation | undefined): Promise<number[]> {
   const load = loaded && startBare('bare-downloads.cjs', 'fetch', `${loaded.port}`, `${DOWNLOADS}`);
-  await until('the downloads', READY_MS, () => load?.lines.includes('running') ?? true);
+  await until('the downloads', READY_MS, () => {
+    if (load && load.child.exitCode !== null) throw new Error(load.lines.join('\n'));
+    return load?.lines.includes('running') ?? true;
+  });
   const request = { method: 'PUT', body: 'value', headers: { 'X-Consul-Token': written.token } };
   const times: number[] = [];
   for (const endMs = performance.now() + SAMPLE_MS; performance.now() < endMs; ) {

@@ -15,6 +15,8 @@ import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
 const LOOK_MS = 50;
+/** A look at the gateway only reads two views. */
+const GATEWAY_LOOK_MS = 10;
 const WARNING_AFTER_MS = 15 * SECOND_MS;
 const TOKEN_REMEDY =
   'It has no token: set "token" in its definition, or acl.tokens.config_file_service_registration';
@@ -65,17 +67,18 @@ export function untilGatewayListens(waiting: Waiting): Promise<void> {
     if (gateway.kind === 'failed') throw new Error(gateway.reason);
     return gateway.kind === 'listening' && agent.context.local.view().services.has(GATEWAY_SERVICE);
   };
-  return until(waiting, isOpen, 'the gateway does not listen');
+  return until(waiting, isOpen, 'the gateway does not listen', GATEWAY_LOOK_MS);
 }
 
 async function until(
   { clock, log, signal }: Waiting,
   holds: () => Promise<boolean>,
   cause: string,
+  lookMs = LOOK_MS,
 ) {
   const warning = clock.setTimeout(() => log.warn('not ready yet', { cause }), WARNING_AFTER_MS);
   try {
-    while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, LOOK_MS);
+    while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, lookMs);
   } finally {
     clock.clearTimeout(warning);
   }

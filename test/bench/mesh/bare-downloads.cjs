@@ -1,7 +1,7 @@
 // Both ends of the load for `isolation.ts`, each a process of its own.
 //
 //     serve PORT        sends without end to a client that sends `d`, and one byte to any other
-//     fetch PORT COUNT  downloads on COUNT connections, and prints `running` when all have data
+//     fetch PORT COUNT  downloads on COUNT connections, and prints `running` when all are open
 
 const { connect, createServer } = require('node:net');
 
@@ -13,23 +13,28 @@ function serve(socket) {
     while (socket.write(block));
   };
   socket.on('error', () => {});
-  socket.once('data', (first) => {
-    if (first.toString() === 'd') fill(socket.on('drain', fill));
+  socket.on('data', (order) => {
+    if (order.toString() === 'd') fill(socket.on('drain', fill));
     else socket.write('.');
   });
 }
 
+/** The downloads begin when all connections are open, so that they delay no handshake. */
 function fetchAll() {
   let silent = count;
-  for (let at = 0; at < count; at += 1) {
-    let hasData = false;
+  const sockets = Array.from({ length: count }, () => {
+    let isOpen = false;
     const callback = () => {
-      if (!hasData && --silent === 0) process.stdout.write('running\n');
-      hasData = true;
+      if (isOpen) return;
+      isOpen = true;
+      if (--silent > 0) return;
+      for (const one of sockets) one.write('d');
+      process.stdout.write('running\n');
     };
     const socket = connect({ port, host: '127.0.0.1', onread: { buffer: block, callback } });
-    socket.on('close', () => process.exit(1)).write('d');
-  }
+    socket.on('close', () => process.exit(1)).write('.');
+    return socket;
+  });
 }
 
 if (role === 'serve') createServer(serve).listen({ port, host: '127.0.0.1', backlog: 65_535 });
