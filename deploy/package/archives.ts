@@ -1,12 +1,13 @@
 /** Packs the executable with its licences: as a tarball, and as a Debian package. */
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { MOBIUS_VERSION } from '../../src/base/version.ts';
 import { addFile, TAR } from '../oci.ts';
 import type { DebianIdentity } from './debian-identity.ts';
+import { ROOT } from './executable.ts';
 import type { Architecture } from './node-binary.ts';
 
 export interface Release {
@@ -47,6 +48,14 @@ compadd -- $(COMP_LINE="\${words[1,CURRENT]}" /usr/bin/mobius) || _files
     "complete -c mobius -a '(env COMP_LINE=(commandline -cp) /usr/bin/mobius)'\n",
 };
 
+/** The alert rules, the dashboard and the job for Prometheus. */
+function addMonitoring(root: string, directory: string): void {
+  const source = join(ROOT, 'deploy/monitoring');
+  for (const name of readdirSync(source)) {
+    addFile(root, `${directory}/${name}`, readFileSync(join(source, name), 'utf8'));
+  }
+}
+
 /** Returns `file`. */
 export function writeTarball(release: Release, work: string, file: string): string {
   const name = `mobius-${MOBIUS_VERSION}`;
@@ -54,6 +63,7 @@ export function writeTarball(release: Release, work: string, file: string): stri
   addFile(root, 'LICENSES.txt', release.licences);
   addFile(root, 'contents.cdx.json', release.contents);
   addFile(root, 'mobius.1', release.manPage);
+  addMonitoring(root, 'monitoring');
   copyFileSync(release.executable, join(root, 'mobius'));
   const flags = ['--owner=0', '--group=0', '--gzip', `--file=${file}`, `--directory=${work}`];
   execFileSync('tar', [...TAR, ...flags, name]);
@@ -86,6 +96,7 @@ export function writeDebianPackage(
     gzipSync(release.manPage, { level: 9 }),
   );
   for (const [path, text] of Object.entries(COMPLETIONS)) addFile(root, `usr/share/${path}`, text);
+  addMonitoring(root, 'usr/share/mobius/monitoring');
   addFile(root, 'DEBIAN/control', control(release, debian));
   const file = join(out, `mobius_${MOBIUS_VERSION}_${debian}.deb`);
   execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', root, file]);

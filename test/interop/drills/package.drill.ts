@@ -65,6 +65,16 @@ test('the checksums, the licences and the list of contents cover what is shipped
     expect(licences).toContain(part);
 });
 
+test('both archives have the files for monitoring', () => {
+  const file = readdirSync(out).find((name) => name.endsWith('.deb')) ?? '';
+  const inDebian = output('dpkg-deb', ['--contents', join(out, file)]);
+  const inTarball = output('tar', ['-tf', `${executable}.tar.gz`]);
+  for (const name of readdirSync('deploy/monitoring')) {
+    expect(inDebian).toContain(`/usr/share/mobius/monitoring/${name}`);
+    expect(inTarball).toContain(`/monitoring/${name}`);
+  }
+});
+
 test('the program of the Debian package runs without Node, and names its commit', () => {
   const root = join(folder.path, 'root');
   const file = readdirSync(out).find((name) => name.endsWith('.deb')) ?? '';
