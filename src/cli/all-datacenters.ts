@@ -4,6 +4,7 @@ import type { DatacenterAnswer, ReadFailure } from '../api/http/watch/protocol.t
 import { printable } from '../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import { isUnknownMethod } from '../rpc/errors.ts';
+import type { ReplyOf } from '../wire/http/api.ts';
 import { type AgentApi, DATACENTER_FLAGS, type Query, unlessMissing } from './agent-api.ts';
 import { columns } from './columns.ts';
 import type { JsonForm, Terminal } from './command.ts';
@@ -13,6 +14,7 @@ import { describedPart, jsonText, wantsJson } from './json-output.ts';
 const INCOMPLETE = 2;
 
 const NOT_FOUND = 404;
+const SITES_MS = 2_000;
 
 export const ANY_DATACENTER: FlagSpec = {
   name: 'datacenter',
@@ -28,6 +30,8 @@ export interface DatacenterReads<Value> {
   readonly isAll: boolean;
   readonly answered: readonly { readonly Datacenter: string; readonly Value: Value }[];
   readonly unanswered: readonly { readonly Datacenter: string; readonly Error: ReadFailure }[];
+  /** The untrusted sites, which "all" does not include. */
+  readonly sites?: readonly string[];
 }
 
 interface Reading<Value> {
@@ -53,6 +57,8 @@ export async function readInDatacenters<Value>(
     return { isAll: false, answered: [{ Datacenter, Value }], unanswered: [] };
   }
   const path = `/v1/federation/all/${route}`;
+  // Before the read, because an error is explained by the last request.
+  const sites = await untrustedSites(api);
   const body = await unlessMissing(() => api.get(path, { ...query, dc: undefined }));
   if (body === undefined) {
     throw new Error('this agent cannot read all datacenters at once: name one with -datacenter');
@@ -66,7 +72,19 @@ export async function readInDatacenters<Value>(
     isAll: true,
     answered: answers.filter((answer) => 'Value' in answer),
     unanswered: answers.filter((answer) => 'Error' in answer),
+    sites,
   };
+}
+
+/** Empty also if the agent cannot tell, or the token may not know. The listing does not depend on it. */
+async function untrustedSites(api: AgentApi): Promise<readonly string[]> {
+  const query = { dc: undefined, stale: undefined };
+  const answer = await api
+    .ask({ method: 'GET', path: '/v1/operator/federation/sites', query, timeoutMs: SITES_MS })
+    .catch(() => undefined);
+  if (answer?.status !== 200) return [];
+  const sites: ReplyOf<'GET /v1/operator/federation/sites'> = JSON.parse(answer.body.toString());
+  return sites.map(({ Name }) => Name);
 }
 
 export function mapReads<From, To>(
@@ -143,6 +161,13 @@ export function reportUnanswered(read: DatacenterReads<unknown>, terminal: Termi
       ? 'it runs Consul or an earlier release, which lacks this list'
       : failure.Message;
     terminal.err(`${printable(`No answer from ${Datacenter}: ${cause}`)}\n`);
+  }
+  // A site lists itself.
+  const asked = [...read.answered, ...read.unanswered].map(({ Datacenter }) => Datacenter);
+  const sites = read.sites?.filter((name) => !asked.includes(name)) ?? [];
+  if (sites.length > 0) {
+    const names = printable(sites.join(', '));
+    terminal.err(`Untrusted sites were not asked: ${names}. Name one with -datacenter.\n`);
   }
   if (read.unanswered.length === 0) return 0;
   return read.answered.length === 0 ? 1 : INCOMPLETE;

@@ -1,11 +1,15 @@
 /** Agents leave out of a list what the token may not read, and do not say so. The commands do. */
 
+import { printable } from '../base/text/printable.ts';
 import type { AgentApi } from './agent-api.ts';
+import { type DatacenterReads, isEmpty } from './all-datacenters.ts';
 import type { Terminal } from './command.ts';
 
 export type Listed = 'node' | 'service' | 'intention' | 'key';
 
 const AUTHORIZE = '/v1/internal/acl/authorize';
+/** So many datacenters are asked for the rights of the token at once. */
+const ASKED_MAX = 8;
 
 /**
  * For an empty list: warns if the token may not read all that begins with `prefix`, and returns
@@ -19,15 +23,47 @@ export async function warnIfHidden(
 ): Promise<boolean> {
   if (!api.mayBeFiltered()) return false;
   const hidden = await unreadable(api, listed, prefix);
-  if (hidden === undefined) return false;
+  if (hidden !== undefined) warn(api, terminal, 'this list', hidden);
+  return hidden !== undefined;
+}
+
+/**
+ * The same for each empty list of a listing. A token has other rights in each datacenter: a local one
+ * is anonymous elsewhere, and a policy can name its datacenters.
+ */
+export async function warnOfHiddenLists(
+  api: AgentApi,
+  terminal: Terminal,
+  read: DatacenterReads<readonly unknown[]>,
+  listed: readonly Listed[],
+  prefix = '',
+): Promise<boolean> {
+  if (!read.isAll) return isEmpty(read) && warnIfHidden(api, terminal, listed, prefix);
+  if (!api.mayBeFiltered()) return false;
+  const empty = read.answered.filter(({ Value }) => Value.length === 0);
+  const hidden = new Map<Listed, readonly string[]>();
+  for (let at = 0; at < empty.length; at += ASKED_MAX) {
+    const asked = empty.slice(at, at + ASKED_MAX).map(async ({ Datacenter: dc }) => {
+      return { dc, kind: await unreadable(api, listed, prefix, { dc }) };
+    });
+    for (const { dc, kind } of await Promise.all(asked)) {
+      if (kind !== undefined) hidden.set(kind, [...(hidden.get(kind) ?? []), dc]);
+    }
+  }
+  for (const [kind, names] of hidden) {
+    warn(api, terminal, `the list of ${printable(names.join(', '))}`, kind);
+  }
+  return hidden.size > 0;
+}
+
+function warn(api: AgentApi, terminal: Terminal, list: string, hidden: Listed): void {
   const { token, origin } = api.connection;
   const who = token === '' ? 'a request without a token' : 'the token';
   terminal.err(
-    `ACLs may have emptied this list: ${who} may not read all ${hidden}s. ` +
+    `ACLs may have emptied ${list}: ${who} may not read all ${hidden}s. ` +
       'Name a token that may, with -token-file or CONSUL_HTTP_TOKEN.\n',
   );
   if (origin !== undefined) terminal.err(`${origin}\n`);
-  return true;
 }
 
 /** An agent that cannot tell, such as one without ACLs, does not fail the command. */
@@ -35,15 +71,16 @@ async function unreadable(
   api: AgentApi,
   listed: readonly Listed[],
   Segment: string,
+  place: { readonly dc?: string } = {},
 ): Promise<Listed | undefined> {
   const body = JSON.stringify(listed.map((Resource) => ({ Resource, Segment, Access: 'read' })));
-  const ask = async (query: { readonly dc?: undefined }) => {
+  const ask = async (query: { readonly dc?: string | undefined }) => {
     const answer = await api.post(AUTHORIZE, { ...query, stale: undefined }, body);
     const rights: readonly { readonly Allow: boolean }[] = JSON.parse(answer.toString());
     return listed.find((_, at) => rights[at]?.Allow === false);
   };
-  // `-datacenter=all` names none: then the rights in the agent's own count.
-  return ask({})
+  // If that datacenter cannot tell, the rights in the agent's own count.
+  return ask(place)
     .catch(() => ask({ dc: undefined }))
     .catch(() => undefined);
 }

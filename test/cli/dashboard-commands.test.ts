@@ -123,6 +123,26 @@ describe('-datacenter=all', () => {
     });
   });
 
+  it('names the untrusted sites, which it does not ask', async () => {
+    answers['/v1/operator/federation/sites'] = [200, [{ Name: 'kiosk', Hub: 'east' }]];
+    expect(await run('catalog services -datacenter=all')).toMatchObject({
+      exit: 0,
+      err: 'Untrusted sites were not asked: kiosk. Name one with -datacenter.\n',
+    });
+  });
+
+  it('warns of the one datacenter whose list the ACLs have emptied', async () => {
+    const empty = ['north', 'south'].map((Datacenter) => ({ Datacenter, Value: {} }));
+    answers[SERVICES] = [200, [EAST, ...empty]];
+    answers['/v1/internal/acl/authorize?dc=north'] = [200, [{ Allow: false }, { Allow: true }]];
+    answers['/v1/internal/acl/authorize?dc=south'] = [200, [{ Allow: true }, { Allow: true }]];
+    const { out, err } = await run('catalog services -datacenter=all -token=local');
+    expect(out).toContain('east');
+    expect(err).toMatch(
+      /^ACLs may have emptied the list of north: the token may not read all services/,
+    );
+  });
+
   it('means the datacenter of that name if there is one; * then means all', async () => {
     answers['/v1/catalog/datacenters'] = [200, ['all']];
     answers['/v1/catalog/services?dc=all'] = [200, { own: [] }];

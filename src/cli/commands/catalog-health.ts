@@ -13,7 +13,7 @@ import {
 } from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import { type Command, UsageError } from '../command.ts';
-import { warnIfHidden } from '../hidden-lists.ts';
+import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, jsonForm } from '../json-output.ts';
 import { UNSEEN, unseenAmong } from '../unseen-nodes.ts';
 
@@ -64,7 +64,7 @@ The token needs "read" for the service and its nodes, as one with any
       const read = await attempt('Error listing instances', () =>
         readInDatacenters<readonly Instance[]>(api, flags, route, {}),
       );
-      if (isEmpty(read) && !(await warnIfHidden(api, terminal, ['service', 'node']))) {
+      if (!(await warnOfHiddenLists(api, terminal, read, ['service', 'node'])) && isEmpty(read)) {
         terminal.err(`No instance of ${JSON.stringify(service)} was found.\n`);
       }
       const unseen = new Map<string, readonly string[]>();

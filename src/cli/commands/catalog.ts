@@ -19,7 +19,7 @@ import {
 } from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import type { Command } from '../command.ts';
-import { warnIfHidden } from '../hidden-lists.ts';
+import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, jsonForm, jsonText, wantsJson } from '../json-output.ts';
 import { healthCommand } from './catalog-health.ts';
 
@@ -107,7 +107,7 @@ apart. Nodes and services that the token may not read are left out.`,
       );
       const found = read.answered.flatMap(({ Value }) => Value);
       const listed = service ? (['node', 'service'] as const) : (['node'] as const);
-      if (isEmpty(read) && !(await warnIfHidden(api, terminal, listed))) {
+      if (!(await warnOfHiddenLists(api, terminal, read, listed)) && isEmpty(read)) {
         terminal.err('No nodes match the given query - try expanding your search.\n');
       }
       const withMeta = mapReads(read, (all) =>
@@ -185,7 +185,7 @@ function services(disk: Disk): Command {
           ]),
         )
         .sort(([a = ''], [b = '']) => (a < b ? -1 : Number(a > b)));
-      if (isEmpty(read) && !(await warnIfHidden(api, terminal, ['service', 'node']))) {
+      if (!(await warnOfHiddenLists(api, terminal, read, ['service', 'node'])) && isEmpty(read)) {
         terminal.err('No services match the given query - try expanding your search.\n');
       }
       const text = rows.length > 0 ? `${columns(rows)}\n` : '';

@@ -18,14 +18,13 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import {
   ALL_DATACENTERS_FLAGS,
-  isEmpty as listsNothing,
   mapReads,
   printListing,
   readInDatacenters,
   sectionsOf,
 } from '../all-datacenters.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
-import { warnIfHidden } from '../hidden-lists.ts';
+import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, jsonForm } from '../json-output.ts';
 
 /** Every token may read these. */
@@ -85,8 +84,8 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
         const read = await attempt(text, () =>
           readInDatacenters<readonly { readonly Name: string }[]>(api, given, route, { filter }),
         );
-        if (listsNothing(read) && !OPEN_KINDS.includes(kind)) {
-          await warnIfHidden(api, terminal, [
+        if (!OPEN_KINDS.includes(kind)) {
+          await warnOfHiddenLists(api, terminal, read, [
             kind === 'service-intentions' ? 'intention' : 'service',
           ]);
         }

@@ -15,6 +15,8 @@ import { ALLOW, callersOf, modeOf, type Rows, removeFlag, report } from '../serv
 
 type Made = ReplyOf<'PUT /v1/agent/expose/{service}'>;
 
+const PEERS_ASKED_MAX = 16;
+
 const SIDECAR = {
   ID: 'ID of the sidecar.',
   Service: 'The service that is exposed or reached.',
@@ -204,10 +206,24 @@ async function reach(api: AgentApi, flags: Flags): Promise<string> {
     [
       stateNote(made),
       ...(made.Notes ?? []),
+      ...(Datacenter === '' ? await peerNotes(api, Service) : []),
       made.Denied && `No intention lets ${As} call ${Service} yet. On its host, run ${allow}.`,
     ],
   );
   return formatted(flags, MADE, made, text);
+}
+
+/** A call never goes to a peer that is not named. Empty also if the token may not list the peers. */
+async function peerNotes(api: AgentApi, service: string): Promise<readonly string[]> {
+  const peers = await api.read('GET /v1/peerings').catch(() => []);
+  const notes = peers.slice(0, PEERS_ASKED_MAX).map(async ({ Name: peer }) => {
+    const found = await api
+      .read('GET /v1/health/service/{service}', { service, peer })
+      .catch(() => []);
+    const note = `The peer ${peer} has ${service}, but this port does not lead there. To call that one, name it as ${service}.${peer}.`;
+    return found.length > 0 ? [printable(note)] : [];
+  });
+  return (await Promise.all(notes)).flat();
 }
 
 async function listExposed(api: AgentApi, flags: Flags): Promise<string> {

@@ -23,7 +23,7 @@ import {
 } from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
-import { warnIfHidden } from '../hidden-lists.ts';
+import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
 
 /** Exit code if the check itself failed, since 1 means `Denied`. */
@@ -388,9 +388,9 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   const read = await attempt('Failed to retrieve the intentions list', () =>
     readInDatacenters<readonly Intention[]>(api, flags, 'connect/intentions', {}),
   );
+  const isHidden = await warnOfHiddenLists(api, terminal, read, ['intention']);
   if (isEmpty(read)) {
-    if (!(await warnIfHidden(api, terminal, ['intention'])))
-      terminal.err('There are no intentions.\n');
+    if (!isHidden) terminal.err('There are no intentions.\n');
     printListing({ flags, terminal }, read, LIST, '');
     return NO_ANSWER;
   }

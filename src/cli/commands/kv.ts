@@ -13,7 +13,6 @@ import {
 } from '../agent-api.ts';
 import {
   ALL_DATACENTERS_FLAGS,
-  isEmpty,
   jsonOfReads,
   mapReads,
   meansAll,
@@ -24,7 +23,7 @@ import {
 } from '../all-datacenters.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
-import { warnIfHidden } from '../hidden-lists.ts';
+import { warnIfHidden, warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
 import { pairsToImport } from './kv-import.ts';
 import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
@@ -300,7 +299,7 @@ async function printPairs(
   terminal: Terminal,
 ): Promise<number> {
   const found = await readLists(api, flags, prefix, { recurse: flags.bool('recurse') });
-  if (isEmpty(found)) await warnIfHidden(api, terminal, ['key'], prefix);
+  await warnOfHiddenLists(api, terminal, found, ['key'], prefix);
   const read = mapReads(found, (items) => items.map(pairOf));
   const line = (pair: Pair): string =>
     `${flags.bool('detailed') ? detailed(pair, flags) : `${pair.Key}:${shownValue(pair, flags)}`}\n`;
@@ -317,7 +316,7 @@ async function printKeys(
 ): Promise<number> {
   const separator = (flags.string('separator') ?? '/') || undefined;
   const read = await readLists(api, flags, prefix, { keys: true, separator });
-  if (isEmpty(read)) await warnIfHidden(api, terminal, ['key'], prefix);
+  await warnOfHiddenLists(api, terminal, read, ['key'], prefix);
   const texts = mapReads(read, (keys) => keys.map((key) => `${String(key)}\n`).join(''));
   terminal.out(wantsJson(flags) ? `${jsonText(jsonOfReads(read))}\n` : sectionsOf(texts));
   return reportUnanswered(read, terminal);
