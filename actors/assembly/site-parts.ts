@@ -64,11 +64,12 @@ export function siteParts(
   });
   base.warnings.derive('sites', () => linkWarnings(views.siteLinks), 'leader');
   base.metrics.gauges(() =>
-    [...views.siteLinks].map(([to, { isOnline }]) => ({
-      name: 'federation.site.online',
-      labels: { to },
-      value: Number(isOnline),
-    })),
+    [...views.siteLinks].flatMap(([to, { isOnline, told }]) => [
+      { name: 'federation.site.online', labels: { to }, value: Number(isOnline) },
+      ...(isOnline && told
+        ? [{ name: 'federation.site.problems', labels: { to }, value: told.Problems.length }]
+        : []),
+    ]),
   );
   const fromPort = bus.postFor('site-port');
   const port = createSitePort({

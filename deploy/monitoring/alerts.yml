@@ -44,6 +44,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The node {{ $labels.node }} of {{ $labels.dc }} is down, or fails a check'
+      - alert: NodeUnseen
+        expr: consul_node_unseen == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The node {{ $labels.node }} of {{ $labels.dc }} has not been seen since the restart of its servers'
       - alert: ServiceDown
         expr: consul_service_instances_critical{kind=""} == consul_service_instances
         for: 30s
@@ -56,6 +62,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $value }} instances of {{ $labels.service }} in {{ $labels.dc }} are critical'
+      # A sidecar that fails together with its service is left to the two rules above.
+      - alert: ProxyDown
+        expr: consul_service_instances_critical{kind!~"|mesh-gateway"} > 0 unless on (dc, service) label_replace(consul_service_instances_critical{kind=""} > 0, "service", "$1-sidecar-proxy", "service", "(.*)")
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} instances of the proxy {{ $labels.service }} in {{ $labels.dc }} are critical'
+      - alert: ImportedServiceDown
+        expr: consul_imported_instances_critical == consul_imported_instances
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.peer }} has no healthy instance of {{ $labels.service }} for {{ $labels.dc }}'
       - alert: CallsRefused
         expr: sum by (dc, source, destination) (increase(consul_service_refusals{seen_by!="gateway"}[5m])) > 0
         for: 1m
@@ -80,6 +99,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.dc }} has no link to {{ $labels.to }}; run "mobius status"'
+      - alert: SiteUnhealthy
+        expr: consul_federation_site_problems > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The site {{ $labels.to }} reports a problem; run "mobius federation sites"'
       - alert: PeerDown
         expr: consul_peering_healthy == 0
         for: 2m

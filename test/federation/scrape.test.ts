@@ -74,7 +74,9 @@ it('at the limit, the service that fails is kept, with all its series', () => {
     { CheckID: 'port', ServiceID: '499', Status: 'critical' },
     { CheckID: 'federation:shop', ServiceID: '', Status: 'critical' },
   ];
-  const groups = atOnce(healthGroups([{ Node: 'n', Services, Checks } as unknown as NodeInfo]));
+  const groups = atOnce(
+    healthGroups([{ Node: 'n', Services, Checks } as unknown as NodeInfo], new Map()),
+  );
   const { Series, Dropped } = atOnce(withinLimit(groups, 6));
   expect(
     Series.map(({ Name, Labels, Value }) => `${Name} ${Labels?.['service'] ?? ''} ${Value}`),
@@ -87,6 +89,33 @@ it('at the limit, the service that fails is kept, with all its series', () => {
   ]);
   expect(Dropped).toBe(499 * 3);
   expect([2, 100, 1_000].map(seriesMaxAmong)).toEqual([10_000, 500, 100]);
+});
+
+it('a dead sidecar, and a node that gossip does not know, leave no instance healthy', () => {
+  const sidecar = { Kind: 'connect-proxy', Proxy: { DestinationServiceID: 'a' } };
+  const nodeWith = (Node: string, failing = 'none') => ({
+    Node,
+    Services: [
+      { ID: 'a', Service: `of ${Node}`, Kind: '' },
+      { ID: 'b', Service: 'sidecar', ...sidecar },
+    ],
+    Checks: [{ CheckID: 'port', ServiceID: failing, Status: 'critical' }],
+  });
+  const nodes = [nodeWith('well'), nodeWith('proxy', 'b'), nodeWith('unseen'), nodeWith('missing')];
+  const judged = new Map(
+    (['unseen', 'missing'] as const).map((name) => [name, { name, isServer: false, state: name }]),
+  );
+  const bad = atOnce(healthGroups(nodes as unknown as NodeInfo[], judged))
+    .flatMap(({ series }) => series)
+    .filter(({ Name, Value, Labels }) => /^node\.|_/.test(Name) && Value > 0 && !Labels?.['kind'])
+    .map(({ Name, Labels }) => `${Name} ${Labels?.['node'] ?? Labels?.['service']}`);
+  expect(bad).toEqual([
+    'node.unseen unseen',
+    'node.critical missing',
+    'service.instances_critical of proxy',
+    'service.instances_warning of unseen',
+    'service.instances_critical of missing',
+  ]);
 });
 
 it('a service with an enormous name is left out, and the others arrive', () => {

@@ -9,8 +9,15 @@ import { HEALTH_CRITICAL, HEALTH_WARNING } from '../../model/catalog/health-chec
 import type { ProxyCalls } from '../../model/catalog/traffic.ts';
 import { OF_THE_LEADER } from '../../model/cluster/leader-checks.ts';
 import type { DatacenterMetrics, Series } from '../../model/federation/metrics.ts';
+import { isLive } from '../../model/peering/peering.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
+import { serviceDump } from '../../state/store/read/health.ts';
+import { peerings } from '../../state/store/read/peering.ts';
+import { nameKey } from '../../state/store/table.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import { type Labels, type MetricsView, QUANTILES } from '../../world/metrics/metrics.ts';
 import type { Steps } from '../../world/turns.ts';
+import type { JudgedNode } from '../overview/nodes.ts';
 
 /** Series that are kept or dropped together, such as the total and the failing instances of a service. */
 export interface Group {
@@ -80,10 +87,23 @@ function rankOf({ Name, Value }: Series): Group['rank'] {
   return DETAIL.test(Name) ? 'detail' : 'usual';
 }
 
-/** An instance is as healthy as the worst of its checks and those of its node. */
-export function* healthGroups(nodes: Iterable<NodeInfo>): Steps<readonly Group[]> {
+/**
+ * An instance is as healthy as the worst of its checks, those of its sidecar and those of its node.
+ * `judged` has what gossip knows of the nodes, which the catalog learns late after a restart.
+ */
+export function* healthGroups(
+  nodes: Iterable<NodeInfo>,
+  judged: ReadonlyMap<string, JudgedNode>,
+): Steps<readonly Group[]> {
   const services = new Map<string, { labels: Labels; all: number; bad: number; warned: number }>();
+  const down = new Set<string>();
   const groups: Group[] = [];
+  for (const { name, state } of judged.values()) {
+    if (state === 'unseen') {
+      groups.push({ rank: 'failing', series: [gauge('node.unseen', 1, { node: name })] });
+    } else if (state !== 'alive') down.add(name);
+    yield;
+  }
   let count = 0;
   for (const { Node, Services, Checks } of nodes) {
     // The leader's checks of links say nothing about its node.
@@ -91,22 +111,29 @@ export function* healthGroups(nodes: Iterable<NodeInfo>): Steps<readonly Group[]
     const idsWith = (status: string) =>
       new Set(checks.filter(({ Status }) => Status === status).map(({ ServiceID }) => ServiceID));
     const [critical, warning] = [idsWith(HEALTH_CRITICAL), idsWith(HEALTH_WARNING)];
+    const { name = Node, state } = judged.get(nameKey(Node)) ?? {};
     count += 1;
-    if (critical.has('')) {
-      groups.push({ rank: 'failing', series: [gauge('node.critical', 1, { node: Node })] });
+    if (critical.has('')) down.add(name);
+    if (state === 'unseen') warning.add('');
+    for (const { ID, Kind, Proxy: proxy } of Services ?? []) {
+      const served = Kind === 'connect-proxy' && critical.has(ID) && proxy.DestinationServiceID;
+      if (served) critical.add(served);
     }
     for (const { ID, Service: service, Kind: kind } of Services ?? []) {
       const key = `${kind} ${service}`;
       const sum = services.get(key) ?? { labels: { service, kind }, all: 0, bad: 0, warned: 0 };
       services.set(key, sum);
       sum.all += 1;
-      if (critical.has(ID) || critical.has('')) sum.bad += 1;
+      if (critical.has(ID) || down.has(name)) sum.bad += 1;
       else if (warning.has(ID) || warning.has('')) sum.warned += 1;
       yield;
     }
     yield;
   }
-  const ofNodes = [gauge('nodes.registered', count), gauge('nodes.critical', groups.length)];
+  for (const node of down) {
+    groups.push({ rank: 'failing', series: [gauge('node.critical', 1, { node })] });
+  }
+  const ofNodes = [gauge('nodes.registered', count), gauge('nodes.critical', down.size)];
   groups.push({ rank: 'vital', series: ofNodes });
   for (const { labels, all, bad, warned } of services.values()) {
     const series = [
@@ -116,6 +143,30 @@ export function* healthGroups(nodes: Iterable<NodeInfo>): Steps<readonly Group[]
     ];
     groups.push({ rank: bad + warned > 0 ? 'failing' : 'usual', series });
     yield;
+  }
+  return groups;
+}
+
+/** The services that peers and untrusted sites export to this datacenter. Those of an offline one are outdated. */
+export function* importGroups(reader: StoreReader): Steps<readonly Group[]> {
+  const groups: Group[] = [];
+  for (const { Name: peer } of peerings(reader).result.filter(isLive)) {
+    const services = new Map<string, { all: number; bad: number }>();
+    for (const { Service, Checks } of serviceDump(catalogReader(reader, peer)).result) {
+      yield;
+      if (!Service || Service.Kind === 'connect-proxy') continue;
+      const { all, bad } = services.get(Service.Service) ?? { all: 0, bad: 0 };
+      const isOut = Checks?.some(({ Status }) => Status === HEALTH_CRITICAL) === true;
+      services.set(Service.Service, { all: all + 1, bad: bad + Number(isOut) });
+    }
+    for (const [service, { all, bad }] of services) {
+      const series = [
+        gauge('imported.instances', all, { peer, service }),
+        gauge('imported.instances_critical', bad, { peer, service }),
+      ];
+      // A peer decides how many there are, so they never take the place of a failing local service.
+      groups.push({ rank: bad > 0 ? 'refused' : 'calls', series });
+    }
   }
   return groups;
 }

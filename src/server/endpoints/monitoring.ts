@@ -12,10 +12,14 @@ import {
   type Group,
   gauge,
   healthGroups,
+  importGroups,
   serverGroups,
   serverSeries,
   withinLimit,
 } from '../../federation/metrics/series.ts';
+import { judgedNodes } from '../../federation/overview/nodes.ts';
+import { releasesOf } from '../../federation/overview/releases.ts';
+import type { OverviewViews } from '../../federation/overview/site-report.ts';
 import { namesOf, type StatusSources } from '../../federation/status/server-report.ts';
 import type { MetricsRequest, ScrapedDatacenter } from '../../model/federation/metrics.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
@@ -25,7 +29,7 @@ import { TRAFFIC_BY_PROXY } from '../../rpc/methods/traffic.ts';
 import { nodeDump } from '../../state/store/index.ts';
 import type { LoadMeter } from '../../world/load/meter.ts';
 import type { Metrics } from '../../world/metrics/metrics.ts';
-import { inTurns } from '../../world/turns.ts';
+import { inTurns, type Steps } from '../../world/turns.ts';
 import { within } from '../../world/within.ts';
 import { addedLoad, serverLoad } from '../load-report.ts';
 import type { Needs, ReadDeps } from './deps.ts';
@@ -40,6 +44,7 @@ const EARLIER = 'it runs Consul or an earlier release';
 interface MonitoringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'acls' | 'lanMembers'> {
   /** Absent: these methods are not served. */
   readonly monitoring?: { readonly metrics: Metrics; readonly load: LoadMeter };
+  readonly overview?: Pick<OverviewViews, 'lan' | 'startedMs'>;
 }
 
 /** A reply, or why there is none. */
@@ -128,12 +133,24 @@ function reasonOf(error: string): string {
   return isRefusal(error) ? 'denied' : 'unreachable';
 }
 
+function* catalogGroups({ store, clock, overview }: Asking): Steps<readonly Group[]> {
+  const reader = store.view();
+  const upMs = clock.monotonic() - (overview?.startedMs ?? 0);
+  const judged = yield* judgedNodes({ reader, lan: overview?.lan(), upMs, nowMs: clock.now() });
+  const own = yield* healthGroups(nodeDump(reader).result, judged);
+  const releases = yield* releasesOf(overview?.lan()?.members.values() ?? []);
+  const series = releases.map(({ Release, Nodes }) =>
+    gauge('nodes.release', Nodes, { release: Release }),
+  );
+  return [...own, { rank: 'usual', series }, ...(yield* importGroups(reader))];
+}
+
 async function datacenterMetrics(
   asking: Asking,
   request: MetricsRequest,
   signal: AbortSignal,
 ): Promise<readonly Uint8Array[]> {
-  const { status, store, clock, rpc, ask } = asking;
+  const { status, clock, rpc, ask } = asking;
   const seriesMax = Math.min(request.SeriesMax, DATACENTER_SERIES_MAX);
   // Without a leader, the catalog is not kept up to date, and nothing has the counts of calls.
   const leader = status.leader();
@@ -141,7 +158,7 @@ async function datacenterMetrics(
     rpc.call(TRAFFIC_BY_PROXY, { ...request, SeriesMax: seriesMax }, limit);
   const [servers, health, calls] = await Promise.all([
     askServers(asking, method.OPERATOR_SERVER_METRICS, request),
-    leader === '' ? [] : inTurns(healthGroups(nodeDump(store.view()).result), clock, signal),
+    leader === '' ? [] : inTurns(catalogGroups(asking), clock, signal),
     leader === '' ? { error: 'no leader' } : ask(`leader ${leader}`, SERVER_LIMIT_MS, askLeader),
   ]);
   const own: Group = {

@@ -138,6 +138,7 @@ test.each(seeds([1]))('three servers that fail, seed %i', { timeout: 600_000 }, 
     ...['hub-1', 'hub-2', 'hub-3'].map((server) => reporting(server, '')),
     'service_instances{dc="hub",service="consul",kind=""} 3',
     'datacenter_counts_calls{dc="hub"} 1',
+    'nodes_release{dc="hub",release="',
   );
   expect(await silentServers()).toEqual([]);
 
