@@ -207,7 +207,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         status,
         addServerMetrics(base.metrics, status, () => base.views.autopilot),
       ),
-      precautionsSpec(base, status),
+      precautionsSpec(base, status, rpc.router.forwarder),
       ...peering.children,
       ...backups.children,
       ...historyCopySpecs(history),

@@ -111,6 +111,7 @@ export function overviewDeps({ views, world: { clock } }: Foundation, changes: C
     lan: () => views.lan,
     wan: () => views.wan,
     peerings: () => views.peerings,
+    keptReports: () => views.keptReports,
     startedMs: clock.monotonic(),
   };
   return { overview, refusals: new RecentRefusals(clock, () => leadingSinceMs(changes)) };

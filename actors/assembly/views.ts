@@ -7,6 +7,7 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
+import type { KeptReports } from '../../src/federation/overview/kept-reports.ts';
 import { NO_PATHS, type PathsView } from '../../src/federation/paths/view.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
 import type { SiteLinksView } from '../../src/federation/sites/view.ts';
@@ -45,6 +46,8 @@ export interface AgentViews {
   readonly links: LinksView;
   /** `path-watch`: how the local gateways reach them. */
   readonly paths: PathsView;
+  /** `precautions`: the reports of other datacenters, for the time after one is cut off. */
+  readonly keptReports: KeptReports;
   /** `retry-join.wan`: why the primary has refused this datacenter's name. */
   readonly nameRefusal: Fault | null;
   /** `federation-support`: never becomes false again. */
@@ -91,6 +94,7 @@ export const INITIAL_VIEWS: AgentViews = {
   dnsToken: '',
   links: new Map(),
   paths: NO_PATHS,
+  keptReports: new Map(),
   nameRefusal: null,
   federationStatesSupported: false,
   readyForConsistentReads: false,

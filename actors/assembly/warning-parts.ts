@@ -4,6 +4,7 @@ import { isExpired } from '../../src/acl/expiry.ts';
 import type { LocalView } from '../../src/agent/local/definitions.ts';
 import { Memo } from '../../src/base/memoize.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import { RefusedClaims } from '../../src/federation/status/claims.ts';
 import { namesOf, type StatusSources } from '../../src/federation/status/server-report.ts';
 import { setupOf } from '../../src/federation/status/setups.ts';
 import { spareWarnings } from '../../src/federation/status/spares.ts';
@@ -19,7 +20,7 @@ import { caughtUpSinceStart } from '../server/caught-up.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 
-/** Returns what must wrap the methods of the server, so that it notices refused tokens. */
+/** Returns what must wrap the methods of the server, so that it notices refused tokens and names. */
 export function addServerWarnings(
   { warnings, views }: Foundation,
   sources: StatusSources,
@@ -42,7 +43,9 @@ export function addServerWarnings(
   warnings.derive('tokens of own gateways', () =>
     sources.server().GatewayTokenLost ? [gatewayTokenWarning(setup(), sources.node)] : [],
   );
-  return (served) => refused.watching(served);
+  const claims = new RefusedClaims(sources.clock);
+  warnings.derive('claims of the name', () => claims.warnings());
+  return (served) => claims.watching(refused.watching(served));
 }
 
 /** Returns whether a gateway is registered at this server with a token that no longer exists. */

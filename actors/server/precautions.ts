@@ -1,8 +1,13 @@
-/** On each server: looks for what the next fault would break, and reports it as warnings. */
+/**
+ * On each server: looks for what the next fault would break, and reports it as warnings. Under `start`
+ * it also keeps the reports of other datacenters, which cannot be fetched after a fault.
+ */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { diagnosisToken } from '../../src/acl/diagnosis.ts';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { tracePath } from '../../src/federation/diagnosis/trace.ts';
+import { keepReports, type ReportSchedule } from '../../src/federation/overview/kept-reports.ts';
 import { admittedClones, refusedClones } from '../../src/federation/status/clones.ts';
 import { lowDisk, unwritableDisk } from '../../src/federation/status/disk.ts';
 import { namesOf, type StatusSources } from '../../src/federation/status/server-report.ts';
@@ -10,6 +15,7 @@ import { setupOf } from '../../src/federation/status/setups.ts';
 import { gatewayTokenWarning } from '../../src/federation/status/tokens.ts';
 import type { Warning } from '../../src/federation/status/warnings.ts';
 import type { Duplicate } from '../../src/model/cluster/member.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
 import { untilNextBeat } from '../../src/world/pause.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { periodicDuty } from '../leader/periodic-duty.ts';
@@ -25,13 +31,25 @@ interface Memory {
   readonly stoppedClones: readonly Duplicate[];
   /** Addresses of Envoy gateways, which close the connection without an answer. */
   readonly muteGateways: readonly string[];
+  readonly reports: ReportSchedule;
 }
 
 /** The warnings of one check, and what its next run must know. */
 type Checked<Name extends keyof Memory> = readonly [readonly Warning[], Memory[Name]];
 
-export function precautionsSpec(base: Foundation, sources: StatusSources): ChildSpec {
+export function precautionsSpec(
+  base: Foundation,
+  sources: StatusSources,
+  rpc: RpcCaller,
+): ChildSpec {
   const log = base.log.child('precautions');
+  const publish = base.own('keptReports');
+  const views = { wan: () => base.views.wan, keptReports: () => base.views.keptReports };
+  const keep = (schedule: ReportSchedule) => {
+    if (!sources.renews || sources.links().size === 0) return schedule;
+    const token = diagnosisToken(base.tokens.secret('agent'));
+    return keepReports({ sources, views, rpc, token, publish }, schedule);
+  };
   const show = async <Kept>(
     source: string,
     check: Promise<readonly [readonly Warning[], Kept]>,
@@ -43,14 +61,15 @@ export function precautionsSpec(base: Foundation, sources: StatusSources): Child
   return periodicDuty<Memory>('precautions', {
     intervalMs: LOOK_EVERY_MS,
     pauseMs: () => untilNextBeat(sources.clock, LOOK_EVERY_MS),
-    memory: { diskTrialAtMs: null, stoppedClones: [], muteGateways: [] },
+    memory: { diskTrialAtMs: null, stoppedClones: [], muteGateways: [], reports: new Map() },
     async run(memory) {
-      const [diskTrialAtMs, stoppedClones, muteGateways] = await Promise.all([
+      const [diskTrialAtMs, stoppedClones, muteGateways, reports] = await Promise.all([
         show('disk', checkDisk(base, sources, memory)),
         show('clones', checkClones(base, sources, memory)),
         show('tokens of other gateways', checkGateways(base, sources, memory)),
+        keep(memory.reports),
       ]);
-      return { diskTrialAtMs, stoppedClones, muteGateways };
+      return { diskTrialAtMs, stoppedClones, muteGateways, reports };
     },
     failed: (error) => log.error('failed to look ahead', { error }),
   });

@@ -3,7 +3,7 @@
 import { commandLine, mobius } from '../base/shell/command.ts';
 import { receivedRemedy, remedyText } from '../base/shell/remedy.ts';
 import { printable } from '../base/text/printable.ts';
-import { DAY_MS, SECOND_MS } from '../base/time.ts';
+import { DAY_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
 import type { Overview, Problem, Site, Tally } from '../model/federation/overview.ts';
 import { type Colour, tinted } from './colours.ts';
 import { columns } from './columns.ts';
@@ -11,7 +11,7 @@ import type { Terminal } from './command.ts';
 import { span } from './time-span.ts';
 
 /** JSON leaves out these fields when they are empty. */
-type Optional = 'Subject' | 'Since' | 'AcceptedAt' | 'PeerOf' | 'LastSeen';
+type Optional = 'Subject' | 'Since' | 'AcceptedAt' | 'PeerOf' | 'LastSeen' | 'ReportedAt';
 type InJson<Row> = Omit<Row, Optional> & Partial<Row>;
 type ShownProblem = InJson<Problem>;
 type ShownSite = InJson<Site>;
@@ -116,10 +116,14 @@ function rowOf(site: ShownSite, all: readonly ShownSite[], nowMs: number): reado
   ];
 }
 
-function stateOf({ State, Since, LastSeen, Report }: ShownSite, nowMs: number): string {
+function stateOf(site: ShownSite, nowMs: number): string {
+  const { State, Since, LastSeen, Report, ReportedAt } = site;
   const state = Since ? `${State} since ${moment(Since, nowMs)}` : State;
   const showsSeen = LastSeen && (Report === 'old' || !Since);
-  return showsSeen ? `${state}, last seen ${age(LastSeen, nowMs)} ago` : state;
+  if (!showsSeen) return state;
+  const isOlder = ReportedAt && Date.parse(LastSeen) - Date.parse(ReportedAt) > MINUTE_MS;
+  const report = isOlder ? `, values ${age(ReportedAt, nowMs)} old` : '';
+  return `${state}, last seen ${age(LastSeen, nowMs)} ago${report}`;
 }
 
 function tallyText(tally: Tally | null): string {

@@ -17,9 +17,9 @@ import { clockFindings } from '../status/clocks.ts';
 import { withSafeRemedies } from '../status/earlier-reports.ts';
 import { type Indexed, withContentIndex } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
-import type { Reports } from './compose.ts';
 import { earlierReport } from './earlier.ts';
 import { unpackedSite } from './packing.ts';
+import type { Reports } from './site-report.ts';
 
 /** While a client waits, the measurements of a datacenter are at most this old. */
 const WAIT_MS = MINUTE_MS;

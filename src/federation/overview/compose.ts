@@ -11,7 +11,6 @@ import {
   type Problem,
   type ReleaseNodes,
   Site,
-  type SiteReport,
   type Tally,
 } from '../../model/federation/overview.ts';
 import { atOnce } from '../../world/turns.ts';
@@ -22,27 +21,15 @@ import { linkFinding, type StatusSources } from '../status/server-report.ts';
 import { causesOf } from './causes.ts';
 import { counted, inOrder, keyOf, problemOf, worstOf } from './problems.ts';
 import { EARLIER_RELEASE, releaseProblems, releasesOf } from './releases.ts';
-import type { OverviewViews } from './site-report.ts';
-
-/** What one datacenter has answered. */
-export interface Reports {
-  /** The error says why it has none. */
-  readonly status: GatheredPart<DatacenterStatus>;
-  /** `null`: it runs Consul or an earlier release, and the token cannot read its whole catalog. */
-  readonly site: SiteReport | null;
-  /** Set if it runs Consul or an earlier release. */
-  readonly isEarlier: boolean;
-}
-
-export interface LastReports extends Reports {
-  readonly atMs: number;
-}
+import type { LastReports, OverviewViews, Reports } from './site-report.ts';
 
 export interface OverviewSources {
   readonly status: StatusSources;
-  readonly views: Pick<OverviewViews, 'wan'>;
+  readonly views: Pick<OverviewViews, 'wan' | 'keptReports'>;
   /** The latest answer of each datacenter, whichever request has fetched it. */
   readonly last: ReadonlyMap<string, LastReports>;
+  /** What trials of the links have found, beyond the problems that are shown anyway. */
+  tried(shown: readonly Problem[]): readonly Problem[];
   /** When this server has first seen each of these problems, by key. */
   noticed(problems: readonly Problem[]): ReadonlyMap<string, string>;
 }
@@ -67,7 +54,7 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
   const answering = known.filter(({ now }) => now !== undefined);
   const behind = releaseProblems(new Map(answering.map((one) => [one.status.Name, one.releases])));
   const marked = acceptance(known, [Datacenter, Primary]);
-  const all = [
+  const reported = [
     ...causesOf({
       status: federation,
       offline: new Map(
@@ -79,6 +66,8 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
     ...behind,
     ...answering.flatMap((one) => gapsOf(one, behind)),
   ].map(marked);
+  const tried = sources.tried(reported.filter(({ AcceptedAt }) => AcceptedAt === ''));
+  const all = [...reported, ...tried.map(marked)];
   const noticed = sources.noticed(all);
   const ordered = inOrder(all, ({ Key }) => noticed.get(Key) ?? '');
   const Problems = ordered.filter(({ AcceptedAt }) => AcceptedAt === '');
@@ -106,7 +95,8 @@ function knownOf(
   const now = isDown || link?.state === 'apart' ? undefined : answered;
   // If other servers here reach it, the finding is a warning about this server alone.
   const isOut = isDown && status.Findings[0]?.Health === 'critical';
-  const before = last.get(status.Name);
+  const [asked, kept] = [last.get(status.Name), views.keptReports().get(status.Name)];
+  const before = (asked?.atMs ?? 0) < (kept?.atMs ?? 0) ? kept : asked;
   const reports = now ?? before;
   const servers = () =>
     serverMembers(views.wan())
@@ -188,7 +178,8 @@ function datacenterRow({ status: sources }: OverviewSources, known: Known): Site
   const site = shown?.site;
   const isApart = status.Report === 'apart';
   const partial = now?.isEarlier ? 'partial' : 'current';
-  const seenMs = shown ? last?.atMs : link?.lastSuccessMs;
+  const reportedMs = shown && last?.atMs;
+  const seenMs = Math.max(reportedMs ?? 0, link?.lastSuccessMs ?? 0) || undefined;
   return Site.of({
     Name,
     Kind: 'datacenter',
@@ -197,6 +188,7 @@ function datacenterRow({ status: sources }: OverviewSources, known: Known): Site
     Since: outage?.Since ?? '',
     Report: now ? partial : shown ? 'old' : 'missing',
     LastSeen: now ? '' : optionalTime(seenMs),
+    ReportedAt: now ? '' : optionalTime(reportedMs),
     Servers: site?.Servers ?? serversByGossip(status, now !== undefined),
     Nodes: site?.Nodes ?? null,
     Services: site?.Services ?? null,

@@ -7,6 +7,7 @@ import { mobius } from '../../base/shell/command.ts';
 import { advice } from '../../base/shell/remedy.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
+import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
 import type { BackupElsewhere, NamedProblem, SiteReport } from '../../model/federation/overview.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
@@ -18,6 +19,7 @@ import { ordersIn, resultIn } from '../backups/records.ts';
 import { keeperOf, LOCAL } from '../backups/settings.ts';
 import type { ChangeLog } from '../changes/log.ts';
 import { timeText } from '../links/faults.ts';
+import type { GatheredPart } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
 import { acceptedIn } from './accepted.ts';
 import { callProblems } from './calls.ts';
@@ -28,6 +30,21 @@ import { counted, namedProblem, rankOf, type Severity, worstOf } from './problem
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
 
+/** What one datacenter has answered. */
+export interface Reports {
+  /** The error says why it has none. */
+  readonly status: GatheredPart<DatacenterStatus>;
+  /** `null`: it runs Consul or an earlier release, and the token cannot read its whole catalog. */
+  readonly site: SiteReport | null;
+  /** Set if it runs Consul or an earlier release. */
+  readonly isEarlier: boolean;
+}
+
+export interface LastReports extends Reports {
+  /** In Unix milliseconds. */
+  readonly atMs: number;
+}
+
 /** Of one datacenter. The others are counted in one more problem. */
 const PROBLEMS_MAX = 50;
 /** An unchanged catalog is read again after this time, because a missing node becomes offline. */
@@ -37,6 +54,7 @@ export interface OverviewViews {
   lan(): MembersView | undefined;
   wan(): MembersView | undefined;
   peerings(): ReadonlyMap<string, PeerStream>;
+  keptReports(): ReadonlyMap<string, LastReports>;
   /** When this server was started, on the monotonic clock. */
   readonly startedMs: number;
 }

@@ -3,7 +3,7 @@
  * the status of that datacenter, and those into the status of the federation.
  */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
+import { inSentence, mobius, runAt } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { HEALTH_WARNING } from '../../model/catalog/health-check.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
@@ -19,6 +19,7 @@ import { isUnknownMethod } from '../../rpc/errors.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
 import { explainRemedy, timeText } from '../links/faults.ts';
 import type { Link } from '../links/view.ts';
+import { hubIn, sitesIn } from '../sites/records.ts';
 import { finding, sentence, severity, withoutRelayEnds, worstFirst } from './findings.ts';
 import { gatewayStatuses } from './gateways.ts';
 import type { Gathered } from './gather.ts';
@@ -149,7 +150,7 @@ export function federationStatus(
   const Findings = withoutRelayEnds(all);
   return {
     Healthy: Findings.length === 0,
-    Summary: Findings[0]?.Fault?.Cause ?? allWell(Datacenters),
+    Summary: Findings[0]?.Fault?.Cause ?? allWell(sources, Datacenters),
     Datacenter: datacenter,
     Time: timeText(clock.now()),
     Primary: primaryDatacenter,
@@ -163,9 +164,19 @@ function isInvalid({ Fault }: Finding): boolean {
   return Fault !== null && Fault.ID !== 'certificate.expiring';
 }
 
-function allWell(datacenters: readonly DatacenterStatus[]): string {
+/** The links to untrusted sites have warnings, but no findings, so this says nothing of their state. */
+function aloneText({ store }: StatusSources): string {
+  const [hub, { length }] = [hubIn(store.view()), sitesIn(store.view())];
+  const sites = inSentence(mobius('federation sites'));
+  if (hub !== null)
+    return `1 datacenter, an untrusted site of ${hub.name}. ${sites} shows its link.`;
+  if (length === 0) return '1 datacenter, not federated with any other.';
+  return `1 datacenter, the hub of ${length} untrusted site${length === 1 ? '' : 's'}. ${sites} shows the links.`;
+}
+
+function allWell(sources: StatusSources, datacenters: readonly DatacenterStatus[]): string {
   const count = datacenters.length;
-  if (count === 1) return '1 datacenter, not federated with any other.';
+  if (count === 1) return aloneText(sources);
   const silent = datacenters
     .filter(({ Report }) => Report !== 'current' && Report !== 'apart')
     .map(({ Name }) => Name);

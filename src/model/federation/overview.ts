@@ -84,10 +84,12 @@ export const Site = record('Site', {
   Since: optional(str),
   /**
    * Where the columns come from: `current`; `partial` if it runs Consul or an earlier release, which
-   * tell only some; `old` if they are those of `LastSeen`, to be shown grey; `missing`.
+   * tell only some; `old` if they are from before it went offline, to be shown grey; `missing`.
    */
   Report: str,
   LastSeen: optional(str),
+  /** For the `old` columns of a datacenter: when it has reported them. */
+  ReportedAt: optional(str),
   ...SITE_COLUMNS,
   /** The most common first; empty if they are not known. */
   Releases: list(ReleaseCount),

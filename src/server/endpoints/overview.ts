@@ -14,10 +14,16 @@ import {
   writeAcceptance,
 } from '../../federation/overview/accepted.ts';
 import { type EarlierTokens, ReportFetcher } from '../../federation/overview/asking.ts';
-import { type LastReports, overviewOf, type Reports } from '../../federation/overview/compose.ts';
+import { overviewOf } from '../../federation/overview/compose.ts';
 import { packedSite } from '../../federation/overview/packing.ts';
 import type { RecentRefusals } from '../../federation/overview/refusals.ts';
-import { type OverviewViews, SiteReporter } from '../../federation/overview/site-report.ts';
+import {
+  type LastReports,
+  type OverviewViews,
+  type Reports,
+  SiteReporter,
+} from '../../federation/overview/site-report.ts';
+import { LinkTrials } from '../../federation/overview/trials.ts';
 import { ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { packed } from '../../federation/status/brief.ts';
 import {
@@ -42,6 +48,7 @@ import * as method from '../../rpc/methods/overview.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import { inTurns } from '../../world/turns.ts';
+import { within } from '../../world/within.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
 
@@ -51,6 +58,8 @@ const LEADER_LIMIT_MS = 1_500;
 /** The steps of a report wait for each other: servers 1 s, their datacenter this, the overview 4 s. */
 const OWN_LIMIT_MS = 3 * SECOND_MS;
 const DATACENTER_LIMIT_MS = 4 * SECOND_MS;
+/** The result of a trial that takes longer is in the next answer. */
+const TRIAL_WAIT_MS = 2 * SECOND_MS;
 
 type Waiting = Pick<DCSpecificRequest, 'Token' | 'MinQueryIndex' | 'MaxQueryTime'>;
 
@@ -75,7 +84,8 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
     };
   };
   const ofDatacenter = gathered(askingServers(deps, status));
-  const ofAll = gathered(askingDatacenters(deps, status, views));
+  const trials = new LinkTrials(status, deps.rpc);
+  const ofAll = gathered(askingDatacenters(deps, status, views, trials));
   return [
     serve(method.OPERATOR_SITE_REPORT, async (_, { signal }) => ({
       Status: await inTurns(reporter.report(), deps.clock, signal),
@@ -86,7 +96,11 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
       if ('error' in found) throw new RpcError(found.error);
       return { ...meta, Status: packed(found.status, asked.Names), Site: packedSite(found.site) };
     }),
-    serve(method.OPERATOR_OVERVIEW, ofAll),
+    serve(method.OPERATOR_OVERVIEW, async (asked, origin) => {
+      const running = trials.run();
+      if (running) await within(deps.clock, TRIAL_WAIT_MS, () => running).catch(() => {});
+      return ofAll(asked, origin);
+    }),
     serve(method.OPERATOR_ACCEPT_WARNING, async (request, origin) => {
       const { Status } = await ofAll({ ...request, MinQueryIndex: 0, MaxQueryTime: 0 }, origin);
       const stored = keepersOf(Status, request).map((Datacenter) =>
@@ -143,7 +157,12 @@ function askingServers({ rpc, clock, datacenter }: OverviewDeps, sources: Status
   });
 }
 
-function askingDatacenters(deps: OverviewDeps, sources: StatusSources, views: OverviewViews) {
+function askingDatacenters(
+  deps: OverviewDeps,
+  sources: StatusSources,
+  views: OverviewViews,
+  trials: LinkTrials,
+) {
   const { rpc, clock, datacenter } = deps;
   const earlierTokens = (token: string) => tokensForEarlier(deps, token);
   const fetcher = new ReportFetcher({ rpc, sources, earlierTokens });
@@ -153,6 +172,11 @@ function askingDatacenters(deps: OverviewDeps, sources: StatusSources, views: Ov
     const now = timeText(clock.now());
     firstSeen = new Map(problems.map(({ Key }) => [Key, firstSeen.get(Key) ?? now]));
     return firstSeen;
+  };
+  const tried = (shown: readonly Problem[]) => {
+    // A client may wait for longer than the pause between two trials.
+    void trials.run();
+    return trials.problems(shown);
   };
   return (Token: string): Gathering<Reports, Overview> => {
     for (const name of last.keys()) if (!sources.links().has(name)) last.delete(name);
@@ -166,7 +190,7 @@ function askingDatacenters(deps: OverviewDeps, sources: StatusSources, views: Ov
         last.set(Datacenter, { ...found.status, atMs: clock.now() });
         return found;
       },
-      compose: (parts) => overviewOf({ status: sources, views, last, noticed }, parts),
+      compose: (parts) => overviewOf({ status: sources, views, last, noticed, tried }, parts),
     };
   };
 }

@@ -2,6 +2,7 @@
 // `status` reports it meanwhile, and no longer afterwards.
 
 import { beforeAll, describe, it } from 'vitest';
+import { MINUTE_MS } from '../../../src/base/time.ts';
 import type { ShownOverview } from '../../../src/cli/status-text.ts';
 import type { Site } from '../../support/faults/lab.ts';
 import { SimulatedLab } from '../../support/faults/simulated-lab.ts';
@@ -11,8 +12,8 @@ import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
 
-/** These break only what has not been tried yet. `explain` tries it, and `status` does not. */
-const LATENT = /lacks (operator|acl) =|before east drops|large packets|second group/;
+/** The longest pause between two trials of a link, and the trials themselves. */
+const TRIED_WITHIN_MS = 6 * MINUTE_MS;
 
 describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %i', (seed) => {
   let lab: SimulatedLab;
@@ -28,15 +29,19 @@ describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %
     const { Problems }: ShownOverview = JSON.parse(body);
     return Problems.filter(({ Kind }) => Kind !== 'spare.server').length;
   };
-  const isReported = async () =>
-    ((await problemsAt('east')) ?? (await problemsAt('west')) ?? 0) > 0;
+  const isReported = async () => {
+    if (((await problemsAt('east')) ?? (await problemsAt('west')) ?? 0) > 0) return true;
+    await lab.pause(2_000);
+    return false;
+  };
 
   for (const row of [...ROWS, MAINTENANCE]) {
     it(`when ${row.name}`, async () => {
       // The status is checked with the usual seed only.
       if (seed !== 1) return void (await playRow(lab, row));
-      const reported = () => lab.until('a problem in the status', isReported);
-      await playRow(lab, row, LATENT.test(row.name) ? undefined : reported);
+      // Only a trial sends large packets.
+      const limitMs = row.id === 'packet.lost' ? TRIED_WITHIN_MS : undefined;
+      await playRow(lab, row, () => lab.until('a problem in the status', isReported, limitMs));
       await lab.until('a status without problems', async () => (await problemsAt('east')) === 0);
     });
   }

@@ -18,6 +18,28 @@ const SEED = 1;
 const LIMIT = { timeout: 600_000 };
 const OVERVIEW = '/v1/overview';
 
+test('a spoke has a last row although nobody has asked before it was cut off', LIMIT, async () => {
+  const scene = new MemberScene(SEED);
+  const hub = await scene.found('hub-1', 'hub');
+  const shop = new InvitedHost(scene.simulation, 'shop-1', '10.200.0.11', 'dials out');
+  await shop.join(await hub.invite(scene.token, 'name=shop'));
+  await shop.until(scene.token, '/v1/acl/token/self');
+  await shop.ask(scene.token, 'PUT', '/v1/agent/service/register', '{"Name":"stock"}');
+  await scene.simulation.run(MINUTE_MS);
+  scene.simulation.network.isolate('shop-1');
+  await scene.simulation.run(30 * SECOND_MS);
+  for (const [host, name, Total] of [
+    [hub, 'shop', 1],
+    [shop, 'hub', 0],
+  ] as const) {
+    const { Sites } = await scene.json<ShownOverview>(host, 'GET', OVERVIEW);
+    expect(Sites.find(({ Name }) => Name === name)).toMatchObject({
+      ...{ State: 'offline', Report: 'old', ReportedAt: expect.stringMatching(/Z$/) },
+      Services: { Total },
+    });
+  }
+});
+
 describe('a hub with a client agent and a spoke', () => {
   const scene = new MemberScene(SEED);
   const { simulation } = scene;
@@ -170,6 +192,21 @@ describe('a hub with a client agent and a spoke', () => {
     },
   );
 
+  test('a waiting request learns soon that its client agent is cut off', LIMIT, async () => {
+    const running = () =>
+      app.agent && { context: app.agent.context, gone: new AbortController().signal };
+    const client = createSimulatedClient(running, app.host.world.clock, await diagnosis(app));
+    const read = (query: string) => client.request({ method: 'GET', path: OVERVIEW + query });
+    const { headers } = await simulation.settle(read(''));
+    const waiting = read(`?index=${headers['x-consul-index']}`);
+    await simulation.run(SECOND_MS);
+    simulation.network.isolate('app-1');
+    const { body } = await simulation.settle(waiting, 20 * SECOND_MS);
+    expect(keysIn(body.toString())).toEqual(['agent.cut-off:hub:app-1']);
+    simulation.network.heal();
+    for (const host of [app, hub]) await shows(host, []);
+  });
+
   test('a client that died while its server was down is unseen, then offline', LIMIT, async () => {
     const token = await diagnosis(app);
     for (const host of [app, hub]) host.kill();
@@ -178,7 +215,14 @@ describe('a hub with a client agent and a spoke', () => {
     const { Health, Sites } = await scene.json<ShownOverview>(hub, 'GET', OVERVIEW);
     expect(Health).toBe('unknown');
     expect(Sites[0]).toMatchObject({ Nodes: { Total: 2, Unknown: 1 }, Services: { Unknown: 1 } });
+    const scraped = (line: string) =>
+      hub.until(scene.token, '/v1/federation/metrics', (text) => text.includes(line));
+    await scraped('consul_node_unseen{dc="hub",node="app-1"} 1');
     await shows(hub, ['node.offline:hub:app-1']);
+    const { text } = await hub.ask(scene.token, 'GET', '/v1/federation/metrics');
+    expect(text).toContain(
+      'consul_service_instances_critical{dc="hub",service="orders",kind=""} 1',
+    );
     await simulation.run(3 * MINUTE_MS + 10 * SECOND_MS);
     expect(await scene.json(hub, 'GET', '/v1/health/state/critical')).toMatchObject([
       { Node: 'app-1', Output: 'Agent not seen since the restart of the servers' },

@@ -10,6 +10,9 @@ import { bool } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { isUnknownMethod, NO_PATH_TO_DATACENTER, reasonOf } from '../../../rpc/errors.ts';
 import { OPERATOR_ACCEPT_WARNING, OPERATOR_OVERVIEW } from '../../../rpc/methods/overview.ts';
+import { STATUS_PING } from '../../../rpc/methods/status.ts';
+import { pauseUnless } from '../../../world/pause.ts';
+import { within } from '../../../world/within.ts';
 import type { HttpContext } from '../context.ts';
 import {
   badRequest,
@@ -28,6 +31,7 @@ const NOT_OURS =
   'The server that answered runs Consul or an earlier release, which has no overview. Ask an agent of a datacenter whose servers have this release, or run "mobius federation status".';
 /** A server answers a request that does not block within half of this, whatever is down. */
 const ANSWER_MS = 10 * SECOND_MS;
+const PING_EVERY_MS = 5 * SECOND_MS;
 
 const overviewJson = jsonOf(Overview);
 
@@ -58,14 +62,11 @@ async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAn
       DCSpecificRequest.of({ Datacenter, Token, MinQueryIndex, MaxQueryTime, AllowStale: true }),
     answer: ({ Status }, headers) => jsonAnswer(overviewJson.text(Status), headers),
   });
+  const answered = new AbortController();
   try {
-    return await new Promise<HttpAnswer>((resolve, reject) => {
-      const late = () => reject(new Error(`no answer within ${ANSWER_MS / SECOND_MS} s`));
-      const timer = Number(http.query.get('index')) > 0 ? null : clock.setTimeout(late, ANSWER_MS);
-      Promise.resolve(answer)
-        .then(resolve, reject)
-        .finally(() => timer !== null && clock.clearTimeout(timer));
-    });
+    return await (Number(http.query.get('index')) > 0
+      ? Promise.race([answer, silence(context, answered.signal).then(() => answer)])
+      : within(clock, ANSWER_MS, async () => answer));
   } catch (error) {
     const said = textOf(error);
     if (isUnknownMethod(said)) throw new HttpError(501, NOT_OURS);
@@ -79,6 +80,20 @@ async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAn
     return jsonAnswer(
       overviewJson.text(unansweredOverview(agent.own, reasonOf(error), clock.now())),
     );
+  } finally {
+    answered.abort();
+  }
+}
+
+/**
+ * Rejects when no server answers any more. A blocking query alone would notice that only when its
+ * connection is given up, and until then the page of a client agent that is cut off would stay green.
+ */
+async function silence({ rpc, clock }: HttpContext, over: AbortSignal): Promise<void> {
+  for (;;) {
+    await pauseUnless(over, clock, PING_EVERY_MS);
+    if (over.aborted) return;
+    await within(clock, ANSWER_MS, (signal) => rpc.call(STATUS_PING, {}, signal));
   }
 }
 

@@ -10,6 +10,9 @@ import { proposeChange } from './dialog.tsx';
 import { Age, asHealth, Status } from './marks.tsx';
 import { Remedy } from './remedy.tsx';
 
+/** The values of an offline datacenter get a time of their own if they are this much older. */
+const OLDER_MS = 60_000;
+
 /** The view that shows the subject of a problem, by the first part of its kind. */
 function viewOf({
   Kind,
@@ -132,12 +135,18 @@ export function Problems({ label = 'Problems', problems, otherwise }: ProblemsPr
 }
 
 /** Whether a datacenter or peer is online, or since when it is not. */
-export function SiteState({ site: { State, Since, LastSeen } }: { readonly site: Site }) {
+export function SiteState({ site }: { readonly site: Site }) {
+  const { State, Since, LastSeen, ReportedAt } = site;
   if (State === 'online') return <>Online</>;
   if (State === 'apart') return <span class="muted">Kept apart</span>;
   const time = LastSeen ? (
     <>
       , last seen <Age at={LastSeen} /> ago
+      {ReportedAt && Date.parse(LastSeen) - Date.parse(ReportedAt) > OLDER_MS && (
+        <>
+          , values <Age at={ReportedAt} /> old
+        </>
+      )}
     </>
   ) : (
     Since && (

@@ -14,7 +14,7 @@ import { Status } from '../../parts/marks.tsx';
 import { Page, Section } from '../../parts/page.tsx';
 import { Empty, Failure, Gaps, Loading, NoRows } from '../../parts/states.tsx';
 import { type Column, Table, TwoLines } from '../../parts/table.tsx';
-import { hrefWith, parameter } from '../../shell/address.ts';
+import { href, hrefWith, parameter } from '../../shell/address.ts';
 import type { Intention } from '../intentions/rules.ts';
 import { ArrowDialog, isAllowable, nameOf, TONES } from './arrow.tsx';
 import { Drawing } from './drawing.tsx';
@@ -118,6 +118,11 @@ export function View() {
         <>
           <Troubles arrows={arrows.filter(({ verdict }) => TONES[verdict] === 'critical')} />
           {drawn.length > 0 && <Drawing arrows={drawn} services={servicesOf(drawn, known)} />}
+          <p class="muted">
+            The colours show what would happen to a call now. The numbers count connections since
+            each sidecar was started. <a href={href([])}>The first screen</a> has the refusals of
+            the last five minutes.
+          </p>
           {arrows.length > DRAWN_MAX && (
             <p class="muted">
               The graph has {DRAWN_MAX} of {counted(arrows.length, 'arrow')}, those in trouble

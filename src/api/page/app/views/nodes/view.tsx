@@ -13,7 +13,8 @@ import {
   RANK,
 } from '../../data/catalog.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
-import { type CutDatacenter, useCutDatacenters } from '../../data/overview.ts';
+import { type CutDatacenter, type Problem, useCutDatacenters } from '../../data/overview.ts';
+import { useUnseenNodes } from '../../data/unseen.ts';
 import { byText, counted } from '../../data/words.ts';
 import { HealthFilter, pairsOf, Trouble } from '../../parts/checks.tsx';
 import { DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
@@ -38,6 +39,8 @@ interface Row {
   readonly isOld: boolean;
   /** For a row of a datacenter that does not answer. */
   readonly lastSeen?: string | undefined;
+  /** For a node whose checks are from before a restart of its servers. */
+  readonly absence?: 'not seen' | 'offline';
 }
 
 const COLUMNS: readonly Column<Row>[] = [
@@ -55,9 +58,9 @@ const COLUMNS: readonly Column<Row>[] = [
     title: 'Agent',
     width: '112px',
     wide: true,
-    cell({ checks, isServer, isOld }) {
+    cell({ checks, isServer, isOld, absence }) {
       if (isOld) return isServer ? 'server' : 'not known';
-      const state = memberState(checks);
+      const state = absence ?? memberState(checks);
       if (state === undefined) return <span class="muted">none</span>;
       return `${isServer ? 'server' : 'client'}, ${state}`;
     },
@@ -66,7 +69,8 @@ const COLUMNS: readonly Column<Row>[] = [
     title: 'Failing check',
     width: '2fr',
     wide: true,
-    cell({ checks, health, lastSeen }) {
+    cell({ checks, health, lastSeen, absence }) {
+      if (absence) return 'Not seen since the restart of its servers';
       if (lastSeen)
         return (
           <>
@@ -117,6 +121,14 @@ function lastRows(rows: readonly Row[], cut: CutDatacenter | undefined): readonl
   }));
 }
 
+function withAbsence(row: Row, unseen: readonly Problem[]): Row {
+  const found = unseen.find(({ Site, Subject }) => Site === row.dc && Subject === row.node.Node);
+  if (found === undefined) return row;
+  return found.Kind === 'node.unseen'
+    ? { ...row, health: 'unknown', absence: 'not seen' }
+    : { ...row, health: 'critical', absence: 'offline' };
+}
+
 function List() {
   const [only, text = '', health] = ['dc', 'q', 'health'].map(parameter);
   const parts = useEverywhere<readonly CatalogNode[]>(NODES, only);
@@ -126,6 +138,7 @@ function List() {
     only,
   );
   const cut = useCutDatacenters(parts);
+  const unseen = useUnseenNodes(checks);
   const all = useMemo(
     () =>
       parts
@@ -135,13 +148,14 @@ function List() {
             cut.find(({ dc }) => dc === part.dc),
           ),
         )
+        .map((row) => withAbsence(row, unseen))
         .sort(
           (a, b) =>
             RANK[a.health] - RANK[b.health] ||
             byText(a.dc, b.dc) ||
             byText(a.node.Node, b.node.Node),
         ),
-    [parts, checks, servers, JSON.stringify(cut)],
+    [parts, checks, servers, JSON.stringify([cut, unseen])],
   );
   const matches = matcher(text);
   const rows = all.filter(

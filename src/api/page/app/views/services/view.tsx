@@ -12,12 +12,13 @@ import {
   type ServiceSummary,
 } from '../../data/catalog.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
+import { useUnseenNodes } from '../../data/unseen.ts';
 import { counted } from '../../data/words.ts';
 import { HealthFilter, Tags, Trouble } from '../../parts/checks.tsx';
 import { ChoiceFilter, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Badge, Status } from '../../parts/marks.tsx';
 import { Page } from '../../parts/page.tsx';
-import { Empty, Gaps, NoRows } from '../../parts/states.tsx';
+import { Empty, Gaps, NoRows, Notice } from '../../parts/states.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
 import { Later } from '../../shell/later.tsx';
@@ -50,7 +51,9 @@ function kindOf({ kind, summaries }: ServiceRow): string {
 function List() {
   const [dc, text, health, kind, tag] = ['dc', 'q', 'health', 'kind', 'tag'].map(parameter);
   const parts = useEverywhere<readonly ServiceSummary[] | null>(SERVICES, dc);
-  const failing = useEverywhere(FAILING as Target<readonly Check[]>, dc).map(({ value }) => value);
+  const checks = useEverywhere(FAILING as Target<readonly Check[]>, dc);
+  const failing = checks.map(({ value }) => value);
+  const unseen = useUnseenNodes(checks);
   const all = useMemo(() => serviceRows(parts.map(({ value }) => value)), [parts]);
   const tags = useMemo(() => commonTags(all, TAGS_MAX), [all]);
   const rows = useMemo(() => {
@@ -98,6 +101,12 @@ function List() {
       }
     >
       <Gaps parts={parts} />
+      {unseen[0] && (
+        <Notice tone="unknown">
+          {unseen[0].Cause} {unseen.length > 1 && `The same holds for ${unseen.length - 1} more. `}
+          The health below may be from before that.
+        </Notice>
+      )}
       <Table
         label="Services"
         rows={rows}
