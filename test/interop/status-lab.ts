@@ -2,7 +2,7 @@
 // Its overview comes from the command `mobius status`, run beside a data directory without a token.
 
 import { cpSync, lstatSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect } from 'vitest';
 import type { ShownOverview } from '../../src/cli/status-text.ts';
 import { HttpClient } from '../../src/wire/http/client.ts';
@@ -57,6 +57,11 @@ export class ProcessStartedLab extends StartedLab {
     const host = this.#hosts.get(name);
     if (host === undefined) throw new Error('commands run only in the namespaces of the lab');
     return host;
+  }
+
+  /** The test reaches the agents by sockets in the file system, which namespaces do not hide. */
+  socketPath(name: HostName): string {
+    return join(this.host(name).folder, 'http');
   }
 
   now(): number {
@@ -140,10 +145,11 @@ export class ProcessStartedLab extends StartedLab {
     await program?.ended;
   }
 
-  /** The command still reaches the agent of the host. */
+  /** The command still reaches the agent of the host, and the agent's check its own gateway. */
   async setNetwork(name: HostName, state: 'cut' | 'whole'): Promise<void> {
     const address = ADDRESSES[name];
-    const drop = `tcp dport 8500 accept; tcp sport 8500 accept; ip saddr ${address} ip daddr ${address} accept; ip saddr ${address} drop; ip daddr ${address} drop;`;
+    const check = `ip saddr 127.0.0.1 ip daddr ${address} tcp dport 8443 accept; ip saddr ${address} ip daddr 127.0.0.1 tcp sport 8443 accept;`;
+    const drop = `tcp dport 8500 accept; tcp sport 8500 accept; ${check} ip saddr ${address} ip daddr ${address} accept; ip saddr ${address} drop; ip daddr ${address} drop;`;
     const chain = `chain input { type filter hook input priority 0; ${state === 'cut' ? drop : ''}\n}`;
     writeFileSync(
       join(this.host(name).folder, 'rules'),
@@ -177,7 +183,9 @@ export class ProcessStartedLab extends StartedLab {
 
   async startTwin(): Promise<void> {
     const data = (name: HostName) => join(this.host(name).folder, 'mobius-data');
-    const filter = (path: string): boolean => !lstatSync(path).isSocket();
+    // On another host, the process that has locked the directory would not be found running.
+    const filter = (path: string): boolean =>
+      !lstatSync(path).isSocket() && !basename(path).startsWith('in-use-');
     cpSync(data('shop-1'), data('twin'), { recursive: true, filter });
     const record = join(data('twin'), 'federation/node.json');
     writeFileSync(
@@ -230,8 +238,7 @@ export class ProcessStartedLab extends StartedLab {
     if ((await ended).code !== 0) throw new Error(`${line}: ${lines.join('\n')}`);
   }
 
-  /** The test reaches the agents by sockets in the file system, which namespaces do not hide. */
   #socket(name: HostName): string {
-    return `unix://${join(this.host(name).folder, 'http')}`;
+    return `unix://${this.socketPath(name)}`;
   }
 }

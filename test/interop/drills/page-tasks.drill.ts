@@ -296,4 +296,23 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
       await rowOf(page, name).waitFor({ state: 'detached' });
     });
   });
+
+  // The simulated services of the hub end with it, so this test is the last.
+  it('shows a client that died while its server was down as not seen', async () => {
+    const { hub, app } = shops;
+    await agent.act(async () => {
+      for (const host of [app, hub]) host.crash();
+      await hub.start();
+      await hub.until(shops.token, '/v1/catalog/nodes');
+    });
+    try {
+      const page = await open();
+      await show(page, 'nodes');
+      await page.getByRole('row').filter({ hasText: 'client, not seen' }).waitFor();
+      await show(page, 'services');
+      await page.getByText('The node app-1 of hub has not been seen').waitFor();
+    } finally {
+      await agent.act(() => app.start());
+    }
+  });
 });
