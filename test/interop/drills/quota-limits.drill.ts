@@ -70,7 +70,10 @@ describe.skipIf(!HAS_NAMESPACES || shipped === null)('in a container', () => {
     await server.removeAQuarter(FILLED[kind], answers);
     await server.fill(FILLED[kind]);
     const status = readFileSync(`/proc/${server.programs[0]?.child.pid}/status`, 'utf8');
-    const peakMib = Math.round(Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024);
+    const mibOf = (name: string) =>
+      Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)?.[1]) / 1024;
+    // The kernel drops the pages of the program's own file before it ends a process.
+    const peakMib = Math.round(mibOf('VmHWM') - mibOf('RssFile'));
     figure(`${title}: ${answers.size} ${kind}, at most ${peakMib} MiB; ${refusal.slice(0, 150)}`);
     expect(peakMib).toBeLessThan(512);
   });
