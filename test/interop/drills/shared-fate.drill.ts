@@ -223,19 +223,29 @@ const SOURCE = `const chunk = Buffer.alloc(65536);
     socket.on('drain', pour).on('error', () => {});
     pour();
   }).listen(0, '127.0.0.1', function () { console.log(this.address().port); });`;
-/** Prints a line for each download that has got 4 MiB, and goes on. */
-const DOWNLOADS = `for (let count = 0; count < 64; count++) {
-    let bytes = 0;
-    net.connect(process.argv[1], '127.0.0.1').on('data', ({ length }) => {
-      if (bytes < 2 ** 22 && (bytes += length) >= 2 ** 22) console.log('flows');
-    });
-  }`;
+/**
+ * Prints a line for each download that has got 4 MiB, and goes on. They are opened one by one, and
+ * read only when all are open: on a busy machine, those that run can delay a handshake past its limit.
+ */
+const DOWNLOADS = `(async () => {
+    const sockets = [];
+    while (sockets.length < 64) {
+      sockets.push(net.connect(process.argv[1], '127.0.0.1'));
+      await events.once(sockets.at(-1), 'readable');
+    }
+    for (const socket of sockets) {
+      let bytes = 0;
+      socket.on('data', ({ length }) => {
+        if (bytes < 2 ** 22 && (bytes += length) >= 2 ** 22) console.log('flows');
+      }).resume();
+    }
+  })();`;
 
 test('64 downloads pass through reach', async () => {
   // The port is below those that the system hands out by itself.
   const [address, port] = [`${NETWORK}.53.21`, '15454'];
   const host = ownHost(['env', `CONSUL_HTTP_ADDR=${address}:8500`]);
-  await host.start(`-node=hub -address=${address} -wan-address=${address}:8443`);
+  const server = await host.start(`-node=hub -address=${address} -wan-address=${address}:8443`);
   const source = host.launch([process.execPath, '-e', SOURCE]);
   await until('the source', READY_MS, () => source.lines.length > 0);
   await host.output(`expose -allow=till stock ${source.lines[0]}`);
@@ -245,7 +255,11 @@ test('64 downloads pass through reach', async () => {
   const writer = new SteadyWriter(address, host.managementToken());
   onTestFinished(() => writer.end());
   const downloads = host.launch([process.execPath, '-e', DOWNLOADS, port]);
-  await until('64 downloads', 2 * READY_MS, () => downloads.lines.length >= 64);
+  await until('64 downloads', 2 * READY_MS, () => {
+    const lastLines = [...downloads.lines.slice(-12), ...server.lines.slice(-8)];
+    expect(downloads.child.exitCode, lastLines.join('\n')).toBeNull();
+    return downloads.lines.length >= 64;
+  });
   for (let count = 0; count < 20; count++) await writer.goesOn();
   expect(downloads.lines).toEqual(Array(64).fill('flows'));
   expect(before).toMatch(/^\d+$/);
