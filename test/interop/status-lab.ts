@@ -1,7 +1,7 @@
 // The federation of `test/support/faults/started-lab.ts` as real processes, in namespaces of its own.
 // Its overview comes from the command `mobius status`, run beside a data directory without a token.
 
-import { cpSync, lstatSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, lstatSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect } from 'vitest';
 import type { ShownOverview } from '../../src/cli/status-text.ts';
@@ -187,13 +187,8 @@ export class ProcessStartedLab extends StartedLab {
     const filter = (path: string): boolean =>
       !lstatSync(path).isSocket() && !basename(path).startsWith('in-use-');
     cpSync(data('shop-1'), data('twin'), { recursive: true, filter });
-    const record = join(data('twin'), 'federation/node.json');
-    writeFileSync(
-      record,
-      readFileSync(record, 'utf8').replaceAll(ADDRESSES['shop-1'], ADDRESSES.twin),
-    );
     // It is refused, and may never be ready.
-    this.#programs.set('twin', this.#program('twin', MOBIUS, '', {}));
+    this.#programs.set('twin', this.#program('twin', MOBIUS, `-address=${ADDRESSES.twin}`, {}));
   }
 
   async blockedPath(name: HostName): Promise<string> {
