@@ -113,6 +113,8 @@ export class Capture implements FsmObserver {
   readonly copies: Copy[] = [];
   /** Older writes were recorded after newer ones, so an erasure that was done may concern them. */
   hasFilledGap = false;
+  /** The term of the latest command, and the time of the first one in that term. */
+  latestTerm = { term: 0, beganMs: 0 };
   readonly #deps: CaptureDeps;
   readonly #open = new Map<Lane, BlockWriter>();
   readonly #busy = new Set<Lane>();
@@ -169,6 +171,9 @@ export class Capture implements FsmObserver {
   }
 
   advanced(after: number, through: number, entries: readonly LogCommand[]): void {
+    for (const { term, appendedAtMs = 0 } of entries) {
+      if (term !== this.latestTerm.term) this.latestTerm = { term, beganMs: appendedAtMs };
+    }
     if (this.#early === undefined) {
       this.#cover(after, through, entries);
       return;

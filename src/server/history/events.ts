@@ -14,6 +14,9 @@ import { caRootsTable, systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreView } from '../../state/store/view.ts';
 import type { ServerHistory } from './history.ts';
 
+/** Even a busy server sees an election within this time. */
+const ELECTION_SEEN_MS = 5_000;
+
 export interface EventSources {
   readonly datacenter: string;
   readonly store: StoreSource;
@@ -73,6 +76,8 @@ export class EventNotes {
   readonly #sources: EventSources;
   /** The clients whose failure or leave has been noted. */
   readonly #away = new Set<string>();
+  /** When a leader, or the lack of one, was last noted. */
+  #leaderMs = 0;
 
   constructor(history: ServerHistory, sources: EventSources) {
     this.#history = history;
@@ -86,8 +91,20 @@ export class EventNotes {
       // Two servers report the same event if its `Action` is the same.
       const leads = Health === HEALTH_PASSING ? `${stage} ${this.#sources.term()}` : 'none';
       const Action = Kind === 'leader' ? leads : `${stage} ${Health}`;
-      this.#history.note({ Kind, Name, Node: state.Node, Health, Text, Action });
+      const time = Kind === 'leader' && { TimeMs: this.#timeOfLeader(Health) };
+      this.#history.note({ Kind, Name, Node: state.Node, Health, Text, Action, ...time });
     }
+  }
+
+  /** Servers look only once a second. A new leader must still be listed before its first write. */
+  #timeOfLeader(health: string): number {
+    const { capture, deps } = this.#history;
+    const { term, beganMs } = capture.latestTerm;
+    const nowMs = deps.clock.now();
+    const isNew = term === this.#sources.term() && beganMs > nowMs - ELECTION_SEEN_MS;
+    const atMs = health === HEALTH_PASSING && isNew ? Math.max(beganMs, this.#leaderMs + 1) : nowMs;
+    this.#leaderMs = Math.floor(Math.min(atMs, nowMs));
+    return this.#leaderMs;
   }
 
   /** Each datacenter records its own members and gateways, and health comes from the log. */

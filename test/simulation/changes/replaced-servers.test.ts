@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
 import type { History } from '../../../src/model/history/entry.ts';
 import { HISTORY_COPY } from '../../../src/rpc/methods/history.ts';
+import { ROOT } from '../../support/acl/acl-agent.ts';
 import { seeds } from '../../support/seeds.ts';
 import { historyAt } from '../../support/sites/history.ts';
 import { Sites } from '../../support/sites/sites.ts';
@@ -62,6 +63,21 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     const id = before.findLast(({ Name }) => Name === 'app/0')?.ID;
     await sites.root(client, `PUT /v1/history/undo?id=${id}`);
     expect(await sites.root(client, 'GET /v1/kv/app/0?raw')).toBe(8);
+
+    // The first write of a new leader comes before any server has looked who leads.
+    const address = await sites.root<string>(client, 'GET /v1/status/leader');
+    const since = new Date(client.host.world.clock.now()).toISOString();
+    const leader = sites.agents.find((one) => address.startsWith(`${one.address}:`));
+    leader?.end('kill');
+    const other = sites.agent(leader?.name === 'server1' ? 'server2' : 'server1');
+    while ((await sites.ask(other, 'PUT /v1/kv/first', ROOT, 1)).status !== 200) {
+      await simulation.run(10);
+    }
+    await simulation.run(3 * SECOND_MS);
+    const told = await historyAt(sites, other.name, `dc=dc1&kind=leader,key&since=${since}`);
+    expect(told.map(({ Text }) => Text).join()).toMatch(/is the leader of dc1.*key first: created/);
+    leader?.start();
+    await simulation.run(30 * SECOND_MS);
 
     const { rpc } = client.running?.context ?? expect.fail('client1 is down');
     await expect(simulation.settle(rpc.call(HISTORY_COPY, { Number: 0 }))).rejects.toThrow(
