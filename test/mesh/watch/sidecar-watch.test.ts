@@ -28,6 +28,7 @@ import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
 import { INTENTION_MATCH } from '../../../src/rpc/methods/intention.ts';
 import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
 import { encode } from '../../../src/wire/msgpack/schema.ts';
+import { periodOf } from '../../../src/wire/tls/pki/x509.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 import { chain } from '../xds/sidecar-state.ts';
@@ -53,7 +54,8 @@ function sidecarFor(...upstreams: readonly Partial<Upstream>[]): NodeService {
 }
 
 async function started(registration: NodeService, prepare: (rpc: FakeServers) => void = () => {}) {
-  const clock = new ManualClock();
+  // A certificate that is not valid yet would be asked for again.
+  const clock = new ManualClock(periodOf(CertPEM).fromMs);
   const rpc = new FakeServers();
   const log = createMemoryLog();
   const registered = { current: registration };

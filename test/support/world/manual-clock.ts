@@ -12,9 +12,15 @@ export class ManualClock implements Clock {
   #now = 0;
   #order = 0;
   readonly #timers = new Map<number, Timer>();
+  readonly #dateMs: number;
+
+  /** `dateMs` is the date at which the clock begins. */
+  constructor(dateMs = 0) {
+    this.#dateMs = dateMs;
+  }
 
   now(): number {
-    return this.#now;
+    return this.#dateMs + this.#now;
   }
 
   monotonic(): number {
