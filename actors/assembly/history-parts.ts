@@ -12,11 +12,11 @@ import { auditedMethod } from '../../src/server/history/audit.ts';
 import { authorOf } from '../../src/server/history/authors.ts';
 import { recordCommand, recordingCommands } from '../../src/server/history/commands.ts';
 import { HistoryCopier } from '../../src/server/history/copier.ts';
+import { mayCopy } from '../../src/server/history/copy-access.ts';
 import { EventNotes, storedSubjects } from '../../src/server/history/events.ts';
 import { ServerHistory } from '../../src/server/history/history.ts';
 import type { HistoryAccess } from '../../src/server/history/read.ts';
 import type { Store } from '../../src/state/store/store.ts';
-import { unmapped } from '../../src/world/addresses.ts';
 import { guardedDisk } from '../../src/world/guarded-disk.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
@@ -169,13 +169,10 @@ export function historyAccess(
   { consensus }: ConsensusParts,
   { pool, router }: ServerRpcParts,
 ): HistoryAccess | undefined {
-  // Where the port takes Raft's connections without a server's certificate, Raft trusts the caller anyway.
-  const isOwnServer = ({ tls: peer, remote }: RpcOrigin): boolean => {
-    if (peer !== undefined && tls.isServerOf(peer, plan.datacenter)) return true;
-    if (remote === null || (tls.refusesPlaintext() && tls.verifiesServerHostname())) return false;
-    const { servers } = consensus.view().configuration;
-    return isServerAt({ lan: undefined, wan: undefined }, servers, unmapped(remote.address));
-  };
+  const isMemberAt = (address: string): boolean =>
+    isServerAt({ lan: undefined, wan: undefined }, consensus.view().configuration.servers, address);
+  const isOwnServer = (origin: RpcOrigin): boolean =>
+    mayCopy({ tls, datacenter: plan.datacenter, isMemberAt }, origin);
   return history && { own: history, pool, router: () => router.view(), isOwnServer };
 }
 
