@@ -12,6 +12,7 @@ import {
   writeSharedSecrets,
 } from '../../federation/secrets/shared-secrets.ts';
 import { sitesIn } from '../../federation/sites/records.ts';
+import { caConfiguration } from '../../state/store/read/small-tables.ts';
 import type { Draft } from './draft.ts';
 import type { FoundBackup } from './finding/found.ts';
 
@@ -30,7 +31,7 @@ export async function keepRemovals(
   load: (backup: FoundBackup) => Promise<Draft>,
 ): Promise<readonly string[]> {
   if (sitesIn(draft.store.view()).length === 0) return [];
-  const later = await newestReadable(found, load);
+  const later = await newestReadable(draft, found, load);
   const known = sharedSecretsIn(draft.store.view());
   const theirs = new Map(later?.sites);
   const removals = (known.sites ?? []).flatMap(([name, own]) => {
@@ -51,8 +52,12 @@ export async function keepRemovals(
   ].filter((note) => note !== false);
 }
 
-/** A backup that cannot be listed or read is left out. The note names the one that has counted. */
+/**
+ * A backup that cannot be listed or read is left out, and so is one that may be forged or is of another
+ * federation: it could hide a removal, or make one up. The note names the one that has counted.
+ */
 async function newestReadable(
+  draft: Draft,
   found: FoundBackup,
   load: (backup: FoundBackup) => Promise<Draft>,
 ): Promise<{ readonly name: string; readonly sites: SharedSecrets['sites'] } | undefined> {
@@ -60,13 +65,27 @@ async function newestReadable(
   for (const open of all.slice(0, LATER_TRIED_MAX)) {
     const read = async () => {
       const backup = await open();
-      const { store } = await load(backup);
-      return { name: backup.name, sites: sharedSecretsIn(store.view()).sites };
+      if (!isAsGenuine(backup, found)) return undefined;
+      const later = await load(backup);
+      if (!continues(later, draft)) return undefined;
+      return { name: backup.name, sites: sharedSecretsIn(later.store.view()).sites };
     };
     const one = await read().catch(() => undefined);
     if (one !== undefined) return one;
   }
   return undefined;
+}
+
+/** The operator has vouched only for the named backup, also with `-unsigned`. */
+function isAsGenuine(later: FoundBackup, { isEncrypted, label }: FoundBackup): boolean {
+  if (label === undefined) return later.isEncrypted || !isEncrypted;
+  return later.label?.isProven === true || later.label?.signer === label.signer;
+}
+
+/** An unsigned backup may have been renamed, and two federations may share a place. */
+function continues(later: Draft, draft: Draft): boolean {
+  const federationOf = ({ store }: Draft) => caConfiguration(store.view()).result?.ClusterID;
+  return later.meta.Index >= draft.meta.Index && federationOf(later) === federationOf(draft);
 }
 
 function listed(names: readonly string[]): string {

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
 import { BackupDirectory } from '../../../src/federation/backups/directory.ts';
 import { newestFirst } from '../../../src/federation/backups/names.ts';
+import type { FoundBackup } from '../../../src/server/restoring/finding/found.ts';
 import { findBackup } from '../../../src/server/restoring/finding/sources.ts';
 import { restoreInto } from '../../support/federation/restored.ts';
 import { once } from '../../support/store/store-harness.ts';
@@ -29,6 +30,7 @@ test('a later backup beside the restored one keeps its removals', {
     const name = newestFirst(all)[0]?.Name ?? '';
     return { name, bytes: await simulation.settle(disk.readFile(`/data/backups/${name}`)) };
   };
+  const first = await backUp();
   const [, plant] = [
     await scene.site('shop'),
     await scene.site('plant'),
@@ -40,9 +42,14 @@ test('a later backup beside the restored one keeps its removals', {
   await scene.site('kiosk', scene.host('kiosk-2', 'dials out'));
   const later = await backUp();
   const damaged = { name: (await backUp()).name, bytes: later.bytes.subarray(0, 100) };
+  const renamed = { name: (await backUp()).name, bytes: first.bytes };
   hub.crash();
 
-  const restored = async (node: string, files: readonly (typeof old)[]) => {
+  const restored = async (
+    node: string,
+    files: readonly (typeof old)[],
+    origin: Partial<FoundBackup> = {},
+  ) => {
     const next = scene.host(node, 'gateway');
     const { address, host } = next;
     const store = new BackupDirectory(host.world.disk, '/copies');
@@ -56,14 +63,18 @@ test('a later backup beside the restored one keeps its removals', {
     const listenAt = async () => [{ host: address, port: 8443 }];
     const federation = { place, invitation: undefined, listenAt, silence: 'refuse' } as const;
     const notes = await simulation.settle(
-      restoreInto(host.world, found, { source, address, federation }),
+      restoreInto(host.world, { ...found, ...origin }, { source, address, federation }),
     );
     return { next, notes };
   };
   expect((await restored('hub-8', [old])).notes).toEqual([
     expect.stringContaining(`that: kiosk, plant, shop. If one was removed after ${old.name}`),
   ]);
-  const { next, notes } = await restored('hub-9', [old, later, damaged]);
+  // Anybody may have put a plain file beside an encrypted backup.
+  expect((await restored('hub-7', [old, later], { isEncrypted: true })).notes).toEqual([
+    expect.stringContaining(`that: kiosk, plant, shop. If one was removed after ${old.name}`),
+  ]);
+  const { next, notes } = await restored('hub-9', [old, later, damaged, renamed]);
   expect(notes).toEqual([
     `These untrusted sites stay removed, as they are in ${later.name}: kiosk, plant`,
     expect.stringContaining(`that: shop. If one was removed after ${later.name}`),
