@@ -179,8 +179,14 @@ test.skipIf(consul === null || earlier === null)(
     });
     for (const leader of addresses) {
       await until(`${leader} to lead`, READY_MS, async () => {
-        if ((await ask(ours, 'GET status/leader')).includes(`${leader}:`)) return true;
-        await ask(ours, 'POST operator/raft/transfer-leader');
+        const group = await ask(ours, 'GET operator/raft/configuration');
+        const servers: readonly { ID: string; Address: string; Leader: boolean }[] =
+          group === '' ? [] : JSON.parse(group).Servers;
+        const [now = ours] = servers.find(({ Leader }) => Leader)?.Address.split(':') ?? [];
+        const next = servers.find(({ Address }) => Address.startsWith(`${leader}:`));
+        if (next?.Leader) return true;
+        // A leader that runs Consul hands over only if one of Consul's agents asks.
+        if (next) await ask(now, `POST operator/raft/transfer-leader?id=${next.ID}`);
         await pause(2_000);
         return false;
       });
