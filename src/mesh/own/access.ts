@@ -74,7 +74,7 @@ export function useOf({ agent: { own } }: Host, Service: string): HostUse {
 /**
  * Calls `holds` repeatedly until it is true, for at most `limitMs`. Resolves with its last result.
  */
-export async function within(
+export async function holdsWithin(
   clock: Clock,
   limitMs: number,
   holds: () => boolean | Promise<boolean>,
@@ -105,7 +105,7 @@ export async function fetchHostToken(host: Host, service: string, Token: string)
 async function untilReplicated({ rpc, clock, agent }: Host, { SecretID }: HostToken) {
   const which = { TokenID: SecretID, TokenIDType: 'secret', Token: SecretID };
   const request = ACLTokenGetRequest.of({ ...which, Datacenter: agent.own.datacenter });
-  await within(clock, PATIENCE_MS, () =>
+  await holdsWithin(clock, PATIENCE_MS, () =>
     rpc.call(ACL_TOKEN_READ, request).then(
       ({ Token }) => Token !== null,
       // An error only ends this attempt. If the cause lasts, the sidecar logs it.
@@ -129,7 +129,9 @@ export async function sidecarAccess(
     const request = PermitRequest.of({ Use, Allow: callers, Token: token });
     const made = await onceLinked(host.clock, () => host.rpc.call(HOST_PERMIT, request));
     await untilReplicated(host, made);
-    await within(host.clock, INTENTION_PATIENCE_MS, () => allAllowed(host, made, service, callers));
+    await holdsWithin(host.clock, INTENTION_PATIENCE_MS, () =>
+      allAllowed(host, made, service, callers),
+    );
     return made;
   }
   const lacked = [service, sidecarId(service)].find((name) => !may?.allows('service:write', name));
@@ -157,7 +159,7 @@ export async function sidecarAccess(
     if (!isRefusal(textOf(error))) throw error;
     // The intentions may have been written a moment ago, and not be replicated yet.
     const exist = () => allAllowed(host, made, service, callers);
-    if (await within(host.clock, INTENTION_PATIENCE_MS, exist)) return;
+    if (await holdsWithin(host.clock, INTENTION_PATIENCE_MS, exist)) return;
     throw isOwner ? error : needsPermit(`decide who calls ${service}`, error);
   });
   return made;

@@ -5,11 +5,11 @@ import { isAnonymous, isKnownCaller } from '../../../acl/known-caller.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
+  holdsWithin,
   intentionsTo,
   type SidecarCaller,
   sidecarAccess,
   useOf,
-  within,
 } from '../../../mesh/own/access.ts';
 import {
   exposedRegistration,
@@ -331,8 +331,8 @@ async function answer(
     if (found === undefined) throw new HttpError(409, 'another request has removed it meanwhile');
     return shown(context, found);
   };
-  await within(context.clock, LISTEN_MS, () => now().State !== 'no certificate');
-  await within(context.clock, CHECKS_MS, () => now().State === 'listening');
+  await holdsWithin(context.clock, LISTEN_MS, () => now().State !== 'no certificate');
+  await holdsWithin(context.clock, CHECKS_MS, () => now().State === 'listening');
   return jsonAnswer(madeJson.text(MadeSidecar.of({ Sidecar: now(), Policy, AccessorID, ...more })));
 }
 
