@@ -54,7 +54,21 @@ export async function collectFromAgent(collection: Collection): Promise<void> {
     inParallel(asked, (name) => addDatacenter(collection, name)),
     addStatus(collection, others),
     addHistory(collection),
+    scope === 'federation' && noteSites(collection),
   ]);
+}
+
+/** The words of an untrusted site do not belong among those of the servers that are trusted. */
+async function noteSites(collection: Collection): Promise<void> {
+  const path = '/v1/operator/federation/sites';
+  // An agent that does not answer this has no sites, or has failed the other requests too.
+  const sites = await jsonAt<readonly { Name: string }[]>(collection, path).catch(() => []);
+  for (const { Name } of sites) {
+    collection.past.lacks(
+      `The recordings of ${Name}`,
+      'it is an untrusted site, so run "mobius debug" there',
+    );
+  }
 }
 
 async function addDatacenter(collection: Collection, dc: string): Promise<void> {

@@ -5,6 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { shortened } from '../../base/text/detached.ts';
 import { printable } from '../../base/text/printable.ts';
 import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
@@ -127,7 +128,8 @@ export class ShareSource {
   /** How far each replica of a share is, by what it has reported to this leader. */
   replicasOf(share: Share): readonly KeyReplicaStatus[] {
     const { datacenter: Source, others } = this.#deps;
-    const names = new Set([...others(), ...share.to.filter((name) => !name.includes('*'))]);
+    const known = new Set(others());
+    const names = new Set([...known, ...share.to.filter((name) => !name.includes('*'))]);
     const replicas = [...names].filter((name) => isFor(share, name)).sort();
     return replicas.map((Replica) => {
       const within = this.#sharesFor(Replica).find(({ prefix }) => share.prefix.startsWith(prefix));
@@ -135,6 +137,11 @@ export class ShareSource {
       const feed = this.#feeds.get(within?.prefix ?? '')?.feed;
       const named = { Prefix: share.prefix, Source, Replica };
       const Problem = this.#deps.silenceCause(Replica);
+      if (!known.has(Replica) && Problem === '') {
+        const unshare = inSentence(mobius('kv unshare', {}, share.prefix, Replica));
+        const gone = `${Source} knows no ${Replica} any more. If it was removed, run ${unshare}`;
+        return { ...named, State: 'unknown', LagMs: null, Problem: gone };
+      }
       if (!report || !feed) return { ...named, State: 'unknown', LagMs: null, Problem };
       const LagMs = report.Claimed ? feed.lagMs(report.Digest) : null;
       const State = report.Hold || (LagMs === 0 ? 'current' : 'behind');

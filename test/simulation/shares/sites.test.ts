@@ -2,7 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
+import type { AgentApi } from '../../../src/cli/agent-api.ts';
+import { collectFromAgent } from '../../../src/cli/debug/from-agent.ts';
+import { Past } from '../../../src/cli/debug/past.ts';
 import type { KeySharing } from '../../../src/model/kv/key-share.ts';
+import { createMemoryDisk } from '../../../src/world/memory-disk.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 import { PATH, SiteScene } from '../sites/scene.ts';
 import { SHARES } from './scene.ts';
@@ -48,7 +52,21 @@ test('a site keeps its keys and its connections while its line is down', {
   await simulation.run(25 * SECOND_MS);
   expect([await price(), ...calls.map(({ isOpen }) => isOpen)]).toEqual([2, true, true]);
 
+  await scene.json(hub, 'PUT', `${SHARES}?prefix=prices/&to=shop-a`);
+  const past = new Past(createMemoryDisk(), '/past');
+  const operator = await scene.tokenOf(hub);
+  const ask: AgentApi['ask'] = ({ path, query = {} }) =>
+    hub.answer(operator, 'GET', `${path}?${new URLSearchParams(query as Record<string, string>)}`);
+  const own = { node: hub.name, datacenter: 'hub', clock: hub.host.world.clock, progress() {} };
+  const wanted = { scope: 'federation', spanMs: SECOND_MS } as const;
+  await simulation.settle(collectFromAgent({ api: { ask }, past, ...own, ...wanted }));
+  expect(past.missing).toContainEqual(expect.stringMatching(/shop-a: it is an untrusted site/));
+
   await scene.json(hub, 'PUT', `${PATH}/remove?name=shop-a`);
+  const [prices] = (await scene.json<KeySharing>(hub, 'GET', SHARES)).Shared;
+  expect(prices?.Replicas).toMatchObject([
+    { State: 'unknown', Problem: expect.stringContaining('mobius kv unshare prices/ shop-a') },
+  ]);
   await scene.json(hub, 'PUT', '/v1/kv/prices/milk', '3');
   await simulation.run(2 * SECOND_MS);
   expect(calls.map(({ isOpen }) => isOpen)).toEqual([false, false]);
