@@ -212,7 +212,8 @@ async function chooseKeeper(session: Session): Promise<number> {
   if (from === undefined) {
     const fetch = printable(commandLine(mobius('backup fetch', {}, Datacenter)));
     terminal.out(
-      `If ${Datacenter} is lost, no gateway leads to ${keeper}. Run there, for a file that -restore takes: ${fetch}\n`,
+      `${keeper} has no open port, so a restore cannot fetch the copies by itself. If ${Datacenter} is lost, run this in ${keeper} and give its file to "mobius start -restore": ${fetch}\n` +
+        'That command needs a token with all rights, so keep a copy of management.token with the recovery key.\n',
     );
     return 0;
   }

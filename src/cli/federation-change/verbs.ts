@@ -95,7 +95,7 @@ async function removeSite(session: Session, plan: ChangePlan): Promise<void> {
     );
   }
   terminal.out(
-    `${name} is removed. It held no secret of this federation, so nothing needs to be rotated.\n`,
+    `${name} is removed. It held none of the tokens, gossip keys and authorities of this federation, so these need no rotation.\n`,
   );
 }
 
