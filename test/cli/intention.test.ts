@@ -96,3 +96,25 @@ it('adds a source to a config entry that has the intentions of the destination',
   expect((await run('intention create -replace -deny till stock')).exit).toBe(0);
   expect((await run('intention check till stock')).stdout).toBe('Denied\n');
 });
+
+it('deletes the intention of a caller in a peer by either of its names, and no other', async () => {
+  const path = `${server.target.baseUrl}/v1/config`;
+  const Sources = [{}, { Peer: 'shop' }, { Peer: 'plant' }].map((peer) => ({
+    ...{ Name: 'till', Action: 'allow' },
+    ...peer,
+  }));
+  const body = JSON.stringify({ Kind: 'service-intentions', Name: 'stock', Sources });
+  expect((await fetch(path, { method: 'PUT', body })).status).toBe(200);
+  const callers = async () =>
+    (await run('intention match stock')).stdout.match(/\S+(?= => \S*stock)/g)?.sort() ?? [];
+
+  expect(await run('intention delete till@shop stock')).toMatchObject({ exit: 0 });
+  expect(await callers()).toEqual(['peer:plant/till', 'till']);
+  for (const gone of ['till@shop', 'peer:shop/till']) {
+    expect(await run(`intention delete ${gone} stock`)).toMatchObject({ exit: 1 });
+  }
+  expect(await run('intention delete till stock')).toMatchObject({ exit: 0 });
+  expect(await callers()).toEqual(['peer:plant/till']);
+  expect(await run('intention delete peer:plant/till stock')).toMatchObject({ exit: 0 });
+  expect((await fetch(`${path}/service-intentions/stock`)).status).toBe(404);
+});

@@ -25,6 +25,7 @@ import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { deletePeerIntention, peerCallerIn } from '../peer-intentions.ts';
 
 /** Exit code if the check itself failed, since 1 means `Denied`. */
 const NO_ANSWER = 2;
@@ -114,7 +115,9 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'delete'],
       synopsis: 'Deletes an intention',
-      examples: ['web db'],
+      explanation: `
+Name a caller in an untrusted site or a peer as CALLER@PEER.`,
+      examples: ['web db', 'till@shop stock'],
       parameters: 'SOURCE DESTINATION | ID',
       argumentKind: 'several',
       flags,
@@ -410,10 +413,20 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   await attempt('Error deleting the intention', () =>
     destination === undefined
       ? api.send('DELETE /v1/connect/intentions/{id}', { id: first })
-      : api.send('DELETE /v1/connect/intentions/exact', { source: first, destination }),
+      : removeByNames(api, first, destination),
   );
   terminal.out('Intention deleted.\n');
   return 0;
+}
+
+async function removeByNames(api: AgentApi, source: string, destination: string): Promise<unknown> {
+  const caller = peerCallerIn(source);
+  if (caller && (await deletePeerIntention(api, caller, destination))) return;
+  if (caller && source.startsWith('peer:')) {
+    throw new Error(`there is none from ${source} to ${destination}`);
+  }
+  // The name of a local service may contain an @ too.
+  return api.send('DELETE /v1/connect/intentions/exact', { source, destination });
 }
 
 function inPeer(peer: string | undefined, source: string): string {
