@@ -71,7 +71,13 @@ export class ServiceRoutes {
   find(serverName: string): Promise<Route | string> | undefined {
     const exported = this.#peers?.get(serverName);
     if (exported && 'refusal' in exported) return Promise.resolve(exported.refusal);
-    return this.#findLocal(exported && 'local' in exported ? exported.local : serverName);
+    return this.#findLocal(this.#localName(serverName));
+  }
+
+  /** Peers call an exported service by a name of another form. */
+  #localName(serverName: string): string {
+    const exported = this.#peers?.get(serverName);
+    return exported && 'local' in exported ? exported.local : serverName;
   }
 
   #findLocal(serverName: string): Promise<Route | string> | undefined {
@@ -90,7 +96,7 @@ export class ServiceRoutes {
    * none, because any client can invent names.
    */
   tally(serverName: string, found: Route | string): Tally | undefined {
-    const { service } = this.#targetOf(serverName.slice(0, -this.#suffix.length));
+    const { service } = this.#targetOf(this.#localName(serverName).slice(0, -this.#suffix.length));
     const exists = typeof found !== 'string' || this.#listed.has(service);
     return exists ? this.traffic.of('gateway', service, this.#datacenter) : undefined;
   }

@@ -147,3 +147,11 @@ it('leaves half of the connections to the agent free for the needs of servers', 
   }
   expect(await all).toHaveLength(100);
 });
+
+it('counts the calls of a peer for the service that is exported to it', async () => {
+  const exported = 'api.default.default.shop.external.td.consul';
+  const peerTargets = new Map([[exported, { local: `api${SUFFIX}` }]]);
+  const { routes } = started({ api: [instance(1)] }, { peerTargets });
+  const found = (await routes.find(exported)) ?? 'no route';
+  expect(routes.tally(exported, found)).toMatchObject({ Destination: 'api' });
+});
