@@ -33,7 +33,7 @@ export function contentsOf(draft: Draft): { holds: string; restoredBy: string } 
     counted(kvList(view, '').result, 'key', 'keys'),
     counted(listNodes(view).result, 'node', 'nodes'),
     counted(view.scan(servicesTable, ''), 'service instance', 'service instances'),
-    counted(configEntries(view, '').result, 'config entry', 'config entries'),
+    counted(configEntries(view).result, 'config entry', 'config entries'),
     counted(allTokens(view), 'ACL token', 'ACL tokens'),
   ];
   const holds = `${counts.join(', ')}, up to raft index ${draft.meta.Index}`;

@@ -38,6 +38,7 @@ beforeAll(async () => {
       (await host.run(`kv put -http-addr=${address}:8500 at ${address}`)).code;
     await until('a leader', READY_MS, async () => (await put()) === 0);
   }
+  await production.output(`intention create -http-addr=${PRODUCTION}:8500 web db`);
 }, 4 * READY_MS);
 afterAll(() => hosts.close());
 
@@ -64,7 +65,7 @@ test('verify and fetch take the own copy, although the other federation has a ne
   expect(verified).toMatchObject({ code: 0, stderr: '' });
   expect(verified.stdout).toContain(`directory: ${genuine}`);
   expect(verified.stdout).toMatch(new RegExp(`signed by ${signer} .*proves it genuine`));
-  expect(verified.stdout).toMatch(/Holds +1 key, /);
+  expect(verified.stdout).toMatch(/Holds +1 key, .*, 1 config entry, /);
   expect(verified.stdout).toContain('Verified: local, directory.');
   expect((await atProduction('fetch', '-store=directory dc1')).stdout).toBe(`Wrote ${genuine}\n`);
   await atProduction('fetch', '-store=directory -recovery-key=recovery.key -output=p.snap dc1');
