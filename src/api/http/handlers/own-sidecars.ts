@@ -216,7 +216,10 @@ function requireUnused({ local }: HttpContext, ...ids: readonly string[]): void 
   const id = ids.find((one) => local.view().services.has(one));
   if (id === undefined) return;
   const remove = inSentence(mobius('services deregister', { id }));
-  throw new HttpError(409, `This agent has a service ${id} already. First run ${remove}.`);
+  throw new HttpError(
+    409,
+    `This agent has a service ${id} already. Choose another name, or first run ${remove}, which also removes the checks of that service.`,
+  );
 }
 
 async function expose(http: HttpRequest, context: HttpContext, Service: string) {
