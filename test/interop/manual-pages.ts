@@ -92,6 +92,7 @@ const VARYING: readonly RegExp[] = [
   /\b\d{8}T\d{6}Z-\d+\b/,
   /\b\d+ (?:second|minute)s? ago\b/,
   // What a backup holds depends on all pages before it.
+  /(?<=\bHolds {2}.*)\b[1-9]\d* config entr(?:y|ies)\b/,
   /(?<=\bHolds {2}.*)\b\d+\b/,
   // Positions in the raft log.
   /(?<=\b[Ii]ndex:? |#)\d+/,

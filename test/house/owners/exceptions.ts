@@ -58,6 +58,6 @@ export const LOCKS: Reasons = {
 export const CLOSURE_STATE: Reasons = {
   'actors/server/change-log.ts: new Comparison':
     'it holds the last state of every item that is compared, which is too large to copy or show each second',
-  'actors/assembly/history-parts.ts: copier':
+  'actors/assembly/history-parts.ts: new HistoryCopier':
     'it remembers only which servers it has asked; a restart asks them again, and copies nothing twice',
 };
