@@ -22,9 +22,9 @@ import { keyOf } from './problems.ts';
 
 const PAUSE_MS = { min: 10 * SECOND_MS, max: 5 * MINUTE_MS };
 /** The servers notice all other faults by themselves. */
-const UNNOTICED = /^(token\.rules|packet\.lost|tcp\.)/;
+const UNNOTICED = /^(token\.rules|packet\.lost|address\.wrong-wan|tcp\.)/;
 /** Beside a problem of these kinds in one of the two datacenters, a trial has found its consequence. */
-const NOTICED = /^(copy|tcp|tls|gateway|token|link|way|leader|primary|datacenter|server)\./;
+const NOTICED = /^(address|copy|tcp|tls|gateway|token|link|way|leader|primary|datacenter|server)\./;
 
 interface Trial {
   /** When it ended, on the monotonic clock. */
