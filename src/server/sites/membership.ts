@@ -69,7 +69,8 @@ export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeReques
   if (site === undefined) throw new RpcError(`there is no site ${JSON.stringify(Name)}`);
   const { name, hub, key } = site;
   const exported = exportedNames(deps.store.view(), name).result;
-  const stays = `The exports and intentions for ${name} stay, and would apply to a new site of that name: ${exported.join(', ')}. "mobius intention delete CALLER@${name} SERVICE" takes a permission away.`;
+  const deletion = inSentence(mobius('intention delete', {}, `CALLER@${name}`, 'SERVICE'));
+  const stays = `The exports and intentions for ${name} stay, and would apply to a new site of that name: ${exported.join(', ')}. ${deletion} takes a permission away.`;
   const prefixes = hub === deps.datacenter ? sharesFor(deps.store.view(), name) : [];
   const shared = `${name} keeps the keys that it has got, and a new site of that name would get them too: ${prefixes.map(({ prefix }) => prefix).join(', ')}. If one of them holds a password or the like, change that. "mobius kv unshare" ends a share.`;
   const plan = ChangePlan.of({
