@@ -164,14 +164,33 @@ function fieldsOf(record: string | undefined): Readonly<Record<string, unknown>>
 }
 
 async function nodeIn(disk: Disk, directory: string): Promise<StartedNode | undefined> {
-  const read = async (path: string) => ((await disk.exists(path)) ? readText(disk, path) : '');
-  const record = await read(`${directory}/${NODE_FILES.record[0]}`);
-  const { api, replicationToken, agentToken } = fieldsOf(record);
+  const record = await ownedText(disk, `${directory}/${NODE_FILES.record[0]}`);
+  const { api, replicationToken, agentToken } = fieldsOf(record?.text);
   if (typeof api !== 'string' || api === '') return undefined;
   const tokenFile = `${directory}/${NODE_FILES.managementToken[0]}`;
   const ownToken = String(replicationToken || agentToken || '');
-  const token = (await read(tokenFile))?.trim() ?? '';
+  const held = await ownedText(disk, tokenFile);
+  // Whoever owns the record chooses the address. With a link, that user could have any file sent there.
+  if (held !== undefined && record?.owner !== undefined && held.owner !== record.owner) {
+    const [token, node] = [NODE_FILES.managementToken[0], NODE_FILES.record[0]];
+    throw new Error(
+      `${token} does not belong to the user ${record.owner}, who owns ${node}, so it is not sent to the agent of that user. If you have copied it there, give it to that user with chown`,
+    );
+  }
+  const token = held?.text.trim() ?? '';
   return { api, tokenFile, ownToken, agentToken: String(agentToken || ''), token };
+}
+
+/** Both come from the open file, because a path can be changed between two calls. */
+async function ownedText(disk: Disk, path: string) {
+  if (!(await disk.exists(path))) return undefined;
+  const file = await disk.open(path, 'read');
+  try {
+    const text = Buffer.from(await file.read(0, await file.size())).toString('utf8');
+    return { text, owner: await file.otherOwner?.() };
+  } finally {
+    await file.close();
+  }
 }
 
 /**

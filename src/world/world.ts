@@ -384,6 +384,8 @@ export interface HostAddress {
 export interface DiskFile {
   readonly path: string;
   size(): Promise<number>;
+  /** The ID of its owner, unless that is root or the user of this process. Absent: files have no owners. */
+  otherOwner?(): Promise<number | undefined>;
   /** Reads up to `length` bytes at `offset`; fewer only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>;
   /** Writes all of `chunks`, in order, at `offset`. Durable only after `sync`. */

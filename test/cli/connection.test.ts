@@ -76,6 +76,26 @@ describe('agent and token', () => {
   });
 });
 
+describe('a directory of another user', () => {
+  beforeAll(() => keep('mobius-data', NODE, ROOT));
+
+  // The token is a link to a file of root or of a third user, or is the owner's own.
+  it.each([
+    [1001, undefined, { url: DEFAULT_API, token: '', origin: expect.stringContaining('chown') }],
+    [1001, 1002, { url: DEFAULT_API, token: '' }],
+    [1001, 1001, { url: NODE, token: ROOT }],
+    [undefined, 1002, { url: NODE, token: ROOT }],
+  ])('with a record of %s and a token of %s', async (ofRecord, ofToken, expected) => {
+    const open: FolderDisk['open'] = async (path, mode) =>
+      Object.assign(await disk.open(path, mode), {
+        otherOwner: async () => (path.endsWith('.token') ? ofToken : ofRecord),
+      });
+    const flags = new Flags({ values: new Map(), rest: [] });
+    const asked = { flags, terminal: createMemoryTerminal({}), disk: { ...disk, open } };
+    expect(await connectionOf(asked)).toMatchObject(expected);
+  });
+});
+
 describe('beside a running node', () => {
   beforeAll(() => keep('mobius-data', server.target.baseUrl, ROOT));
 

@@ -13,7 +13,7 @@ export interface FileCalls {
 }
 
 export interface OpenFile {
-  stat(): Promise<{ readonly size: number }>;
+  stat(): Promise<{ readonly size: number; readonly uid?: number }>;
   read(
     into: Uint8Array,
     at: number,

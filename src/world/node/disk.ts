@@ -177,6 +177,11 @@ class NodeFile implements DiskFile {
     return attempt(`stat ${this.path}`, async () => (await this.#handle.stat()).size);
   }
 
+  async otherOwner(): Promise<number | undefined> {
+    const { uid } = await attempt(`stat ${this.path}`, () => this.#handle.stat());
+    return uid === 0 || uid === process.geteuid?.() ? undefined : uid;
+  }
+
   read(offset: number, length: number): Promise<Uint8Array> {
     return attempt(`read ${this.path}`, async () => {
       const buffer = new Uint8Array(length);
