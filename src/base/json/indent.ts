@@ -35,6 +35,19 @@ export class Indenter {
   }
 }
 
+/** An upper limit of the length that indenting gives to `text`, which need not be valid JSON. */
+export function indentedLength(text: string): number {
+  let [length, depth] = [text.length, 0];
+  for (let at = 0; at < text.length; at += 1) {
+    const char = text[at] as string;
+    if (char === '"') at = endOfString(text, at) - 1;
+    if (char === '{' || char === '[') depth += 1;
+    if ('{}[],:'.includes(char)) length += 1 + INDENT.length * depth;
+    if (char === '}' || char === ']') depth = Math.max(0, depth - 1);
+  }
+  return length;
+}
+
 function punctuated(char: string, depth: number): string {
   switch (char) {
     case '{':

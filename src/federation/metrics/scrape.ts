@@ -10,6 +10,7 @@ import {
   type ScrapedDatacenter,
   type Series,
 } from '../../model/federation/metrics.ts';
+import { SMALL_LIMITS } from '../../wire/msgpack/limits.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 import { familyHead, metricName, seriesName } from '../../world/metrics/prometheus.ts';
 import type { Steps } from '../../world/turns.ts';
@@ -23,6 +24,8 @@ const DATACENTER_SERIES_MIN = 100;
 /** A part is packed or unpacked without a pause. */
 const PART_SERIES = 250;
 const PART_BYTES_MAX = 384 * 1_024;
+/** A series with twenty labels has fewer than a hundred values. */
+const PART_LIMITS = { ...SMALL_LIMITS, valuesMax: 100 * PART_SERIES };
 const LINE_LENGTH_MAX = 2_048;
 
 /** Whatever `telemetry.metrics_prefix` is, so that the shipped rules fit every federation. */
@@ -57,7 +60,7 @@ function* unpacked({ Packed, SeriesMax }: ScrapedDatacenter): Steps<DatacenterMe
   for (const bytes of Packed) {
     try {
       const inflated = inflateRawSync(bytes ?? '', { maxOutputLength: PART_BYTES_MAX });
-      const part = decode(DatacenterMetrics, inflated);
+      const part = decode(DatacenterMetrics, inflated, 0, PART_LIMITS);
       if (part.Series.length > PART_SERIES) return undefined;
       whole.Series.push(...part.Series);
       whole.Dropped += part.Dropped;

@@ -180,9 +180,9 @@ const ENTRY_VALUE_BYTES = 256;
 
 /**
  * An entry stays bytes here, and is decoded by its kind later, also to find the rights that writing
- * it needs. What that will take counts toward the limits of a caller's request now.
+ * it needs. What that will take counts toward the limits of a request or a site's reply now.
  */
-function weighed(reader: MsgpackReader, body: Uint8Array): Uint8Array {
+export function weighed(reader: MsgpackReader, body: Uint8Array): Uint8Array {
   if (!reader.isLimited) return body;
   const before = reader.values;
   const violation = entrySizeViolation(reader.inside(body, (inner) => inner.any()));
@@ -198,11 +198,16 @@ function decodeRequest(reader: MsgpackReader): ConfigEntryRequest {
   for (let left = reader.mapHeader(); left > 0; left--) {
     const key = reader.string();
     if (key === 'Datacenter' || key === 'Op' || key === 'Token') texts[key] = str.decode(reader);
-    else if (key === 'Entry') entry = configEntryRow(weighed(reader, entryBytes(reader)), kind);
+    else if (key === 'Entry') entry = readEntryRow(reader, kind);
     else reader.skip();
   }
   if (entry === null) throw new MalformedError(`config entry request of kind ${kind} has no entry`);
   return { Kind: kind, ...texts, Entry: entry };
+}
+
+/** Reads an entry that is a map, or a map wrapped in a raw value. */
+export function readEntryRow(reader: MsgpackReader, kind = ''): ConfigEntryRow {
+  return configEntryRow(weighed(reader, entryBytes(reader)), kind);
 }
 
 function entryBytes(reader: MsgpackReader): Uint8Array {

@@ -4,14 +4,19 @@
  */
 
 import type { Codec } from '../../wire/msgpack/codec.ts';
-import { MsgpackReader } from '../../wire/msgpack/reader.ts';
+import type { MsgpackReader } from '../../wire/msgpack/reader.ts';
 import { bool, map, pointer, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { MsgpackWriter } from '../../wire/msgpack/writer.ts';
 import { QueryMeta, QueryOptions } from '../blocks.ts';
 import { EnvoyExtension, ExposeConfig, MeshGatewayConfig } from '../catalog/service-parts.ts';
 import { opaqueMap } from '../opaque.ts';
 import { AccessLogs } from './access-logs.ts';
-import { type ConfigEntryRow, configEntryBody, configEntryRow } from './config-entry.ts';
+import {
+  type ConfigEntryRow,
+  configEntryBody,
+  configEntryRow,
+  readEntryRow,
+} from './config-entry.ts';
 import { MODE_FIELDS, OutsideDestination } from './defaults.ts';
 
 /** The kind whose entry is always encoded as a raw value. */
@@ -50,11 +55,7 @@ export const ConfigEntryResponse: Codec<ConfigEntryResponse> = {
     QueryMeta.encode(inner, meta);
     writer.raw(inner.finish());
   },
-  decode(reader) {
-    const inner = new MsgpackReader(reader.raw());
-    const Entry = readEntry(inner);
-    return { Entry, ...QueryMeta.decode(inner) };
-  },
+  decode: wrapped((inner) => ({ Entry: readEntry(inner), ...QueryMeta.decode(inner) })),
   zero: () => ({ Entry: null, ...QueryMeta.zero() }),
   isEmpty: () => false,
 };
@@ -80,15 +81,14 @@ export function genericConfigEntries(Meta: Codec<QueryMeta>): Codec<IndexedGener
       Meta.encode(inner, meta);
       writer.raw(inner.finish());
     },
-    decode(reader) {
-      const inner = new MsgpackReader(reader.raw());
+    decode: wrapped((inner) => {
       const Entries: ConfigEntryRow[] = [];
       for (let left = inner.int(); left > 0; left--) {
         const entry = readEntry(inner);
         if (entry !== null) Entries.push(entry);
       }
       return { Entries, ...Meta.decode(inner) };
-    },
+    }),
     zero: () => ({ Entries: [], ...Meta.zero() }),
     isEmpty: () => false,
   };
@@ -110,8 +110,7 @@ export const IndexedConfigEntries: Codec<IndexedConfigEntries> = {
     EntriesBody.encode(inner, { Kind, Entries, ...meta });
     writer.raw(inner.finish());
   },
-  decode(reader) {
-    const inner = new MsgpackReader(reader.raw());
+  decode: wrapped((inner) => {
     inner.int();
     inner.string();
     const { Entries, ...rest } = EntriesBody.decode(inner);
@@ -119,14 +118,14 @@ export const IndexedConfigEntries: Codec<IndexedConfigEntries> = {
       row.Kind ? row : configEntryRow(row.body, rest.Kind),
     );
     return { ...rest, Entries: rows };
-  },
+  }),
   zero: () => ({ Kind: '', Entries: [], ...QueryMeta.zero() }),
   isEmpty: () => false,
 };
 
 const entryValue: Codec<ConfigEntryRow> = {
   encode: writeBody,
-  decode: (reader) => configEntryRow(entryBytes(reader)),
+  decode: (reader) => readEntryRow(reader),
   zero: () => ({ Kind: '', Name: '', CreateIndex: 0, ModifyIndex: 0, body: new Uint8Array() }),
   isEmpty: () => false,
 };
@@ -213,7 +212,7 @@ export const ServiceConfigResponse: Codec<ServiceConfigResponse> = {
     ServiceConfigBody.encode(inner, value);
     writer.raw(inner.finish());
   },
-  decode: (reader) => ServiceConfigBody.decode(new MsgpackReader(reader.raw())),
+  decode: wrapped((inner) => ServiceConfigBody.decode(inner)),
 };
 
 function writeEntry(writer: MsgpackWriter, entry: ConfigEntryRow): void {
@@ -230,12 +229,10 @@ function writeBody(writer: MsgpackWriter, entry: ConfigEntryRow): void {
 function readEntry(reader: MsgpackReader): ConfigEntryRow | null {
   const kind = reader.string();
   if (kind === '') return null;
-  return { ...configEntryRow(entryBytes(reader), kind), Kind: kind };
+  return { ...readEntryRow(reader, kind), Kind: kind };
 }
 
-function entryBytes(reader: MsgpackReader): Uint8Array {
-  if (reader.peek() === 'raw') return reader.raw();
-  const start = reader.offset;
-  reader.skip();
-  return reader.bytes.subarray(start, reader.offset);
+/** Decodes the content of a raw value, within the limits that apply to the whole reply. */
+function wrapped<T>(read: (inner: MsgpackReader) => T): (reader: MsgpackReader) => T {
+  return (reader) => reader.inside(reader.raw(), read);
 }

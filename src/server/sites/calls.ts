@@ -7,7 +7,6 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { AnsweredError, LINK_LIMITS } from '../../federation/sites/link.ts';
 import { hubIn, type Site, siteNamed } from '../../federation/sites/records.ts';
@@ -26,18 +25,15 @@ import {
 import { SITE_CALL } from '../../rpc/methods/sites.ts';
 import type { RouterView } from '../../rpc/router-view.ts';
 import type { RpcRegistry } from '../../rpc/server/registry.ts';
-import { REQUEST_LIMITS } from '../../wire/msgpack/limits.ts';
-import { MsgpackReader } from '../../wire/msgpack/reader.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 import type { TlsHandshake } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import { quoted } from '../peering/faults.ts';
+import { replyOfSite } from './replies.ts';
 
 const CALL_MS = 50 * SECOND_MS;
 /** A server adds up to a sixteenth to the time of a blocking query. */
 const JITTER = 17 / 16;
-/** The memory that one decoded reply of a site may take. */
-const DECODED_BYTES_MAX = 32 * 1024 * 1024;
 
 /**
  * The methods that operators can call at a site. Those that servers call among themselves are left
@@ -46,8 +42,6 @@ const DECODED_BYTES_MAX = 32 * 1024 * 1024;
 const FOR_OPERATORS =
   /^(ACL|Backup|Catalog|ConfigEntry|ConnectCA|Coordinate|DiscoveryChain|Health|History|HostAccess|Intention|Internal|Invitation|KVS|Operator|Peering|PreparedQuery|Session|Site|Status|Txn)\.|^KeyShare\.(List|Delete)$/;
 const AMONG_SERVERS = ['PreparedQuery.ExecuteRemote', 'Invitation.Redeem', SITE_CALL.name];
-/** The methods whose replies may have remedies, or name the datacenter that has answered. */
-const REPORTS = /^(Operator|Site)\.|^Backup\.(Status|Order|SetProofKeys)$/;
 
 export interface SiteCallDeps extends Needs<'store'> {
   readonly links: () => SiteLinksView;
@@ -112,41 +106,12 @@ async function toSite(
   });
   const answer = await deps.rpc().call(SITE_CALL, call, origin.signal);
   try {
-    const bytes = answer.Body ?? new Uint8Array(0);
-    const reader = new MsgpackReader(bytes, 0, undefined, DECODED_BYTES_MAX).within(REQUEST_LIMITS);
-    const reply = method.reply.decode(reader);
-    return REPORTS.test(method.name) ? underOwnName(defused(reply, name), name) : reply;
+    return replyOfSite(name, method, answer.Body ?? new Uint8Array(0));
   } catch (cause) {
     throw new RpcError(`the reply of the site ${name} is refused: ${quoted(textOf(cause))}`, {
       cause,
     });
   }
-}
-
-/**
- * Reports are printed to a terminal, with commands to copy. So those of a site lose their control
- * characters, and its remedies are marked as its own, and are no longer commands.
- */
-function defused(value: unknown, site: string): unknown {
-  if (typeof value === 'string') return printable(value);
-  if (Array.isArray(value)) return value.map((one) => defused(one, site));
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
-  const fields = Object.entries(value).map(([key, one]) => {
-    if (/^remedyParts$/i.test(key)) return [key, []];
-    const isRemedy = /^remedy$/i.test(key) && typeof one === 'string' && one !== '';
-    const text = isRemedy && `The untrusted site ${site} suggests, for its own hosts: ${one}`;
-    return [printable(key), defused(text || one, site)];
-  });
-  return Object.fromEntries(fields);
-}
-
-/**
- * Commands act on the name in a reply. `backup key` derives a secret for it, with which a site that
- * gave its hub's name could forge the backups of that hub.
- */
-function underOwnName(reply: unknown, site: string): unknown {
-  const isNamed = typeof reply === 'object' && reply !== null && 'Datacenter' in reply;
-  return isNamed && typeof reply.Datacenter === 'string' ? { ...reply, Datacenter: site } : reply;
 }
 
 /** Answers `Site.Call` on the leader of the hub, after the caller's rights were checked. */

@@ -26,6 +26,11 @@ import { ResumableStreams } from '../../../src/wire/tunnel/resumable.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { ByteStream } from '../../../src/world/world.ts';
 import { residentMib } from '../../bench/gossip/usage.ts';
+import {
+  crowded,
+  ENDLESS_METRICS,
+  SWELLING_REPLIES,
+} from '../../support/federation/site-replies.ts';
 import { hostileMessages } from '../hostile-peer-messages.ts';
 import { figure, killProgram, NETWORK, pause, until } from '../program.ts';
 import { Hosts, READY_MS } from '../started-nodes.ts';
@@ -50,13 +55,6 @@ interface Liar {
   readonly signal: AbortSignal;
   /** Answers the calls of the hub's operators. */
   answer: Uint8Array;
-}
-
-/** A msgpack map with one list of `count` items, each of which is the one byte `item`. */
-function crowded(field: string, count: number, item: number): Buffer {
-  const head = Buffer.from([0x81, 0xa0 + field.length, ...Buffer.from(field), 0xdd, 0, 0, 0, 0]);
-  head.writeUInt32BE(count, head.length - 4);
-  return Buffer.concat([head, Buffer.alloc(count, item)]);
 }
 
 /** Keeps `count` streams open. Each gets `first` and then `rest` without end, and is never read. */
@@ -98,7 +96,17 @@ function lies(ask: (path: string) => Promise<Response>) {
     };
     await Promise.all([1, 2, 3, 4].map(operator));
   };
+  const swelling = Object.entries({ ...SWELLING_REPLIES, 'endless metrics': ENDLESS_METRICS }).map(
+    ([what, { method, path, bytes }]) => {
+      const lie = async (liar: Liar) => {
+        liar.answer = encodeResponse({ ServiceMethod: method.name, Seq: 1, Error: '' }, bytes());
+        expect(await (await ask(path)).text(), what).toMatch(/shop is refused|reason="failed"/);
+      };
+      return [what, lie] as const;
+    },
+  );
   return Object.entries<(liar: Liar) => Promise<unknown>>({
+    ...Object.fromEntries(swelling),
     'requests that never end': (liar) =>
       flood(liar, 'calls', 500, request(SITE_REPORT.name, ENDLESS), ZEROS),
     'reports with two million names': (liar) =>

@@ -1,0 +1,106 @@
+/**
+ * Decodes what an untrusted site has answered to an operator of its hub. The reply is a stranger's
+ * input, and an agent later unpacks parts of it and writes all of it as JSON. So the memory for those
+ * steps is counted here too, and a reply that would take too much is refused.
+ */
+
+import { indentedLength } from '../../base/json/indent.ts';
+import { printable } from '../../base/text/printable.ts';
+import { DATACENTER_SERIES_MAX } from '../../federation/metrics/scrape.ts';
+import { weighed } from '../../model/config-entry/config-entry.ts';
+import type { ScrapedDatacenter } from '../../model/federation/metrics.ts';
+import type { HistoryPage } from '../../model/history/change.ts';
+import type { RpcMethod } from '../../rpc/method.ts';
+import { HISTORY_READ } from '../../rpc/methods/history.ts';
+import { OPERATOR_FEDERATION_METRICS } from '../../rpc/methods/monitoring.ts';
+import { REQUEST_LIMITS } from '../../wire/msgpack/limits.ts';
+import { MsgpackReader } from '../../wire/msgpack/reader.ts';
+
+/** The memory that one reply of a site may take. */
+const DECODED_BYTES_MAX = 32 * 1024 * 1024;
+/** JSON needs up to this many more bytes for a character that it escapes. */
+const ESCAPE_BYTES = 5;
+const ESCAPED = new Set(Buffer.from('"\\<>&\x7f'));
+/** The fields whose bytes are shown as text: a config entry, and a value in the history. */
+const SHOWN_AS_TEXT = ['body', 'Bytes'];
+/** Indenting makes a piece of text for each character. */
+const INDENTED_BYTE = 8;
+/** The methods whose replies may have remedies, or name the datacenter that has answered. */
+const REPORTS = /^(Operator|Site)\.|^Backup\.(Status|Order|SetProofKeys)$/;
+
+/** Throws if the bytes are no such reply, or are beyond a limit. */
+export function replyOfSite(site: string, method: RpcMethod<unknown, unknown>, bytes: Uint8Array) {
+  const reader = new MsgpackReader(bytes, 0, undefined, DECODED_BYTES_MAX).within(REQUEST_LIMITS);
+  const reply = method.reply.decode(reader);
+  chargeEscapes(reader, reply, '');
+  if (method.name === HISTORY_READ.name) chargeVersions(reader, reply as HistoryPage);
+  if (method.name === OPERATOR_FEDERATION_METRICS.name)
+    return ownMetrics(reply as readonly ScrapedDatacenter[], site);
+  return REPORTS.test(method.name) ? underOwnName(defused(reply, site), site) : reply;
+}
+
+function chargeEscapes(reader: MsgpackReader, value: unknown, field: string): void {
+  const isBytes = value instanceof Uint8Array;
+  if (typeof value === 'string' || (isBytes && SHOWN_AS_TEXT.includes(field))) {
+    let escapes = 0;
+    for (let at = 0; at < value.length; at += 1) {
+      const code = typeof value === 'string' ? value.charCodeAt(at) : (value[at] ?? 0);
+      if (code < 0x20 || (code < 0xa0 && (code >= 0x80 || ESCAPED.has(code)))) escapes += 1;
+    }
+    if (escapes > 0) reader.charge(escapes * ESCAPE_BYTES);
+  } else if (Array.isArray(value)) {
+    for (const one of value) chargeEscapes(reader, one, field);
+  } else if (typeof value === 'object' && value !== null && !isBytes) {
+    for (const [key, one] of Object.entries(value)) {
+      chargeEscapes(reader, key, '');
+      chargeEscapes(reader, one, key);
+    }
+  }
+}
+
+/** The values of keys stay bytes. All others are msgpack or JSON, and are shown indented. */
+function chargeVersions(reader: MsgpackReader, { Changes }: HistoryPage): void {
+  for (const { Kind, Old, New } of Changes) {
+    for (const bytes of [Old?.Bytes, New?.Bytes]) {
+      if (!bytes) continue;
+      reader.charge(bytes.length);
+      if (Kind === 'key' || Kind === 'lock') continue;
+      if (Kind === 'config' || Kind === 'intention') weighed(reader, bytes);
+      else reader.charge(indentedLength(Buffer.from(bytes).toString()));
+      // The pieces of one value are freed before the next, so only a large one counts.
+      if (bytes.length * INDENTED_BYTE > DECODED_BYTES_MAX / 2)
+        throw new Error(`a value in its history has ${bytes.length} bytes`);
+    }
+  }
+}
+
+/** A site is one datacenter. With more, or a higher limit, it would decide how much is unpacked. */
+function ownMetrics(scraped: readonly ScrapedDatacenter[], Name: string) {
+  return scraped.slice(0, 1).map((one) => ({ ...one, Name, SeriesMax: DATACENTER_SERIES_MAX }));
+}
+
+/**
+ * Reports are printed to a terminal, with commands to copy. So those of a site lose their control
+ * characters, and its remedies are marked as its own, and are no longer commands.
+ */
+function defused(value: unknown, site: string): unknown {
+  if (typeof value === 'string') return printable(value);
+  if (Array.isArray(value)) return value.map((one) => defused(one, site));
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  const fields = Object.entries(value).map(([key, one]) => {
+    if (/^remedyParts$/i.test(key)) return [key, []];
+    const isRemedy = /^remedy$/i.test(key) && typeof one === 'string' && one !== '';
+    const text = isRemedy && `The untrusted site ${site} suggests, for its own hosts: ${one}`;
+    return [printable(key), defused(text || one, site)];
+  });
+  return Object.fromEntries(fields);
+}
+
+/**
+ * Commands act on the name in a reply. `backup key` derives a secret for it, with which a site that
+ * gave its hub's name could forge the backups of that hub.
+ */
+function underOwnName(reply: unknown, site: string): unknown {
+  const isNamed = typeof reply === 'object' && reply !== null && 'Datacenter' in reply;
+  return isNamed && typeof reply.Datacenter === 'string' ? { ...reply, Datacenter: site } : reply;
+}
