@@ -181,9 +181,10 @@ class RestoreSteps {
   async update(): Promise<void> {
     const present = this.made('present');
     await federated.updateState(this.#successor(), present);
-    if (present.answers.length > 0) return;
-    const [draft, found] = [this.made('draft'), this.made('found')];
-    this.#made.siteNotes = await keepRemovals(draft, found, (later) => this.#draftOf(later));
+    this.#made.siteNotes = await keepRemovals(this.made('draft'), {
+      ...{ found: this.made('found'), order: this.made('order'), answers: present.answers },
+      load: (later) => this.#draftOf(later),
+    });
   }
 
   async replaceServers(): Promise<void> {

@@ -63,6 +63,11 @@ export const START_FLAGS: readonly FlagSpec[] = [
   },
   ...TRUST_FLAGS,
   { name: 'force', kind: 'bool', help: 'With -restore: go on if no other datacenter answers.' },
+  {
+    name: 'removed-sites',
+    kind: 'list',
+    help: 'With -restore: the untrusted sites that were removed after the backup, with commas, or "none".',
+  },
   { name: 'log-json', kind: 'bool', help: 'Write JSON lines on a terminal too.' },
   {
     name: 'log-level',

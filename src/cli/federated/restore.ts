@@ -63,7 +63,9 @@ export async function restoreIfAsked(surroundings: StartSurroundings, order: Sta
 }
 
 async function refuseWithoutSource(disk: Disk, { flags, folder }: StartOrder): Promise<void> {
-  const stray = ['recovery-key', 'force', 'signer', 'unsigned'].find((name) => flags.has(name));
+  const stray = ['recovery-key', 'force', 'signer', 'unsigned', 'removed-sites'].find((name) =>
+    flags.has(name),
+  );
   if (stray !== undefined) throw new CommandError(`-${stray} requires -restore.`);
   // The agent reports a directory that cannot be used.
   if (!(await disk.exists(restoreMarks(folder).begun).catch(() => false))) return;
@@ -153,19 +155,21 @@ async function federationOrder(
   const bind = place.address || '0.0.0.0';
   const listenAt = async () =>
     (await placeGateway(world, { addresses: { bind, advertiseLan: bind } }, place)).listenAt;
-  return { place, invitation, listenAt, silence: flags.bool('force') ? 'force' : 'refuse' };
+  const silence = flags.bool('force') ? 'force' : 'refuse';
+  const names = flags.list('removed-sites').flatMap((one) => one.toLowerCase().split(','));
+  const removedSites = names.length === 0 ? undefined : names.map((name) => name.trim());
+  return { place, invitation, listenAt, silence, removedSites };
 }
 
 /** Without a federation, `start` runs `dc1` without ACLs. */
 function refuseUnlessPlain(draft: Draft, flags: Flags): void {
-  const stray = FEDERATION_FLAGS.find(({ name }) => name !== 'datacenter' && flags.has(name));
+  const names = [...FEDERATION_FLAGS.map(({ name }) => name), 'removed-sites'];
+  const stray = names.find((name) => name !== 'datacenter' && flags.has(name));
   if (!isPlain(draft)) {
     throw new RestoreRefusal(
       'the snapshot is of a datacenter that was set up by hand. Start its servers with "mobius agent" and their settings, and run "mobius snapshot restore"',
     );
   }
   if (stray === undefined) return;
-  throw new RestoreRefusal(
-    `the snapshot is of a server without a federation: leave out -${stray.name}`,
-  );
+  throw new RestoreRefusal(`the snapshot is of a server without a federation: leave out -${stray}`);
 }

@@ -21,7 +21,16 @@ import {
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 
 const FOR_SET_UP = [
-  ...['join', 'restore', 'recovery-key', 'force', 'datacenter', 'node', 'data-dir'],
+  ...[
+    'join',
+    'restore',
+    'recovery-key',
+    'force',
+    'removed-sites',
+    'datacenter',
+    'node',
+    'data-dir',
+  ],
   ...TRUST_FLAGS.map(({ name }) => name),
 ];
 

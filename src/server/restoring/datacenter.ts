@@ -55,6 +55,8 @@ export interface RestoreOrder {
   readonly place: Place;
   readonly invitation: Invitation | undefined;
   readonly silence: 'refuse' | 'force';
+  /** The names in `-removed-sites`; absent without that flag. */
+  readonly removedSites?: readonly string[] | undefined;
   /** Where the gateway of the new server will listen. */
   readonly listenAt: SpokeOrder['listenAt'];
   /**

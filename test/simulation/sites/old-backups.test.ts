@@ -1,4 +1,4 @@
-/** Goal: a hub without other datacenters that is restored from an old backup admits no removed site. */
+/** Goal: a hub that is restored from an old backup admits no removed site, whoever else remembers it. */
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
@@ -6,7 +6,7 @@ import { BackupDirectory } from '../../../src/federation/backups/directory.ts';
 import { newestFirst } from '../../../src/federation/backups/names.ts';
 import type { FoundBackup } from '../../../src/server/restoring/finding/found.ts';
 import { findBackup } from '../../../src/server/restoring/finding/sources.ts';
-import { restoreInto } from '../../support/federation/restored.ts';
+import { plainBackup, restoreInto } from '../../support/federation/restored.ts';
 import { once } from '../../support/store/store-harness.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { PATH, SiteScene } from './scene.ts';
@@ -21,15 +21,7 @@ test('a later backup beside the restored one keeps its removals', {
 }, async () => {
   const scene = await SiteScene.of(1, { 'backup.enabled': true });
   const { hub, simulation } = scene;
-  const backUp = async () => {
-    await simulation.run(2 * SECOND_MS);
-    const { Ordered } = await scene.json(hub, 'PUT', BACKUPS);
-    await hub.until(scene.token, `${BACKUPS}/status`, (text) => JSON.parse(text).Served >= Ordered);
-    const { disk } = hub.host.world;
-    const all = await simulation.settle(new BackupDirectory(disk, '/data/backups').list());
-    const name = newestFirst(all)[0]?.Name ?? '';
-    return { name, bytes: await simulation.settle(disk.readFile(`/data/backups/${name}`)) };
-  };
+  const backUp = () => backupOf(scene);
   const first = await backUp();
   const [, plant] = [
     await scene.site('shop'),
@@ -49,30 +41,43 @@ test('a later backup beside the restored one keeps its removals', {
     node: string,
     files: readonly (typeof old)[],
     origin: Partial<FoundBackup> = {},
+    removedSites?: readonly string[],
+    source = `/copies/${old.name}`,
   ) => {
     const next = scene.host(node, 'gateway');
     const { address, host } = next;
     const store = new BackupDirectory(host.world.disk, '/copies');
     for (const { name, bytes } of files)
       await simulation.settle(store.put(name, { chunks: once(Buffer.from(bytes)) }));
-    const source = `/copies/${old.name}`;
     const none = () => Promise.reject(new Error('these backups are plain files'));
     const options = { datacenter: undefined, expectsEncrypted: false, keys: none, s3: none };
     const found = await simulation.settle(findBackup(host.world, source, options));
     const place = { datacenter: 'hub', node, address, wanAddress: `${address}:8443` };
     const listenAt = async () => [{ host: address, port: 8443 }];
-    const federation = { place, invitation: undefined, listenAt, silence: 'refuse' } as const;
+    const order = { place, invitation: undefined, listenAt, silence: 'refuse' } as const;
+    const federation = { ...order, removedSites };
     const notes = await simulation.settle(
       restoreInto(host.world, { ...found, ...origin }, { source, address, federation }),
     );
     return { next, notes };
   };
-  expect((await restored('hub-8', [old])).notes).toEqual([
+  const doubt = /would admit these untrusted sites.*: kiosk, plant, shop\. Add -removed-sites=/;
+  await expect(restored('hub-2', [old])).rejects.toThrow(doubt);
+  await expect(restored('hub-3', [old], {}, undefined, '/copies')).rejects.toThrow(doubt);
+  // Anybody may have put a plain file beside an encrypted backup.
+  await expect(restored('hub-4', [old, later], { isEncrypted: true })).rejects.toThrow(doubt);
+  await expect(restored('hub-5', [old], {}, ['plnat'])).rejects.toThrow(
+    'no untrusted site "plnat"',
+  );
+  expect((await restored('hub-6', [old], {}, ['none'])).notes).toEqual([
     expect.stringContaining(`that: kiosk, plant, shop. If one was removed after ${old.name}`),
   ]);
-  // Anybody may have put a plain file beside an encrypted backup.
-  expect((await restored('hub-7', [old, later], { isEncrypted: true })).notes).toEqual([
-    expect.stringContaining(`that: kiosk, plant, shop. If one was removed after ${old.name}`),
+  expect((await restored('hub-7', [old], {}, ['plant', 'kiosk'])).notes).toEqual([
+    'These untrusted sites stay removed, as -removed-sites says: kiosk, plant',
+    expect.stringContaining(`that: shop. If one was removed after ${old.name}`),
+  ]);
+  expect((await restored('hub-8', [old, later], {}, undefined, '/copies')).notes).toEqual([
+    expect.stringContaining(`that: kiosk, shop. If one was removed after ${later.name}`),
   ]);
   const { next, notes } = await restored('hub-9', [old, later, damaged, renamed]);
   expect(notes).toEqual([
@@ -88,3 +93,43 @@ test('a later backup beside the restored one keeps its removals', {
   ]);
   expect(await scene.json(next, 'GET', `${PATH}/sites`)).toMatchObject([{ Name: 'shop' }]);
 });
+
+test('a secondary that has missed a removal does not outweigh a later backup', {
+  timeout: 600_000,
+}, async () => {
+  const scene = await SiteScene.of(1, { 'backup.enabled': true });
+  const { hub, simulation } = scene;
+  const west = await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+  await scene.site('plant');
+  await scene.untilOnline('plant', west);
+  const old = await backupOf(scene);
+  west.crash();
+  await scene.json(hub, 'PUT', `${PATH}/remove?name=plant`);
+  const newer = { ...plainBackup(once((await backupOf(scene)).bytes)), name: 'newer' };
+  hub.crash();
+  await west.start();
+
+  const { address, host } = scene.host('hub-9', 'gateway');
+  const place = { datacenter: 'hub', node: 'hub-9', address, wanAddress: `${address}:8443` };
+  const listenAt = async () => [{ host: address, port: 8443 }];
+  const federation = { place, invitation: undefined, listenAt, silence: 'refuse' } as const;
+  const found = { ...plainBackup(once(old.bytes)), later: async () => [async () => newer] };
+  const restoring = restoreInto(host.world, found, { source: 'backup', address, federation });
+  expect(await simulation.settle(restoring)).toEqual([
+    'These untrusted sites stay removed, as they are in newer: plant',
+  ]);
+});
+
+async function backupOf(scene: SiteScene) {
+  const { hub, simulation } = scene;
+  const { disk } = hub.host.world;
+  await simulation.run(2 * SECOND_MS);
+  const { Ordered } = await scene.json(hub, 'PUT', BACKUPS);
+  await hub.until(scene.token, `${BACKUPS}/status`, (text) => JSON.parse(text).Served >= Ordered);
+  const all = await simulation.settle(new BackupDirectory(disk, '/data/backups').list());
+  const name = newestFirst(all)[0]?.Name ?? '';
+  return {
+    name,
+    bytes: Buffer.from(await simulation.settle(disk.readFile(`/data/backups/${name}`))),
+  };
+}

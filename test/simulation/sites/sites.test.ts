@@ -289,7 +289,11 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       const place = { datacenter: 'hub', node: next.name, address, wanAddress: `${address}:8443` };
       const listenAt = async () => [{ host: address, port: 8443 }];
       const federation = { place, invitation: undefined, listenAt, silence: 'refuse' } as const;
-      const restore = { source: 'backup', address, federation };
+      const restore = {
+        source: 'backup',
+        address,
+        federation: { ...federation, removedSites: ['none'] },
+      };
       await simulation.settle(restoreInto(next.host.world, plainBackup(once(archive)), restore));
       await next.start();
       scene.token = await scene.tokenOf(next);
