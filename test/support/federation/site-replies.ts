@@ -19,7 +19,7 @@ export interface SiteReply {
   readonly bytes: () => Uint8Array;
 }
 
-export function siteReply<Request, Reply>(
+function siteReply<Request, Reply>(
   method: RpcMethod<Request, Reply>,
   path: string,
   fields: () => Partial<Reply>,
