@@ -1,14 +1,15 @@
 /** `-datacenter=all`: a read in one datacenter or in all, as the flags say. */
 
 import type { DatacenterAnswer, ReadFailure } from '../api/http/watch/protocol.ts';
+import { textOf } from '../base/errors/text.ts';
 import { printable } from '../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import { isUnknownMethod } from '../rpc/errors.ts';
-import type { ReplyOf } from '../wire/http/api.ts';
 import { type AgentApi, DATACENTER_FLAGS, type Query, unlessMissing } from './agent-api.ts';
 import { columns } from './columns.ts';
 import type { JsonForm, Terminal } from './command.ts';
 import { describedPart, jsonText, wantsJson } from './json-output.ts';
+import { type KnownSites, untrustedSites } from './untrusted-sites.ts';
 
 /** Some datacenters have answered, and others have not. */
 const INCOMPLETE = 2;
@@ -31,7 +32,7 @@ export interface DatacenterReads<Value> {
   readonly answered: readonly { readonly Datacenter: string; readonly Value: Value }[];
   readonly unanswered: readonly { readonly Datacenter: string; readonly Error: ReadFailure }[];
   /** The untrusted sites, which "all" does not include. */
-  readonly sites?: readonly string[];
+  readonly sites?: KnownSites;
 }
 
 interface Reading<Value> {
@@ -58,7 +59,7 @@ export async function readInDatacenters<Value>(
   }
   const path = `/v1/federation/all/${route}`;
   // Before the read, because an error is explained by the last request.
-  const sites = await untrustedSites(api);
+  const sites = await untrustedSites(api, SITES_MS);
   const body = await unlessMissing(() => api.get(path, { ...query, dc: undefined }));
   if (body === undefined) {
     throw new Error('this agent cannot read all datacenters at once: name one with -datacenter');
@@ -74,17 +75,6 @@ export async function readInDatacenters<Value>(
     unanswered: answers.filter((answer) => 'Error' in answer),
     sites,
   };
-}
-
-/** Empty also if the agent cannot tell, or the token may not know. The listing does not depend on it. */
-async function untrustedSites(api: AgentApi): Promise<readonly string[]> {
-  const query = { dc: undefined, stale: undefined };
-  const answer = await api
-    .ask({ method: 'GET', path: '/v1/operator/federation/sites', query, timeoutMs: SITES_MS })
-    .catch(() => undefined);
-  if (answer?.status !== 200) return [];
-  const sites: ReplyOf<'GET /v1/operator/federation/sites'> = JSON.parse(answer.body.toString());
-  return sites.map(({ Name }) => Name);
 }
 
 export function mapReads<From, To>(
@@ -162,13 +152,20 @@ export function reportUnanswered(read: DatacenterReads<unknown>, terminal: Termi
       : failure.Message;
     terminal.err(`${printable(`No answer from ${Datacenter}: ${cause}`)}\n`);
   }
-  // A site lists itself.
-  const asked = [...read.answered, ...read.unanswered].map(({ Datacenter }) => Datacenter);
-  const sites = read.sites?.filter((name) => !asked.includes(name)) ?? [];
-  if (sites.length > 0) {
-    const names = printable(sites.join(', '));
-    terminal.err(`Untrusted sites were not asked: ${names}. Name one with -datacenter.\n`);
-  }
+  const gap = sitesGap(read);
+  if (gap !== undefined) terminal.err(`${printable(gap)}\n`);
   if (read.unanswered.length === 0) return 0;
   return read.answered.length === 0 ? 1 : INCOMPLETE;
+}
+
+function sitesGap({ sites, answered, unanswered }: DatacenterReads<unknown>): string | undefined {
+  if (sites === undefined) return undefined;
+  if ('failure' in sites) {
+    return `Untrusted sites were not asked, and it is unknown whether there are any: ${textOf(sites.failure)}`;
+  }
+  // A site lists itself.
+  const asked = [...answered, ...unanswered].map(({ Datacenter }) => Datacenter);
+  const names = sites.names.filter((name) => !asked.includes(name));
+  if (names.length === 0) return undefined;
+  return `Untrusted sites were not asked: ${names.join(', ')}. Name one with -datacenter.`;
 }

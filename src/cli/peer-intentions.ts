@@ -3,10 +3,8 @@
  * only local callers, so this changes the config entry of the destination.
  */
 
-import { type AgentApi, unlessMissing } from './agent-api.ts';
-
-/** Others may change the entry between its read and its write. */
-const ATTEMPTS_MAX = 10;
+import type { AgentApi } from './agent-api.ts';
+import { changeConfigEntry } from './config-entry-change.ts';
 
 export interface PeerCaller {
   readonly Name: string;
@@ -15,7 +13,6 @@ export interface PeerCaller {
 
 interface Entry {
   readonly Sources?: readonly Partial<PeerCaller>[];
-  readonly ModifyIndex?: number;
 }
 
 /** Reads `CALLER@PEER`, as `expose` takes it, and `peer:PEER/CALLER`, as listings print it. */
@@ -26,24 +23,17 @@ export function peerCallerIn(text: string): PeerCaller | undefined {
 }
 
 /** Resolves to `false` if there is no such intention. */
-export async function deletePeerIntention(
+export function deletePeerIntention(
   api: AgentApi,
   caller: PeerCaller,
   destination: string,
 ): Promise<boolean> {
   const named = { kind: 'service-intentions', name: destination };
-  for (let left = ATTEMPTS_MAX; left > 0; left--) {
-    const stored = await unlessMissing(() => api.read('GET /v1/config/{kind}/{name}', named));
-    if (stored === undefined) return false;
-    const { Sources: before = [], ModifyIndex: cas } = stored as Entry;
+  return changeConfigEntry<Entry>(api, named, (stored) => {
+    const before = stored?.Sources ?? [];
     const Sources = before.filter(({ Name, Peer }) => Name !== caller.Name || Peer !== caller.Peer);
-    if (Sources.length === before.length) return false;
+    if (Sources.length === before.length) return 'keep';
     // An entry must have a source.
-    const isDone =
-      Sources.length === 0
-        ? await api.read('DELETE /v1/config/{kind}/{name}', { ...named, cas })
-        : await api.read('PUT /v1/config', { cas }, JSON.stringify({ ...stored, Sources }));
-    if (isDone === true) return true;
-  }
-  throw new Error(`others keep changing the intentions of ${destination}: try again`);
+    return Sources.length === 0 ? 'delete' : { ...stored, Sources };
+  });
 }

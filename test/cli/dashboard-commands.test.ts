@@ -131,6 +131,17 @@ describe('-datacenter=all', () => {
     });
   });
 
+  it.each([403, 500])(
+    'does not take a list of sites that fails with %i for empty',
+    async (code) => {
+      answers['/v1/operator/federation/sites'] = [code, 'why'];
+      expect(await run('catalog services -datacenter=all')).toMatchObject({
+        exit: 0,
+        err: expect.stringMatching(/^Untrusted sites .* unknown whether there are any: .*why/),
+      });
+    },
+  );
+
   it('warns of the one datacenter whose list the ACLs have emptied', async () => {
     const empty = ['north', 'south'].map((Datacenter) => ({ Datacenter, Value: {} }));
     answers[SERVICES] = [200, [EAST, ...empty]];

@@ -1,7 +1,6 @@
 /** `services export`, and the lists of exported and imported services. */
 
 import type { Flags } from '../../config/flag-syntax.ts';
-import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Disk } from '../../world/world.ts';
 import {
   AGENT_FLAGS,
@@ -12,19 +11,16 @@ import {
 } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
+import { changeConfigEntry } from '../config-entry-change.ts';
 import { FORMAT, jsonForm, wantsJson } from '../json-output.ts';
 
 const ENTRY = { kind: 'exported-services', name: 'default' } as const;
-const NOT_FOUND = 404;
-/** Others may change the entry between its read and its write. */
-const ATTEMPTS_MAX = 10;
 
 interface Entry {
   readonly Services?: readonly {
     readonly Name: string;
     readonly Consumers?: readonly { readonly Peer?: string }[];
   }[];
-  readonly ModifyIndex?: number;
 }
 
 export function peerServiceCommands(disk: Disk): readonly Command[] {
@@ -52,43 +48,20 @@ async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): P
   if (name === '') throw new CommandError('Missing the required -name flag');
   if (given === '') throw new CommandError('Missing the required -consumer-peers flag');
   const peers = given.split(',').map((peer) => peer.trim());
-  for (let left = ATTEMPTS_MAX; left > 0; left--) {
-    const entry = await attempt('Error reading config entry exported-services/default', () =>
-      storedEntry(api),
-    );
-    const body = JSON.stringify({
-      ...withExport(entry, name, peers),
-      Kind: ENTRY.kind,
-      Name: ENTRY.name,
-    });
-    const isWritten = await attempt('Error writing config entry', () =>
-      api.read('PUT /v1/config', { cas: entry.ModifyIndex ?? 0 }, body),
-    );
-    if (!isWritten) continue;
-    terminal.out(
-      `Successfully exported service ${JSON.stringify(name)} to cluster peers ${JSON.stringify(given)}\n`,
-    );
-    for (const peer of flags.string('datacenter') ? [] : await unknownPeers(api, peers)) {
-      terminal.err(`There is no peering named ${JSON.stringify(peer)} yet.\n`);
-    }
-    return 0;
+  await changeConfigEntry<Entry>(api, ENTRY, (stored = {}) => withExport(stored, name, peers));
+  terminal.out(
+    `Successfully exported service ${JSON.stringify(name)} to cluster peers ${JSON.stringify(given)}\n`,
+  );
+  for (const peer of flags.string('datacenter') ? [] : await unknownPeers(api, peers)) {
+    terminal.err(`There is no peering named ${JSON.stringify(peer)} yet.\n`);
   }
-  throw new CommandError('Config entry was changed during update. Please try again');
+  return 0;
 }
 
 async function unknownPeers(api: AgentApi, names: readonly string[]): Promise<readonly string[]> {
   // An export does not need the right to read peerings.
   const known = await api.read('GET /v1/peerings').catch(() => null);
   return known === null ? [] : names.filter((name) => !known.some(({ Name }) => Name === name));
-}
-
-async function storedEntry(api: AgentApi): Promise<Entry> {
-  try {
-    return (await api.read('GET /v1/config/{kind}/{name}', ENTRY)) as Entry;
-  } catch (error) {
-    if (error instanceof UnexpectedStatusError && error.status === NOT_FOUND) return {};
-    throw error;
-  }
 }
 
 function withExport(entry: Entry, Name: string, peers: readonly string[]): Entry {

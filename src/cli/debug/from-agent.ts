@@ -10,6 +10,7 @@ import type { History } from '../../model/history/entry.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Clock } from '../../world/world.ts';
 import type { AgentApi, Query } from '../agent-api.ts';
+import { untrustedSites } from '../untrusted-sites.ts';
 import type { Past } from './past.ts';
 
 export const SCOPES = ['node', 'datacenter', 'federation'] as const;
@@ -59,15 +60,11 @@ export async function collectFromAgent(collection: Collection): Promise<void> {
 }
 
 /** The words of an untrusted site do not belong among those of the servers that are trusted. */
-async function noteSites(collection: Collection): Promise<void> {
-  const path = '/v1/operator/federation/sites';
-  // An agent that does not answer this has no sites, or has failed the other requests too.
-  const sites = await jsonAt<readonly { Name: string }[]>(collection, path).catch(() => []);
-  for (const { Name } of sites) {
-    collection.past.lacks(
-      `The recordings of ${Name}`,
-      'it is an untrusted site, so run "mobius debug" there',
-    );
+async function noteSites({ api, past }: Collection): Promise<void> {
+  const sites = await untrustedSites(api, ANSWER_MS);
+  if ('failure' in sites) return past.lacks('The list of untrusted sites', sites.failure);
+  for (const name of sites.names) {
+    past.lacks(`The recordings of ${name}`, 'it is an untrusted site, so run "mobius debug" there');
   }
 }
 

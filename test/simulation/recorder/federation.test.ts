@@ -54,8 +54,14 @@ async function federation(seed: number) {
   async function collect(asker = token) {
     const disk = createMemoryDisk();
     const { clock } = east.host.world;
-    const ask: AgentApi['ask'] = ({ path, query = {} }) =>
-      east.answer(asker, 'GET', `${path}?${new URLSearchParams(query as Record<string, string>)}`);
+    const ask: AgentApi['ask'] = ({ path, query = {} }) => {
+      const given = Object.entries(query).filter(([, value]) => value !== undefined);
+      return east.answer(
+        asker,
+        'GET',
+        `${path}?${new URLSearchParams(given as [string, string][])}`,
+      );
+    };
     const past = new Past(disk, OUTPUT);
     const own = { node: 'east-1', datacenter: 'east', progress: () => {} };
     const wanted = { scope: 'federation', spanMs: DAY_MS } as const;

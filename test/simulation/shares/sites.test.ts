@@ -55,12 +55,22 @@ test('a site keeps its keys and its connections while its line is down', {
   await scene.json(hub, 'PUT', `${SHARES}?prefix=prices/&to=shop-a`);
   const past = new Past(createMemoryDisk(), '/past');
   const operator = await scene.tokenOf(hub);
-  const ask: AgentApi['ask'] = ({ path, query = {} }) =>
-    hub.answer(operator, 'GET', `${path}?${new URLSearchParams(query as Record<string, string>)}`);
+  const ask: AgentApi['ask'] = ({ path, query = {} }) => {
+    const given = Object.entries(query).filter(([, value]) => value !== undefined);
+    return hub.answer(
+      operator,
+      'GET',
+      `${path}?${new URLSearchParams(given as [string, string][])}`,
+    );
+  };
   const own = { node: hub.name, datacenter: 'hub', clock: hub.host.world.clock, progress() {} };
   const wanted = { scope: 'federation', spanMs: SECOND_MS } as const;
   await simulation.settle(collectFromAgent({ api: { ask }, past, ...own, ...wanted }));
   expect(past.missing).toContainEqual(expect.stringMatching(/shop-a: it is an untrusted site/));
+  const failing: AgentApi['ask'] = (request) =>
+    request.path.endsWith('/sites') ? Promise.reject(new Error('no leader')) : ask(request);
+  await simulation.settle(collectFromAgent({ api: { ask: failing }, past, ...own, ...wanted }));
+  expect(past.missing).toContain('The list of untrusted sites: no leader');
 
   await scene.json(hub, 'PUT', `${PATH}/remove?name=shop-a`);
   const [prices] = (await scene.json<KeySharing>(hub, 'GET', SHARES)).Shared;
