@@ -8,6 +8,7 @@ import { hasGateway } from '../../src/federation/joining/node-folder.ts';
 import { leadingSinceMs } from '../../src/federation/overview/onsets.ts';
 import { RecentRefusals } from '../../src/federation/overview/refusals.ts';
 import type { OverviewViews } from '../../src/federation/overview/site-report.ts';
+import { diskRetrial } from '../../src/federation/status/disk.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { serverOfMember, type TaggedServer } from '../../src/model/cluster/consul-tags.ts';
@@ -69,6 +70,10 @@ export function statusSources(
     store,
     dials: new GatewayDials(clusterWorld),
     warnings,
+    retryDisk: diskRetrial(world, warnings, () => ({
+      ...{ datacenter, node },
+      path: managed?.record.paths?.dataDir || (plan.dataDir ?? ''),
+    })),
     leading: () => router.view().leading,
     leader: () => (router.view().leading ? node : (router.view().leader?.node ?? '')),
     obstacle: () => {

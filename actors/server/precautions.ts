@@ -9,7 +9,7 @@ import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { tracePath } from '../../src/federation/diagnosis/trace.ts';
 import { keepReports, type ReportSchedule } from '../../src/federation/overview/kept-reports.ts';
 import { admittedClones, refusedClones } from '../../src/federation/status/clones.ts';
-import { lowDisk, unwritableDisk } from '../../src/federation/status/disk.ts';
+import { DISK, lowDisk, unwritableDisk } from '../../src/federation/status/disk.ts';
 import { namesOf, type StatusSources } from '../../src/federation/status/server-report.ts';
 import { setupOf } from '../../src/federation/status/setups.ts';
 import { gatewayTokenWarning } from '../../src/federation/status/tokens.ts';
@@ -64,7 +64,7 @@ export function precautionsSpec(
     memory: { diskTrialAtMs: null, stoppedClones: [], muteGateways: [], reports: new Map() },
     async run(memory) {
       const [diskTrialAtMs, stoppedClones, muteGateways, reports] = await Promise.all([
-        show('disk', checkDisk(base, sources, memory)),
+        show(DISK, checkDisk(base, sources, memory)),
         show('clones', checkClones(base, sources, memory)),
         show('tokens of other gateways', checkGateways(base, sources, memory)),
         keep(memory.reports),

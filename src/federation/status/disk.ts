@@ -3,8 +3,15 @@
 import { programCommand, runAt } from '../../base/shell/command.ts';
 import { advice } from '../../base/shell/remedy.ts';
 import { codeOf } from '../../world/errors.ts';
-import type { Disk, DiskSpace } from '../../world/world.ts';
-import type { Warning } from './warnings.ts';
+import { within } from '../../world/within.ts';
+import type { Disk, DiskSpace, World } from '../../world/world.ts';
+import type { Warning, Warnings } from './warnings.ts';
+
+/** The source of these warnings. */
+export const DISK = 'disk';
+const UNWRITABLE = 'disk.unwritable';
+/** A server has a second for its report. */
+const RETRIAL_MS_MAX = 500;
 
 const MIB = 2 ** 20;
 /** A disk is low if it is below both limits: a tenth of a large disk is plenty. */
@@ -62,10 +69,36 @@ export async function unwritableDisk(
   } catch (error) {
     return [
       {
-        kind: 'disk.unwritable',
+        kind: UNWRITABLE,
         cause: `${node} in ${datacenter} cannot write to ${path}: ${codeOf(error) ?? 'unknown error'}.`,
         remedy: advice`Free space there, or repair the disk or its permissions. The server recovers without a restart.`,
       },
     ];
   }
+}
+
+/**
+ * Returns the function that repeats a failed trial before a report, and takes the warning back if
+ * the disk works again. Whoever has made room asks next, and must not get the result of the last
+ * periodic trial. All callers share one trial, and do not wait long for a disk that hangs.
+ */
+export function diskRetrial(
+  { disk, clock }: Pick<World, 'disk' | 'clock'>,
+  warnings: Pick<Warnings, 'has' | 'set'>,
+  directory: () => DataDirectory,
+): () => Promise<void> | undefined {
+  let running: Promise<void> | undefined;
+  const retry = async (place: DataDirectory): Promise<void> => {
+    if ((await unwritableDisk(disk, place)).length > 0) return;
+    warnings.set(DISK, lowDisk(place, await disk.space(place.path)));
+  };
+  return () => {
+    if (!warnings.has(DISK, UNWRITABLE)) return undefined;
+    running ??= retry(directory()).finally(() => {
+      running = undefined;
+    });
+    const trial = running;
+    // Without a result the warning stays, and says what is known.
+    return within(clock, RETRIAL_MS_MAX, () => trial).catch(() => {});
+  };
 }

@@ -52,6 +52,8 @@ export interface StatusSources extends SetupSources {
   readonly throughGateways: boolean;
   readonly dials: GatewayDials;
   readonly warnings: Pick<Warnings, 'of'>;
+  /** Repeats a failed trial of the disk, so that `warnings` are current. Never rejects. */
+  retryDisk?(): Promise<void> | undefined;
   leading(): boolean;
   /** Node name of the leader; `''` if there is none. */
   leader(): string;

@@ -43,6 +43,11 @@ export class Warnings {
     this.#sources.set(source, { read, scope });
   }
 
+  has(source: string, kind: string): boolean {
+    const reported = this.#sources.get(source)?.read() ?? [];
+    return reported.some((warning) => warning.kind === kind);
+  }
+
   of(role: 'leader' | 'follower'): readonly Warning[] {
     return [...this.#sources.values()]
       .filter(({ scope }) => scope === 'server' || role === 'leader')

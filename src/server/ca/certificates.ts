@@ -79,7 +79,7 @@ export function createRoot(request: RootRequest): string {
     serial: serialBytes(request.serial),
     issuer: subject,
     subject,
-    notBeforeMs: nowMs,
+    notBeforeMs: nowMs - CLOCK_ALLOWANCE_MS,
     notAfterMs: lifetimeMs === null ? yearsLater(nowMs, ROOT_YEARS) : nowMs + lifetimeMs,
     extensions: authorityExtensions(sequence(truth(true)), keyId, keyId, clusterId),
     ownerSpki: key.spki,

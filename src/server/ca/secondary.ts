@@ -47,7 +47,8 @@ export interface SecondaryDeps extends AuthorityDeps {
 /**
  * Stores the primary's roots in this datacenter, with an intermediate of its own below the active
  * root. A new intermediate is requested if there is none, if the active root has changed, or after
- * half of its lifetime. If that fails, the roots are still written, and then the call rejects.
+ * half of its lifetime. If that fails, or the intermediate is not valid yet, the roots are still
+ * written, and then the call rejects.
  */
 export async function adoptRoots(
   deps: SecondaryDeps,
@@ -69,6 +70,19 @@ export async function adoptRoots(
   if (outcome !== 'kept' && isVault(config) && state.IntermediateCert === '') throw outcome.error;
   await writeRoots(deps, { ...config, ClusterID: clusterId }, primary);
   if (outcome !== 'kept') throw outcome.error;
+  requireValidIntermediate(deps, config);
+}
+
+/**
+ * Services refuse all leaves below an intermediate that is dated ahead. As a failure, that shows in
+ * the status, and another one is requested until the wrong clock is corrected.
+ */
+function requireValidIntermediate({ store, clock }: AuthorityDeps, config: CAConfiguration): void {
+  const certPem = stateInUse(store, config, false)?.IntermediateCert ?? '';
+  if (certPem === '' || !isNotYetValid(certPem, clock.now())) return;
+  throw new Error(
+    'the intermediate certificate that the primary has signed is not valid yet: correct the clock that is wrong, here or there',
+  );
 }
 
 /**

@@ -69,9 +69,10 @@ export function federationStatusEndpoints(deps: FederationStatusDeps): readonly 
   const ofDatacenter = gathered(askingServers(deps, sources));
   return [
     // No peer is asked, so that all tokens can share the work.
-    serve(method.OPERATOR_SERVER_REPORT, (asked, origin) =>
-      ofServer({ ...asked, Token: '' }, origin),
-    ),
+    serve(method.OPERATOR_SERVER_REPORT, async (asked, origin) => {
+      if (asked.MinQueryIndex === 0) await sources.retryDisk?.();
+      return ofServer({ ...asked, Token: '' }, origin);
+    }),
     serve(method.OPERATOR_OWN_STATUS, (asked, origin) => {
       if (origin.remote !== null) throw new RpcError(PERMISSION_DENIED);
       return ofOwn(asked, origin);

@@ -17,9 +17,10 @@ import {
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/secrets.ts';
 import { tokenBySecret } from '../../state/store/read/acl.ts';
+import { NO_CLOCK_OBSTACLES } from '../primary/clock-obstacles.ts';
 import { answerFetch, answerRecovery } from '../secrets/delivering.ts';
 import { answerExchange } from '../secrets/exchange.ts';
-import { hostObstacles } from '../secrets/host-obstacles.ts';
+import { hostObstacles, rootObstacles } from '../secrets/host-obstacles.ts';
 import { type SecretsDeps, writesGlobally } from '../secrets/keeping.ts';
 import { propose } from '../secrets/rotation-plan.ts';
 import { beginRotation } from '../secrets/rotation-steps.ts';
@@ -80,12 +81,16 @@ async function rotate(
     settledSurvey(deps, signal),
     hostObstacles(deps, request.Token, signal),
   ]);
+  const answering = standings.flatMap(({ kind, name }) => (kind === 'answers' ? name : []));
+  const clocks = propose(deps, request, standings).parts.includes('mesh-ca')
+    ? await rootObstacles(deps, answering, signal)
+    : NO_CLOCK_OBSTACLES;
   if (!writesGlobally(deps)) throw new RpcError('the primary has just moved: try again');
   const { parts, datacenters, replacesManagement, ...proposed } = propose(deps, request, standings);
   const plan = {
     ...proposed,
-    Refusals: [...proposed.Refusals, ...hosts.Refusals],
-    Warnings: [...proposed.Warnings, ...hosts.Warnings],
+    Refusals: [...proposed.Refusals, ...hosts.Refusals, ...clocks.Refusals],
+    Warnings: [...proposed.Warnings, ...hosts.Warnings, ...clocks.Warnings],
   };
   const running = runningRotation(facts());
   if (running !== undefined) {

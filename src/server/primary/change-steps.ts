@@ -19,6 +19,7 @@ import type { RaftApply } from '../../state/fsm/raft-apply.ts';
 import { caRoots, federationStates } from '../../state/store/read/small-tables.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pauseUnless } from '../../world/pause.ts';
+import { isNotYetValid } from '../ca/certificates.ts';
 import { comingRoot } from '../ca/handover.ts';
 import type { PhaseAttempt } from '../phase-attempt.ts';
 import type { PlanDeps } from './promotion-plan.ts';
@@ -92,9 +93,19 @@ async function nudge(deps: StepDeps, { change, signal }: Attempt): Promise<Stand
 async function preparing(deps: StepDeps, attempt: Attempt): Promise<Partial<Change>> {
   if (departureIn(deps.store.view()) === null) return superseded(deps);
   if (attempt.last) return calledOff(deps, attempt);
-  const { ComingRoot } = await nudge(deps, attempt);
-  if (deps.mesh && ComingRoot === '') throw new Error(`${attempt.change.name} has no CA yet`);
+  requireUsableRoot(deps, await nudge(deps, attempt));
   return {};
+}
+
+/** A clock may have jumped since the plan. The target makes another root when it is corrected. */
+function requireUsableRoot({ mesh, clock, role }: StepDeps, target: Standing): void {
+  const { Datacenter: name, ComingRoot } = target;
+  if (!mesh) return;
+  if (ComingRoot === '') throw new Error(`${name} has no CA yet`);
+  if (!isNotYetValid(ComingRoot, clock.now())) return;
+  throw new Error(
+    `the new root of ${name} is not valid yet in ${role.datacenter}: correct the clock that is wrong`,
+  );
 }
 
 async function draining(deps: StepDeps, attempt: Attempt): Promise<Partial<Change>> {
@@ -109,6 +120,7 @@ async function draining(deps: StepDeps, attempt: Attempt): Promise<Partial<Chang
     const error = target.Copies.find(({ Error: text }) => text !== '')?.Error;
     throw new Error(`${change.name} has not replicated all writes${error ? `: ${error}` : ''}`);
   }
+  requireUsableRoot(deps, target);
   const crossSigned = deps.mesh
     ? await deps.changeCa('cross-sign-root', { certPem: target.ComingRoot })
     : [];

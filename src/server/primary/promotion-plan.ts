@@ -23,6 +23,7 @@ import { authMethods, tokenByAccessor } from '../../state/store/read/acl.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
 import type { Random } from '../../world/world.ts';
 import { lacksRootKey, NO_ROOT_KEY } from '../ca/authority.ts';
+import { clockObstacles, clockReadings, NO_CLOCK_OBSTACLES } from './clock-obstacles.ts';
 import { stepsAfterMove, stepsOfLostPrimary, stepsToPromoteByHand } from './consul-steps.ts';
 import { ownStanding } from './standing.ts';
 import { listed, type Survey, type SurveyDeps, survey, unknownText } from './survey.ts';
@@ -45,15 +46,22 @@ export async function planMove(deps: PlanDeps, to: string, signal: AbortSignal):
   if (mixed.length > 0) {
     return { Refusals: mixed.map(foreignText), ConsulSteps: stepsToPromoteByHand(deps, to) };
   }
-  const found = await survey(deps, {}, signal);
+  const { found, clocks } = await surveyWithClocks(deps, {}, signal);
   const target = found.answers.get(to);
   if (target === undefined) return { Refusals: [`${to} does not answer: ${found.silent.get(to)}`] };
   const move = moveTo(deps, target, { Forced: false, Behind: [] });
+  // The target makes the new root, and the present primary cross-signs it.
+  const [ofTarget, ofPrimary] = [
+    clockObstacles(clocks, to, from),
+    clockObstacles(clocks, from, to),
+  ];
   return {
     change: { name: to, phase: 'preparing', move },
     Refusals: [
       ...targetRefusals(deps, target),
       ...authorityRefusals(deps),
+      ...ofTarget.Refusals,
+      ...ofPrimary.Refusals,
       ...promotionRefusals(deps.store.view(), to),
     ],
     Steps: [
@@ -63,7 +71,11 @@ export async function planMove(deps: PlanDeps, to: string, signal: AbortSignal):
       `${listed(deps.known().filter((name) => name !== to && !found.foreign.includes(name)))}: replicate from ${to} from then on.`,
       ...(move.Tokens.length > 0 ? [`${to} makes a replication token for ${from}.`] : []),
     ],
-    Warnings: [...leftBehind(deps, to), ...followerWarnings(deps, found, move)],
+    Warnings: [
+      ...leftBehind(deps, to),
+      ...followerWarnings(deps, found, move),
+      ...ofTarget.Warnings,
+    ],
     ConsulSteps: stepsAfterMove(deps, move),
   };
 }
@@ -78,7 +90,9 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
   const stuck = departureIn(store.view());
   if (role.isPrimary && stuck?.phase !== 'released') return {};
   if (deps.foreign().includes(to)) return { Refusals: [foreignText(to)] };
-  const found = await survey(deps, { WithDigest: true }, signal);
+  const { found, clocks } = await surveyWithClocks(deps, { WithDigest: true }, signal);
+  // A primary that stays keeps its root.
+  const ofClocks = role.isPrimary ? NO_CLOCK_OBSTACLES : clockObstacles(clocks, to);
   const own = found.answers.get(to) ?? ownStanding(deps);
   const others = deps.known().filter((name) => name !== from || name === to);
   const Positions = others.map((name) => positionOf(name, found.answers.get(name), own));
@@ -92,7 +106,7 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
   return {
     change: { name: to, phase: 'taking', move },
     Positions,
-    Refusals: takeoverRefusals(deps, found, own),
+    Refusals: [...takeoverRefusals(deps, found, own), ...ofClocks.Refusals],
     Steps: [
       `${to} ${role.isPrimary ? 'stays' : 'becomes'} the primary, with what it has now.`,
       `The other datacenters replicate from ${to}. One that may have more asks before it loses that.`,
@@ -113,12 +127,25 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
         ? [`A datacenter refuses certificates under the new root until it has reached ${to}.`]
         : []),
       ...followerWarnings(deps, found, move),
+      ...ofClocks.Warnings,
     ],
     ConsulSteps: [
       ...stepsAfterMove(deps, move),
       ...(mayBeConsul ? [stepsOfLostPrimary(deps, from, to)] : []),
     ],
   };
+}
+
+/** Without a mesh, a move makes no certificate, and no clock counts. */
+async function surveyWithClocks(
+  deps: PlanDeps,
+  asked: { readonly WithDigest?: boolean },
+  signal: AbortSignal,
+) {
+  const beganMs = deps.clock.monotonic();
+  const found = await survey(deps, asked, signal);
+  const withMesh = [...found.answers.values()].filter(({ Mesh }) => Mesh);
+  return { found, clocks: clockReadings(deps.clock, beganMs, withMesh) };
 }
 
 function foreignText(name: string): string {

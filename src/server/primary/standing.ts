@@ -143,5 +143,6 @@ export function ownStanding(deps: StandingDeps): Standing {
     CopiesTokens: role.replicatesTokens,
     Token: token === null || token.Local ? '' : token.AccessorID,
     Trouble: '',
+    NowMs: Math.max(0, Math.floor(deps.clock.now())),
   };
 }

@@ -6,7 +6,26 @@
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { RotationPlan } from '../../model/federation/rotation.ts';
 import { OPERATOR_FEDERATION_STATUS } from '../../rpc/methods/federation-status.ts';
+import { type ClockObstacles, clockObstacles, clockReadings } from '../primary/clock-obstacles.ts';
+import { askStanding } from '../primary/standing.ts';
 import type { SecretsDeps } from './keeping.ts';
+
+/**
+ * For a new root of the mesh, which this leader would date. `names` are the datacenters that have
+ * just answered; one that fails to do so now is waited for by the rotation itself.
+ */
+export async function rootObstacles(
+  deps: Pick<SecretsDeps, 'rpc' | 'clock' | 'datacenter'>,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<ClockObstacles> {
+  const beganMs = deps.clock.monotonic();
+  const asked = await Promise.allSettled(
+    names.map((Datacenter) => askStanding(deps, { Datacenter }, signal)),
+  );
+  const standings = asked.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  return clockObstacles(clockReadings(deps.clock, beganMs, standings), deps.datacenter);
+}
 
 /**
  * Turns what the federation's status says about disks and clocks into refusals and warnings of the
