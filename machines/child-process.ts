@@ -9,12 +9,17 @@
  */
 
 import { fromCallback, setup } from 'xstate';
+import { doubledPauseMs } from '../src/base/time.ts';
 import type { ProcessLook } from '../src/world/child-processes.ts';
 
 const LOOK_MS = 500;
-/** The pause before a replacement; the longer one if the last process never came to answer. */
-const PAUSE_MS = 100;
+/** The pause before a replacement doubles with each loss in a row. */
+const PAUSE_FIRST_MS = 100;
+const PAUSE_MS_MAX = 10_000;
+/** The shortest pause if the last process never came to answer. */
 const FAILED_START_PAUSE_MS = 1_000;
+/** A process that has run for so long ends the row of losses. */
+const STEADY_MS = 30_000;
 /** A process that has not answered after a minute of looks will not start. */
 const START_LOOKS_MAX = 120;
 /** CPU time that a process may use without answering. With more, it is in an endless loop. */
@@ -52,6 +57,8 @@ interface Context extends ChildProcessInput {
   readonly hasAnswered: boolean;
   /** Whether a message waits for the next process. */
   readonly isNeeded: boolean;
+  /** The processes that were lost since the last one that ran steadily. */
+  readonly losses: number;
   /** Why the last process was replaced, as the end of a sentence about it. */
   readonly reason: string;
 }
@@ -128,7 +135,12 @@ const childProcess = setup({
     pingInterval: ({ context }) => context.pingMs,
     stopLimit: ({ context }) => context.stopLimitMs,
     lookInterval: LOOK_MS,
-    pause: ({ context }) => (context.hasAnswered ? PAUSE_MS : FAILED_START_PAUSE_MS),
+    steady: STEADY_MS,
+    pause: ({ context }) =>
+      Math.max(
+        doubledPauseMs(context.losses, PAUSE_FIRST_MS, PAUSE_MS_MAX),
+        context.hasAnswered ? 0 : FAILED_START_PAUSE_MS,
+      ),
   },
 });
 
@@ -147,6 +159,8 @@ const noteLook = childProcess.assign(({ context, event }) =>
   event.type === 'process.seen' ? { silence: withLook(context.silence, event.look) } : {},
 );
 const noteNeed = childProcess.assign({ isNeeded: true });
+const countLoss = childProcess.assign(({ context }) => ({ losses: context.losses + 1 }));
+const forgetLosses = childProcess.assign({ losses: 0 });
 const noteFrozen = childProcess.assign((step) => ({ reason: frozenReason(step) ?? '' }));
 const noteEnd = childProcess.assign(({ event }) =>
   event.type === 'process.ended' ? { reason: event.reason } : {},
@@ -167,6 +181,7 @@ export const childProcessMachine = childProcess.createMachine({
     unusedPings: 0,
     hasAnswered: false,
     isNeeded: false,
+    losses: 0,
     reason: '',
   }),
   invoke: { src: 'upkeep' },
@@ -192,6 +207,7 @@ export const childProcessMachine = childProcess.createMachine({
     running: {
       description: 'The process runs its actors, and is pinged every second.',
       initial: 'answering',
+      after: { steady: { actions: forgetLosses } },
       on: {
         shutdown: 'stopping',
         'process.answered': [
@@ -236,8 +252,10 @@ export const childProcessMachine = childProcess.createMachine({
       after: { 0: 'replaced' },
     },
     replaced: {
-      description: 'The process and its programs are gone, and a new one follows after a pause.',
+      description:
+        'The process and its programs are gone, and a new one follows after a pause that grows with each loss.',
       entry: [
+        countLoss,
         { type: 'reportLoss', params: reasonIn },
         { type: 'discard', params: reasonIn },
       ],

@@ -33,7 +33,7 @@ const contexts: Readonly<Record<string, readonly string[]>> = {
   'charter-watch': ['leading'],
   check: ['reported.status', 'failing'],
   checks: ['checks'],
-  'child-process': ['reason'],
+  'child-process': ['losses', 'reason'],
   'connect-ca': ['lastIndex', ...RETRIES],
   connection: ['protocol', 'reason'],
   'directory-upkeep': ['hasLeader', 'failures.*'],

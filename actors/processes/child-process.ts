@@ -98,7 +98,7 @@ class ProcessKeeper {
       carry: (letter, timeoutMs) => this.#carry(letter, timeoutMs),
     });
     // This node was restarted. Its process has ended with it, and the users still need one.
-    if (this.#generation > 0) this.#tellUsers();
+    if (this.#generation > 0) this.#tellUsers('was stopped with its supervisor');
     return () => {
       disconnect();
       this.#node = undefined;
@@ -139,7 +139,7 @@ class ProcessKeeper {
   reportLoss(reason: string): void {
     this.#deps.metrics.count('child_process.lost', { kind: this.#kind });
     this.losses.note(reason);
-    this.#tellUsers();
+    this.#tellUsers(reason);
     const child = this.#connection?.pid;
     this.#log.error('a child process is replaced', { child, reason: `it ${reason}` });
   }
@@ -183,8 +183,8 @@ class ProcessKeeper {
     else this.#log.warn('dead letter', { message: letter.message.type, reason: 'queue full' });
   }
 
-  #tellUsers(): void {
-    CHILD_KINDS[this.#kind].lost(this.#deps.bus.postFor('child-process'));
+  #tellUsers(reason: string): void {
+    CHILD_KINDS[this.#kind].lost(this.#deps.bus.postFor('child-process'), reason);
   }
 
   #tell(event: ChildProcessEvent): void {

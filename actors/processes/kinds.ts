@@ -53,7 +53,7 @@ interface ChildKind extends Omit<ChildProcessInput, 'pingMs'> {
   readonly actors: readonly ActorName[];
   readonly heapBytesMax: number;
   /** Tells the agent's actors that the process has ended. */
-  lost(post: Post<'child-process'>): void;
+  lost(post: Post<'child-process'>, reason: string): void;
 }
 
 export const CHILD_KINDS = {
@@ -65,7 +65,7 @@ export const CHILD_KINDS = {
     unusedPingsMax: 300,
     stopLimitMs: 1_000,
     // Its only users wait for answers, and get refusals.
-    lost: (_: Post<'child-process'>) => {},
+    lost: (_post: Post<'child-process'>, _reason: string) => {},
   },
   sidecars: {
     actors: ['sidecar-runner'],
@@ -74,7 +74,8 @@ export const CHILD_KINDS = {
     // A sidecar always has a blocking query open, so only a process without sidecars is unused.
     unusedPingsMax: 300,
     stopLimitMs: 1_000,
-    lost: (post: Post<'child-process'>) => post.send('own-sidecars', { type: 'process.lost' }),
+    lost: (post: Post<'child-process'>, reason: string) =>
+      post.send('own-sidecars', { type: 'process.lost', reason }),
   },
   gateway: {
     actors: ['gateway-runner'],
@@ -83,7 +84,8 @@ export const CHILD_KINDS = {
     unusedPingsMax: null,
     // Its connections have a second, and the rest are reset after that.
     stopLimitMs: 3_000,
-    lost: (post: Post<'child-process'>) => post.send('own-gateway', { type: 'process.lost' }),
+    lost: (post: Post<'child-process'>, reason: string) =>
+      post.send('own-gateway', { type: 'process.lost', reason }),
   },
 } as const satisfies Readonly<Record<string, ChildKind>>;
 

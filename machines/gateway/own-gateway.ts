@@ -8,9 +8,12 @@ import { fromCallback, setup } from 'xstate';
 import type { Message } from '../messages.ts';
 import type { GatewaySettings } from '../routes/own-gateway.ts';
 
+/** The gateway counts as failed when so many processes in a row were lost before it listened. */
+const LOSSES_MAX = 3;
+
 /** What `start` waits for. */
 export type GatewayState =
-  | { readonly kind: 'closed' | 'listening' }
+  | { readonly kind: 'closed' | 'opening' | 'listening' }
   | { readonly kind: 'failed'; readonly reason: string };
 
 export type OwnGatewayEvent =
@@ -20,8 +23,13 @@ export type OwnGatewayEvent =
   | { readonly type: 'store.changed' }
   | { readonly type: 'shutdown' };
 
-interface Context {
+interface Order {
   readonly settings: GatewaySettings | null;
+}
+
+interface Context extends Order {
+  /** The processes that were lost since the gateway last listened. */
+  readonly losses: number;
 }
 
 const s = setup({
@@ -33,7 +41,7 @@ const s = setup({
   actions: {
     prepare: () => {},
     /** Sends `gateway.wanted` with the present trust. */
-    tell: (_, _params: Context & { readonly when: 'always' | 'if changed' }) => {},
+    tell: (_, _params: Order & { readonly when: 'always' | 'if changed' }) => {},
     stop: () => {},
     publish: (_, _params: GatewayState) => {},
     /** Makes the request with the gateway's token, and answers. */
@@ -41,13 +49,17 @@ const s = setup({
     cancel: (_, _params: Message<'gateway.cancel'>) => {},
     cancelAll: () => {},
     /** Answers when the verdict is on the disk, and after the process was told the new trust. */
-    storeVerdict: (_, _params: Context & Message<'verdict.store'>) => {},
+    storeVerdict: (_, _params: Order & Message<'verdict.store'>) => {},
   },
+  guards: { isLostTooOften: ({ context }) => context.losses + 1 >= LOSSES_MAX },
 });
 
 const keepSettings = s.assign(({ event }) =>
   event.type === 'gateway.open' ? { settings: event.settings } : {},
 );
+
+const countLoss = s.assign(({ context }) => ({ losses: context.losses + 1 }));
+const forgetLosses = s.assign({ losses: 0 });
 
 const tell = (when: 'always' | 'if changed') =>
   ({
@@ -60,7 +72,7 @@ export const ownGatewayMachine = s.createMachine({
   description:
     'Has a child process run the gateway of this node, and gives it certificates and answers.',
   options: { maxIterations: 1000 },
-  context: { settings: null },
+  context: { settings: null, losses: 0 },
   initial: 'held',
   on: {
     'gateway.ask': { actions: { type: 'serve', params: ({ event }) => event } },
@@ -84,7 +96,24 @@ export const ownGatewayMachine = s.createMachine({
         'store.changed': { actions: tell('if changed') },
         'certificates.changed': { actions: tell('if changed') },
         'node.stored': { actions: tell('if changed') },
-        'process.lost': { target: '.opening', actions: ['cancelAll', tell('always')] },
+        'process.lost': [
+          {
+            guard: 'isLostTooOften',
+            target: '.failed',
+            actions: [
+              'cancelAll',
+              tell('always'),
+              {
+                type: 'publish',
+                params: ({ event }) => ({
+                  kind: 'failed',
+                  reason: `its process was lost ${LOSSES_MAX} times in a row. The last one ${event.reason}`,
+                }),
+              },
+            ],
+          },
+          { target: '.opening', actions: [countLoss, 'cancelAll', tell('always')] },
+        ],
         'gateway.listens': '.listening',
         'gateway.failed': {
           target: '.failed',
@@ -98,13 +127,16 @@ export const ownGatewayMachine = s.createMachine({
       states: {
         opening: {
           description: 'The process has not reported yet that the gateway listens.',
-          entry: { type: 'publish', params: { kind: 'closed' } },
+          entry: { type: 'publish', params: { kind: 'opening' } },
         },
         listening: {
           description: 'The gateway accepts connections.',
-          entry: { type: 'publish', params: { kind: 'listening' } },
+          entry: [forgetLosses, { type: 'publish', params: { kind: 'listening' } }],
         },
-        failed: { description: 'The gateway has given up, and its process starts it again.' },
+        failed: {
+          description:
+            'The gateway has given up, or its process is lost again and again; both are started again.',
+        },
       },
     },
     stopped: {

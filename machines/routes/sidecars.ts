@@ -34,8 +34,8 @@ export interface SidecarMessages {
     readonly reply: Reply<HttpAnswer>;
   };
   'sidecar.cancel': { readonly call: number };
-  /** A child process has ended, with all its actors. */
-  'process.lost': Record<never, never>;
+  /** A child process has ended, with all its actors. `reason` ends a sentence about it. */
+  'process.lost': { readonly reason: string };
 }
 
 const TO_AGENT = { from: 'sidecar-runner', to: 'own-sidecars' } as const;

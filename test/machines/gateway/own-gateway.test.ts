@@ -5,6 +5,7 @@ import { gatewayRunnerMachine } from '../../../machines/gateway/gateway-runner.t
 import { ownGatewayMachine } from '../../../machines/gateway/own-gateway.ts';
 import { did } from '../../support/invariants.ts';
 import { modelTest } from '../../support/model-test.ts';
+import { createStepper } from '../../support/step.ts';
 
 const plain = (...types: string[]) => types.map((type) => ({ type }));
 const CHANGES = ['store.changed', 'certificates.changed', 'node.stored', 'process.lost'];
@@ -16,6 +17,7 @@ test('a gateway that is wanted hears of every change, and one that is held does 
       ...plain(...CHANGES, 'gateway.listens', 'gateway.failed', 'shutdown'),
       ...plain('gateway.ask', 'gateway.cancel', 'verdict.store'),
     ],
+    key: ({ losses }) => losses,
     invariant: (step) => {
       const { before, event, snapshot } = step;
       const isNews = before.matches('held') || CHANGES.includes(event.type);
@@ -26,6 +28,20 @@ test('a gateway that is wanted hears of every change, and one that is held does 
       }
     },
   });
+});
+
+test('a gateway has failed after three lost processes in a row, and not after scattered ones', () => {
+  const stateAfter = (...types: string[]) => {
+    const stepper = createStepper(ownGatewayMachine);
+    let { snapshot } = stepper.start(undefined);
+    for (const event of plain('gateway.open', ...types))
+      ({ snapshot } = stepper.next(snapshot, event));
+    return snapshot.value.wanted;
+  };
+  const lost = 'process.lost';
+  expect(stateAfter(lost, lost)).toBe('opening');
+  expect(stateAfter(lost, lost, lost)).toBe('failed');
+  expect(stateAfter(lost, lost, 'gateway.listens', lost, lost)).toBe('opening');
 });
 
 test('the runner keeps every order, and ends only after its gateway', () => {

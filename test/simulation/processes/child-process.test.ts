@@ -67,6 +67,28 @@ test('a process that fails again and again is a warning, until that has stopped'
   expect(causes()).toEqual([]);
 });
 
+test('the pause before a replacement grows with each loss, until a process has run for long', async () => {
+  const { actor, clock, started } = gatewayNode();
+  const answer = () => actor.send({ type: 'process.answered', memoryBytes: 1, isUnused: false });
+  const pauseAfterLoss = async () => {
+    await settle();
+    const before = started.length;
+    answer();
+    started.at(-1)?.ended('was ended by SIGSEGV');
+    let waitedMs = 0;
+    for (; started.length === before; waitedMs += 100) await clock.advance(100).then(settle);
+    return waitedMs;
+  };
+  const pauses: number[] = [];
+  while (pauses.length < 9) pauses.push(await pauseAfterLoss());
+  expect(pauses).toEqual([100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000]);
+  for (let seconds = 0; seconds < 31; seconds += 1) {
+    answer();
+    await clock.advance(1_000);
+  }
+  expect(await pauseAfterLoss()).toBe(100);
+});
+
 test('when the node itself is restarted, its users get a new process', async () => {
   const { actor, run, started } = gatewayNode();
   await settle();
