@@ -31,6 +31,8 @@ type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf' | 'tokenOf'>;
 
 /** After this wait, a request gets the rights that the store has by then. */
 const CATCH_UP_MS = 7_000;
+/** The gateway of `start` waits for this, and the start for the gateway. */
+const CATCH_UP_LOOK_MS = 4;
 
 /** What a server knows of tokens without asking another one; `null` without ACLs. */
 export function storedAcls({ plan, role, world, log, managed }: Foundation, store: StoreSource) {
@@ -116,7 +118,7 @@ function onceCaughtUp(
   resolve: Guard['resolve'],
 ): Guard['resolve'] {
   const isCaughtUp = caughtUpSinceStart(consensus, views, clock);
-  const caughtUp = sharedWait(clock, isCaughtUp, CATCH_UP_MS);
+  const caughtUp = sharedWait(clock, isCaughtUp, CATCH_UP_MS, CATCH_UP_LOOK_MS);
   const later = (secret: string): Promise<Authorizer> => caughtUp().then(() => resolve(secret));
   return (secret) => (isCaughtUp() ? resolve(secret) : later(secret));
 }

@@ -2,6 +2,7 @@
 
 import { TOMBSTONE_TIMES } from '../../machines/leader/tombstone-gc.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { hasGateway } from '../../src/federation/joining/node-folder.ts';
 import { isExpelled } from '../../src/federation/members/expelling.ts';
 import { memberIn } from '../../src/federation/members/records.ts';
 import {
@@ -19,6 +20,7 @@ import { checksOf, listNodes, nodeByName, sessions } from '../../src/state/store
 import { serviceOn } from '../../src/state/store/read/on-node.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import { NEW_LEADER_EVENT } from '../../src/wire/gossip/consul-event.ts';
+import { pauseUnless } from '../../src/world/pause.ts';
 import { barrierOf } from '../agent/acls.ts';
 import type { LeaderBarrier } from '../leader/initial-acls.ts';
 import { createLeaderDutiesActor } from '../leader/leader-duties.ts';
@@ -29,6 +31,7 @@ import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 
 const FIRE_TIMEOUT_MS = 5000;
+const GATEWAY_LOOK_MS = 5;
 
 /** `duties` run only while this server leads. They start in this order. */
 export function leaderSpec(
@@ -36,7 +39,7 @@ export function leaderSpec(
   raft: ConsensusParts & LeaderBarrier,
   duties: () => readonly ChildSpec[],
 ): ChildSpec {
-  const { plan, bus, log, own } = base;
+  const { plan, bus, log, own, views, world, managed } = base;
   const logic = createLeaderDutiesActor({
     post: bus.postFor('leader-duties'),
     bus,
@@ -44,11 +47,17 @@ export function leaderSpec(
     node: plan.node.name,
     consensus: barrierOf(base, { ...raft, consensus: raft }),
     readinessChanged: own('readyForConsistentReads'),
+    gatewayOpened: async (signal) => {
+      while (views.gateway.kind === 'opening' && !signal.aborted) {
+        await pauseUnless(signal, world.clock, GATEWAY_LOOK_MS);
+      }
+    },
     sessionTimers: raft.sessionTimers,
     sessions: () => sessions(raft.store.view()).result,
     duties,
   });
-  return child('leader-duties', logic);
+  const input = { hasGateway: managed !== undefined && hasGateway(managed.record) };
+  return child('leader-duties', logic, { input });
 }
 
 /** The duties that keep the catalog in line with the members, and remove old tombstones. */

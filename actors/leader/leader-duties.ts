@@ -38,6 +38,8 @@ export interface LeaderDutiesDeps {
   readonly node: string;
   readonly consensus: Pick<Consensus, 'barrier'>;
   readonly readinessChanged: (ready: boolean) => void;
+  /** Absent on a server without a gateway of its own. */
+  readonly gatewayOpened?: ((signal: AbortSignal) => Promise<void>) | undefined;
   readonly sessionTimers: Pick<SessionTimers, 'startAll' | 'stopAll'>;
   readonly sessions: () => readonly Session[];
   /** Those of the datacenter's present role, in order of start; stopped in reverse. */
@@ -60,6 +62,7 @@ export function createLeaderDutiesActor(deps: LeaderDutiesDeps) {
   return leaderDutiesMachine.provide({
     actors: {
       barrier: fromPromise(() => consensus.barrier()),
+      gatewayOpened: fromPromise(async ({ signal }) => deps.gatewayOpened?.(signal)),
       supervisor: withInput(createSupervisorActor({ log, bus }), () => dutiesPlan(deps.duties())),
     },
     actions: {

@@ -18,13 +18,27 @@ const BARRIER_PAUSE_MS = 1000;
 /** Pause before the duties are started again after their supervisor has given up. */
 export const DUTIES_PAUSE_MS = 10_000;
 
+/** The longest that the duties wait for this node's own gateway. */
+const GATEWAY_MS_MAX = 200;
+
+interface LeaderDutiesInput {
+  /** Whether `start` runs a gateway beside this server. */
+  readonly hasGateway: boolean;
+}
+
 export type LeaderDutiesEvent = Message<'leadership.gained' | 'leadership.lost' | 'primary.moved'>;
 
 const s = setup({
-  types: { events: {} as LeaderDutiesEvent },
+  types: {
+    context: {} as LeaderDutiesInput,
+    events: {} as LeaderDutiesEvent,
+    input: {} as LeaderDutiesInput | undefined,
+  },
   actors: {
     /** Resolves when everything committed before is applied here. */
     barrier: fromPromise<void>(async () => {}),
+    /** Resolves as soon as the gateway is not about to listen. */
+    gatewayOpened: fromPromise<void>(async () => {}),
     /** Supervises the duties of the datacenter's present role. Fails when it gives up. */
     supervisor: fromCallback(() => {}) as AnyActorLogic,
   },
@@ -39,13 +53,19 @@ const s = setup({
     announceBarrierFailure: (_, _params: { readonly error: unknown }) => {},
     announceGivenUp: (_, _params: { readonly error: unknown }) => {},
   },
-  delays: { barrierPause: BARRIER_PAUSE_MS, dutiesPause: DUTIES_PAUSE_MS },
+  guards: { lacksGateway: ({ context }) => !context.hasGateway },
+  delays: {
+    barrierPause: BARRIER_PAUSE_MS,
+    dutiesPause: DUTIES_PAUSE_MS,
+    gatewayLimit: GATEWAY_MS_MAX,
+  },
 });
 
 export const leaderDutiesMachine = s.createMachine({
   id: 'leader-duties',
   description: 'Runs the work that a server does only while it is the leader of its datacenter.',
   options: { maxIterations: 1000 },
+  context: ({ input }) => ({ hasGateway: input?.hasGateway ?? false }),
   // Reads and session timers still run if an earlier actor failed while leading.
   entry: 'stopServing',
   initial: 'following',
@@ -82,8 +102,15 @@ export const leaderDutiesMachine = s.createMachine({
       entry: ['startServing', 'announceLeader'],
       exit: ['stopServing', 'announceLoss'],
       on: { 'primary.moved': '.changing' },
-      initial: 'working',
+      initial: 'awaitingGateway',
       states: {
+        awaitingGateway: {
+          description:
+            'After a restart the gateway of this node opens first, because many duties call through it.',
+          always: { guard: 'lacksGateway', target: 'working' },
+          invoke: { src: 'gatewayOpened', onDone: 'working' },
+          after: { gatewayLimit: 'working' },
+        },
         changing: {
           description:
             'The primary has moved, so the duties are stopped until the store is current.',

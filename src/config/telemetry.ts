@@ -8,9 +8,8 @@ import type { Settings } from './settings.ts';
 
 export function telemetryOf(settings: Settings, hostname: string, issues: ConfigIssue[]) {
   const prefix = settings.get('telemetry.metrics_prefix');
-  const named: { readonly hostname?: string } = settings.get('telemetry.disable_hostname')
-    ? {}
-    : { hostname };
+  const isNamed = hostname !== '' && !settings.get('telemetry.disable_hostname');
+  const named: { readonly hostname?: string } = isNamed ? { hostname } : {};
   const target = (
     key: 'statsd_address' | 'statsite_address' | 'dogstatsd_addr',
     protocol: 'udp' | 'tcp',

@@ -9,6 +9,7 @@ export function sharedWait(
   clock: Clock,
   holds: () => boolean,
   limitMs: number,
+  pollMs = POLL_MS,
 ): () => Promise<boolean> {
   /** The time at which each caller gives up, in the order of these times. */
   const waiting = new Map<(isMet: boolean) => void, number>();
@@ -19,11 +20,11 @@ export function sharedWait(
       waiting.delete(resolve);
       resolve(isMet);
     }
-    if (waiting.size > 0) clock.setTimeout(look, POLL_MS);
+    if (waiting.size > 0) clock.setTimeout(look, pollMs);
   };
   return () =>
     new Promise((resolve) => {
-      if (waiting.size === 0) clock.setTimeout(look, POLL_MS);
+      if (waiting.size === 0) clock.setTimeout(look, pollMs);
       waiting.set(resolve, clock.monotonic() + limitMs);
     });
 }

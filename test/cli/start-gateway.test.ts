@@ -165,6 +165,9 @@ describe('a node of a federation', () => {
         wan: { Address: FOREIGN, Port: 443 },
       },
     });
+    expect(await read('metrics')).toMatchObject({
+      Gauges: expect.arrayContaining([expect.objectContaining({ Name: 'consul.here.raft.peers' })]),
+    });
     expect(await stop()).toBe(0);
 
     const printed = start('-print-config');
@@ -181,7 +184,7 @@ describe('a node of a federation', () => {
     const second = start(file);
     const write = () => fetch(`http://${OWN}:8500/v1/kv/a`, { method: 'PUT', headers });
     await expect.poll(async () => (await write()).status).toBe(200);
-    // Readiness is looked at every 50 ms.
+    // Readiness is looked at every 50 ms at the latest.
     await new Promise((resolve) => setTimeout(resolve, 120));
     const early = second.fieldsOf('ready')();
     letListen();

@@ -24,17 +24,19 @@ import { DEFAULT_DATA_DIR } from '../connection.ts';
 import { mendOrRefuse } from '../federated/damage.ts';
 import { raftRefusal } from '../federated/damage-remedy.ts';
 import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
+import type { StartOrder } from '../federated/prepare.ts';
 import { restoreIfAsked } from '../federated/restore.ts';
 import { startFederated } from '../federated/start.ts';
 import { otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
+import { withKeptLock } from '../kept-lock.ts';
 import { reportReadyStatus } from '../readiness.ts';
 import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 
 const DEFAULT_ADDRESS = '127.0.0.1';
 /** Interval at which it checks for a leader, and the number of checks before it logs a warning. */
-const LOOK_MS = 20;
-const LOOKS_BEFORE_WARNING = 250;
+const LOOK_MS = 5;
+const LOOKS_BEFORE_WARNING = 1_000;
 
 export const START_FLAGS: readonly FlagSpec[] = [
   {
@@ -78,7 +80,6 @@ export const START_FLAGS: readonly FlagSpec[] = [
 ];
 
 export function startCommand(surroundings: StartSurroundings): Command {
-  const { world, hostname, program } = surroundings;
   return {
     path: ['start'],
     synopsis:
@@ -111,39 +112,52 @@ start" with the same data directory starts it again.`,
     flags: START_FLAGS,
     async run(flags, terminal) {
       const folder = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
-      await mendOrRefuse(surroundings, { flags, terminal, folder });
-      const recorder = await restoreIfAsked(surroundings, { flags, terminal, folder });
-      const around = { ...surroundings, recorder };
-      if (await isFederated(flags, world.disk, folder)) {
-        return startFederated(around, { flags, terminal, folder, logging: logFlags(flags) });
-      }
-      const loaded = await loadPlan(requestOf(flags, surroundings.output), world, hostname);
-      if (!loaded.ok) {
-        const isFolder = loaded.issues.some(({ key }) => key === 'data_dir');
-        throw new CommandError(isFolder ? `${loaded.text}\n${otherFolder(program)}` : loaded.text);
-      }
-      const { plan } = loaded;
-      const log = openLogOf(surroundings, plan);
-      const beganMs = world.clock.monotonic();
-      const continues = await hasData(folder, world);
-      const greet = (agent: RunningAgent): void => {
-        const readyMs = Math.round(world.clock.monotonic() - beganMs);
-        const facts = { program, plan, folder, continues, readyMs, agent };
-        if (plan.log.json ?? surroundings.output === 'pipe') log.info('ready', readyFields(facts));
-        else terminal.out(welcome(facts));
-        if (surroundings.systemdWaits) void reportReadyStatus(world, log);
-      };
-      const started = (agent: RunningAgent): void =>
-        void untilReady(agent, { plan, log, world }).then((ready) => ready && greet(agent));
-      try {
-        const inspectAt = inspectAddress(flags, 'agent');
-        return await runAgent(around, { plan, material: loaded.tls, log, inspectAt, started });
-      } catch (error) {
-        const damage = await raftRefusal(surroundings, { flags, terminal, folder }, error);
-        throw damage ?? new CommandError(refusalText(error, { program, folder }), { cause: error });
-      }
+      const order = { flags, terminal, folder };
+      // A setup that fails removes the directory that it has made, which must be empty for that.
+      if (!(await hasData(folder, surroundings.world))) return start(surroundings, order);
+      // The thread for raft's files gets ready while the other files are checked.
+      surroundings.world.raftDisk?.();
+      return withKeptLock(surroundings.lockFolder, (lockFolder) =>
+        start({ ...surroundings, lockFolder }, order),
+      );
     },
   };
+}
+
+async function start(surroundings: StartSurroundings, order: StartOrder): Promise<number> {
+  const { world, hostname, program } = surroundings;
+  const { flags, terminal, folder } = order;
+  await mendOrRefuse(surroundings, order);
+  const recorder = await restoreIfAsked(surroundings, order);
+  const around = { ...surroundings, recorder };
+  if (await isFederated(flags, world.disk, folder)) {
+    return startFederated(around, { flags, terminal, folder, logging: logFlags(flags) });
+  }
+  const loaded = await loadPlan(requestOf(flags, surroundings.output), world, hostname);
+  if (!loaded.ok) {
+    const isFolder = loaded.issues.some(({ key }) => key === 'data_dir');
+    throw new CommandError(isFolder ? `${loaded.text}\n${otherFolder(program)}` : loaded.text);
+  }
+  const { plan } = loaded;
+  const log = openLogOf(surroundings, plan);
+  const beganMs = world.clock.monotonic();
+  const continues = await hasData(folder, world);
+  const greet = (agent: RunningAgent): void => {
+    const readyMs = Math.round(world.clock.monotonic() - beganMs);
+    const facts = { program, plan, folder, continues, readyMs, agent };
+    if (plan.log.json ?? surroundings.output === 'pipe') log.info('ready', readyFields(facts));
+    else terminal.out(welcome(facts));
+    if (surroundings.systemdWaits) void reportReadyStatus(world, log);
+  };
+  const started = (agent: RunningAgent): void =>
+    void untilReady(agent, { plan, log, world }).then((ready) => ready && greet(agent));
+  try {
+    const inspectAt = inspectAddress(flags, 'agent');
+    return await runAgent(around, { plan, material: loaded.tls, log, inspectAt, started });
+  } catch (error) {
+    const damage = await raftRefusal(surroundings, order, error);
+    throw damage ?? new CommandError(refusalText(error, { program, folder }), { cause: error });
+  }
 }
 
 function requestOf(flags: Flags, output: StartSurroundings['output']): LoadRequest {

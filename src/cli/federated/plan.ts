@@ -15,6 +15,8 @@ export interface PlanSources {
   /** Settings that the configuration files may override. */
   readonly defaults: Fragment;
   readonly flags: Fragment;
+  /** Part of the names of gauges. A caller that runs no agent needs none. */
+  readonly hostname?: string;
 }
 
 /**
@@ -35,8 +37,7 @@ export async function loadNodePlan(
     others: sources.flags,
     pieces: [],
   } as const;
-  // The host's name is not needed: the settings name the node.
-  const loaded = await loadPlan(request, world, '');
+  const loaded = await loadPlan(request, world, sources.hostname ?? '');
   if (!loaded.ok) return loaded;
   const changed = FIXED_KEYS.filter(
     (key) => own.has(key) && loaded.settings.get(key) !== own.get(key),

@@ -14,9 +14,9 @@ import type { Log, LogFields } from '../../world/log/log.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
-const LOOK_MS = 50;
-/** A look at the gateway only reads two views. */
-const GATEWAY_LOOK_MS = 10;
+/** The pause between two looks is this share of the time that has been waited, within two limits. */
+const LOOK_SHARE = 1 / 50;
+const [LOOK_MS_MIN, LOOK_MS_MAX] = [2, 50];
 const WARNING_AFTER_MS = 15 * SECOND_MS;
 const TOKEN_REMEDY =
   'It has no token: set "token" in its definition, or acl.tokens.config_file_service_registration';
@@ -67,18 +67,20 @@ export function untilGatewayListens(waiting: Waiting): Promise<void> {
     if (gateway.kind === 'failed') throw new Error(gateway.reason);
     return gateway.kind === 'listening' && agent.context.local.view().services.has(GATEWAY_SERVICE);
   };
-  return until(waiting, isOpen, 'the gateway does not listen', GATEWAY_LOOK_MS);
+  return until(waiting, isOpen, 'the gateway does not listen');
 }
 
 async function until(
   { clock, log, signal }: Waiting,
   holds: () => Promise<boolean>,
   cause: string,
-  lookMs = LOOK_MS,
 ) {
+  const beganMs = clock.monotonic();
+  const pauseMs = (): number =>
+    Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, (clock.monotonic() - beganMs) * LOOK_SHARE));
   const warning = clock.setTimeout(() => log.warn('not ready yet', { cause }), WARNING_AFTER_MS);
   try {
-    while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, lookMs);
+    while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, pauseMs());
   } finally {
     clock.clearTimeout(warning);
   }

@@ -84,6 +84,7 @@ async function run(
     paths: flags.list('config-file'),
     defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
     flags: withDns(order.logging, flags),
+    hostname: surroundings.hostname,
   };
   const loaded = await loadNodePlan(settings, sources, world);
   if (!loaded.ok) throw new CommandError(planRefusal(loaded, world.network.interfaces()));
@@ -103,7 +104,10 @@ async function run(
   }
   // Warnings that the node's own settings cause are dropped: the operator can act only on those
   // about files.
-  const ofOwn = (await loadNodePlan(settings, { ...sources, paths: [] }, world)).warnings;
+  const { warnings: ofOwn } =
+    sources.paths.length === 0
+      ? loaded
+      : await loadNodePlan(settings, { ...sources, paths: [] }, world);
   for (const warning of loaded.warnings) if (!ofOwn.includes(warning)) log.warn(warning);
   const reload = async (): Promise<ReadAgain> => {
     const load = () => loadNodePlan(settings, sources, worldForReloads(world));

@@ -19,6 +19,8 @@ const SILENCE_MAX_MS = (WAIT_S + WAIT_S / 16 + 10) * 1000;
  */
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 1_000;
+/** The first pause of a watch that has had no answer yet: its agent is probably just starting. */
+const RETRY_AT_START_MS = 15;
 
 /** The other connections stay free for watches, registrations and the check of intentions. */
 const LOOKUPS_MAX = CONNECTIONS_MAX / 2;
@@ -97,7 +99,9 @@ export class AgentHttp {
     const { signal } = stopping;
     let latest: string | undefined;
     void followQuery<Mark>(this.#clock, signal, {
-      retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
+      get retryMs() {
+        return [latest === undefined ? RETRY_AT_START_MS : RETRY_FIRST_MS, RETRY_MAX_MS] as const;
+      },
       ask: async (mark, failures) => {
         // After a failure the agent may be another one, with other indexes.
         const after = failures > 0 ? 0 : mark;

@@ -14,6 +14,7 @@ const failed = {
 const moved = { type: 'primary.moved', primary: 'west' };
 const changed = { type: 'xstate.done.actor.0.leader-duties.leading.changing' };
 const notChanged = { ...failed, type: 'xstate.error.actor.0.leader-duties.leading.changing' };
+const opened = { type: 'xstate.done.actor.0.leader-duties.leading.awaitingGateway' };
 const gaveUp = { type: 'xstate.error.actor.duties', error: new Error('supervisor gave up') };
 const waited = (delay: string, state: string) => ({
   type: `xstate.after.${delay}.leader-duties.${state}`,
@@ -33,7 +34,10 @@ function run(events: readonly EventObject[]) {
 
 test('every state and transition is reachable', () => {
   modelTest(leaderDutiesMachine, {
+    inputs: [{ hasGateway: false }, { hasGateway: true }],
+    key: ({ hasGateway }) => hasGateway,
     events: (snapshot: AnyMachineSnapshot) => [
+      ...(snapshot.matches({ leading: 'awaitingGateway' }) ? [opened] : []),
       gained,
       lost,
       moved,
