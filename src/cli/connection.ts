@@ -7,6 +7,7 @@
 import { diagnosisToken } from '../acl/diagnosis.ts';
 import { textOf } from '../base/errors/text.ts';
 import { parseGoBool } from '../base/go/bool.ts';
+import { textOfFile } from '../base/text/file.ts';
 import type { Flags } from '../config/flag-syntax.ts';
 import { NODE_FILES } from '../federation/joining/node-files.ts';
 import { codeOf } from '../world/errors.ts';
@@ -209,7 +210,10 @@ async function namedToken({ flags, terminal, disk }: Invocation): Promise<string
 
 export async function readText(disk: Disk, path: string | undefined): Promise<string | undefined> {
   if (path === undefined || path === '') return undefined;
-  return Buffer.from(await disk.readFile(path)).toString('utf8');
+  const bytes = await disk.readFile(path);
+  // PowerShell saves a token as UTF-16.
+  const read = textOfFile(bytes);
+  return read.ok ? read.text : Buffer.from(bytes).toString('utf8');
 }
 
 /** Reads a boolean variable. An invalid value throws, so that a typing error cannot disable TLS. */

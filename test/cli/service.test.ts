@@ -57,6 +57,30 @@ test('no path can add a word or a setting to the unit', () => {
   expect(environmentText({ A: 'p"$w' })).toBe('A="p\\"\\$w"\n');
 });
 
+test('the node waits for the disk of its data, and not for a share of backups', () => {
+  const settings = { dataDir: '/srv/a b', isFederated: true, writable: ['/mnt/share/backups'] };
+  expect(unitText({ ...settings, command: ['/usr/bin/mobius'] }).split('\n')).toEqual(
+    expect.arrayContaining([
+      'RequiresMountsFor="/srv/a b"',
+      'ReadWritePaths="/srv/a b" -/mnt/share/backups',
+      'TimeoutStartSec=30min',
+    ]),
+  );
+});
+
+test.each([
+  Buffer.from('\uFEFFsecret\r\n'),
+  Buffer.from('\uFEFFsecret\r\n', 'utf16le'),
+  Buffer.from('\uFEFFsecret\r\n', 'utf16le').swap16(),
+])('a token is read from its file as Windows saves it (%#)', async (bytes) => {
+  const simulation = createSimulation({ seed: 1 });
+  const { disk } = simulation.host({ name: 'host', addresses: ['10.0.0.1'] }).world;
+  await simulation.settle(disk.writeFileAtomic('/token', bytes));
+  const flags = flagsOf('-token-file=/token', AGENT_FLAGS);
+  const found = connectionOf({ flags, terminal: createMemoryTerminal(), disk });
+  expect((await simulation.settle(found)).token).toBe('secret');
+});
+
 test('commands use the installed node, unless another is nearer or named, or it is uninstalled', async () => {
   const simulation = createSimulation({ seed: 1 });
   const { disk } = simulation.host({ name: 'host', addresses: ['10.0.0.1'] }).world;
@@ -103,6 +127,7 @@ const RUNNING = 'ActiveState=active\nSubState=running\nInvocationID=1';
 
 test.each([
   ['ready', [QUEUED, RUNNING, `${RUNNING}\nStatusText=ready`]],
+  ['ready', ['ActiveState=failed\nJob=7\nInvocationID=0', `${RUNNING}\nStatusText=ready`]],
   ['late', [RUNNING]],
   ['ended', [RUNNING, 'ActiveState=activating\nSubState=auto-restart\nInvocationID=1']],
   ['ended', [RUNNING, 'ActiveState=active\nInvocationID=2\nStatusText=ready']],

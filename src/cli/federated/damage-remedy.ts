@@ -6,6 +6,7 @@
  * restored from a backup. No command deletes anything.
  */
 
+import { resolve } from 'node:path';
 import { DamageError } from '../../../actors/raft/damage.ts';
 import {
   blank,
@@ -19,6 +20,7 @@ import type { NodeRecord } from '../../federation/joining/node-folder.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { causesOf } from '../first-steps.ts';
+import { readRemembered } from '../service/remembered.ts';
 import type { StartOrder } from './prepare.ts';
 
 export type Damage =
@@ -45,6 +47,8 @@ interface Situation {
   readonly hasBackups: boolean;
   /** The flags of this start that the next one needs too. */
   readonly kept: CommandFlags;
+  /** Who starts the node again when it ends: the unit of `service install`, another one, or nobody. */
+  readonly manager: 'installed' | 'other' | 'none';
 }
 
 /** The error for a start that has failed on a damaged file of raft; `undefined` for other failures. */
@@ -60,10 +64,12 @@ export async function raftRefusal(
 }
 
 export async function damageRefusal(
-  { world: { disk, clock }, program }: StartSurroundings,
+  surroundings: StartSurroundings,
   { flags, folder: given }: StartOrder,
   damage: Damage,
 ): Promise<CommandError> {
+  const { world, program } = surroundings;
+  const { disk, clock } = world;
   // The path is tidied for `mv`: a leading dash would be an option, and a trailing slash would put
   // the new name inside the directory.
   const folder = given.replace(/^-/, './-').replace(/(?<=.)\/+$/, '');
@@ -71,6 +77,7 @@ export async function damageRefusal(
   const time = new Date(clock.now()).toISOString().replace(/[-:]|\.\d+/g, '');
   const situation = {
     folder,
+    manager: await managerOf(surroundings, folder),
     record: damage.kind === 'unmanaged' ? undefined : damage.record,
     suffix: `.damaged-${time}`,
     hasBackups: backups.some((name) => name.endsWith('.snap')),
@@ -85,6 +92,28 @@ export async function damageRefusal(
     typeof step === 'string' ? step : `  ${commandLine(step, program)}`,
   );
   return new CommandError(lines.join('\n'));
+}
+
+async function managerOf({ world, systemdWaits }: StartSurroundings, folder: string) {
+  // If that file is damaged too, the remedy is that for any service manager.
+  const service = await readRemembered(world.disk).catch(() => undefined);
+  if (service?.isInstalled && service.dataDir === resolve(folder)) return 'installed' as const;
+  return systemdWaits || world.isSupervised ? ('other' as const) : ('none' as const);
+}
+
+/** A service manager tries again every second, and would start the node empty after the move. */
+function move({ manager, suffix }: Situation, path: string): readonly Step[] {
+  const stop = {
+    installed: [programCommand('systemctl', 'stop', 'mobius')],
+    other: ['First stop the service that runs this node, or it starts without its data.'],
+    none: [],
+  }[manager];
+  return [...stop, programCommand('mv', path, path + suffix)];
+}
+
+/** Run by root, `start` would write files that the user of the service cannot read. */
+function start({ manager }: Situation, flags: CommandFlags): ShellCommand {
+  return manager === 'installed' ? mobius('service install', flags) : mobius('start', flags);
 }
 
 function stepsFor(damage: Damage, situation: Situation): readonly Step[] {
@@ -120,7 +149,8 @@ function forUnknownNode(situation: Situation): readonly Step[] {
   ];
 }
 
-function invite({ folder, record, suffix, kept }: Situation): readonly Step[] {
+function invite(situation: Situation): readonly Step[] {
+  const { folder, record, kept } = situation;
   const role = record?.role ?? 'server';
   const datacenter = record?.datacenter ?? blank('DATACENTER');
   const file = `${record?.node ?? 'node'}.invitation`;
@@ -129,8 +159,8 @@ function invite({ folder, record, suffix, kept }: Situation): readonly Step[] {
     mobius('federation invite', { [role]: true, datacenter }, record?.node ?? blank('NODE')),
     'If that says that the node is running, repeat it in a minute: the others have not missed it yet.',
     `Save the invitation on this host as ${file}, and run here:`,
-    ...moveAway(folder, suffix),
-    mobius('start', { ...kept, join: `@${file}`, ...placeOf(record) }),
+    ...move(situation, folder),
+    start(situation, { ...kept, join: `@${file}`, ...placeOf(record) }),
     'Then register or expose the services of this host again.',
   ];
 }
@@ -138,10 +168,7 @@ function invite({ folder, record, suffix, kept }: Situation): readonly Step[] {
 /** A restore into a directory without `raft` keeps the node's names, addresses and registrations. */
 function restore(situation: Situation, lost: 'raft' | 'identity'): readonly Step[] {
   const { folder, record, suffix, hasBackups, kept } = situation;
-  const moves =
-    lost === 'raft'
-      ? [programCommand('mv', `${folder}/raft`, `${folder}/raft${suffix}`)]
-      : moveAway(folder, suffix);
+  const moves = move(situation, lost === 'raft' ? `${folder}/raft` : folder);
   const place = {
     node: record?.node ?? blank('NODE'),
     ...placeOf(record),
@@ -161,23 +188,19 @@ function restore(situation: Situation, lost: 'raft' | 'identity'): readonly Step
     return [
       'Restore its newest backup. What was written after that backup is lost:',
       ...moves,
-      mobius('start', { ...flags, restore: backups }),
+      start(situation, { ...flags, restore: backups }),
       ...last,
     ];
   }
   return [
     `${folder}/backups has no backup. Restore one from another place:`,
     ...moves,
-    mobius('start', { ...flags, restore: blank('BACKUP') }),
+    start(situation, { ...flags, restore: blank('BACKUP') }),
     ...last,
     ...(lost === 'raft'
       ? ['Without any backup, leave out -restore: the server starts empty.']
       : []),
   ];
-}
-
-function moveAway(folder: string, suffix: string): readonly Step[] {
-  return [programCommand('mv', folder, folder + suffix)];
 }
 
 function placeOf(record: NodeRecord | undefined): CommandFlags {

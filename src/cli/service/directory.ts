@@ -7,7 +7,12 @@
 import { resolve } from 'node:path';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { JoinRefusal } from '../../federation/joining/invitation.ts';
-import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import {
+  ManagedNode,
+  NodeFolder,
+  type NodeRecord,
+  writeNodeRecord,
+} from '../../federation/joining/node-folder.ts';
 import { restoreMarks } from '../../server/restoring/marks.ts';
 import type { Disk } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
@@ -21,6 +26,7 @@ import {
   type StartOrder,
 } from '../federated/prepare.ts';
 import { restoreIfAsked } from '../federated/restore.ts';
+import { storedByFlags } from './flags.ts';
 import type { Remembered } from './remembered.ts';
 import { runProgram } from './systemd.ts';
 import { STATE_DIRECTORY, USER } from './unit.ts';
@@ -58,8 +64,11 @@ export async function needsSetUp(
       `${folder} is not empty, and holds no node of a federation, so it is not given to the user ${USER}. Name an empty directory with -data-dir.`,
     );
   }
-  if (isRestoring || (flags.has('restore') && !names.includes('raft'))) return true;
+  if (isRestoring) return true;
   const node = await ManagedNode.open(new NodeFolder(world.disk, folder));
+  // A client agent never has raft. A restore would refuse its directory, but only after its stop.
+  if (flags.has('restore') && !names.includes('raft') && node?.record.role !== 'client')
+    return true;
   if (node === undefined && !hasData) {
     const isBegun = flags.has('join') || flags.has('wan-address');
     if (isBegun || !(names.includes('federation') || (isOurs && earlier.isFederated))) return true;
@@ -105,14 +114,36 @@ function unjoined(cause: unknown): never {
 export async function setUp(surroundings: StartSurroundings, order: StartOrder): Promise<void> {
   const { world } = surroundings;
   const { flags, folder } = order;
-  if (await world.disk.exists(folder)) {
-    // A link that the service's user has left there would lead the writes of root elsewhere.
-    await changeOwner(surroundings, folder, 'root:root');
-    const link = await runProgram(world, 'find', `${folder}/`, '-type', 'l', '-print', '-quit');
-    if (link !== '') throw new CommandError(`${link} is a link. Remove it, and run this again.`);
-  }
+  if (await world.disk.exists(folder)) await takeForRoot(surroundings, folder);
   await restoreIfAsked(surroundings, order);
   if (await isFederated(flags, world.disk, folder)) await prepareNode(surroundings, order);
+}
+
+/**
+ * A start stores its flags, such as `-wan-address`, before it knows whether they work. This puts back
+ * those of `earlier`. The service must not run meanwhile.
+ */
+export async function putBackFlags(
+  surroundings: StartSurroundings,
+  folder: string,
+  earlier: NodeRecord,
+): Promise<void> {
+  const files = new NodeFolder(surroundings.world.disk, folder);
+  try {
+    await takeForRoot(surroundings, folder);
+    const node = await ManagedNode.open(files);
+    if (node !== undefined) await writeNodeRecord(files, node, storedByFlags(earlier));
+  } finally {
+    await giveToService(surroundings, folder);
+  }
+}
+
+/** A link that the service's user has left in the directory would lead the writes of root elsewhere. */
+async function takeForRoot(surroundings: StartSurroundings, folder: string): Promise<void> {
+  await changeOwner(surroundings, folder, 'root:root');
+  const { world } = surroundings;
+  const link = await runProgram(world, 'find', `${folder}/`, '-type', 'l', '-print', '-quit');
+  if (link !== '') throw new CommandError(`${link} is a link. Remove it, and run this again.`);
 }
 
 /** Rejects if an agent runs in the directory. */

@@ -46,6 +46,13 @@ const STORED: Readonly<Record<string, (flags: Flags, record: NodeRecord) => bool
   'take-over': (flags, { refusedAsCopyBy }) => flags.bool('take-over') && Boolean(refusedAsCopyBy),
 };
 
+/** The fields that those flags set. A take-over concerns other hosts too, and is not among them. */
+export function storedByFlags(record: NodeRecord): Partial<NodeRecord> {
+  const { address, wanAddress, dialsOut, gatewayAddress, proxyProtocolFrom, certificateLifeMs } =
+    record;
+  return { address, wanAddress, dialsOut, gatewayAddress, proxyProtocolFrom, certificateLifeMs };
+}
+
 /** The given flags that change what the node has stored. Throws if one is malformed. */
 export function changingFlags(flags: Flags, record: NodeRecord): readonly string[] {
   return START_FLAGS.filter(({ name }) => flags.has(name) && STORED[name]?.(flags, record)).flatMap(

@@ -1,18 +1,18 @@
 /**
  * `service install` and `service uninstall`. An installation checks all that it can, sets the node up,
  * writes the unit, starts it and waits. When it is run again, it restarts the node only if the unit
- * or an address has changed, and goes back to the earlier unit if the new one does not start.
+ * or an address has changed, and goes back to the earlier unit and addresses if the node does not start.
  */
 
 import { dirname } from 'node:path';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import { ManagedNode, NodeFolder, type NodeRecord } from '../../federation/joining/node-folder.ts';
 import type { Disk } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { columns } from '../columns.ts';
 import { CommandError, type Terminal } from '../command.ts';
-import { dataDirOf, giveToService, needsSetUp, setUp } from './directory.ts';
+import { dataDirOf, giveToService, needsSetUp, putBackFlags, setUp } from './directory.ts';
 import { absolutePaths, changingFlags, lastingFlags } from './flags.ts';
 import { awaitLinks } from './links.ts';
 import { REMEMBERED_FILE, type Remembered, readRemembered, writeRemembered } from './remembered.ts';
@@ -63,6 +63,12 @@ interface Service {
   readonly remembered: Remembered;
 }
 
+/** The service that ran when the command began. */
+interface Before extends Service {
+  /** What the node had stored; absent if no flag changes that. */
+  readonly record: NodeRecord | undefined;
+}
+
 export async function install(surroundings: ServiceSurroundings, asked: Installation) {
   const { world } = surroundings;
   const { flags, terminal } = asked;
@@ -101,11 +107,13 @@ export async function install(surroundings: ServiceSurroundings, asked: Installa
   const node = await ManagedNode.open(files);
   const once = node === undefined ? [] : changingFlags(flags, node.record);
   const isUnchanged = wasRunning && text === earlierText && once.length === 0;
-  const before = wasRunning && earlier ? { text: earlierText, remembered: earlier } : undefined;
+  const record = once.length === 0 ? undefined : node?.record;
+  const before =
+    wasRunning && earlier ? { text: earlierText, remembered: earlier, record } : undefined;
   await write(world, { text, remembered });
   await systemctl(world, 'enable', '--quiet');
   if (!isUnchanged) await restart(world, once.length === 0 ? undefined : [...command, ...once]);
-  await awaitNode(world, asked, before).finally(() => forgetOneStart(world));
+  await awaitNode(surroundings, asked, before).finally(() => forgetOneStart(world));
   if (isNew && node?.record.role === 'server') await awaitLinks(world, folder, terminal);
   terminal.out(await summary(files, remembered, isUnchanged ? 'unchanged' : 'started'));
 }
@@ -162,7 +170,7 @@ async function keepProxies({ world: { disk, proxies } }: ServiceSurroundings, te
   const text = environmentText({ HTTP_PROXY, HTTPS_PROXY, NO_PROXY });
   await disk.writeFileAtomic(ENVIRONMENT_FILE, Buffer.from(text));
   terminal.out(
-    `Saved the proxy variables of this shell for the service, in ${ENVIRONMENT_FILE}.\n`,
+    `Saved the proxy variables of this shell in ${ENVIRONMENT_FILE}. The service reads them at each start.\n`,
   );
 }
 
@@ -191,8 +199,23 @@ async function forgetOneStart(host: Host): Promise<void> {
   await reloadUnits(host);
 }
 
-/** `before`: the service that ran when the command began. */
-async function awaitNode(host: Host, { terminal, waitMs }: Installation, before?: Service) {
+async function goBack(surroundings: ServiceSurroundings, before: Before): Promise<void> {
+  const { world } = surroundings;
+  await write(world, before);
+  await systemctl(world, 'stop');
+  try {
+    if (before.record) await putBackFlags(surroundings, before.remembered.dataDir, before.record);
+  } finally {
+    await systemctl(world, 'start', '--no-block');
+  }
+}
+
+async function awaitNode(
+  surroundings: ServiceSurroundings,
+  { terminal, waitMs }: Installation,
+  before: Before | undefined,
+) {
+  const { world: host } = surroundings;
   terminal.status?.('Waiting until the node is ready');
   const { kind, invocation } = await untilReady(host, waitMs);
   if (kind === 'ready') return;
@@ -204,7 +227,7 @@ async function awaitNode(host: Host, { terminal, waitMs }: Installation, before?
     );
   }
   if (before === undefined) await systemctl(host, 'disable', '--quiet', '--now');
-  else await write(host, before).then(() => restart(host));
+  else await goBack(surroundings, before);
   const now =
     before === undefined
       ? 'The service is stopped, and the node keeps its data.'
@@ -238,7 +261,7 @@ async function summary(
   const state =
     outcome === 'started'
       ? 'is ready, and starts at each boot'
-      : 'is ready. Nothing has changed, so it was not restarted';
+      : 'runs. Nothing has changed, so it was not restarted';
   return `${who} ${state}.\n\n${columns(rows)}\n`;
 }
 

@@ -12,7 +12,8 @@ import { READY_STATUS, UNIT_FILE, UNIT_MARK, UNIT_NAME } from './unit.ts';
 const PROGRAM_LIMIT_MS = 120_000;
 const OUTPUT_BYTES_MAX = 64 * 1024;
 const LOOK_MS = 200;
-const LOG_LINES = 12;
+/** Enough for the longest remedy that a node prints. */
+const LOG_LINES = 24;
 const PROPERTIES = ['ActiveState', 'SubState', 'StatusText', 'InvocationID', 'Job'] as const;
 
 export type Host = Pick<World, 'programs' | 'disk' | 'clock'>;
@@ -86,8 +87,9 @@ export async function untilReady(host: Host, limitMs: number): Promise<StartOutc
     const runs = isRunning(state);
     if (runs) first ||= state.InvocationID;
     const invocation = first || state.InvocationID;
-    // A unit waits in a job for the network, and is not running yet.
-    const isQueued = first === '' && state.Job !== '' && state.ActiveState === 'inactive';
+    // A unit waits in a job for the network or a disk. Until then it shows how its last run has ended.
+    const isStopped = ['inactive', 'failed'].includes(state.ActiveState);
+    const isQueued = first === '' && state.Job !== '' && isStopped;
     if (!isQueued && (!runs || state.InvocationID !== first)) return { kind: 'ended', invocation };
     if (runs && state.StatusText === READY_STATUS) return { kind: 'ready', invocation };
     if (host.clock.monotonic() >= untilMs) return { kind: 'late', invocation };

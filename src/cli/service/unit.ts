@@ -41,6 +41,7 @@ Description=mobius
 Documentation=man:mobius(1)
 Wants=network-online.target
 After=network-online.target
+RequiresMountsFor=${quoted(dataDir)}
 ConditionFileIsExecutable=${plain(command[0])}
 ${isFederated ? assertion : ''}# An address or a disk may come late, so the restarts never end.
 StartLimitIntervalSec=0
@@ -49,6 +50,8 @@ StartLimitIntervalSec=0
 Type=notify
 # The agent reports its start by running systemd-notify.
 NotifyAccess=all
+# A large store on a slow disk may need more than the usual 90 s, at every try.
+TimeoutStartSec=30min
 User=${USER}
 Group=${USER}
 ${execStart(command)}
@@ -72,7 +75,8 @@ StateDirectory=mobius
 StateDirectoryMode=0700
 UMask=0077
 ProtectSystem=strict
-ReadWritePaths=${[dataDir, ...writable].map(quoted).join(' ')}
+# With "-", the node also starts while a share for backups is missing.
+ReadWritePaths=${[dataDir, ...writable.map((path) => `-${path}`)].map(quoted).join(' ')}
 ProtectHome=yes
 PrivateTmp=yes
 PrivateDevices=yes

@@ -150,6 +150,15 @@ describe.skipIf(!debian)('a host with systemd', () => {
     await untilServes();
   });
 
+  test('so is an address whose port is taken', async () => {
+    const taken = `mobius service install -wan-address=${HOST_ADDRESS}:8300`;
+    await refused(taken, /earlier settings/);
+    await untilServes();
+    expect(await shop.output('cat /var/lib/mobius/federation/node.json')).toContain(
+      '"wanAddress": ""',
+    );
+  });
+
   test('a new address goes to one start, and may have a port below 1024', async () => {
     const change = `mobius service install -config-file= -wan-address=${HOST_ADDRESS}:443`;
     await shop.output(change);
@@ -217,6 +226,22 @@ describe.skipIf(!debian)('a host with systemd', () => {
     const restore = `mobius service install -data-dir=/srv/east/new -restore=saved -force ${place}`;
     expect(await shop.output(restore)).toContain('Restored east');
     expect(await shop.output(restore)).toContain('Nothing has changed');
+    const named = '-token-file=/srv/east/data/management.token';
+    expect(await shop.output(`mobius kv get ${named} greeting`)).toBe('hello');
+  });
+
+  test('the remedy for a damaged log works as the journal has it', async () => {
+    await shop.output('mobius backup now -token-file=/srv/east/data/management.token');
+    await shop.output('systemctl stop mobius && truncate -s 0 /srv/east/new/raft/wal/*.wal');
+    await shop.output('systemctl start --no-block mobius');
+    const remedy = `journalctl -o cat -u mobius | grep -E '^  (systemctl|mv|\\S*mobius) ' | tail -3`;
+    await until('the remedy', READY_MS, async () => {
+      await pause(500);
+      return /^\s*systemctl.*\n.*\n.* service install /.test((await shop.run(remedy)).text);
+    });
+    // An operator needs longer for each line than systemd for its next try.
+    for (const line of (await shop.output(remedy)).split('\n'))
+      await shop.output(`${line} && sleep 3`);
     const named = '-token-file=/srv/east/data/management.token';
     expect(await shop.output(`mobius kv get ${named} greeting`)).toBe('hello');
   });
