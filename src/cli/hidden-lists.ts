@@ -66,8 +66,11 @@ function warn(api: AgentApi, terminal: Terminal, list: string, hidden: Listed): 
   if (origin !== undefined) terminal.err(`${origin}\n`);
 }
 
-/** An agent that cannot tell, such as one without ACLs, does not fail the command. */
-async function unreadable(
+/**
+ * The first of these kinds of which the token may not read all that begins with `Segment`. An agent
+ * that cannot tell, such as one without ACLs, does not fail the command.
+ */
+export async function unreadable(
   api: AgentApi,
   listed: readonly Listed[],
   Segment: string,

@@ -1,11 +1,16 @@
 /** Goal: only an operator restarts a node, once, and the command names the nodes that it leaves. */
 
-import { expect, test } from 'vitest';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { restartCommand } from '../../src/cli/commands/operator-restart.ts';
 import { releaseOf, runOf } from '../../src/model/cluster/release.ts';
 import { RESTART_EVENT, type RestartNode } from '../../src/model/cluster/restart.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl/acl-agent.ts';
+import { runLine } from '../support/agents/terminal.ts';
 
 /** A server without a service manager, and a client agent with one but without any token. */
 async function datacenter() {
@@ -55,6 +60,30 @@ test('a node restarts for an order of an operator, and for nothing else', async 
   expect(seen.ending).toBe('restarting');
   // It has not left, so its services stay in the catalog.
   expect((await nodes()).map(({ Node }) => Node)).toContain('app');
+});
+
+test('a token that cannot see the checks of a node restarts none', async () => {
+  const { simulation, seen, ask } = await datacenter();
+  await ask('PUT', 'acl/policy', ROOT, { Name: 'ops', Rules: 'operator = "write"' });
+  const made = await ask('PUT', 'acl/token', ROOT, { Policies: [{ Name: 'ops' }] });
+  const token: string = JSON.parse(made.text).SecretID;
+  expect((await ask('GET', 'health/node/app', token)).text.trim()).toBe('[]');
+  const front = createServer(async (request, response) => {
+    const body = Buffer.concat(await request.toArray()).toString();
+    const { status, text } = await ask(`${request.method}`, `${request.url}`.slice(4), token, body);
+    response.writeHead(status, { connection: 'close' }).end(text);
+  });
+  onTestFinished(() => void front.close());
+  await new Promise<void>((listening) => front.listen(0, '127.0.0.1', listening));
+  const CONSUL_HTTP_ADDR = `127.0.0.1:${(front.address() as AddressInfo).port}`;
+  const environment = { CONSUL_HTTP_ADDR, CONSUL_HTTP_TOKEN: token };
+  const commands = [restartCommand(createNodeWorld())];
+  expect(await runLine(commands, 'operator restart -yes', environment)).toMatchObject({
+    exit: 1,
+    stderr: expect.stringContaining('Nothing was changed: the token may not read all nodes'),
+  });
+  await simulation.run(5_000);
+  expect(seen.ending).toBe('');
 });
 
 test('a tag of another form counts as none', () => {

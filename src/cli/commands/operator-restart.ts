@@ -15,6 +15,7 @@ import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-a
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
+import { unreadable } from '../hidden-lists.ts';
 import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
 
 const PATH = '/v1/operator/restart';
@@ -47,7 +48,8 @@ export function restartCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): 
 Install the new release on each host first. The command prints its plan and
 asks. It then restarts the other servers, the client agents, and last the
 leader. Each must be healthy again before the next one restarts; at the first
-that is not, the command stops. It needs operator:write.
+that is not, the command stops. It needs operator:write, and the right to read
+all nodes and services, whose checks show whether a node is healthy.
 
 Only a node of "mobius service install" can restart itself. The others are
 named, and the exit code is then 2.`,
@@ -102,6 +104,7 @@ async function restart(session: Session): Promise<number> {
   if (able.length > 0) refuseIfUnsafe(nodes);
   if (flags.bool('plan')) return 0;
   if (able.length > 0) {
+    await refuseIfBlind(api);
     await confirm(session, `Restart ${counted(able)}?`);
     await restartAll(session, able, limitMs);
   } else terminal.out('No node was restarted.\n');
@@ -192,6 +195,16 @@ function refuseIfUnsafe(nodes: readonly RestartNode[]): void {
       : `Restart it by hand first, or run ${inSentence(mobius('operator raft transfer-leader', { id: successor.ID }))} on its host.`;
   throw new CommandError(
     `Nothing was changed: the leader ${printable(leader.Node)} runs Consul or an earlier release, which cannot pass the order on. ${remedy}`,
+  );
+}
+
+/** Checks that the token may not read are left out of the answer, so a broken node would look healthy. */
+async function refuseIfBlind(api: AgentApi): Promise<void> {
+  const hidden = await unreadable(api, ['node', 'service'], '');
+  if (hidden === undefined) return;
+  throw new CommandError(
+    `Nothing was changed: the token may not read all ${hidden}s, so the command could not tell whether a node is healthy again. ` +
+      'Give it "read" for node_prefix "" and service_prefix "", or use the management token.',
   );
 }
 
