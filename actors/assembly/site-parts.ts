@@ -1,6 +1,7 @@
 /** Untrusted sites on a server of `start`: the duty of the leader, the way in at the port, and warnings. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { diagnosisToken } from '../../src/acl/diagnosis.ts';
 import { serve } from '../../src/rpc/method.ts';
 import { SITE_REMOVE } from '../../src/rpc/methods/sites.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
@@ -55,6 +56,7 @@ export function siteParts(
     registry: rpc.server.registry,
     forwarder: rpc.router.forwarder,
     wanAddress: () => managed.record.wanAddress,
+    diagnosisToken: () => diagnosisToken(base.tokens.secret('agent')),
     publish: base.own('siteLinks'),
     peeringOpened: (id, stream) => {
       if (!plan.connect.peering) return stream.destroy();

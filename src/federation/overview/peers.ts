@@ -14,6 +14,7 @@ import type { Steps } from '../../world/turns.ts';
 import { offlineFault } from '../sites/faults.ts';
 import { isLinked, siteNamed } from '../sites/records.ts';
 import { optionalTime } from '../status/findings.ts';
+import type { Warning } from '../status/warnings.ts';
 import { type Found, firstFew, keyOf, listed, namedProblem } from './problems.ts';
 
 interface StreamFault {
@@ -35,6 +36,8 @@ export interface PeerSources {
   readonly reader: StoreReader;
   /** By the ID of the peering; empty on a follower. */
   readonly streams: ReadonlyMap<string, PeerStream>;
+  /** Those of the leader, among them what is wrong with each site; empty on a follower. */
+  readonly warnings: readonly Warning[];
 }
 
 export interface PeerRow {
@@ -54,7 +57,7 @@ export function* peerRows(sources: PeerSources): Steps<readonly PeerRow[]> {
 }
 
 function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
-  const { datacenter, reader, streams } = sources;
+  const { datacenter, reader, streams, warnings } = sources;
   const { Name } = peering;
   const stream = streams.get(peering.ID);
   const { Services, down } = yield* importedServices(catalogReader(reader, Name));
@@ -80,7 +83,13 @@ function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
     });
     return { row, problems: [problem(found)] };
   }
-  const problems: NamedProblem[] = [];
+  const problems = warnings
+    .filter(({ peer }) => isSite && peer === Name)
+    .map(({ kind, cause, remedy, sinceMs }): NamedProblem => {
+      const one = problem({ kind, health: 'warning', since: optionalTime(sinceMs), cause, remedy });
+      // One key stands for whatever the site reports, so an acceptance would silence its next fault.
+      return { ...one, Problem: { ...one.Problem, Acceptable: kind !== 'site.unhealthy' } };
+    });
   const { problem: fault } = stream.facts;
   if (fault !== null) problems.push(problem({ ...fault, kind: fault.id, health: 'warning' }));
   if (down.length > 0) {

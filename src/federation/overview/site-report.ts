@@ -82,7 +82,8 @@ export class SiteReporter {
     const { datacenter, clock } = status;
     const reader = status.store.view();
     const { problems, declared, ...columns } = yield* this.#catalog(reader);
-    const peers = yield* peerRows({ datacenter, reader, streams: views.peerings() });
+    const warnings = status.leading() ? status.warnings.of('leader') : [];
+    const peers = yield* peerRows({ datacenter, reader, streams: views.peerings(), warnings });
     const datacenters = new Set([datacenter, ...status.links().keys()]);
     const calls = callProblems(
       { datacenter, datacenters, reader, byDefault, nowMs: clock.now() },

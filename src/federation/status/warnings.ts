@@ -17,6 +17,8 @@ export interface Warning {
   readonly remedy: Remedy;
   /** Since when the warning applies, in Unix milliseconds. */
   readonly sinceMs?: number;
+  /** The untrusted site or hub that it is about, in whose row the overview shows it. */
+  readonly peer?: string;
 }
 
 /** `leader`: the warnings count only while this server leads, so that a datacenter has them once. */

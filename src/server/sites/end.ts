@@ -22,6 +22,8 @@ export interface EndDeps extends MeshDeps, Needs<'datacenter' | 'raftApply' | 'r
   readonly links: () => SiteLinksView;
   /** Where other datacenters reach the gateway of this server; empty if they do not. */
   readonly wanAddress: () => string;
+  /** The token with which `mobius status` is run on this host. */
+  readonly diagnosisToken: () => string;
   /** Hands a stream to the peering with this ID. */
   readonly peeringOpened: (id: string, stream: PeerLink) => void;
 }

@@ -28,6 +28,7 @@ import type { ByteStream } from '../../world/world.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
 import { type EndDeps, type LinkServer, PeeringStreams } from './end.ts';
 import { passToGateway } from './mesh.ts';
+import { OwnProblems } from './own-problems.ts';
 import { linkedPeering } from './peerings.ts';
 
 const REPORT_LIMIT_MS = 15 * SECOND_MS;
@@ -40,12 +41,14 @@ export class SiteEnd implements LinkServer {
   readonly #deps: EndDeps;
   readonly #hub: string;
   readonly #peerings: PeeringStreams;
+  readonly #problems: OwnProblems;
   #token: { readonly secret: Promise<string>; readonly atMs: number } | undefined;
 
   constructor(deps: EndDeps, hub: string, address: string) {
     this.#deps = deps;
     this.#hub = hub;
     this.#peerings = new PeeringStreams(deps, address);
+    this.#problems = new OwnProblems(deps, hub);
   }
 
   opened(stream: ByteStream, kind: StreamKind, party: string | undefined): void {
@@ -76,9 +79,10 @@ export class SiteEnd implements LinkServer {
     const { store, forwarder, raftApply } = this.#deps;
     this.hasNews = false;
     const { Status } = await forwarder.call(OPERATOR_OWN_STATUS, DCSpecificRequest.zero(), signal);
+    const findings = Status.Findings.flatMap(({ Fault }) => Fault?.Cause ?? []);
     const report = encode(SiteReport, {
       Servers: Status.Datacenters[0]?.Servers.length ?? 0,
-      Problems: Status.Findings.flatMap(({ Fault }) => Fault?.Cause ?? []),
+      Problems: [...new Set([...(await this.#problems.lasting(signal)), ...findings])],
       Wanted,
       Known: hubIn(store.view())?.partners.map(({ key }) => key) ?? [],
     });

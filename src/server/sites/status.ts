@@ -77,14 +77,13 @@ export function lookUp(
 export function linkWarnings(links: SiteLinksView): readonly Warning[] {
   return [...links].flatMap(([name, { fault, told, isOnline, sinceMs }]): readonly Warning[] => {
     if (fault !== null) {
-      return [
-        { kind: fault.id, cause: fault.cause, remedy: fault.remedy, ...(!isOnline && { sinceMs }) },
-      ];
+      const { id: kind, cause, remedy } = fault;
+      return [{ kind, cause, remedy, peer: name, ...(!isOnline && { sinceMs }) }];
     }
     const [problem] = told?.Problems ?? [];
     if (problem === undefined) return [];
     const cause = `The site ${name} reports: ${JSON.stringify(problem)}`;
-    const remedy = advice`Run ${mobius('federation status', { datacenter: name })}.`;
-    return [{ kind: 'site.unhealthy', cause, remedy }];
+    const remedy = advice`${mobius('status')} on a host of ${name} shows each problem with its remedy.`;
+    return [{ kind: 'site.unhealthy', cause, remedy, peer: name }];
   });
 }
