@@ -77,7 +77,7 @@ describe.skipIf(!debian)('a host with systemd', () => {
     await shop.output('apt install -y ./mobius_*.deb');
     const installedMs = Date.now();
     const printed = await shop.output(INSTALL);
-    const status = await shop.output('mobius status');
+    const status = await shop.output('mobius federation status');
     figure(
       `joined after ${Date.now() - beganMs} ms, of which apt took ${installedMs - beganMs}\n${printed}\n${status}`,
     );
