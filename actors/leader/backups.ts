@@ -28,8 +28,8 @@ import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
 import { backupInput, createBackupActor } from './backup.ts';
 
-/** Matches the rows of system metadata that hold the members of the federation and their secrets. */
-const MEMBERSHIP_ROW = /^(agent-ca|members-(?!secret-backup)|federation-charter$)/;
+/** Matches the rows of system metadata that hold the members, their secrets, and the shares of keys. */
+const MEMBERSHIP_ROW = /^(agent-ca|members-(?!secret-backup)|(federation-charter|key-shares)$)/;
 
 export interface BackupDutyDeps extends MakingDeps, Pick<SetupDeps, 'lanMembers'> {
   readonly log: Log;
@@ -89,7 +89,7 @@ function versionOf(reader: StoreReader): string {
 
 /**
  * A hash of everything whose change needs a new backup soon. A datacenter that is restored from an
- * older one would lack a member, or be refused by the other datacenters.
+ * older one would lack a member, be refused by the other datacenters, or resume a share that was ended.
  */
 function digestOf({ settings, inviting, sidecars }: BackupDutyDeps, view: StoreReader): string {
   const orders = ordersIn(view);

@@ -128,7 +128,8 @@ function restoreCommand(disk: Disk): Command {
     synopsis: 'Replaces the state of a datacenter by that of a file',
     explanation: `
 Replaces the state of the datacenter on all its servers. After a restore in
-the primary, the secondaries go back to its config entries and ACLs too.
+the primary, the secondaries go back to its config entries and ACLs too. The
+present shares of keys stay, and their replicas go back with their source.
 
 Under "mobius start", the present members keep their certificates and tokens,
 expelled nodes stay out, and replaced secrets stay invalid. Other tokens that

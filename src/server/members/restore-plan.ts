@@ -19,6 +19,7 @@ import type { Table } from '../../state/store/table.ts';
 import * as tables from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
+import { sharesAfterRestore } from '../shares/restoring.ts';
 
 const NAMED_MAX = 5;
 
@@ -47,12 +48,14 @@ interface Side<Row> {
 export function* restorePlan(given: Comparison): Steps<RestorePlan> {
   const { datacenter, scope, primary } = given;
   const changes = [...(scope === 'all' ? yield* ownChanges(given) : []), ...(yield* shared(given))];
+  const shares = scope === 'all' ? sharesAfterRestore(given.present, given.snapshot) : undefined;
   return {
     Datacenter: datacenter,
     Changes: changes.filter(({ Returning, Changed, Lost }) => Returning + Changed + Lost > 0),
-    Kept: keptLines(given),
+    Kept: [...keptLines(given), ...listLine('Shares that were ended stay ended', shares?.ended)],
     Warnings: [
       ...(scope === 'all' ? foreignLines(given) : []),
+      ...listLine('The replicas of these shared keys go back too', shares?.holding),
       ...(scope === 'copies'
         ? ['The snapshot is of a secondary, so only what that had replicated is restored.']
         : []),
@@ -201,9 +204,11 @@ function keptLines({ present, snapshot, kept }: Comparison): readonly string[] {
   };
   return [
     'The members keep their certificates and tokens.',
-    ...Object.entries(lists).flatMap(([text, names]) => {
-      const more = names.length > NAMED_MAX ? `, and ${names.length - NAMED_MAX} more` : '';
-      return names.length === 0 ? [] : `${text}: ${names.slice(0, NAMED_MAX).join(', ')}${more}.`;
-    }),
+    ...Object.entries(lists).flatMap(([text, names]) => listLine(text, names)),
   ];
+}
+
+function listLine(text: string, names: readonly string[] = []): readonly string[] {
+  const more = names.length > NAMED_MAX ? `, and ${names.length - NAMED_MAX} more` : '';
+  return names.length === 0 ? [] : [`${text}: ${names.slice(0, NAMED_MAX).join(', ')}${more}.`];
 }

@@ -1,18 +1,21 @@
 /**
  * Carries out `snapshot restore` on the leader, and computes its plan. A restore brings back data,
- * but keeps the current members, expulsions and charter (the record of the primary's moves and of
- * removed datacenters).
+ * but keeps the current members, expulsions, shares of keys, and charter (the record of the primary's
+ * moves and of removed datacenters).
  */
 
 import type { Role } from '../../federation/charter/role.ts';
 import { type RestoredTables, restoredTables } from '../../federation/members/restoring.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import type { LocalSnapshots } from '../../rpc/snapshots.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
+import type { StateEdit } from '../../state/fsm/rewrite.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import { storedAuthority } from '../joining/records.ts';
 import { keepingCharter, type PrimaryRestoreDeps, restorePrimary } from '../primary/restore.ts';
+import { restoredSharesRow } from '../shares/restoring.ts';
 import { restorePlan } from './restore-plan.ts';
 
 export interface RestoreDeps extends PrimaryRestoreDeps {
@@ -38,7 +41,7 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
       deps.withOwnersSuspended(async () => {
         await deps.barrier();
         const tables = () => kept(shared, caller);
-        const replaceAll = () => keepingCharter(deps, () => replace(editOf(tables())));
+        const replaceAll = () => keepingCharter(deps, () => replace(editOf(tables(), restoredSharesRow(store.view(), shared))));
         await (role.isPrimary ? restorePrimary(deps, shared, replaceAll, tables) : replaceAll());
       }),
     planning: async (snapshot, caller) => {
@@ -56,13 +59,17 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
   };
 }
 
-function editOf(tables: RestoredTables | undefined) {
-  return (
-    tables && {
-      metadata: () => tables.metadata,
-      policies: () => tables.policies,
-      tokens: () => tables.tokens,
-      federationStates: () => tables.federationStates,
-    }
-  );
+function editOf(
+  tables: RestoredTables | undefined,
+  shares: SystemMetadataEntry | undefined,
+): StateEdit | undefined {
+  const withShares = (rows: readonly SystemMetadataEntry[]) =>
+    shares ? [...rows.filter(({ Key }) => Key !== shares.Key), shares] : rows;
+  if (tables === undefined) return shares && { metadata: withShares };
+  return {
+    metadata: () => withShares(tables.metadata),
+    policies: () => tables.policies,
+    tokens: () => tables.tokens,
+    federationStates: () => tables.federationStates,
+  };
 }

@@ -35,6 +35,7 @@ import { directoryUsesIn, writeDirectoryUses } from '../backups/share.ts';
 import { allTokens, createManagedToken } from '../joining/access-writes.ts';
 import { isMadeFor } from '../members/clearing.ts';
 import { LineageKeeper } from '../primary/lineage.ts';
+import { forgetConsents } from '../shares/restoring.ts';
 import { hasAllRights } from './access.ts';
 import type { Draft } from './draft.ts';
 import { RestoreRefusal } from './refusal.ts';
@@ -49,13 +50,15 @@ export async function forgetRows({ store, raftApply }: Rows, names: RegExp): Pro
 }
 
 /**
- * Drops the invitations, which may have been used since the backup, and the changes that were under
- * way. The settings of which datacenters keep backups, and the recovery keys, stay.
+ * Drops the invitations and the consents of shares, which may have been used since the backup, and
+ * the changes that were under way. The settings of which datacenters keep backups, and the recovery
+ * keys, stay.
  */
 export async function forgetUnfinished(draft: Rows): Promise<void> {
   const { store, raftApply } = draft;
   const [orders, uses] = [ordersIn(store.view()), directoryUsesIn(store.view())];
   await forgetRows(draft, /^(upkeep|invitation)-/);
+  await forgetConsents(store.view(), raftApply);
   const hasOrders = orders.keepers.length + orders.recipients.length > 0;
   if (hasOrders) await writeOrders(raftApply, { ...orders, ordered: 0 });
   // The records of where the backup directory was mounted stay, without their node names: the new

@@ -56,7 +56,8 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
     const others = sharesIn(store.view()).filter((one) => one.prefix !== prefix);
     const shares = [...others, ...(share ? [share] : [])];
     shares.sort((one, other) => (one.prefix < other.prefix ? -1 : 1));
-    return writeRecord(raftApply, SHARES_ROW, shares.length === 0 ? null : { shares });
+    // An empty list stays, so that a restore can tell that the shares of its snapshot were ended.
+    return writeRecord(raftApply, SHARES_ROW, { shares });
   };
   return {
     async share(added) {

@@ -55,6 +55,15 @@ export function sharesIn(reader: StoreReader): readonly Share[] {
   return checkedRecordIn(reader, SHARES_ROW, StoredShares)?.shares ?? NO_SHARES;
 }
 
+/** `undefined` if the record is damaged. The calls of replicas and of operators report that. */
+export function readableShares(reader: StoreReader): readonly Share[] | undefined {
+  try {
+    return sharesIn(reader);
+  } catch {
+    return undefined;
+  }
+}
+
 export function sourceRow(source: string): string {
   return `${REPLICA_ROWS}${source}`;
 }

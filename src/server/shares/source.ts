@@ -27,7 +27,7 @@ import { pauseUnless } from '../../world/pause.ts';
 import type { RequestChange } from '../record-change.ts';
 import { Feed, type FeedDeps } from './feed.ts';
 import type { ShareChanges } from './owner.ts';
-import { isFor, SHARES_ROW, type Share, sharesFor, sharesIn } from './records.ts';
+import { isFor, readableShares, SHARES_ROW, type Share, sharesFor, sharesIn } from './records.ts';
 
 /** The longest that a replica waits for news. Both sides then know that the other is still there. */
 const PULL_WAIT_MS = 60 * SECOND_MS;
@@ -261,22 +261,13 @@ export class ShareSource {
   /** Stops the feeds of prefixes that are no longer shared, and all of them on a follower. */
   #review(): void {
     const { leading, store } = this.#deps;
-    const shares = leading() ? readableShares(store) : [];
+    const shares = leading() ? (readableShares(store.view()) ?? []) : [];
     for (const [prefix, { feed }] of this.#feeds) {
       if (shares.some((share) => share.prefix === prefix)) continue;
       feed.stop();
       this.#feeds.delete(prefix);
     }
     if (shares.length === 0) this.#contacts.clear();
-  }
-}
-
-/** For a timer, which has nobody to tell of a damaged record. The calls of replicas report it. */
-function readableShares(store: SourceDeps['store']): readonly Share[] {
-  try {
-    return sharesIn(store.view());
-  } catch {
-    return [];
   }
 }
 
