@@ -12,6 +12,7 @@ import type { Disk } from '../world.ts';
 import { diskOver } from './disk.ts';
 import type { FileCalls, OpenFile } from './disk-calls.ts';
 import { type DiskJob, DiskThread } from './disk-thread.ts';
+import { flushAtExit } from './process-end.ts';
 
 /** For the log, a snapshot that is written, and one that is read or removed. Each takes 10 MB. */
 const THREADS_MAX = 3;
@@ -31,6 +32,12 @@ class DiskThreads {
 
   constructor() {
     this.#start();
+    flushAtExit(this);
+  }
+
+  /** The calls that the system has now. Node's exit would wait for them without a limit. */
+  get writableLength(): number {
+    return [...this.#threads].filter((thread) => thread.isInCall).length;
   }
 
   run<Result>(call: DiskJob['call']): Promise<Result> {
