@@ -11,17 +11,17 @@ import { undo } from '../history/undo.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 
-interface HistoryEndpointDeps extends WriteDeps, Needs<'acls' | 'rpc'> {
+interface HistoryEndpointDeps extends WriteDeps, Needs<'acls' | 'rpc' | 'replication'> {
   /** Absent: this server keeps no history. */
   readonly history?: HistoryAccess | undefined;
 }
 
 export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMethod[] {
-  const { datacenter, store, clock, random, consensus, acls, rpc, history } = deps;
+  const { datacenter, store, clock, random, consensus, acls, rpc, replication, history } = deps;
   const [searches, undos] = [new Slots(SEARCH_SLOTS), new Slots(UNDO_SLOTS)];
   const depsOf = ({ name }: MethodName) => {
     if (history === undefined) throw new RpcError(unknownMethodText(name));
-    return { datacenter, store, clock, random, consensus, acls, rpc, history };
+    return { datacenter, store, clock, random, consensus, acls, rpc, replication, history };
   };
   return [
     serve(method.HISTORY_READ, async (query, origin) => {

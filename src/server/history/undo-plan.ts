@@ -3,7 +3,7 @@
  * decides for each whether it is put back or kept.
  */
 
-import { type ConfigEntryRow, configEntryRow } from '../../model/config-entry/config-entry.ts';
+import { type ConfigEntryRow, configEntryRow, isShared } from '../../model/config-entry/config-entry.ts';
 import {
   type HistoryPage,
   HistoryQuery,
@@ -20,6 +20,7 @@ import { sameBytes } from '../../state/store/same.ts';
 import { kvsTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
+import { findClaim } from '../shares/records.ts';
 import { entryVersion, intentionName, meaningOf } from './describe.ts';
 import { covers } from './spans.ts';
 import { entryNamed } from './visible.ts';
@@ -165,8 +166,23 @@ const WITHHELD: Readonly<Record<string, string>> = {
   erased: 'its earlier value was erased',
 };
 
-export function stepFor(past: Past, request: UndoRequest, stored: StoreReader): Step {
-  const { Old, New, Author } = past.first;
+/**
+ * The datacenter of which the object is a copy now. Who has written it says nothing about that: the
+ * primary may have moved since, and a share may have begun or ended.
+ */
+function originOf({ kind, name }: Past, stored: StoreReader, primary: string | undefined) {
+  if (kind === 'key') return findClaim(stored, (prefix) => name.startsWith(prefix))?.source;
+  return kind === 'intention' || isShared(entryNamed(name)) ? primary : undefined;
+}
+
+/** `primary`: the datacenter from which this one replicates; `undefined` if it is the primary itself. */
+export function stepFor(
+  past: Past,
+  request: UndoRequest,
+  stored: StoreReader,
+  primary: string | undefined,
+): Step {
+  const { Old, New } = past.first;
   const { version, isHeld } = presentOf(past, stored);
   const index = version?.Index ?? 0;
   const step = (action: Step['action'], reason = '', isForcible = false): Step => ({
@@ -174,9 +190,8 @@ export function stepFor(past: Past, request: UndoRequest, stored: StoreReader): 
     ...past,
   });
   if (isSame(past.kind, Old, version)) return step('none');
-  if (Author.By === 'replication') {
-    return step('keep', 'it is a copy: undo the change in the datacenter that made it');
-  }
+  const origin = originOf(past, stored, primary);
+  if (origin !== undefined) return step('keep', `it is a copy: undo the change in ${origin}`);
   if (Old !== null && Old.Withheld !== '') {
     return step(
       'keep',

@@ -36,7 +36,7 @@ const LISTED_STEPS_MAX = 100;
 /** Of one transaction: well below the size from which Raft's entries should be split. */
 const BATCH = { keysMax: 1_000, bytesMax: 256 * 1024 };
 
-type UndoDeps = HistoryReadDeps & Needs<'rpc'>;
+type UndoDeps = HistoryReadDeps & Needs<'rpc' | 'replication'>;
 
 interface Writing {
   readonly deps: UndoDeps;
@@ -75,12 +75,13 @@ export async function undo(
   }
   const may = await deps.acls?.resolve(request.Token);
   const turns = new Turns(deps.clock);
+  const primary = deps.replication()?.primary;
   const steps: Step[] = [];
   for (const one of past) {
     const lacked = may && rightsFor(one).find(([right, name]) => !may.allows(right, name));
     if (lacked)
       throw new RpcError(refusalText((await authorOf(deps, request, origin)).Token, ...lacked));
-    steps.push(stepFor(one, request, stored));
+    steps.push(stepFor(one, request, stored, primary));
     if (turns.over) await turns.next();
   }
   const seesAll = may === undefined || may.readsKeysUnder?.(request.Prefix) === true;
