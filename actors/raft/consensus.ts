@@ -211,7 +211,8 @@ class ConsensusFacade implements CreatedConsensus {
     // Waits for the end of the turn, not of this callback: each caller has a socket of its own.
     this.#deps.clock.setTimeout(() => {
       this.#batch = [];
-      this.#deps.post.send('raft', { type: 'proposals.submitted', proposals, reply });
+      const wallMs = this.#deps.clock.now();
+      this.#deps.post.send('raft', { type: 'proposals.submitted', proposals, wallMs, reply });
     }, 0);
     return reply;
   }

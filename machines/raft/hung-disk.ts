@@ -20,7 +20,7 @@ import { note, type Step } from './step-base.ts';
  */
 const HUNG_AFTER_MS_MIN = 5_000;
 const HUNG_AFTER_LEASES = 2;
-/** A proposal carries no time, and a lone leader may get no other input. This timer brings one. */
+/** A proposal carries no monotonic time, and a lone leader may get no other input. This timer brings one. */
 const FIRST_LOOK_MS = 500;
 
 /** The time of a write counts from an input that has a time: that of the node may be old. */

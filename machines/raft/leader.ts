@@ -1,5 +1,6 @@
 /** What a leader does: append proposals, commit entries, check its lease, verify its leadership. */
 
+import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import { ENTRY_TYPE } from '../../src/wire/raft/log-entry.ts';
 import type { Reply } from '../messages.ts';
 import type { Proposal } from '../routes/raft.ts';
@@ -14,8 +15,11 @@ import { heartbeatAll } from './replication.ts';
 import { appendedAt, becomeFollower, leadingFor, refuse } from './roles.ts';
 import { appendEntries, commitThrough, latestConfiguration, note, type Step } from './step-base.ts';
 
-/** Appends a batch of proposals to the log. */
-export function propose(step: Step, proposals: readonly Proposal[]): void {
+/**
+ * Appends a batch of proposals to the log. The history dates each change by `wallMs`: an idle lone
+ * leader has no inputs, so its own time may be a minute old.
+ */
+export function propose(step: Step, proposals: readonly Proposal[], wallMs?: number): void {
   const { node } = step;
   const replies = proposals.map((proposal) => proposal.reply);
   if (leadingFor(step, replies) === undefined) return;
@@ -24,7 +28,7 @@ export function propose(step: Step, proposals: readonly Proposal[]): void {
     return;
   }
   const firstIndex = node.log.lastIndex + 1;
-  const AppendedAt = appendedAt(node);
+  const AppendedAt = wallMs === undefined ? appendedAt(node) : goTimeFromUnixMs(wallMs);
   const entries = proposals.map((proposal, at) => ({
     Index: firstIndex + at,
     Term: node.term,

@@ -425,7 +425,11 @@ export type Input =
       readonly throughIndex: number;
       readonly responses: readonly unknown[];
     }
-  | { readonly type: 'proposals.submitted'; readonly proposals: readonly Proposal[] }
+  | {
+      readonly type: 'proposals.submitted';
+      readonly proposals: readonly Proposal[];
+      readonly wallMs?: number;
+    }
   | { readonly type: 'commit.learned'; readonly entry: LogPoint }
   | { readonly type: 'leadership.verify'; readonly reply: Reply<null> }
   | {

@@ -203,7 +203,7 @@ function take(step: Step, input: Input): void {
       applied(step, input.throughIndex, input.responses);
       return;
     case 'proposals.submitted':
-      propose(step, input.proposals);
+      propose(step, input.proposals, input.wallMs);
       return;
     case 'commit.learned':
       follower.commitLearned(node, input.entry);

@@ -78,6 +78,8 @@ export interface RaftMessages {
 
   'proposals.submitted': {
     readonly proposals: readonly Proposal[];
+    /** The Unix time for their entries. Absent: the time of raft's latest input, which may be old. */
+    readonly wallMs?: number;
     /**
      * That of the first proposal. The bus refuses it when the batch cannot be delivered, and the
      * sender then refuses the others.

@@ -1,4 +1,4 @@
-/** Goal: an undo is carried out where the object is written now, whoever has written it before. */
+/** Goal: an undo is carried out where the object is written now, and finds each change at its time. */
 
 import { expect, test } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
@@ -47,7 +47,10 @@ test('an undo after a move of the primary, and after a share', { timeout: 600_00
   await put(east, `${SHARE}&overwrite=west`);
   await west.until(token, '/v1/kv/prices/milk?raw', (text) => text === 'east');
 
-  const [entry, keys] = [`kind=config&name=service-defaults/web&at=${at}`, `prefix=prices/&at=${at}`];
+  const [entry, keys] = [
+    `kind=config&name=service-defaults/web&at=${at}`,
+    `prefix=prices/&at=${at}`,
+  ];
   for (const what of [entry, keys])
     expect((await undo(west, what)).Refusal).toContain('undo the change in east');
 
@@ -65,4 +68,20 @@ test('an undo after a move of the primary, and after a share', { timeout: 600_00
   expect((await undo(east, entry)).Refusal).toContain('undo the change in west');
   expect(await undo(west, entry)).toMatchObject({ Applied: true, Restored: 1 });
   await east.until(token, ENTRY, (text) => text.includes('"http"'));
+});
+
+test('a lone server that was idle dates a change by its own time', {
+  timeout: 600_000,
+}, async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const east = new InvitedHost(simulation, 'east-1', '10.1.0.11', 'gateway');
+  const token = await east.found('east', DAY_MS);
+  await east.ask(token, 'PUT', '/v1/kv/mode', 'open');
+  for (const value of ['closed', 'off', 'broken']) {
+    await simulation.run(7 * SECOND_MS);
+    await east.ask(token, 'PUT', '/v1/kv/mode', value);
+    const { text } = await east.ask(token, 'PUT', '/v1/history/undo?name=mode&at=1s');
+    expect(JSON.parse(text)).toMatchObject({ Restored: 1 });
+    expect((await east.ask(token, 'GET', '/v1/kv/mode?raw')).text).toBe('open');
+  }
 });
