@@ -1,0 +1,295 @@
+// What each earlier release has stored or issued opens whole: data directories, snapshots, backups and
+// invitations. A federation of the last one, with spokes and keepers, is upgraded host by host under
+// calls, and goes back in the same way.
+
+import { copyFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { buildRelease, RELEASES } from '../earlier-builds.ts';
+import {
+  BUNDLE,
+  figure,
+  NETWORK,
+  type Program,
+  pause,
+  temporaryFolder,
+  until,
+} from '../program.ts';
+import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
+
+const QUICK = { autopilot: { server_stabilization_time: '2s' }, retry_interval: '1s' };
+const [STOCK_PORT, REACH_PORT] = [15_442, 15_443];
+
+const builds = temporaryFolder();
+const programs = new Map(RELEASES.map((commit) => [commit, buildRelease(commit, builds.path)]));
+afterAll(builds.remove);
+
+let hosts: Hosts;
+beforeEach(() => {
+  hosts = new Hosts();
+});
+afterEach(() => hosts.close());
+
+class Node {
+  readonly name: string;
+  readonly host;
+  readonly address: string;
+  token = '';
+  #running: Program | undefined;
+
+  constructor(name: string, number: number) {
+    this.name = name;
+    this.host = hosts.host(name);
+    this.address = `${NETWORK}.89.${number}`;
+    writeFileSync(join(this.host.folder, 'quick.json'), JSON.stringify(QUICK));
+  }
+
+  get place(): string {
+    return `-node=${this.name} -address=${this.address}`;
+  }
+
+  get gateway(): string {
+    return `${this.place} -wan-address=${this.address}:8443`;
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    this.#running?.child.kill(signal);
+    await this.#running?.ended;
+  }
+
+  async launch(
+    program: string,
+    line: string,
+    isReady: (log: string) => Promise<boolean> | boolean,
+  ) {
+    await this.stop('SIGTERM');
+    const running = this.host.launch([process.execPath, program, ...line.trim().split(' ')]);
+    this.#running = running;
+    await until(`${line} on ${this.name}`, READY_MS, () => {
+      const log = running.lines.join('\n');
+      if (running.child.exitCode !== null) throw new Error(`${this.name} has ended:\n${log}`);
+      return isReady(log);
+    });
+  }
+
+  start(program: string, flags = ''): Promise<void> {
+    const line = `start -config-file=quick.json ${flags}`;
+    return this.launch(program, line, (log) => log.includes('"msg":"ready"'));
+  }
+
+  /** Runs a command of `program` at this node. */
+  run(program: string, command: string, rest = ''): Promise<string> {
+    const host = hosts.host(this.name, [], [process.execPath, program]);
+    return host.output(`${command} -data-dir=mobius-data ${rest}`.trim());
+  }
+
+  /** Rejects unless the status is 200. */
+  async call(line: string, body?: string | Uint8Array<ArrayBuffer> | object) {
+    const [method = '', path = ''] = line.split(' ');
+    const answer = await fetch(`http://${this.address}:8500${path}`, {
+      ...{ method, headers: { 'X-Consul-Token': this.token } },
+      ...(body && { body: body instanceof Uint8Array ? body : JSON.stringify(body) }),
+    });
+    const bytes = Buffer.from(await answer.arrayBuffer());
+    if (answer.status !== 200) throw new Error(`${line} at ${this.name}: ${bytes}`);
+    return bytes;
+  }
+
+  async json<T = object>(line: string, body?: object): Promise<T> {
+    return JSON.parse(String(await this.call(line, body)));
+  }
+
+  answers(line: string, wanted = /./): Promise<boolean> {
+    return this.call(line).then(
+      (bytes) => wanted.test(String(bytes)),
+      () => false,
+    );
+  }
+}
+
+const READS = [
+  '/v1/kv/?recurse',
+  '/v1/session/list',
+  '/v1/health/service/stock',
+  '/v1/config/service-defaults/stock',
+  '/v1/connect/ca/roots',
+];
+
+test.for(RELEASES)('the data directory and the snapshots of %s', async (commit) => {
+  const earlier = programs.get(commit) ?? '';
+  const [node, bare] = [new Node('n1', 1), new Node('n2', 2)];
+  const settings = {
+    ...{ server: true, bootstrap_expect: 1, node_name: 'n1', data_dir: 'data' },
+    ...{ bind_addr: node.address, client_addr: node.address, connect: { enabled: true } },
+  };
+  writeFileSync(join(node.host.folder, 'agent.json'), JSON.stringify(settings));
+  const run = (program: string) =>
+    node.launch(program, 'agent -config-file=agent.json', async () => {
+      const hasRoot = await node.answers('GET /v1/connect/ca/roots?consistent', /BEGIN/);
+      return hasRoot && node.answers('GET /v1/health/node/n1', /passing/);
+    });
+  const read = (at: Node) => Promise.all(READS.map((path) => at.json(`GET ${path}`)));
+  const write = async (round: string): Promise<void> => {
+    for (let at = 0; at < 50; at++)
+      await node.call(`PUT /v1/kv/${round}/${at}?flags=${at}`, Uint8Array.of(at, 0, 255));
+    await node.call(`PUT /v1/kv/${round}/large`, new Uint8Array(500_000).fill(200));
+    await node.call(`DELETE /v1/kv/${round}/1?recurse`);
+    const far = { Node: round, Address: '127.0.0.9', Check: { Name: 'up', Status: 'passing' } };
+    await node.call('PUT /v1/catalog/register', { ...far, Service: { Service: 'stock' } });
+    const session = { Node: round, NodeChecks: ['up'] };
+    const { ID } = await node.json<{ ID: string }>('PUT /v1/session/create', session);
+    await node.call(`PUT /v1/kv/${round}/lock?acquire=${ID}`, round);
+    await node.call('PUT /v1/config', { Kind: 'service-defaults', Name: 'stock', Meta: { round } });
+  };
+
+  await run(earlier);
+  await node.call('PUT /v1/agent/service/register', { Name: 'till', Port: 80, Tags: ['a'] });
+  await write('saved');
+  const [saved, snapshot] = [await read(node), await node.call('GET /v1/snapshot')];
+  await write('logged');
+  const [logged, services] = [await read(node), await node.json('GET /v1/agent/services')];
+  await node.stop('SIGKILL');
+
+  await run(BUNDLE);
+  expect(await read(node)).toMatchObject(logged);
+  expect(await node.json('GET /v1/agent/services')).toMatchObject(services);
+  await node.call('PUT /v1/snapshot', snapshot);
+  expect(await read(node)).toMatchObject(saved);
+
+  writeFileSync(join(bare.host.folder, 'saved.snap'), snapshot);
+  await node.stop('SIGTERM');
+  const restore = `start -restore=saved.snap -address=${bare.address}`;
+  await bare.launch(BUNDLE, restore, (log) => log.includes('"msg":"ready"'));
+  expect(await read(bare)).toMatchObject(saved);
+});
+
+test.for(RELEASES.slice(1))('the directories and invitations of start of %s', async (commit) => {
+  const earlier = programs.get(commit) ?? '';
+  const [east, west, north] = [
+    new Node('east-1', 1),
+    new Node('west-1', 2),
+    new Node('north-1', 3),
+  ];
+  const [second, app] = [new Node('east-2', 4), new Node('app-1', 5)];
+  await east.start(earlier, `-datacenter=east ${east.gateway}`);
+  const token = east.host.managementToken();
+  for (const node of [east, west, north, second, app]) node.token = token;
+  const invited = async (whom: string) =>
+    `-join=${await east.run(earlier, 'federation invite', whom)}`;
+  await west.start(earlier, `${await invited('west')} ${west.gateway}`);
+  await untilReaches(east.address, 'west', token);
+  for (const dc of ['east', 'west']) await east.call(`PUT /v1/kv/name?dc=${dc}`, dc);
+  // A host of this release joins the earlier one, and the others join after the upgrade.
+  await app.start(BUNDLE, `${await invited('-client app-1')} ${app.place}`);
+  const [ofNorth, ofSecond] = [await invited('north'), await invited('-server east-2')];
+
+  for (const node of [west, east]) await node.start(BUNDLE);
+  await north.start(BUNDLE, `${ofNorth} ${north.gateway}`);
+  await second.start(BUNDLE, `${ofSecond} ${second.place}`);
+  for (const node of [north, second, app]) {
+    for (const dc of ['east', 'west']) {
+      await untilReaches(node.address, dc, token);
+      expect(await node.json(`GET /v1/kv/name?raw&dc=${dc}`)).toBe(dc);
+    }
+  }
+});
+
+test('a federation with spokes and keepers is upgraded under calls, and goes back', async () => {
+  const earlier = programs.get('18dcdde0') ?? '';
+  const [hub, second, third] = [new Node('hub-1', 1), new Node('hub-2', 2), new Node('hub-3', 3)];
+  const [shop, plant, heir] = [
+    new Node('shop-1', 4),
+    new Node('plant-1', 5),
+    new Node('shop-2', 6),
+  ];
+  await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
+  const token = hub.host.managementToken();
+  for (const node of [hub, second, third, shop, plant, heir]) node.token = token;
+  for (const [node, whom, place] of [
+    [second, '-server hub-2', second.gateway],
+    [third, '-server hub-3', third.gateway],
+    [shop, 'shop', shop.place],
+    [plant, 'plant', plant.place],
+  ] as const) {
+    await node.start(
+      earlier,
+      `-join=${await hub.run(earlier, 'federation invite', whom)} ${place}`,
+    );
+  }
+  for (const spoke of ['shop', 'plant']) await untilReaches(hub.address, spoke, token);
+
+  const stock = createServer((_, answer) => answer.end('pears')).listen(STOCK_PORT, '127.0.0.1');
+  onTestFinished(() => void stock.close());
+  await plant.run(earlier, 'expose', `-token=${token} -allow=till stock ${STOCK_PORT}`);
+  await shop.run(earlier, 'reach', `-token=${token} -as=till stock.plant ${REACH_PORT}`);
+  const isStockReached = async (): Promise<boolean> => {
+    const options = { signal: AbortSignal.timeout(5_000), headers: { Connection: 'close' } };
+    const text = fetch(`http://127.0.0.1:${REACH_PORT}`, options).then((one) => one.text());
+    return (await text.catch(String)) === 'pears';
+  };
+  const untilWhole = async (): Promise<void> => {
+    await until('three healthy voters', READY_MS, async () => {
+      await pause(300);
+      return second.answers('GET /v1/operator/autopilot/health', /"FailureTolerance": ?1/);
+    });
+    for (const dc of ['hub', 'shop', 'plant']) await untilReaches(shop.address, dc, token);
+    await until('a call between the spokes', READY_MS, isStockReached);
+  };
+  await untilWhole();
+  // The hub keeps the copies of a spoke, and a spoke those of the hub.
+  await shop.call('PUT /v1/kv/made', 'by the earlier release');
+  await shop.run(earlier, 'backup to', `-token=${token} hub`);
+  const copy = join(heir.host.folder, 'shop.snap.age');
+  await hub.run(earlier, 'backup fetch', `-output=${copy} shop`);
+  await hub.run(earlier, 'backup to', 'plant');
+
+  // A call counts unless it needs the spoke that is being restarted.
+  const written: [Node, string][] = [];
+  const calls = { isOver: false, away: undefined as Node | undefined, made: 0, failed: 0 };
+  const calling = (async () => {
+    for (let round = 0; !calls.isOver; await pause(200)) {
+      const [from, path] = [round % 2 === 0 ? shop : plant, `/v1/kv/calls/${round++}?dc=hub`];
+      const isSpared = () => calls.away !== shop && calls.away !== plant;
+      const wasSpared = isSpared();
+      const [isWritten, isReached] = await Promise.all([
+        from.answers(`PUT ${path}`, /true/),
+        isStockReached(),
+      ]);
+      if (isWritten) written.push([from, path]);
+      if (!wasSpared || !isSpared()) continue;
+      calls.made += 2;
+      calls.failed += Number(!isWritten) + Number(!isReached);
+    }
+  })();
+  const moveTo = async (program: string): Promise<void> => {
+    for (const node of [shop, third, second, hub, plant]) {
+      calls.away = node;
+      await node.start(program);
+      await untilWhole();
+      calls.away = undefined;
+      for (const owner of [shop, hub]) {
+        expect(await owner.run(BUNDLE, 'backup now', `-token=${token}`)).toMatch(
+          /datacenter:\w+ +saved and verified/,
+        );
+      }
+    }
+  };
+  for (const program of [BUNDLE, earlier]) await moveTo(program);
+  calls.isOver = true;
+  await calling;
+  figure(`${calls.failed} of ${calls.made} calls failed; ${written.length} writes`);
+  for (const [from, path] of written) await from.call(`GET ${path}`);
+  // A call that is under way in a gateway when that stops ends with an error.
+  expect.soft(calls.failed).toBeLessThanOrEqual(calls.made / 10);
+
+  await shop.call('PUT /v1/kv/made', 'later');
+  await shop.stop('SIGKILL');
+  copyFileSync(join(shop.host.folder, 'recovery.key'), join(heir.host.folder, 'recovery.key'));
+  await until('the loss of the spoke', READY_MS, async () => {
+    return !(await hub.answers('GET /v1/catalog/nodes?dc=shop'));
+  });
+  await heir.start(BUNDLE, `-restore=${copy} -datacenter=shop -dial-out ${heir.place}`);
+  await untilReaches(hub.address, 'shop', token);
+  expect(await hub.json('GET /v1/kv/made?raw&dc=shop')).toBe('by the earlier release');
+});
