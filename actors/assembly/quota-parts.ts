@@ -3,7 +3,7 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import { Admission } from '../../src/server/quota/admission.ts';
-import { requireRoomForRestore } from '../../src/server/quota/fit.ts';
+import { groupRoom, requireRoomForRestore } from '../../src/server/quota/fit.ts';
 import { largestKinds } from '../../src/server/quota/kinds.ts';
 import {
   bottleneckOf,
@@ -33,6 +33,8 @@ export interface QuotaParts {
   readonly admission: Admission;
   /** Throws if the servers have no room to restore a snapshot of this size. */
   readonly admitRestore: (restored: StoreSize) => void;
+  /** The memory that the smallest voters have for data. */
+  readonly room: () => GroupLimit;
   /** The bytes that imports of peers may still add. */
   readonly roomForImports: () => number;
 }
@@ -79,6 +81,7 @@ export function quotaParts(base: Foundation, raft: Raft): QuotaParts {
         node: plan.node.name,
         memory,
       }),
+    room: () => groupRoom(limit(), { node: plan.node.name, memory }),
     roomForImports: () => {
       const { size } = store.view();
       const left = (part: keyof StoreSize): number =>

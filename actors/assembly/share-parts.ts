@@ -63,6 +63,8 @@ export function shareParts(
   const logic = createKeySharingActor({
     ...{ ...common, random: world.random, log: base.log.child('shared-keys') },
     raftApply: raft.quota.admission.limited(writingAs('replication', raft.raftApply), 'caller'),
+    room: raft.quota.room,
+    requireRoom: (growth) => raft.quota.admission.requireRoom(growth),
     barrier: () => raft.consensus.barrier(),
     isRestoring: () => raft.consensus.view().snapshotIndex > store.view().appliedIndex,
     change: changeRequester(bus, 'key-sharing', 'share-record'),

@@ -8,16 +8,20 @@ import { type HistoryAccess, readerOf, readHistory } from '../history/read.ts';
 import { rulesIn, writeRule } from '../history/rules.ts';
 import { SEARCH_SLOTS, Slots, UNDO_SLOTS } from '../history/slots.ts';
 import { undo } from '../history/undo.ts';
+import { NO_LIMIT, type StoreLimit } from '../quota/limit.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 
 interface HistoryEndpointDeps extends WriteDeps, Needs<'acls' | 'rpc' | 'replication'> {
   /** Absent: this server keeps no history. */
   readonly history?: HistoryAccess | undefined;
+  /** Absent: its store has no quota. */
+  readonly storeLimit?: () => StoreLimit;
 }
 
 export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMethod[] {
   const { datacenter, store, clock, random, consensus, acls, rpc, replication, history } = deps;
+  const { storeLimit = () => NO_LIMIT } = deps;
   const [searches, undos] = [new Slots(SEARCH_SLOTS), new Slots(UNDO_SLOTS)];
   const depsOf = ({ name }: MethodName) => {
     if (history === undefined) throw new RpcError(unknownMethodText(name));
@@ -33,7 +37,7 @@ export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMeth
     serve(method.HISTORY_UNDO, async (request, origin) => {
       const all = depsOf(method.HISTORY_UNDO);
       const caller = await readerOf(all, request, origin);
-      return undos.run(caller, () => undo(all, request, origin));
+      return undos.run(caller, () => undo({ ...all, storeLimit }, request, origin));
     }),
 
     serve(method.HISTORY_COPY, (request, origin) => {

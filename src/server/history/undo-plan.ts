@@ -3,7 +3,11 @@
  * decides for each whether it is put back or kept.
  */
 
-import { type ConfigEntryRow, configEntryRow, isShared } from '../../model/config-entry/config-entry.ts';
+import {
+  type ConfigEntryRow,
+  configEntryRow,
+  isShared,
+} from '../../model/config-entry/config-entry.ts';
 import {
   type HistoryPage,
   HistoryQuery,
@@ -20,6 +24,7 @@ import { sameBytes } from '../../state/store/same.ts';
 import { kvsTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
+import type { StoreLimit } from '../quota/limit.ts';
 import { findClaim } from '../shares/records.ts';
 import { entryVersion, intentionName, meaningOf } from './describe.ts';
 import { covers } from './spans.ts';
@@ -27,7 +32,10 @@ import { entryNamed } from './visible.ts';
 
 /** The plan is in the leader's memory, and is carried out within one call. */
 const OBJECTS_MAX = 100_000;
-const BYTES_MAX = 128 * 1024 * 1024;
+const MIB = 2 ** 20;
+const BYTES = { min: 8 * MIB, max: 128 * MIB };
+/** On a small server, the three undos that may run together must fit beside a store that is full. */
+const QUOTA_FOR_EACH = { objectBytes: 2_048, byteBytes: 4 };
 const PAGE_LIMIT = 10_000;
 export const UNDONE_KINDS: readonly string[] = ['key', 'config', 'intention'];
 
@@ -52,11 +60,21 @@ export interface Step extends Past {
   readonly index: number;
 }
 
+function limitsOf({ heapBytes, totalBytes }: StoreLimit) {
+  const bytes = Math.max(BYTES.min, Math.min(BYTES.max, totalBytes / QUOTA_FOR_EACH.byteBytes));
+  return {
+    objectsMax: Math.min(OBJECTS_MAX, Math.floor(heapBytes / QUOTA_FOR_EACH.objectBytes)),
+    mebibytesMax: Math.floor(bytes / MIB),
+  };
+}
+
 /** The objects that the request is about, or the reason why it cannot be carried out. */
 export async function pastOf(
   request: UndoRequest,
+  quota: StoreLimit,
   read: (query: HistoryQuery) => Promise<HistoryPage>,
 ): Promise<readonly Past[] | string> {
+  const { objectsMax, mebibytesMax } = limitsOf(quota);
   const { Index, Part, AtMs, Kind, Name, Prefix, Token } = request;
   const Kinds = Index > 0 && Prefix === '' ? [...UNDONE_KINDS] : [Kind || 'key'];
   if (Name.startsWith('service-intentions/') && Kind === 'config') Kinds.push('intention');
@@ -78,8 +96,8 @@ export async function pastOf(
       objects.set(key, { kind, name: first.Name, service: first.Service, first, changes, isLock });
       bytes += bytesOf(first) - bytesOf(known?.first);
     }
-    if (objects.size > OBJECTS_MAX || bytes > BYTES_MAX) {
-      return `One undo puts back at most ${OBJECTS_MAX} objects and ${BYTES_MAX / 2 ** 20} MiB. Name a longer prefix, and repeat it for the others.`;
+    if (objects.size > objectsMax || bytes > mebibytesMax * MIB) {
+      return `One undo puts back at most ${objectsMax} objects and ${mebibytesMax} MiB. Name a longer prefix, and repeat it for the others.`;
     }
     if (page.Next === null) break;
   }

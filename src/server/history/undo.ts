@@ -26,6 +26,7 @@ import { decode, encode } from '../../wire/msgpack/schema.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import { leadingCurrent } from '../endpoints/read.ts';
+import type { StoreLimit } from '../quota/limit.ts';
 import { authorOf } from './authors.ts';
 import { intentionName } from './describe.ts';
 import { type HistoryReadDeps, readHistory } from './read.ts';
@@ -36,7 +37,10 @@ const LISTED_STEPS_MAX = 100;
 /** Of one transaction: well below the size from which Raft's entries should be split. */
 const BATCH = { keysMax: 1_000, bytesMax: 256 * 1024 };
 
-type UndoDeps = HistoryReadDeps & Needs<'rpc' | 'replication'>;
+interface UndoDeps extends HistoryReadDeps, Needs<'rpc' | 'replication'> {
+  /** The quota of this server, which says how much memory it has. */
+  readonly storeLimit: () => StoreLimit;
+}
 
 interface Writing {
   readonly deps: UndoDeps;
@@ -60,7 +64,9 @@ export async function undo(
   const past =
     request.AtMs > deps.clock.now()
       ? 'That time is in the future.'
-      : await pastOf(request, (query) => readHistory(deps, { ...query, Datacenter }, origin));
+      : await pastOf(request, deps.storeLimit(), (query) =>
+          readHistory(deps, { ...query, Datacenter }, origin),
+        );
   if (typeof past === 'string') return UndoPlan.of({ Index, Refusal: past });
   // An empty plan would say that nothing differs, which is not known.
   if (

@@ -41,7 +41,10 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
       deps.withOwnersSuspended(async () => {
         await deps.barrier();
         const tables = () => kept(shared, caller);
-        const replaceAll = () => keepingCharter(deps, () => replace(editOf(tables(), restoredSharesRow(store.view(), shared))));
+        const replaceAll = () =>
+          keepingCharter(deps, () =>
+            replace(editOf(tables(), restoredSharesRow(store.view(), shared))),
+          );
         await (role.isPrimary ? restorePrimary(deps, shared, replaceAll, tables) : replaceAll());
       }),
     planning: async (snapshot, caller) => {

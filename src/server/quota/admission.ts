@@ -87,6 +87,16 @@ export class Admission {
     };
   }
 
+  /** Throws as a write would that adds so much. For work that is costly before it comes to its write. */
+  requireRoom(growth: StoreSize): void {
+    if (adds(growth) && !this.#hasRoomFor(growth)) throw this.#refusal(growth);
+  }
+
+  #hasRoomFor(growth: StoreSize): boolean {
+    const hasRoom = this.#deps.quota().level !== 'full' && this.#percentWith(NO_SIZE) < 100;
+    return hasRoom && this.#percentWith(growth) <= LAST_WRITE_PERCENT;
+  }
+
   #admit(write: Write, writer: Writer): Admitted {
     const { store, quota } = this.#deps;
     const { request } = write;
@@ -102,8 +112,7 @@ export class Admission {
     if (sentBytes > TRIED_SHARE_MAX * limit.heapBytes) throw this.#refusal(rough);
     const growth = growthOf(store, write);
     if (!adds(growth)) return { request, growth: NO_SIZE };
-    const hasRoom = level !== 'full' && this.#percentWith(NO_SIZE) < 100;
-    if (hasRoom && this.#percentWith(growth) <= LAST_WRITE_PERCENT) return { request, growth };
+    if (this.#hasRoomFor(growth)) return { request, growth };
     if (writer === 'replication' && this.#isInReserve('replication', growth)) {
       return { request, growth };
     }

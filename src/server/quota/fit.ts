@@ -59,6 +59,26 @@ export function fitCheck(memory: ProcessMemory, clock: Clock): (size: StoreSize)
   };
 }
 
+interface OwnMemory {
+  readonly node: string;
+  readonly memory: ProcessMemory | undefined;
+}
+
+/**
+ * The memory that the smallest voters have for data. Other servers report only their limits, from
+ * which it follows. Of equal limits, that of this server counts, whose memory is known.
+ */
+export function groupRoom(limit: GroupLimit, own: OwnMemory): GroupLimit {
+  const ownBytes = limit.heapBytes === Infinity ? Infinity : roomOf(own.memory?.limits).totalBytes;
+  const otherBytes = limit.totalNode === own.node ? Infinity : limit.totalBytes / TOTAL_SHARE;
+  return {
+    heapBytes: limit.heapBytes / HEAP_SHARE,
+    heapNode: limit.heapNode,
+    totalBytes: Math.min(ownBytes, otherBytes),
+    totalNode: otherBytes < ownBytes ? limit.totalNode : own.node,
+  };
+}
+
 /**
  * Throws if a snapshot would not fit beside the present data, which servers keep until it is loaded.
  * A restore is a repair, so it may exceed the quota. `own` is the memory of this server.
@@ -66,22 +86,15 @@ export function fitCheck(memory: ProcessMemory, clock: Clock): (size: StoreSize)
 export function requireRoomForRestore(
   sizes: { readonly present: StoreSize; readonly restored: StoreSize },
   limit: GroupLimit,
-  own: { readonly node: string; readonly memory: ProcessMemory | undefined },
+  own: OwnMemory,
 ): void {
-  const isOff = limit.heapBytes === Infinity;
-  const room: GroupLimit = {
-    heapBytes: (RESTORE_SHARE * limit.heapBytes) / HEAP_SHARE,
-    heapNode: limit.heapNode,
-    totalBytes: isOff ? Infinity : RESTORE_SHARE * roomOf(own.memory?.limits).totalBytes,
-    totalNode: own.node,
-  };
-  const { part, node, usedBytes, limitBytes } = bottleneckOf(
-    sumOf(sizes.present, sizes.restored),
-    room,
-  );
-  if (usedBytes <= limitBytes) return;
-  const more = part === 'heap' ? 'a larger heap (--max-old-space-size)' : 'more memory';
+  const both = sumOf(sizes.present, sizes.restored);
+  const { part, node, usedBytes, limitBytes } = bottleneckOf(both, groupRoom(limit, own));
+  const roomBytes = RESTORE_SHARE * limitBytes;
+  if (usedBytes <= roomBytes) return;
+  const ofOther = node === own.node ? '' : ' or a higher limits.store_max_bytes';
+  const more = part === 'heap' ? 'a larger heap (--max-old-space-size)' : `more memory${ofOther}`;
   throw new RpcError(
-    `${STORE_FULL}: the snapshot and the present data together take ${bytesText(usedBytes)}, and the server ${node} has room for ${bytesText(limitBytes)}. Nothing was changed. Restart the servers one by one with ${more}, and restore again.`,
+    `${STORE_FULL}: the snapshot and the present data together take ${bytesText(usedBytes)}, and the server ${node} has room for ${bytesText(roomBytes)}. Nothing was changed. Restart the servers one by one with ${more}, and restore again.`,
   );
 }

@@ -17,7 +17,7 @@ export interface Write {
 }
 
 /** The indexes and lengths of a packed entry, and its place in a leaf. */
-const ENTRY_BYTES = 32;
+export const ENTRY_BYTES = 32;
 
 export function growthOf(store: StoreSource & DryRunStore, { type, request }: Write): StoreSize {
   if (type === COMMAND_TYPES.KVS) {

@@ -10,16 +10,41 @@ import {
   SHARE_KEYS_MAX,
   type ShareCursor,
   type SharedKey,
+  type ShareOffer,
   type SharePage,
 } from '../../model/kv/key-share.ts';
 import { DirEntry } from '../../model/kv/kv.ts';
 import { TxnOp } from '../../model/kv/txn.ts';
 import type { Steps } from '../../world/turns.ts';
+import type { GroupLimit } from '../quota/limit.ts';
+import { bytesText } from '../quota/texts.ts';
 import { isInBuckets, isSameKey, Summing, sizeOfKey, type Tally } from './tally.ts';
 
 /** A transfer may delete a whole share and bring another. */
 const DRAFT_KEYS_MAX = 2 * SHARE_KEYS_MAX;
 const DRAFT_BYTES_MAX = 2 * SHARE_BYTES_MAX;
+
+/**
+ * The room that a server needs for each key of a prefix, and for each of its bytes. A transfer may
+ * delete every local key and bring as many others, and must fit beside a store that is full.
+ */
+const ROOM_FOR_EACH = { keyBytes: 4_096, byteBytes: 8 };
+
+/**
+ * Why the local servers cannot hold one transfer of the prefix in their memory; empty if they can. A
+ * transaction that ends a server would be in the log, and end it again at each start.
+ */
+export function memoryRefusal(offer: ShareOffer, local: Tally, room: GroupLimit): string {
+  const keys = Math.max(offer.Keys, local.keys);
+  const keysMax = Math.floor(room.heapBytes / ROOM_FOR_EACH.keyBytes);
+  const bytesMax = Math.floor(room.totalBytes / ROOM_FOR_EACH.byteBytes);
+  const otherwise = 'or share several longer prefixes in its place';
+  if (keys > keysMax) {
+    return `the prefix has ${keys} keys, and the heap of the server ${room.heapNode} is enough for a share of ${keysMax}: restart it with a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>), ${otherwise}`;
+  }
+  if (offer.Bytes <= bytesMax) return '';
+  return `the prefix has ${bytesText(offer.Bytes)}, and the memory of the server ${room.totalNode} is enough for a share of ${bytesText(bytesMax)}: give it more memory, ${otherwise}`;
+}
 
 export function keyOp(Verb: 'set' | 'delete', { Key, Flags, Value }: SharedKey): TxnOp {
   return TxnOp.of({ KV: { Verb, DirEnt: DirEntry.of({ Key, Flags, Value }) } });

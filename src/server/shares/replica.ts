@@ -18,11 +18,14 @@ import {
 } from '../../model/kv/key-share.ts';
 import { type TxnOp, TxnRequest, type TxnResponse } from '../../model/kv/txn.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import type { StoreSize } from '../../state/store/size.ts';
 import { kvsTable, sessionsTable } from '../../state/store/tables.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { RaftApply } from '../endpoints/deps.ts';
+import { ENTRY_BYTES } from '../quota/growth.ts';
+import type { GroupLimit } from '../quota/limit.ts';
 import type { RequestChange } from '../record-change.ts';
-import { Draft, deletionOp, keyOp } from './draft.ts';
+import { Draft, deletionOp, keyOp, memoryRefusal } from './draft.ts';
 import { claimRefusal, type ShareChanges } from './owner.ts';
 import { type Claim, hasSource, sourceIn } from './records.ts';
 import type { Tally } from './tally.ts';
@@ -39,6 +42,10 @@ export interface ReplicaDeps extends TrackerDeps {
   readonly datacenter: string;
   readonly pull: PullFrom;
   readonly raftApply: RaftApply;
+  /** The memory that the smallest voters have for data. */
+  readonly room: () => GroupLimit;
+  /** Throws if the quota would refuse a write that adds so much. */
+  readonly requireRoom: (growth: StoreSize) => void;
   readonly barrier: () => Promise<void>;
   /** Whether raft has taken a snapshot that is about to replace the store. */
   readonly isRestoring: () => boolean;
@@ -87,6 +94,7 @@ export class KeyReplica {
   readonly #trackers = new Map<string, PrefixTracker>();
   /** A draft outlasts failed calls, so that a large transfer ends even on a line that keeps breaking. */
   readonly #drafts = new Map<string, Draft>();
+  #offers: readonly ShareOffer[] = [];
 
   constructor(deps: ReplicaDeps, source: string) {
     this.#deps = deps;
@@ -113,6 +121,7 @@ export class KeyReplica {
     if (reply.Offers.length > 0 && !hasSource(store.view(), source)) {
       await this.#deps.change('follow', { source });
     }
+    this.#offers = reply.Offers;
     this.#keepOnly(reply.Offers.map(({ Prefix }) => Prefix));
     const standings = await Promise.all(reply.Offers.map((offer) => this.#standing(offer)));
     return { version: reply.Version, standings, claims: this.#claims() };
@@ -138,6 +147,7 @@ export class KeyReplica {
   async fetch(prefix: string, signal: AbortSignal): Promise<Fetched> {
     const { datacenter, pull } = this.#deps;
     const base = await this.#tally(prefix);
+    this.#makeRoom(prefix, base);
     const kept = this.#drafts.get(prefix);
     const draft = kept?.base.digest === base.digest ? kept : new Draft(prefix, base);
     const request = PullRequest.of({ Replica: datacenter, Page: draft.nextRequest() });
@@ -169,6 +179,18 @@ export class KeyReplica {
 
   release(offered: readonly string[]): Promise<void> {
     return this.#deps.change('release', { source: this.#source, offered });
+  }
+
+  /**
+   * Drafts are outside the quota. So nothing is fetched for which the store has no room, and of the
+   * unfinished drafts of other prefixes only the oldest stays.
+   */
+  #makeRoom(prefix: string, { keys, bytes }: Tally): void {
+    const others = [...this.#drafts.keys()].filter((other) => other !== prefix);
+    for (const other of others.slice(1)) this.#drafts.delete(other);
+    const offer = this.#offers.find(({ Prefix }) => Prefix === prefix);
+    const totalBytes = offer ? offer.Bytes - bytes + ENTRY_BYTES * (offer.Keys - keys) : 0;
+    this.#deps.requireRoom({ heapBytes: 0, totalBytes });
   }
 
   /** A site gets keys only from its present hub. It has a new one if the former was removed. */
@@ -238,7 +260,9 @@ export class KeyReplica {
     if (isEqual) this.#drafts.delete(offer.Prefix);
     const ownKeys = claim === 'settled' ? 0 : this.#ownKeys(offer, tally);
     const obstacle =
-      sizeRefusal(offer) || (claim === 'settled' ? '' : this.#obstacle(offer.Prefix));
+      sizeRefusal(offer) ||
+      (isEqual ? '' : memoryRefusal(offer, tally, this.#deps.room())) ||
+      (claim === 'settled' ? '' : this.#obstacle(offer.Prefix));
     return { offer, claim, isEqual, localKeys: tally.keys, ownKeys, obstacle };
   }
 

@@ -77,3 +77,16 @@ it('a snapshot may exceed the quota, but not the memory', () => {
   expect(restore(50)).not.toThrow();
   expect(restore(60)).toThrow(/s1 has room for 86.4 MiB. Nothing was changed/);
 });
+
+it('a snapshot must fit the smallest voter too, although the leader has room', () => {
+  const memory = { limits: size(4_096, 16_384), isNearlyExhausted: () => false };
+  const small = { ...limitOf(size(256, 512), 0), node: 's2' };
+  const limit = lowestLimit({ ...limitOf(memory.limits, 0), node: 's1' }, [small]);
+  const restore = (total: number) => () =>
+    requireRoomForRestore({ present: size(1), restored: size(1, total) }, limit, {
+      node: 's1',
+      memory,
+    });
+  expect(restore(300)).not.toThrow();
+  expect(restore(400)).toThrow(/s2 has room for 345.6 MiB. Nothing was changed/);
+});

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { PageRequest, PullRequest, ShareCursor } from '../../../src/model/kv/key-share.ts';
 import { DirEntry } from '../../../src/model/kv/kv.ts';
 import { matches } from '../../../src/server/shares/records.ts';
+import type { StoreSize } from '../../../src/state/store/size.ts';
 import type { Store } from '../../../src/state/store/store.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
 import { kvDelete, kvDeleteTree, kvSet } from '../../../src/state/store/write/kv.ts';
@@ -129,6 +130,26 @@ test('a caller gets no key beside its share, whatever it asks', LIMIT, async () 
     const Cursor = ShareCursor.of({ ...first, Buckets: Buffer.alloc(128, 0xff), From });
     const keys = (await page('shop-1', { Cursor })).Page?.Set.map(({ Key }) => Key);
     expect(keys?.filter((key) => !key.startsWith(PREFIX))).toEqual([]);
+  }
+});
+
+test('a replica fetches nothing that its memory or its quota cannot take', LIMIT, async () => {
+  const { simulation, hub, wire, replica } = await scene(1_000);
+  hub.write((tx) => setKey(tx, `${PREFIX}large`, 'x'.repeat(200_000)));
+  const room = (heapBytes: number, totalBytes: number) => () => ({
+    ...{ heapBytes, totalBytes, heapNode: 's1', totalNode: 's2' },
+  });
+  const requireRoom = ({ totalBytes }: StoreSize): void => {
+    if (totalBytes > 200_000) throw new Error('no room');
+  };
+  for (const [limits, refusal] of [
+    [{ room: room(2 ** 20, Infinity) }, 'the heap of the server s1 is enough for a share of'],
+    [{ room: room(Infinity, 2 ** 20) }, 'the memory of the server s2 is enough for a share of'],
+    [{ requireRoom }, 'no room'],
+  ] as const) {
+    wire.bytes = 0;
+    await expect(simulation.settle(replica('shop-1', limits).catchUp())).rejects.toThrow(refusal);
+    expect(wire.bytes).toBeLessThan(1_000);
   }
 });
 

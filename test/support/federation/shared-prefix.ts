@@ -3,8 +3,9 @@
 import { setMaxListeners } from 'node:events';
 import { PullReply, PullRequest } from '../../../src/model/kv/key-share.ts';
 import { DirEntry } from '../../../src/model/kv/kv.ts';
+import { NO_QUOTA } from '../../../src/server/quota/limit.ts';
 import { shareChanges } from '../../../src/server/shares/owner.ts';
-import { KeyReplica } from '../../../src/server/shares/replica.ts';
+import { KeyReplica, type ReplicaDeps } from '../../../src/server/shares/replica.ts';
 import { ShareSource } from '../../../src/server/shares/source.ts';
 import { commandOf } from '../../../src/state/fsm/commands.ts';
 import { Store } from '../../../src/state/store/store.ts';
@@ -72,17 +73,19 @@ export async function sharedPrefix(world: Needs, keys: number) {
       source = elect();
     },
     /** `catchUp` takes the steps of one round, as a new leader of the replica does. */
-    replica: (name: string) => {
+    replica: (name: string, limits: Partial<Pick<ReplicaDeps, 'room' | 'requireRoom'>> = {}) => {
       const shop = datacenterOf(world, name);
       const deps = {
         ...{ ...shop, barrier: async () => {}, isRestoring: () => false, olderServers: () => [] },
         pull: (_: string, request: PullRequest) => pull(name, request),
+        ...{ room: () => NO_QUOTA.limit, requireRoom: () => {}, ...limits },
       };
       const catchUp = async (betweenPages = (): void => {}): Promise<void> => {
         await shop.changes.follow({ source: 'hub' });
         const replica = new KeyReplica(deps, 'hub');
         const { standings } = await replica.watch({ seen: '', outcomes: [], waitMs: 0 }, signal);
-        for (const { offer, claim } of standings) {
+        for (const { offer, claim, obstacle } of standings) {
+          if (obstacle !== '') throw new Error(obstacle);
           if (claim === 'none') await replica.settle(offer, signal);
           while (!(await replica.fetch(offer.Prefix, signal)).isLast) betweenPages();
           await replica.apply(offer.Prefix, signal);
