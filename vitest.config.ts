@@ -58,6 +58,7 @@ const LONG = FILES.filter(
       'test/state/store/followed-lists.test.ts',
       'test/state/store/packed/packed-tree.test.ts',
       'test/world/direct-streams.test.ts',
+      'test/world/worker-streams.test.ts',
       'test/world/folder-lock.test.ts',
     ].includes(file),
 );

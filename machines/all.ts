@@ -37,6 +37,7 @@ import { admissionMachine } from './gateway/admission.ts';
 import { gatewayMachine } from './gateway/gateway.ts';
 import { gatewayRegistrationMachine } from './gateway/gateway-registration.ts';
 import { gatewayRunnerMachine } from './gateway/gateway-runner.ts';
+import { laneMachine } from './gateway/lane.ts';
 import { ownGatewayMachine } from './gateway/own-gateway.ts';
 import { pathMachine } from './gateway/path.ts';
 import { pathsMachine } from './gateway/paths.ts';
@@ -175,6 +176,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   pathsMachine,
   admissionMachine,
   pathMachine,
+  laneMachine,
   rollingRestartMachine,
   demoMachine,
 ];

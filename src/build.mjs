@@ -199,7 +199,7 @@ async function buildCommands(build, options) {
       { external: ['../mobius.cjs'], plugins: [only(modules), ...options.plugins] },
     ]),
   );
-  files.set('forwarding-worker.cjs', { entryPoints: ['src/world/node/direct/worker-main.ts'] });
+  files.set('forwarding-worker.cjs', { entryPoints: ['src/cli/worker-main.ts'] });
   mkdirSync(commands, { recursive: true });
   for (const [name, own] of files) {
     const outfile = join(commands, name);

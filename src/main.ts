@@ -1,6 +1,6 @@
 /** The process entry: runs the command that the command line names, with the real `World`. */
 
-import { availableParallelism, hostname, tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { commandLine, programCommand } from './base/shell/command.ts';
 import type { AgentSurroundings } from './cli/agent-process.ts';
 import { completionRequest, completions } from './cli/completion.ts';
@@ -76,8 +76,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
   async () => {
     const { startCommand } = await import('./cli/commands/start.ts');
     const output = process.stdout.isTTY ? 'terminal' : 'pipe';
-    const hostCores = availableParallelism();
-    return [startCommand({ ...(await agentSurroundings()), program, output, hostCores })];
+    return [startCommand({ ...(await agentSurroundings()), program, output })];
   },
   async () => {
     const { systemServiceCommands } = await import('./cli/commands/service.ts');
@@ -126,7 +125,6 @@ const LOADERS: readonly CommandLoader['load'][] = [
       world,
       openLog: () => openLog({ level: 'info' }),
       watch: onSignals,
-      hostCores: availableParallelism(),
     });
     // A gateway has a file of its own, without the modules below.
     if (process.argv[3] === 'gateway') return [gateway];

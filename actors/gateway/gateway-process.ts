@@ -34,7 +34,7 @@ const SHUTDOWN_SLACK_MS = 2_000;
 const DEREGISTER_LIMIT_MS = 5_000;
 
 export interface GatewayProcessDeps {
-  readonly world: Pick<World, 'network' | 'clock'>;
+  readonly world: Pick<World, 'network' | 'clock' | 'hostCores'>;
   readonly log: Log;
   readonly agent: AgentClient;
   readonly listenAt: readonly Address[];
@@ -51,8 +51,8 @@ export interface GatewayProcessDeps {
   /** The certificate and settings for tunnels. Without them, the gateway opens and accepts none. */
   readonly tunnels?: TunnelSettings | undefined;
   readonly drainMs: number;
-  /** How many cores may carry bytes; one when absent. */
-  readonly cores?: number;
+  /** How many cores may carry bytes, if a flag says so. */
+  readonly cores?: number | undefined;
   /** Carries the messages, for callers that want to observe them; created here when absent. */
   readonly bus?: Bus;
   readonly inspect?: (event: InspectionEvent) => void;
@@ -77,7 +77,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     own: deps.own,
     proxySenders: deps.proxySenders ?? [],
     mesh: agent.mesh,
-    cores: deps.cores ?? 1,
+    cores: deps.cores,
     trouble: () => agent.trouble(),
     tunnels,
   });

@@ -20,6 +20,7 @@ import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
 import { addressTest } from '../../src/world/filtered-network.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 import { Paths, type TunnelSettings } from './paths.ts';
 
@@ -39,7 +40,7 @@ function fromOwnLoopback(
 }
 
 export interface GatewayDeps {
-  readonly world: Pick<World, 'network' | 'clock'>;
+  readonly world: Pick<World, 'network' | 'clock' | 'hostCores'>;
   readonly post: Post<'gateway'>;
   readonly log: Log;
   readonly listenAt: readonly Address[];
@@ -48,8 +49,8 @@ export interface GatewayDeps {
   /** The networks whose connections may begin with a PROXY header. */
   readonly proxySenders: readonly string[];
   readonly mesh: MeshClient;
-  /** How many cores may carry bytes. */
-  readonly cores: number;
+  /** How many cores may carry bytes, if a flag says so. */
+  readonly cores?: number | undefined;
   /** Why the agent cannot be read now. */
   readonly trouble: () => GatewayTrouble;
   /** Absent: the gateway has no certificate, and dials the published addresses as an Envoy does. */
@@ -71,7 +72,7 @@ export function createGatewayActor(deps: GatewayDeps): {
 } {
   const { world, log } = deps;
   const services = new ServiceRoutes(deps.mesh, world.clock);
-  const cores = loggedCores(deps);
+  const cores = trafficCores(world, log, deps.cores);
   let proxy = createProxy(deps, services, cores, undefined);
   let paths: Paths | undefined;
   let latest: GatewaySnapshot | undefined;
@@ -90,6 +91,7 @@ export function createGatewayActor(deps: GatewayDeps): {
         parent: self,
         log: log.child('paths'),
         own: deps.own,
+        cores,
         createProxy: (finder) => createProxy(deps, services, cores, finder),
       },
       snapshot,
@@ -169,16 +171,6 @@ export function createGatewayActor(deps: GatewayDeps): {
     traffic: services.traffic,
     counters: () => proxy.counters,
     paths: () => paths,
-  };
-}
-
-function loggedCores({ cores: count, log }: GatewayDeps): JoinCores {
-  return {
-    count,
-    changed: (workers, error) => {
-      if (error === undefined) log.info('cores in use', { cores: workers + 1, most: count });
-      else log.error('a forwarding worker has failed, and its connections are closed', { error });
-    },
   };
 }
 

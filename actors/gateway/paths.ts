@@ -27,7 +27,7 @@ import { withCheckedNames, withProxy } from '../../src/federation/paths/far-dial
 import { RelayLimits, type RelaySlot } from '../../src/federation/paths/relay-limits.ts';
 import { Resumptions } from '../../src/federation/paths/resumptions.ts';
 import type { PathTable } from '../../src/federation/paths/table.ts';
-import { topologyOf } from '../../src/federation/paths/topology.ts';
+import { type GatewayEndpoint, topologyOf } from '../../src/federation/paths/topology.ts';
 import {
   acceptTunnel,
   dialTunnel,
@@ -37,9 +37,12 @@ import {
   type TunnelTrust,
 } from '../../src/federation/paths/tunnel.ts';
 import { senderOf } from '../../src/model/ip.ts';
-import type { PathReport, TunnelMessage } from '../../src/wire/tunnel/messages.ts';
+import { LANE_RESUMPTION } from '../../src/wire/tunnel/lane.ts';
+import { LANE_ALPN, type PathReport, type TunnelMessage } from '../../src/wire/tunnel/messages.ts';
+import { ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
 import type { StreamUse } from '../../src/wire/tunnel/session.ts';
 import { discard } from '../../src/world/join.ts';
+import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
 import { soon } from '../../src/world/microtask.ts';
@@ -50,6 +53,7 @@ import {
   createAdmissionActor,
   greetingEvent,
 } from './admission.ts';
+import { Lanes } from './lanes.ts';
 import { changeOf, failureOfDial, TunnelTable } from './tunnel.ts';
 
 /**
@@ -71,6 +75,7 @@ export interface PathsDeps extends TunnelSettings {
   readonly log: Log;
   /** The addresses of this gateway. */
   readonly own: readonly Address[];
+  readonly cores: JoinCores;
   /** Makes the proxy that forwards connections by these paths. */
   createProxy(paths: PathFinder): GatewayProxy;
 }
@@ -83,6 +88,7 @@ export class Paths implements PathFinder {
   readonly #owner: TunnelOwner;
   readonly #tunnels: TunnelTable;
   readonly #resumptions: Resumptions;
+  readonly #lanes: Lanes;
   readonly #warn: LimitedWarnings;
   readonly #handshakes = new FairShare<ByteStream>(HANDSHAKES_MAX);
   /** Counts the connections to each datacenter, so that equally good tunnels are used in rotation. */
@@ -115,14 +121,28 @@ export class Paths implements PathFinder {
     this.network = (dialsOut && world.proxies?.https ? withProxy(world) : checked).network;
     this.limits = new RelayLimits(clock, () => this.#table.topology.shape);
     this.proxy = deps.createProxy(this);
+    const networkFor = (endpoint: GatewayEndpoint): Network =>
+      endpoint.datacenter === datacenter ? world.network : this.network;
     const tunnels = new TunnelTable({
-      networkFor: (endpoint) => (endpoint.datacenter === datacenter ? world.network : this.network),
+      networkFor,
       open: (network, endpoint) => dialTunnel(network, this.#owner, endpoint),
     });
     const admission = { clock, log, trust, tunnels, announcements: new Announcements() };
     this.#tunnels = tunnels;
-    this.#resumptions = new Resumptions(world, (tunnel) => tunnels.numberOf(tunnel));
+    const streams = new ResumableStreams(world);
+    this.#resumptions = new Resumptions(clock, streams, (tunnel) => tunnels.numberOf(tunnel));
     this.#owner = this.#ownerOf(admission);
+    this.#lanes = new Lanes({
+      ...{ parent, log, clock, tunnels, networkFor },
+      streams: new ResumableStreams(world, LANE_RESUMPTION),
+      network: world.network,
+      owner: this.#owner,
+      workers: () => world.network.workers?.(deps.cores),
+      opened: (tunnel, stream, visited) => {
+        if (!mayArrive(this.#table, tunnels.numberOf(tunnel), visited)) discard(stream);
+        else this.proxy.accept(stream, visited);
+      },
+    });
     // The gateway makes this object in an action, during which XState allows no actor to start.
     soon(() => this.#start(admission, input, parent));
   }
@@ -148,6 +168,7 @@ export class Paths implements PathFinder {
 
   close(): void {
     this.#post({ type: 'close' });
+    this.#lanes.close('the gateway stops');
     this.#tunnels.flush();
     this.#resumptions.abortAll('the gateway stops');
     this.#tunnels.close('the gateway stops');
@@ -168,12 +189,20 @@ export class Paths implements PathFinder {
     return chooseHops(table, { to, visited, addresses, use, rotation, isRelayFull });
   }
 
-  openStream(number: number, visited: Visited, use: StreamUse): ByteStream | Error {
+  openStream(number: number, to: string, visited: Visited, use: StreamUse): ByteStream | Error {
     const tunnel = this.#tunnels.get(number);
     if (tunnel === undefined) return new Error('the tunnel was closed');
     const path = [...visited, this.#table.id];
-    const isResumable = use === 'resumable' && tunnel.peer.resumes === true;
-    return isResumable ? this.#resumptions.open(tunnel, path) : tunnel.session.open(path);
+    if (use === 'plain' || tunnel.peer.resumes !== true) return tunnel.session.open(path);
+    // A worker can join a lane only with a socket, and not with another tunnel.
+    const isWholePath = visited.length === 0 && tunnel.datacenter === to;
+    const inLane = isWholePath ? this.#lanes.open(tunnel, path) : undefined;
+    return inLane ?? this.#resumptions.open(tunnel, path);
+  }
+
+  overloaded(stream: ByteStream, cores: number): void {
+    const tunnel = this.#tunnelOf(stream);
+    if (tunnel !== undefined) this.#lanes.widen(tunnel, cores);
   }
 
   mayCall(from: string, address: Address): boolean {
@@ -192,10 +221,13 @@ export class Paths implements PathFinder {
     this.#post({ type: 'connection.failed', to, address: addressText(address), failure });
   }
 
-  acceptTunnel(stream: ByteStream, from: string): void {
+  acceptTunnel(stream: ByteStream, from: string, protocols: readonly string[]): void {
     const sender = senderOf(from);
     for (const evicted of this.#handshakes.add(sender, stream)) evicted.destroy();
-    void acceptTunnel(this.#deps.world.network, this.#owner, stream, from).then(
+    const accepting: Promise<unknown> = protocols.includes(LANE_ALPN)
+      ? this.#lanes.accept(stream, protocols)
+      : acceptTunnel(this.#deps.world.network, this.#owner, stream, from);
+    void accepting.then(
       () => this.#handshakes.remove(sender, stream),
       (error) => {
         const isEvicted = !this.#handshakes.remove(sender, stream);
@@ -205,12 +237,18 @@ export class Paths implements PathFinder {
     );
   }
 
+  /** The tunnel in or beside which a resumable connection is carried. */
+  #tunnelOf(stream: ByteStream): Tunnel | undefined {
+    return this.#resumptions.tunnelOf(stream) ?? this.#lanes.tunnelOf(stream);
+  }
+
   // The actions of the chart.
 
   #start(admission: AdmissionDeps, input: PathsInput, parent: AnyActorRef): void {
     const { log, tunnels, announcements } = admission;
     const marked = new Map<number, ReadonlySet<ForwardedConnection>>();
-    const mustEnd = (one: ForwardedConnection) => this.#resumptions.mustEnd(this.#table, one);
+    const mustEnd = (one: ForwardedConnection) =>
+      this.#resumptions.mustEnd(this.#table, one, this.#tunnelOf(one.far));
     let lastGroup = 0;
     const logic = pathsMachine.provide({
       actors: { admission: createAdmissionActor(admission), tunnel: tunnels.bind() },
@@ -237,7 +275,8 @@ export class Paths implements PathFinder {
         dropAll: () => this.proxy.drop(() => true),
         closeIfIdle: (_, { tunnels: numbers }) => {
           for (const tunnel of numbers.map((number) => tunnels.get(number))) {
-            if (tunnel?.session.streamCount === 0) tunnel.close('it is no longer needed');
+            if (tunnel?.session.streamCount === 0 && !this.#lanes.has(tunnel))
+              tunnel.close('it is no longer needed');
           }
         },
         logEndpoint: (_, { status: { endpoint, isUp, error } }) => {
@@ -269,6 +308,7 @@ export class Paths implements PathFinder {
           host: trust.host?.report(),
           refusesCopies: true,
           resumes: true,
+          lanes: true,
         };
       },
       greeted: (tunnel, peer) => {
@@ -283,14 +323,20 @@ export class Paths implements PathFinder {
         const now = circumstancesOf(admission, []);
         this.#postToAdmission({ type: 'host.accused', endpoint, accuser: holder.key, now });
       },
-      message: (tunnel, message) => this.#received(tunnels.numberOf(tunnel), message),
+      message: (tunnel, message) => {
+        if (message.type !== 'lanes') this.#received(tunnels.numberOf(tunnel), message);
+        else if (tunnel.peer.role === 'gateway') this.#lanes.want(tunnel, message.cores);
+      },
       opened: (tunnel, stream, visited, use) => {
         const accept = (opened: ByteStream): void => this.proxy.accept(opened, visited);
         if (!mayArrive(this.#table, tunnels.numberOf(tunnel), visited)) discard(stream);
         else if (use === 'resumable') this.#resumptions.accept(tunnel, stream, accept);
         else accept(stream);
       },
-      ending: (tunnel, reason) => this.#resumptions.abort(tunnel, reason),
+      ending: (tunnel, reason) => {
+        this.#resumptions.abort(tunnel, reason);
+        this.#lanes.ending(tunnel, reason);
+      },
       changed: (tunnel) => this.#changed(tunnel),
     };
   }
@@ -312,6 +358,7 @@ export class Paths implements PathFinder {
     }
     this.#tunnels.changed(tunnel);
     this.#resumptions.changed(tunnel);
+    this.#lanes.changed(tunnel);
     const isServing = this.#actor?.getSnapshot().matches({ running: { dialing: 'active' } });
     if (endpoint !== undefined || peer.role !== 'gateway' || !isServing) return;
     const fields = { datacenter, from: session.remote.address };

@@ -6,6 +6,7 @@ import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { ProxyRegistration } from '../../src/mesh/proxy/registration.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { type Bus, createBus } from '../bus.ts';
@@ -16,7 +17,7 @@ import { createConnectProxyActor } from './connect-proxy.ts';
 const DEREGISTER_LIMIT_MS = 5_000;
 
 export interface ConnectProxyProcessDeps {
-  readonly world: Pick<World, 'network' | 'clock' | 'random'>;
+  readonly world: Pick<World, 'network' | 'clock' | 'random' | 'hostCores'>;
   readonly log: Log;
   readonly agent: ProxyAgentClient;
   readonly source: string | ProxySettings;
@@ -37,6 +38,7 @@ export function startConnectProxyProcess(deps: ConnectProxyProcessDeps): Root {
     agent,
     source,
     post,
+    cores: trafficCores(world, log.child('proxy')),
     registers: registration !== undefined,
   });
   const input: SupervisorInput = {

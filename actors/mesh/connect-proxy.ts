@@ -10,6 +10,7 @@ import { envoyEntries } from '../../src/mesh/proxy/needs-envoy.ts';
 import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
 import { endpointText } from '../../src/world/errors.ts';
+import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { World } from '../../src/world/world.ts';
@@ -21,12 +22,14 @@ export interface ConnectProxyDeps {
   readonly agent: ProxyAgentClient;
   /** ID of the proxy at the agent, which then has its settings; or the settings themselves. */
   readonly source: string | ProxySettings;
+  /** The sidecars of one process share its workers. */
+  readonly cores: JoinCores;
   /** Whether a registration waits for the public listener. */
   readonly registers: boolean;
 }
 
 export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectProxyMachine {
-  const { agent, log, source, world } = deps;
+  const { agent, cores, log, source, world } = deps;
   const named = new Set<string>();
   const needsEnvoy = (parts: readonly string[]): void => {
     for (const part of parts) {
@@ -34,7 +37,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
       named.add(part);
     }
   };
-  const proxy = new ConnectProxy({ world, log, agent, needsEnvoy });
+  const proxy = new ConnectProxy({ world, log, agent, cores, needsEnvoy });
   const warn = limitedWarnings(log, world.clock);
   /** The listeners that were logged last, as JSON. */
   let shown = '';

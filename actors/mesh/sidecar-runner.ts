@@ -12,8 +12,10 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
+import type { JoinCores } from '../../src/world/join-types.ts';
 import { dialedLocally } from '../../src/world/local-dials.ts';
 import { soon } from '../../src/world/microtask.ts';
+import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { Network } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { askAgent, type CallMessages } from '../processes/api-calls.ts';
@@ -52,12 +54,14 @@ class SidecarRunner {
   readonly #deps: ChildDeps;
   readonly #parent: AnyActorRef;
   readonly #post: Post<'sidecar-runner'>;
+  readonly #cores: JoinCores;
   readonly #running = new Map<string, Running>();
   #lastCall = 0;
 
   constructor(deps: ChildDeps, parent: AnyActorRef) {
     this.#deps = deps;
     this.#parent = parent;
+    this.#cores = trafficCores(deps.world, deps.log.child('sidecar'));
     this.#post = deps.bus.postFor('sidecar-runner');
   }
 
@@ -89,6 +93,7 @@ class SidecarRunner {
       agent: new ProxyAgentClient({ client, clock: world.clock, log }),
       source,
       post: bus.postFor('connect-proxy'),
+      cores: this.#cores,
       registers: false,
     });
     const actor = createActor(logic, { id: `connect-proxy ${id}`, parent: this.#parent });

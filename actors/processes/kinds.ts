@@ -21,7 +21,7 @@ const MEMORY_SHARE_MAX = 3 / 4;
 /** The part of a world that the kinds need. */
 export type ChildWorld = Pick<
   World,
-  'clock' | 'network' | 'programs' | 'random' | 'disk' | 'proxies'
+  'clock' | 'network' | 'programs' | 'random' | 'disk' | 'proxies' | 'hostCores'
 >;
 
 /** What the actors in a child process have. Everything else must come in a message. */

@@ -21,8 +21,6 @@ export interface GatewaySettings {
   readonly proxySenders: readonly string[];
   /** The gateway accepts no connections from other datacenters. */
   readonly dialsOut: boolean;
-  /** How many cores may carry bytes. */
-  readonly cores: number;
   readonly registration: Registration;
   readonly localDials: readonly LocalDial[];
 }

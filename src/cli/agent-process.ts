@@ -51,8 +51,6 @@ export interface StartSurroundings extends AgentSurroundings {
   readonly output: 'terminal' | 'pipe';
   /** The command that started this program. */
   readonly program: string;
-  /** The cores that this process and its children may use; one when absent. */
-  readonly hostCores?: number;
   /** The client with which the gateway calls its agent; by default one over HTTP. */
   readonly ownApi?: () => OwnApi;
 }

@@ -16,7 +16,7 @@ const SPECS: Readonly<Record<KindName, () => Promise<ChildSpecs>>> = {
   gateway: async () => (await import('../../actors/gateway/gateway-runner.ts')).gatewayRunnerSpecs,
 };
 
-/** In place of a kind: the process forwards bytes for a busy gateway, which has started it. */
+/** In place of a kind: the process forwards bytes for a busy gateway or sidecar, which has started it. */
 const WORKER = 'forwarding-worker';
 
 /** The parent puts this text into its log. */
@@ -26,7 +26,7 @@ function fail(error: unknown): void {
 }
 
 async function serve(kind: string): Promise<void> {
-  if (kind === WORKER) return void (await import('../world/node/direct/worker-main.ts'));
+  if (kind === WORKER) return void (await import('./worker-main.ts'));
   const parent = Object.hasOwn(SPECS, kind) && (await joinParent().catch(() => false as const));
   if (parent === false) return fail('An agent starts this program by itself when it needs it.');
   // Otherwise lists of processes would call it `exe`.

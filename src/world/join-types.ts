@@ -6,6 +6,11 @@ export interface JoinListener {
   backward(bytes: number): void;
   /** Called once, when both streams are closed; `error` is set if one of them failed. */
   closed(error?: Error): void;
+  /**
+   * This pair carries many bytes in a busy process, and cannot be moved. Later connections like it
+   * should begin in a worker. `cores` may carry traffic, this one included.
+   */
+  overloaded?(cores: number): void;
 }
 
 /** How many cores may carry the bytes of joined streams. Joins share the workers of one object. */

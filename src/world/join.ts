@@ -7,19 +7,36 @@
 import type { Joined, JoinListener } from './join-types.ts';
 import type { ByteStream, StreamListener } from './world.ts';
 
+/** A stream that has been paused, so that others get their turn. */
+export interface Waiter {
+  takeTurn(): void;
+}
+
+export interface Turns {
+  /** Counts a chunk from `stream`. If it returns true, `waiter` gets its turn later. */
+  mustWait(stream: ByteStream, bytes: number, waiter: Waiter): boolean;
+}
+
 export class JoinedStreams implements Joined {
+  /** Absent: a stream is read for as long as the other one takes its bytes. */
+  readonly turns: Turns | undefined;
+  readonly #forward: Direction;
+  readonly #backward: Direction;
   readonly #near: ByteStream;
   readonly #far: ByteStream;
   readonly #listener: JoinListener;
   #open = 2;
   #failure: Error | undefined;
 
-  constructor(near: ByteStream, far: ByteStream, listener: JoinListener) {
+  constructor(near: ByteStream, far: ByteStream, listener: JoinListener, turns?: Turns) {
+    this.turns = turns;
     this.#near = near;
     this.#far = far;
     this.#listener = listener;
-    near.listen(new Direction(this, near, far));
-    far.listen(new Direction(this, far, near));
+    this.#forward = new Direction(this, near, far);
+    this.#backward = new Direction(this, far, near);
+    near.listen(this.#forward);
+    far.listen(this.#backward);
   }
 
   destroy(error?: Error): void {
@@ -32,6 +49,11 @@ export class JoinedStreams implements Joined {
     else this.#listener.backward(bytes);
   }
 
+  /** The write buffer of `stream` is empty again, so the other one may continue reading. */
+  drained(stream: ByteStream): void {
+    (stream === this.#near ? this.#backward : this.#forward).relieve();
+  }
+
   /** One of the streams has closed. */
   closed(error: Error | undefined): void {
     this.#failure ??= error;
@@ -41,10 +63,12 @@ export class JoinedStreams implements Joined {
 }
 
 /** The listener of `from`. A class, because closures would double the memory of an idle pair. */
-class Direction implements StreamListener {
+class Direction implements StreamListener, Waiter {
   readonly #pair: JoinedStreams;
   readonly #from: ByteStream;
   readonly #to: ByteStream;
+  #isWaiting = false;
+  #isFull = false;
   #ended = false;
 
   constructor(pair: JoinedStreams, from: ByteStream, to: ByteStream) {
@@ -55,7 +79,19 @@ class Direction implements StreamListener {
 
   data(chunk: Uint8Array): void {
     this.#pair.count(this.#from, chunk.length);
-    if (!this.#to.write(chunk)) this.#from.pause();
+    this.#isFull = !this.#to.write(chunk);
+    this.#isWaiting = this.#pair.turns?.mustWait(this.#from, chunk.length, this) ?? false;
+    if (this.#isFull || this.#isWaiting) this.#from.pause();
+  }
+
+  takeTurn(): void {
+    this.#isWaiting = false;
+    if (!this.#isFull) this.#from.resume();
+  }
+
+  relieve(): void {
+    this.#isFull = false;
+    if (!this.#isWaiting) this.#from.resume();
   }
 
   end(): void {
@@ -63,9 +99,8 @@ class Direction implements StreamListener {
     this.#to.end();
   }
 
-  /** The write buffer of `from` is empty again, so `to` may continue reading. */
   drain(): void {
-    this.#to.resume();
+    this.#pair.drained(this.#from);
   }
 
   closed(error?: Error): void {

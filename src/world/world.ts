@@ -15,8 +15,27 @@ import type { JoinCores, Joined, JoinListener } from './join-types.ts';
 import type { LocalDial } from './local-dials.ts';
 import type { ProcessMemory } from './memory.ts';
 import type { Programs } from './program-types.ts';
+import type {
+  ByteStream,
+  Endpoint,
+  StreamListener,
+  TlsClientOptions,
+  TlsServerOptions,
+} from './stream-types.ts';
+import type { HostCores, Workers } from './worker-types.ts';
 
 export type { ProgramEnd, ProgramRequest, Programs } from './program-types.ts';
+export type {
+  ByteStream,
+  CertificateSummary,
+  Endpoint,
+  PeerCertificate,
+  StreamListener,
+  TlsClientOptions,
+  TlsHandshake,
+  TlsIdentity,
+  TlsServerOptions,
+} from './stream-types.ts';
 
 /** Opaque handle of an armed timer. */
 export type TimerId = number | object;
@@ -44,151 +63,9 @@ export interface Random {
   float(): number;
 }
 
-/** IP address (no brackets, no host names) and port. */
-export interface Endpoint {
-  readonly address: string;
-  readonly port: number;
-}
-
 /** A network or disk error with Node's code: `ECONNREFUSED`, `ETIMEDOUT`, … */
 export interface SystemError extends Error {
   readonly code: string;
-}
-
-/** The events of a stream. Optional methods may be left out. */
-export interface StreamListener {
-  /** Bytes arrived. The chunk belongs to the listener. */
-  data(chunk: Uint8Array): void;
-  /** The peer has half-closed: nothing more will arrive, writing is still possible. */
-  end?(): void;
-  /** The write buffer, once full (`write` returned false), is empty again. */
-  drain?(): void;
-  /** The stream has closed both ways. Called exactly once, without `error` after a normal end. */
-  closed?(error?: Error): void;
-}
-
-/**
- * A reliable, ordered, half-closable stream of bytes: TCP, or TLS over it.
- *
- * A stream starts paused and buffers until `listen` is called. `listen` may be called again to hand
- * the stream over to another owner (the server port does so after the first byte).
- */
-export interface ByteStream {
-  readonly local: Endpoint;
-  readonly remote: Endpoint;
-  /** Filled when the stream is TLS. */
-  readonly tls?: TlsHandshake;
-  listen(listener: StreamListener): void;
-  /** Puts bytes back in front of what has not been delivered yet. */
-  unshift(chunk: Uint8Array): void;
-  /** Returns false when the buffer is above its high-water mark: wait for `drain`. */
-  write(chunk: Uint8Array): boolean;
-  /** Half-closes after what was written. */
-  end(): void;
-  /** Drops the stream at once; `closed` follows. The peer may see an ordinary end. */
-  destroy(error?: Error): void;
-  /** Like `destroy`, but the peer sees an error. Only a unix socket has no means for that. */
-  reset(error?: Error): void;
-  pause(): void;
-  resume(): void;
-  /** Bytes accepted by `write` and not yet handed to the system. */
-  readonly bufferedBytes: number;
-  /** From now on, a chunk is valid only during the call of `data`. Only for `Network.join`. */
-  lendChunks?(): void;
-  /** From now on, `write` keeps no reference to its chunk. */
-  copyWrites?(): void;
-}
-
-/** The result of a TLS handshake. */
-export interface TlsHandshake {
-  /** Negotiated ALPN protocol; `null` when none was. */
-  readonly alpn: string | null;
-  /** SNI the client sent; `null` when none. */
-  readonly servername: string | null;
-  /** The verified certificate of the peer; absent when it sent none. */
-  readonly peer?: PeerCertificate;
-  /** The handshake has resumed a session; `peer` is from the first one. */
-  readonly resumed?: true;
-}
-
-/** What operators need to know about a certificate. Times are Unix milliseconds. */
-export interface CertificateSummary {
-  readonly dnsNames: readonly string[];
-  /** The common name of its CA. */
-  readonly issuer: string;
-  readonly validFromMs: number;
-  readonly validToMs: number;
-}
-
-/** The fields of an X.509 certificate that decisions are based on. */
-export interface PeerCertificate extends Partial<CertificateSummary> {
-  readonly commonName: string;
-  readonly dnsNames: readonly string[];
-  /** Its names that are URIs, such as the identity of a service in the mesh. */
-  readonly uris?: readonly string[];
-  /** Upper-case hex. */
-  readonly serialNumber?: string;
-  /** SHA-256 of the DER, lower-case hex. */
-  readonly fingerprint: string;
-  /** The certificate itself; absent for those that only the simulation knows. */
-  readonly der?: Uint8Array;
-  /** The fingerprint of the root of its chain; absent when it is unknown. */
-  readonly rootFingerprint?: string;
-  /** Extended key usages as dotted OIDs. */
-  readonly extendedKeyUsage: readonly string[];
-}
-
-/** PEM texts of a TLS identity. */
-export interface TlsIdentity {
-  readonly certPem: string;
-  readonly keyPem: string;
-}
-
-export interface TlsClientOptions {
-  /** PEM texts of the trusted roots; if it is empty, no certificate is trusted. */
-  readonly caPem: readonly string[];
-  readonly identity?: TlsIdentity;
-  /** Sent as SNI; omitted when undefined. */
-  readonly servername?: string;
-  /** `name`: chain and host name `servername`; `chain`: chain only; `none`: no verification. */
-  readonly verify: 'name' | 'chain' | 'none';
-  readonly alpn?: readonly string[];
-  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** Allowed cipher suites in OpenSSL's format; its defaults when omitted. */
-  readonly ciphers?: string;
-  readonly handshakeTimeoutMs: number;
-  /**
-   * `tcp`: `end` half-closes only the TCP connection, without TLS's close_notify. For peers that
-   * read nothing after the request: a system resets a connection that is closed with unread bytes,
-   * and the end of the answer is lost.
-   */
-  readonly halfClose?: 'tcp';
-  /**
-   * Offers the session of an earlier connection to the same address and name, with the same roots
-   * and identity, if the server is this program. A session ends before any certificate of either side.
-   */
-  readonly resumes?: true;
-  /** The reader needs each chunk only during the call of `data`, which is faster. */
-  readonly lends?: true;
-  /** An end without TLS's close_notify is an error. For bytes that do not show their own end. */
-  readonly closeNotify?: 'required';
-}
-
-export interface TlsServerOptions {
-  readonly caPem: readonly string[];
-  readonly identity: TlsIdentity;
-  /** `require`: a verified client certificate is required; `none`: none is requested. */
-  readonly clientCertificate: 'require' | 'none';
-  /** In server order of preference; omitted = ALPN is not offered. */
-  readonly alpn?: readonly string[];
-  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
-  readonly ciphers?: string;
-  readonly handshakeTimeoutMs: number;
-  /** `none`: no session can be resumed. That saves a quarter of a handshake with a client certificate. */
-  readonly sessions?: 'none';
-  /** These two are as for a client. */
-  readonly lends?: true;
-  readonly closeNotify?: 'required';
 }
 
 export interface ConnectOptions {
@@ -347,6 +224,8 @@ export interface Network {
    * If one breaks, the other is reset. Neither must be used afterwards. Without `cores`, one core does it.
    */
   join(near: ByteStream, far: ByteStream, listener: JoinListener, cores?: JoinCores): Joined;
+  /** The workers that the joins with these `cores` share. Absent or `undefined`: there are none. */
+  workers?(cores: JoinCores): Workers | undefined;
   /** Opens an HTTP/2 connection over `stream`, which must not be used afterwards. */
   http2Client(stream: ByteStream, options?: Http2Options): Promise<Http2Client>;
   /**
@@ -465,6 +344,8 @@ export interface World {
   readonly children?: () => Promise<ChildProcesses>;
   /** What `network` does with dials of this host's own ports. Child processes do the same. */
   readonly localDials?: readonly LocalDial[];
+  /** Absent, as in a simulation: one core carries all traffic. */
+  readonly hostCores?: () => HostCores;
   /** Absent: memory has no known limit, as in a simulation. */
   readonly memory?: () => Promise<ProcessMemory>;
   /** Absent: all HTTP requests are sent directly. */

@@ -136,19 +136,21 @@ it('writes nothing ahead of bytes that wait, although the system has room again'
   hear(client);
   while (client.write(block));
   // Within one turn of the event loop, so that the writer does not notice.
-  readSync(server.surrender().fd, new Uint8Array(block.length));
+  const { handle } = server.surrender(client);
+  readSync(handle.fd, new Uint8Array(block.length));
   client.write(Uint8Array.of(1));
   client.end();
+  const reader = new DirectStream(handle);
   let last: number | undefined;
   await new Promise<void>((end) =>
-    server.listen({
+    reader.listen({
       data: (chunk) => {
         last = chunk.at(-1);
       },
       end,
     }),
   );
-  server.end();
+  reader.end();
   expect(last).toBe(1);
 });
 
@@ -247,7 +249,7 @@ describe('workers', () => {
   const folder = temporaryFolder();
   afterAll(() => folder.remove());
   const outfile = join(folder.path, 'worker.cjs');
-  const entryPoints = ['src/world/node/direct/worker-main.ts'];
+  const entryPoints = ['src/cli/worker-main.ts'];
   buildSync({ entryPoints, outfile, bundle: true, platform: 'node' });
 
   /** Two connections that carry bytes until `stop` is called. */

@@ -11,12 +11,12 @@ import { splitHostPort } from '../../base/text/host-port.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { type AgentClient, createAgentClient } from '../../federation/gateway/agent-client.ts';
 import type { Address } from '../../federation/gateway/instances.ts';
-import { defaultCores } from '../../federation/gateway/limits.ts';
 import { listenForScrapes } from '../../federation/gateway/metrics.ts';
 import { listenAddresses, type Registration } from '../../federation/gateway/registration.ts';
 import { followedTrust } from '../../federation/paths/followed-trust.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
+import { CORES_MAX } from '../../world/traffic-cores.ts';
 import type { Endpoint, World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { whenAgentAnswers } from '../await-agent.ts';
@@ -35,14 +35,11 @@ import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { TUNNEL_FLAGS, tunnelsOf } from '../tunnel-flags.ts';
 
 const DEFAULT_DRAIN = '10s';
-const CORES_MAX = 256;
 const RECORDER_MIB = 64;
 const ANY_ADDRESSES = ['0.0.0.0', '::'];
 
 export interface GatewaySurroundings {
   readonly world: World;
-  /** The cores that this process may use; one when absent. */
-  readonly hostCores?: number;
   /** Opens the log of the running gateway. */
   openLog(): Log;
   /** Calls `interrupted` at the first SIGINT, SIGTERM or SIGHUP. */
@@ -67,7 +64,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'cores',
     kind: 'int',
-    help: 'Cores that may forward bytes under load; by default half of those of the host, up to 8.',
+    help: 'Cores that may forward bytes under load; by default half of those of the host, up to 8. Also MOBIUS_TRAFFIC_CORES.',
   },
   {
     name: 'prometheus-address',
@@ -92,9 +89,10 @@ Without -address it listens on port 8443 of all addresses. A second gateway of
 one agent needs its own -proxy-id.
 
 While it is busy for 70 % of its time, it moves connections with many bytes to
-worker processes, up to -cores processes in all. One connection never uses
-more than one core. A worker takes about 45 MB, and ends after a minute
-without connections. If one fails, only its connections are closed.`,
+worker processes, up to -cores processes in all. Connections in a tunnel
+cannot move, so the later ones begin in a worker. One connection never uses
+more than one core. A worker takes about 50 MB, and ends some minutes after
+its last connection. If one fails, only its connections are closed.`,
     examples: [
       '-gateway=mesh -register -expose-servers -address=10.1.0.11:8443 -wan-address=east.example.com:8443',
     ],
@@ -104,7 +102,7 @@ without connections. If one fails, only its connections are closed.`,
       const { world } = surroundings;
       const registers = checkOwnFlags(flags);
       const drainMs = durationMs(flags, 'drain-time', DEFAULT_DRAIN);
-      const cores = coresOf(flags, surroundings.hostCores ?? 1);
+      const cores = coresOf(flags);
       const proxySenders = proxySendersOf(flags) ?? [];
       const tunnels = await tunnelsOf(flags, world);
       const name = flags.string('proxy-id') || flags.string('service') || DEFAULT_GATEWAY_SERVICE;
@@ -161,9 +159,9 @@ without connections. If one fails, only its connections are closed.`,
   };
 }
 
-function coresOf(flags: Flags, hostCores: number): number {
-  const cores = flags.int('cores') ?? defaultCores(hostCores);
-  if (cores >= 1 && cores <= CORES_MAX) return cores;
+function coresOf(flags: Flags): number | undefined {
+  const cores = flags.int('cores');
+  if (cores === undefined || (cores >= 1 && cores <= CORES_MAX)) return cores;
   throw refusal(`-cores must be from 1 to ${CORES_MAX}, and is ${cores}`);
 }
 

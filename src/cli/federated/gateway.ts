@@ -5,7 +5,6 @@
 
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
-import { defaultCores } from '../../federation/gateway/limits.ts';
 import { makeRegistration } from '../../federation/gateway/registration.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
 import { STARTED_META } from '../../federation/gateway-addresses.ts';
@@ -15,12 +14,7 @@ import type { World } from '../../world/world.ts';
 import type { GatewayPlace } from './gateway-place.ts';
 
 /** The agent must have been started with a `gatewayClient`. The gateway stops with it. */
-export function openOwnGateway(
-  world: World,
-  agent: RunningAgent,
-  place: GatewayPlace,
-  hostCores = 1,
-): void {
+export function openOwnGateway(world: World, agent: RunningAgent, place: GatewayPlace): void {
   const { listenAt, lan, local, wanAddress, proxySenders } = place;
   const listeners = listenAt.map(addressText);
   const address = addressText(lan);
@@ -41,7 +35,6 @@ export function openOwnGateway(
     own: [lan, ...specific, ...(wanAddress === '' ? [] : [splitHostPort(wanAddress)])],
     proxySenders,
     dialsOut: wanAddress === '',
-    cores: defaultCores(hostCores),
     registration: {
       ...registration,
       Meta: { ...registration.Meta, [STARTED_META]: '1' },

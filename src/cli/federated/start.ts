@@ -190,14 +190,7 @@ interface Company extends Prepared {
  * cannot start, which ends the agent. Later failures are left to its supervisors.
  */
 async function accompany(
-  {
-    surroundings: { world, signals, hostCores },
-    agent,
-    node: { record },
-    log,
-    data,
-    place,
-  }: Company,
+  { surroundings: { world, signals }, agent, node: { record }, log, data, place }: Company,
   ready: () => void,
 ) {
   const over = new AbortController();
@@ -212,7 +205,7 @@ async function accompany(
       // once, so that other datacenters do not wait for an election.
       if (record.founding || data === 'new') await known;
       if (over.signal.aborted) return undefined;
-      openOwnGateway(world, agent, place, hostCores);
+      openOwnGateway(world, agent, place);
     }
     await Promise.all([known, place && untilGatewayListens(waiting)]);
     if (!over.signal.aborted) ready();

@@ -16,16 +16,6 @@ export interface GatewayLimits {
   readonly attemptsMax: number;
 }
 
-const DEFAULT_CORES_MAX = 8;
-
-/**
- * How many cores may forward bytes. The other half is left to the system, which does most of the
- * work for a packet, and to the agent.
- */
-export function defaultCores(hostCores: number): number {
-  return Math.min(Math.ceil(hostCores / 2), DEFAULT_CORES_MAX);
-}
-
 export const GATEWAY_LIMITS: GatewayLimits = {
   connectionsMax: 20_000,
   helloTimeoutMs: 10_000,

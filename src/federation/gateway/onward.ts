@@ -57,8 +57,10 @@ export interface PathFinder {
     addresses: readonly Address[],
     use: 'carry' | 'ask',
   ): readonly Hop[] | PathRefusal;
-  /** A stream is resumable only if the other end of the tunnel supports that. */
-  openStream(tunnel: number, visited: Visited, use: StreamUse): ByteStream | Error;
+  /** A stream to the datacenter `to`. It is resumable only if the tunnel's other end supports that. */
+  openStream(tunnel: number, to: string, visited: Visited, use: StreamUse): ByteStream | Error;
+  /** The tunnel of this stream overloads the gateway, which may use so many cores. */
+  overloaded(stream: ByteStream, cores: number): void;
   /** Whether a client without a tunnel may be forwarded to this address of another datacenter. */
   mayCall(from: string, address: Address): boolean;
   /**
@@ -68,10 +70,10 @@ export interface PathFinder {
   slotFor(visited: Visited): RelaySlot | undefined;
   dialFailed(to: string, address: Address, error: Error): void;
   /**
-   * Takes over a connection that asks for a tunnel. Its ClientHello must still be unread. `from` is
-   * the address of the client.
+   * Takes over a connection that asks for a tunnel or a lane. Its ClientHello, which offers these
+   * `protocols`, must still be unread. `from` is the address of the client.
    */
-  acceptTunnel(stream: ByteStream, from: string): void;
+  acceptTunnel(stream: ByteStream, from: string, protocols: readonly string[]): void;
 }
 
 export interface OnwardOptions {
@@ -145,7 +147,7 @@ export async function connectOnward(
     const timeoutMs = last ? limits.connectLastTimeoutMs : limits.connectFirstTimeoutMs;
     const far =
       'tunnel' in hop
-        ? openStream(options, hop, visited, use)
+        ? openStream(options, route, hop, visited, use)
         : await dial(options, route, hop, timeoutMs);
     if (isOver()) {
       if (!(far instanceof Error)) discard(far);
@@ -182,7 +184,7 @@ export async function tryOnward(
   if (typeof hops === 'string') return { found: { attempts: [], way: hops }, open: [] };
   const [first] = hops;
   if (first !== undefined && 'tunnel' in first) {
-    const far = openStream(options, first, origin.visited, 'plain');
+    const far = openStream(options, route, first, origin.visited, 'plain');
     if (far instanceof Error) return { found: { attempts: [], way: 'none' }, open: [] };
     return { found: { attempts: [{ tag: 0, result: 'connected' }], way: first.way }, open: [far] };
   }
@@ -202,11 +204,12 @@ export async function tryOnward(
 
 function openStream(
   { paths }: OnwardOptions,
+  { datacenter: to = '' }: Route,
   hop: TunnelHop,
   visited: Visited,
   use: StreamUse,
 ): ByteStream | Error {
-  return paths?.openStream(hop.tunnel, visited, use) ?? new Error('the gateway has no tunnels');
+  return paths?.openStream(hop.tunnel, to, visited, use) ?? new Error('the gateway has no tunnels');
 }
 
 async function dial(

@@ -5,7 +5,7 @@
  */
 
 import { DESTINATIONS_KEY, networkOf } from '../../model/peering/peer-destinations.ts';
-import { TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
+import { LANE_ALPN, TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
 import type { StreamUse } from '../../wire/tunnel/session.ts';
 import {
   encodeNote,
@@ -314,6 +314,12 @@ class Connection implements JoinListener, Caller {
     this.#slot?.count(bytes);
   }
 
+  overloaded(cores: number): void {
+    const { far = this.#near, hop } = this.forwarded ?? {};
+    const isRelayed = this.#visited.length > 1 || (hop && 'way' in hop && hop.way === 'relayed');
+    if (!isRelayed) this.#options.paths?.overloaded(far, cores);
+  }
+
   closed(): void {
     this.#slot?.release();
     if (this.#tally) this.#tally.Open -= 1;
@@ -373,7 +379,7 @@ class Connection implements JoinListener, Caller {
       this.#refuse('PROXY header');
       return;
     }
-    if (outcome.hello.alpn.includes(TUNNEL_ALPN) && this.#passToTunnels()) return;
+    if (this.#passToTunnels(outcome.hello.alpn)) return;
     const name = outcome.hello.serverName ?? '';
     const toService = this.#options.services?.find(name);
     if (toService !== undefined) {
@@ -395,15 +401,16 @@ class Connection implements JoinListener, Caller {
   }
 
   /**
-   * Hands a connection that asks for a tunnel over to the paths. It then no longer counts as a
-   * connection of the proxy. A tunnel inside a tunnel is not taken.
+   * Hands a connection that asks for a tunnel or a lane over to the paths. It then no longer counts
+   * as a connection of the proxy. A tunnel inside a tunnel is not taken.
    */
-  #passToTunnels(): boolean {
+  #passToTunnels(protocols: readonly string[]): boolean {
     const { paths } = this.#options;
+    if (!protocols.includes(TUNNEL_ALPN) && !protocols.includes(LANE_ALPN)) return false;
     if (paths === undefined || this.#reader === undefined || this.#visited.length > 0) return false;
     this.#over = true;
     this.#near.unshift(this.#reader.bytes);
-    paths.acceptTunnel(this.#near, this.from);
+    paths.acceptTunnel(this.#near, this.from, protocols);
     this.closed();
     return true;
   }

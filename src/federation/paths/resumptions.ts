@@ -3,37 +3,45 @@
  * this file says which tunnel may continue which connections, and which connections must not wait.
  */
 
-import { ResumableStreams } from '../../wire/tunnel/resumable.ts';
+import type { ResumableStreams } from '../../wire/tunnel/resumable.ts';
 import { sessionOf } from '../../wire/tunnel/resumable-connection.ts';
 import type { TunnelSession } from '../../wire/tunnel/session.ts';
-import type { ByteStream, World } from '../../world/world.ts';
+import type { ByteStream, Clock } from '../../world/world.ts';
 import type { ForwardedConnection, Visited } from '../gateway/onward.ts';
 import { isForbidden, mustEnd, workingHops } from './choice.ts';
 import type { PathTable } from './table.ts';
 import type { Tunnel } from './tunnel.ts';
 
+/**
+ * An outage is over for a connection when its own tunnel has worked for this long. Right after one, an
+ * old tunnel is often heard once more and then closed, and the next dial may take seconds.
+ */
+const SETTLED_MS = 10_000;
+
 /** One process of another gateway: the ID of its greeting, and the key that TLS has proven. */
-function processOf({ peer, holder }: Tunnel): string {
+export function processOf({ peer, holder }: Tunnel): string {
   return `${peer.id} ${holder.key}`;
 }
 
 /** Whether `next` leads to a later process on the host of `before`. Under `start`, a key is one host's. */
-function isRestarted(before: Tunnel, next: Tunnel): boolean {
+export function isRestarted(before: Tunnel, next: Tunnel): boolean {
   const isSameHost = next.peer.host !== undefined && before.holder.key === next.holder.key;
   return isSameHost && before.peer.id !== next.peer.id;
 }
 
 export class Resumptions {
   readonly #streams: ResumableStreams;
+  readonly #clock: Clock;
   readonly #numberOf: (tunnel: Tunnel) => number;
   /** The open tunnels to each process, the newest last. */
   readonly #open = new Map<string, Set<Tunnel>>();
   readonly #tunnels = new WeakMap<TunnelSession, Tunnel>();
-  /** The connections that have seen every path to their datacenter fail, and whose own is not back. */
-  readonly #inOutage = new WeakSet<ForwardedConnection>();
+  /** The connections that have seen every path to their datacenter fail, and since when their own is back. */
+  readonly #outages = new WeakMap<ForwardedConnection, { backAtMs: number | undefined }>();
 
-  constructor(world: Pick<World, 'clock' | 'random'>, numberOf: (tunnel: Tunnel) => number) {
-    this.#streams = new ResumableStreams(world);
+  constructor(clock: Clock, streams: ResumableStreams, numberOf: (tunnel: Tunnel) => number) {
+    this.#clock = clock;
+    this.#streams = streams;
     this.#numberOf = numberOf;
   }
 
@@ -66,20 +74,36 @@ export class Resumptions {
     this.#streams.abort(reason, () => true);
   }
 
+  /** The tunnel that carries a resumable connection, or has done so last. */
+  tunnelOf(stream: ByteStream): Tunnel | undefined {
+    return this.#tunnelOf(sessionOf(stream));
+  }
+
   /**
    * Like `mustEnd` of `choice.ts`: a connection whose path is down while another works is ended, so
    * that its caller can fail over. But after an outage of all paths, a resumable one goes on waiting
-   * for its own, because the tunnels do not all come back at the same moment.
+   * for its own, because the tunnels do not all come back at the same moment. `tunnel` is that of
+   * a resumable connection.
    */
-  mustEnd(table: PathTable, forwarded: ForwardedConnection): boolean {
-    const tunnel = this.#tunnelOf(sessionOf(forwarded.far));
+  mustEnd(table: PathTable, forwarded: ForwardedConnection, tunnel: Tunnel | undefined): boolean {
     if (tunnel === undefined || !('tunnel' in forwarded.hop)) return mustEnd(table, forwarded);
     const hop = { ...forwarded.hop, tunnel: this.#numberOf(tunnel) };
     const working = workingHops(table, forwarded);
-    if (working.length === 0) this.#inOutage.add(forwarded);
-    else if (working.some(({ via }) => via === hop.tunnel)) this.#inOutage.delete(forwarded);
-    if (this.#inOutage.has(forwarded)) return isForbidden(table, forwarded);
+    if (working.length === 0) this.#outages.set(forwarded, { backAtMs: undefined });
+    const isBack = working.some(({ via }) => via === hop.tunnel);
+    if (this.#isInOutage(forwarded, isBack)) return isForbidden(table, forwarded);
     return mustEnd(table, { ...forwarded, hop });
+  }
+
+  #isInOutage(forwarded: ForwardedConnection, isBack: boolean): boolean {
+    const [outage, nowMs] = [this.#outages.get(forwarded), this.#clock.monotonic()];
+    if (outage === undefined) return false;
+    if (nowMs - (outage.backAtMs ?? nowMs) >= SETTLED_MS) {
+      this.#outages.delete(forwarded);
+      return false;
+    }
+    outage.backAtMs = isBack ? (outage.backAtMs ?? nowMs) : undefined;
+    return true;
   }
 
   #begin(tunnel: Tunnel, open: Set<Tunnel>): void {

@@ -21,7 +21,7 @@ import { digestOf } from '../members/records.ts';
 import type { OwnHost } from './own-host.ts';
 import type { GatewayEndpoint } from './topology.ts';
 
-const CONNECT_MS = 4_000;
+export const CONNECT_MS = 4_000;
 const HANDSHAKE_MS = 10_000;
 const REASON_LENGTH_MAX = 1024;
 
@@ -175,7 +175,7 @@ function turnAway(clock: Clock, secure: ByteStream, reason: string): Promise<voi
   });
 }
 
-function tlsOptions({ caPem, identity }: Required<ListenerMaterial>) {
+export function tlsOptions({ caPem, identity }: Required<ListenerMaterial>) {
   const fixed = { minVersion: 'TLSv1.3', handshakeTimeoutMs: HANDSHAKE_MS, lends: true } as const;
   return { caPem, identity, alpn: [TUNNEL_ALPN], ...fixed };
 }
@@ -208,7 +208,10 @@ function established(
 }
 
 /** The digest of a certificate's key, as in the record of members, and the node that it names. */
-function holderOf(tls: TlsHandshake | undefined): { readonly key: string; readonly node: string } {
+export function holderOf(tls: TlsHandshake | undefined): {
+  readonly key: string;
+  readonly node: string;
+} {
   const { der, fingerprint = '', dnsNames = [] } = tls?.peer ?? {};
   const [node = ''] = dnsNames.flatMap(
     (name) => /^(.+)\.server\./.exec(name.toLowerCase())?.[1] ?? [],

@@ -17,12 +17,13 @@ import type { PeerRoots } from '../../model/peering/peering.ts';
 import { fingerprintsOf } from '../../wire/tls/configurator.ts';
 import { TlsError } from '../../world/errors.ts';
 import { turnAway } from '../../world/join.ts';
-import type { Joined } from '../../world/join-types.ts';
+import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
 import type { UpstreamDialer } from './dialer.ts';
+import { handshakesFor } from './handshakes.ts';
 import type { InboundSettings, ListenerSettings, UpstreamSettings } from './settings.ts';
 
 /** Fixed texts, since anybody can present a certificate. Such a caller is counted without a name. */
@@ -41,6 +42,7 @@ export interface ConnectionsOptions {
   readonly agent: Pick<ProxyAgentClient, 'authorize'>;
   readonly dialer: Pick<UpstreamDialer, 'dial'>;
   readonly traffic: TrafficCounts;
+  readonly cores: JoinCores;
 }
 
 /** The two streams of one proxied connection: that of the client, and that to the service. */
@@ -125,7 +127,7 @@ export class ProxyConnections {
         ? this.#tally('service', near, identity)
         : this.#tally('caller', far, identity);
     countConnection(tally);
-    const joined = this.#options.world.network.join(near, far, {
+    const listener: JoinListener = {
       forward: (bytes) => {
         tally.BytesSent += bytes;
       },
@@ -137,7 +139,9 @@ export class ProxyConnections {
         this.#open.delete(joined);
         this.#fromPeers.delete(joined);
       },
-    });
+    };
+    const { world, cores } = this.#options;
+    const joined: Joined = world.network.join(near, far, listener, cores);
     this.#open.add(joined);
     const { uris: [uri = ''] = [], rootFingerprint = '' } = near.tls?.peer ?? {};
     const peer = kind === 'inbound' ? callingPeer(identity, uri, rootFingerprint) : '';
@@ -166,9 +170,9 @@ export class ProxyConnections {
     identity: ProxyIdentity,
     { service: to, serviceSocket, connectTimeoutMs, handshakeTimeoutMs }: InboundSettings,
   ): Promise<Pair> {
-    const { agent, world } = this.#options;
+    const { agent, cores, world } = this.#options;
     const { leaf, rootsPem, peers = [] } = identity;
-    const near = await world.network.tlsServer(stream, {
+    const near = await handshakesFor(world.network, cores, serviceSocket).tlsServer(stream, {
       caPem:
         peers.length === 0 ? rootsPem : [...rootsPem, ...peers.flatMap(({ RootPEMs }) => RootPEMs)],
       identity: leaf,

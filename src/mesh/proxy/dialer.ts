@@ -9,10 +9,12 @@ import { addressText } from '../../federation/gateway/routes.ts';
 import { identityUri, readIdentity } from '../../model/ca/identity.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import { discard } from '../../world/join.ts';
+import type { JoinCores } from '../../world/join-types.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import type { Destination, Hop } from './destinations.ts';
 import { DialQueue } from './dial-queue.ts';
+import { handshakesFor } from './handshakes.ts';
 import { NearestUpstream } from './nearest.ts';
 import type { UpstreamSettings } from './settings.ts';
 import { ProxyUpstream } from './upstream.ts';
@@ -23,6 +25,8 @@ const ATTEMPTS_MAX = 3;
 export interface DialerOptions {
   readonly world: Pick<World, 'network' | 'clock' | 'random'>;
   readonly agent: Pick<AgentHttp, 'lookUp'>;
+  /** Absent: this process encrypts every connection. */
+  readonly cores?: JoinCores;
   /**
    * Called with the settings that only an Envoy would apply. It is called repeatedly with the same
    * ones.
@@ -121,7 +125,7 @@ export class UpstreamDialer {
         dial.tried.add(key);
         try {
           const timeoutMs = Math.ceil(connectTimeoutMs / chosen.length);
-          const far = await this.#connect(hop, destination, dial.identity, timeoutMs);
+          const far = await this.#connect(hop, destination, dial, timeoutMs);
           this.#candidates.succeeded(hop);
           return far;
         } catch (error) {
@@ -137,7 +141,7 @@ export class UpstreamDialer {
   async #connect(
     hop: Hop,
     { serverName: servername, trust }: Destination,
-    { leaf, rootsPem }: ProxyIdentity,
+    { settings, identity: { leaf, rootsPem } }: Dial,
     timeoutMs: number,
   ): Promise<ByteStream> {
     const { clock, network } = this.#options.world;
@@ -146,9 +150,11 @@ export class UpstreamDialer {
       host: hop.host,
       port: hop.port,
       timeoutMs,
+      use: 'join-tls',
       ifResolverFails: 'last-addresses',
     });
-    const far = await network.tlsClient(plain, {
+    const handshakes = handshakesFor(network, this.#options.cores, settings.socket?.path);
+    const far = await handshakes.tlsClient(plain, {
       caPem: trust?.rootsPem ?? rootsPem,
       identity: leaf,
       ...(servername !== undefined && { servername }),

@@ -79,12 +79,10 @@ export class ProxyListeners {
     const accept = (stream: ByteStream): void =>
       this.#accepted(stream, this.#open.get(place)?.settings ?? settings);
     const { host: address, port } = settings.at;
-    // The public listener's streams get TLS first.
-    const use = settings.kind === 'upstream' ? 'join-tls' : undefined;
     const listener =
       settings.kind === 'upstream' && settings.socket !== undefined
         ? await this.#listenUnix(settings.socket, accept)
-        : await this.#network.listenTcp({ address, port }, accept, use);
+        : await this.#network.listenTcp({ address, port }, accept, 'join-tls');
     const { endpoint } = listener;
     this.#open.set(place, { settings, endpoint, close: () => listener.close() });
   }

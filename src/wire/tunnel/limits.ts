@@ -24,6 +24,9 @@ export const GONE_MAX = 20_000;
  */
 export const PATH_GATEWAYS_MAX = 16;
 
+/** The most cores for the traffic between two gateways: one for the tunnel, and one for each lane. */
+export const LANE_CORES_MAX = 8;
+
 /** The most key digests of its datacenter's servers that a host lists in its greeting. */
 export const SERVERS_MAX = 32;
 /**

@@ -11,6 +11,7 @@
  *     then, between two gateways, at any time:
  *     offers           <->    offers            the datacenters to which the sender has a path
  *     leaving          <->    leaving           the sender shuts down: open no new streams
+ *     lanes            <->    lanes             the sender is overloaded: open lanes beside the tunnel
  *
  *     or, from a gateway to a server, at any time:
  *                      <--    ways              the gateway's path to each datacenter
@@ -25,12 +26,14 @@ import {
   BATCH_MAX,
   COPIES_MAX,
   GONE_MAX,
+  LANE_CORES_MAX,
   PATH_GATEWAYS_MAX,
   SERVERS_MAX,
   structureViolation,
 } from './limits.ts';
 
 export const TUNNEL_ALPN = 'mobius/tunnel';
+export const LANE_ALPN = 'mobius/lane';
 
 /**
  * A list whose length is checked before its items, because the validation builds an error object
@@ -120,11 +123,20 @@ const MESSAGES = {
     refusesCopies: z.optional(z.boolean()),
     /** Whether the sender takes connections that outlive their tunnel. Earlier releases do not. */
     resumes: z.optional(z.boolean()),
+    /** Whether the sender dials and accepts lanes. Earlier releases do not. */
+    lanes: z.optional(z.boolean()),
   }),
   /** The acceptor's answer in place of `hello`, if it does not admit the tunnel. */
   refused: z.object({ type: z.literal('refused'), reason: TEXT, isCopy: z.optional(z.boolean()) }),
   /** The sender is shutting down. Open streams continue, and new ones must take another path. */
   leaving: z.object({ type: z.literal('leaving') }),
+  /** The sender wants the traffic on so many cores: in the tunnel, and in one lane for each other. */
+  lanes: z.object({
+    type: z.literal('lanes'),
+    cores: z.int().check(z.gte(2), z.lte(LANE_CORES_MAX)),
+  }),
+  /** The only message in a lane: the sender has accepted the other end. */
+  ready: z.object({ type: z.literal('ready') }),
   /**
    * The datacenters to which the sender has a path, each with the gateways on that path. The sender
    * is the first of them.

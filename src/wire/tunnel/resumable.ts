@@ -157,6 +157,10 @@ export class ResumableStreams {
     }
   }
 
+  has(peer: string): boolean {
+    return this.#ends.has(peer);
+  }
+
   /** Ends the connections that must not wait. `isMeant` gets the tunnel that has carried each last. */
   abort(reason: string, isMeant: (session: TunnelSession, peer: string) => boolean): void {
     for (const [peer, { connections }] of [...this.#ends]) {

@@ -5,22 +5,37 @@ import type { JoinCores } from '../join-types.ts';
 import type { ByteStream, Network } from '../world.ts';
 import { Spreading, type WorkerSettings } from './direct/spreading.ts';
 import { DirectStream } from './direct/stream.ts';
+import { TURNS } from './direct/turns.ts';
+import { ForwardingWorker } from './direct/worker.ts';
+import { WorkerStream } from './direct/worker-stream.ts';
 import { NodeStream } from './stream.ts';
 
-/** Without `workers`, all bytes stay in this process. */
-export function createJoin(workers: WorkerSettings | undefined): Network['join'] {
+/** Without `settings`, all bytes stay in this process. */
+export function createJoining(
+  settings: WorkerSettings | undefined,
+): Required<Pick<Network, 'join' | 'workers'>> {
   const spreadings = new WeakMap<JoinCores, Spreading>();
-  return (near, far, listener, cores) => {
+  const workers = (cores: JoinCores | undefined): Spreading | undefined => {
+    if (!settings || !cores || cores.count < 2) return undefined;
+    const spreading = spreadings.get(cores) ?? new Spreading(cores, settings);
+    spreadings.set(cores, spreading);
+    return spreading;
+  };
+  const join: Network['join'] = (near, far, listener, cores) => {
+    const worker = workerOf(near) ?? workerOf(far);
+    if (worker?.canJoin(near) && worker.canJoin(far)) return worker.join(near, far, listener);
     lendChunks(near, far);
     lendChunks(far, near);
-    const isDirect = near instanceof DirectStream && far instanceof DirectStream;
-    if (!isDirect || !workers || !cores || cores.count < 2) {
-      return new JoinedStreams(near, far, listener);
-    }
-    const spreading = spreadings.get(cores) ?? new Spreading(cores, workers);
-    spreadings.set(cores, spreading);
-    return spreading.join(near, far, listener);
+    const isDirect = near instanceof DirectStream || far instanceof DirectStream;
+    const spreading = isDirect ? workers(cores) : undefined;
+    return spreading?.join(near, far, listener) ?? new JoinedStreams(near, far, listener, TURNS);
   };
+  return { join, workers };
+}
+
+function workerOf(stream: ByteStream): ForwardingWorker | undefined {
+  const home = stream instanceof WorkerStream ? stream.home : undefined;
+  return home instanceof ForwardingWorker ? home : undefined;
 }
 
 /** Lets `from` use its buffer again, if `to` can do without it after a write. */

@@ -24,7 +24,7 @@ import type { WorkerSettings } from './direct/spreading.ts';
 import { http2Client } from './http2.ts';
 import { http2Server } from './http2-server.ts';
 import { interfaces } from './interfaces.ts';
-import { createJoin } from './joining.ts';
+import { createJoining } from './joining.ts';
 import { NodeStream, plainBytes } from './stream.ts';
 import { TlsContexts, tlsClient, tlsServer } from './tls.ts';
 import { connectUnix, listenUnix } from './unix-sockets.ts';
@@ -32,6 +32,12 @@ import { openAt } from './wildcard.ts';
 
 /** Holds a gossip burst while the event loop is busy (memberlist also requests 2 MiB). */
 const UDP_RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
+
+/**
+ * Node 26 takes a new block of 64 KiB for a TLS socket whenever a plain one has read in between. An agent
+ * that passes HTTP requests on to a server would need a full garbage collection for every 200 of them.
+ */
+const WASTES_BLOCKS = Number.parseInt(process.versions.node, 10) >= 26;
 
 /** Go's default. Keepalive detects dead peers on idle connections. */
 const KEEP_ALIVE_MS = 15_000;
@@ -61,6 +67,11 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     if (slowBecause === undefined) secure.lendChunks?.();
     return secure;
   };
+  const copying = async (handshake: () => Promise<ByteStream>): Promise<ByteStream> => {
+    const [secure, slowBecause] = await Promise.all([handshake(), whyPlain('join-tls')]);
+    if (slowBecause === undefined && secure instanceof NodeStream) secure.gatherReads('copied');
+    return secure;
+  };
   return {
     listenTcp: async (at, accepted, use) => {
       if (use === undefined) return listenTcp(at, accepted, 'socket');
@@ -75,16 +86,17 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
       const isDirect = use !== undefined && use !== 'cluster' && !(await whyPlain(use));
       return dialHost(options, isDirect ? dialDirect : dialPlain).opened;
     },
-    join: createJoin(workers),
+    ...createJoining(workers),
     listenUnix,
     connectUnix,
     sendUnixDatagrams: async (...given) =>
       (await import('./unix-datagrams.ts')).sendUnixDatagrams(...given),
     bindUdp,
-    tlsClient: (stream, options) =>
-      options.lends
-        ? lending(() => tlsClient(contexts, stream, options))
-        : tlsClient(contexts, stream, options),
+    tlsClient: (stream, options) => {
+      const handshake = () => tlsClient(contexts, stream, options);
+      if (options.lends) return lending(handshake);
+      return options.smallChunks && WASTES_BLOCKS ? copying(handshake) : handshake();
+    },
     tlsServer: (stream, options) =>
       options.lends
         ? lending(() => tlsServer(contexts, stream, options))

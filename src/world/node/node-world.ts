@@ -25,6 +25,10 @@ export function createNodeWorld(workers?: WorkerSettings): World {
     },
     programs: loadedPrograms(),
     children: async () => ({ start: (await import('./child-processes.ts')).startChildProcess }),
+    hostCores: () => ({
+      available: process.getBuiltinModule('node:os').availableParallelism(),
+      wanted: process.env['MOBIUS_TRAFFIC_CORES'] ?? '',
+    }),
     memory: async () => (await import('./memory.ts')).nodeMemory(),
     proxies: {
       http: variable('HTTP_PROXY'),
@@ -95,6 +99,7 @@ function loadedNetwork(workers: WorkerSettings | undefined): Network {
       if (loaded === undefined) throw new TypeError('these streams are not of this world');
       return loaded.join(...given);
     },
+    workers: (cores) => loaded?.workers?.(cores),
     askUdp: async (...given) => (await network()).askUdp(...given),
     resolve: async (...given) => (await network()).resolve(...given),
     interfaces,

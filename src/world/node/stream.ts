@@ -119,13 +119,18 @@ export class NodeStream implements ByteStream {
 
   /** From now on, a chunk is valid only during the call of `data`. Only before the first `listen`. */
   lendChunks(): void {
+    this.gatherReads('lent');
+  }
+
+  /** Reads without Node's own buffers. Only before the first `listen`. */
+  gatherReads(chunks: 'lent' | 'copied'): void {
     const socket = this.#socket;
     if (this.#listener || socket.destroyed || socket.readableEnded) return;
     // On Node 26, each call returns only one of the chunks that the socket holds.
     while (socket.readableLength > 0) this.#returned.push(plainBytes(socket.read()));
     this.#gathered = new GatheredReads(socket, (lent) => {
       if (this.#paused || this.#returned.length > 0) this.#returned.push(lent.slice());
-      else this.#listener?.data(lent);
+      else this.#listener?.data(chunks === 'lent' ? lent : lent.slice());
       if (this.#paused) this.#gathered?.setReading(false);
     });
   }
@@ -202,7 +207,9 @@ export class NodeStream implements ByteStream {
   }
 
   readonly #onData = (buffer: Buffer): void => {
-    const chunk = plainBytes(buffer);
+    // On Node 26, a few bytes from TLS can be part of a large block, which a reader would keep alive.
+    const isSmallPart = buffer.buffer.byteLength > 4 * buffer.length;
+    const chunk = isSmallPart ? new Uint8Array(buffer) : plainBytes(buffer);
     if (this.#paused || this.#returned.length > 0) this.#returned.push(chunk);
     else this.#listener?.data(chunk);
   };

@@ -16,6 +16,7 @@ import {
 import type { InstancesByDatacenter } from '../../../src/federation/gateway/snapshot.ts';
 import { DEFAULT_SHAPE, type Shape } from '../../../src/model/federation/shape.ts';
 import type { PathReport } from '../../../src/wire/tunnel/messages.ts';
+import type { JoinListener } from '../../../src/world/join-types.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { simulatedAuthority } from '../../../src/world/simulated/certificates.ts';
 import { encodeClientHello } from '../../../src/world/simulated/client-hello.ts';
@@ -47,6 +48,8 @@ export interface LabGateway {
   readonly blocked: Set<string>;
   /** Its timers, and what it has written to the tunnels that it accepted. */
   readonly work: { timers: number; writes: number; bytes: number };
+  /** The listeners of the pairs that it has joined. */
+  readonly joins: JoinListener[];
   identity: TlsIdentity;
   process: GatewayProcess | undefined;
 }
@@ -135,6 +138,7 @@ export class PathLab {
         log: createMemoryLog(),
         blocked: new Set(),
         work: { timers: 0, writes: 0, bytes: 0 },
+        joins: [],
         identity: identityOf(`gateway.${datacenter}.consul`),
         process: undefined,
       };
@@ -168,6 +172,10 @@ export class PathLab {
       };
       return stream;
     };
+    const join: typeof network.join = (near, far, listener) => {
+      gateway.joins.push(listener);
+      return network.join(near, far, listener);
+    };
     const setTimeout: typeof clock.setTimeout = (...timer) => {
       work.timers += 1;
       return clock.setTimeout(...timer);
@@ -175,7 +183,7 @@ export class PathLab {
     const world: World = {
       ...gateway.host.world,
       clock: Object.assign(Object.create(clock), { setTimeout }),
-      network: { ...network, connectTcp, tlsServer },
+      network: { ...network, connectTcp, tlsServer, join },
     };
     const dialsOut = kind === 'dials out';
     const places = (dialsOut ? [lan] : [lan, wan]).map((host) => ({ host, port: PORT }));
@@ -210,6 +218,11 @@ export class PathLab {
   stop(gateway: LabGateway, how: 'kill' | 'crash'): void {
     gateway.process = undefined;
     gateway.host[how]();
+  }
+
+  /** As the node world does when the open connections of a gateway fill its core. */
+  overload(name: string, cores: number): void {
+    for (const listener of this.gateway(name).joins) listener.overloaded?.(cores);
   }
 
   path(from: string, to: string): PathReport | undefined {

@@ -37,7 +37,8 @@ export class DirectStream implements ByteStream {
   /** `reset due`: the reset waits for a half-close, which takes one pass of the event loop. */
   #life: 'open' | 'reset due' | 'closing' | 'closed' | 'reported' = 'open';
   #error: Error | undefined;
-  #released: Socket | undefined;
+  /** The socket, or the stream in a worker, that has taken over the handle. */
+  #released: { destroy(): void } | undefined;
 
   constructor(handle: Handle) {
     this.#handle = handle;
@@ -60,10 +61,10 @@ export class DirectStream implements ByteStream {
     return this.#pendingBytes;
   }
 
-  /** Whether both directions are open, and no byte is on its way through this process. */
-  get isAtRest(): boolean {
-    const isOpen = this.#life === 'open' && this.#incoming === 'open' && this.#outgoing === 'open';
-    return isOpen && this.#pendingBytes === 0 && this.#held === undefined;
+  /** Whether both directions are open, and no byte waits to be written. */
+  get isMovable(): boolean {
+    const isOpen = this.#life === 'open' && this.#incoming !== 'ended' && this.#outgoing === 'open';
+    return isOpen && this.#pendingBytes === 0;
   }
 
   /** From now on, a chunk is valid only during the call of `data`. */
@@ -71,11 +72,15 @@ export class DirectStream implements ByteStream {
     this.#lends = true;
   }
 
-  /** Stops reading and returns the handle, for another process. `destroy` still closes it here. */
-  surrender(): Handle {
-    this.#listener = undefined;
+  /**
+   * Stops reading, and gives up the handle with the bytes that are held. The listener is not called
+   * again, and `destroy` goes to `heir`. Only while the stream is movable.
+   */
+  surrender(heir: { destroy(): void }): { handle: Handle; unread: readonly Uint8Array[] } {
+    const unread = this.#held ?? [];
     this.#setReading(false);
-    return this.#handle;
+    this.#leave(heir);
+    return { handle: this.#handle, unread };
   }
 
   /**
@@ -83,15 +88,21 @@ export class DirectStream implements ByteStream {
    * As with a plain stream, `destroy` still closes it.
    */
   release(): Socket {
-    const handle = this.#life === 'open' ? this.surrender() : undefined;
+    const handle = this.#life === 'open' ? this.#handle : undefined;
+    this.#setReading(false);
     const options = { handle, allowHalfOpen: true, manualStart: true, pauseOnCreate: true };
     const socket = new Socket(options).on('error', () => {});
     for (const chunk of (this.#held ?? []).reverse()) socket.unshift(chunk);
     if (handle === undefined) socket.destroy();
+    this.#leave(socket);
+    return socket;
+  }
+
+  #leave(heir: { destroy(): void }): void {
+    this.#listener = undefined;
     this.#held = undefined;
     this.#life = 'reported';
-    this.#released = socket;
-    return socket;
+    this.#released = heir;
   }
 
   listen(listener: StreamListener): void {
