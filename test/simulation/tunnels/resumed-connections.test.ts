@@ -2,65 +2,19 @@
 
 import { describe, expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
-import { encodeClientHello } from '../../../src/world/simulated/client-hello.ts';
-import { type GatewayKind, identityOf, PathLab } from '../../support/federation/path-lab.ts';
+import { echoing, labOf, PERIOD } from '../../support/federation/echo-calls.ts';
+import { identityOf, type PathLab } from '../../support/federation/path-lab.ts';
 import { seeds } from '../../support/seeds.ts';
 
 const LIMIT = { timeout: 600_000 };
 const SPOKES = { hub: ['accepts'], shop: ['dials out'], plant: ['dials out'] } as const;
-/** The server of the lab sends its name first. */
-const NAME_BYTES = 16;
-
-async function labOf(seed: number, sites: Readonly<Record<string, readonly GatewayKind[]>>) {
-  const lab = new PathLab(seed);
-  for (const [name, kinds] of Object.entries(sites)) lab.add(name, ...kinds);
-  await lab.simulation.run(2 * SECOND_MS);
-  return lab;
-}
-
-/** A pattern whose period is a prime, so that any lost or repeated piece shows. */
-const PERIOD = 65_521;
-const PATTERN = Buffer.from(
-  Array.from({ length: 3 * PERIOD }, (_, at) => ((at % PERIOD) * 7) >>> 3),
-);
-
-/** A connection to the echoing server of another datacenter, which checks what comes back. */
-async function echoing(lab: PathLab, from: string, to: string, alpn: readonly string[] = []) {
-  const { simulation } = lab;
-  const stream = await simulation.settle(lab.connect(from));
-  const named = { servername: `server.${to}.consul`, alpn, versions: ['TLSv1.3'] as const };
-  const hello = encodeClientHello(named, new Uint8Array(32));
-  const call = { stream, sent: 0, echoed: -NAME_BYTES - hello.length, wrong: 0, end: '' };
-  const data = (chunk: Uint8Array): void => {
-    for (const byte of chunk) {
-      if (call.echoed >= 0 && byte !== PATTERN[call.echoed % PERIOD]) call.wrong += 1;
-      call.echoed += 1;
-    }
-  };
-  stream.listen({
-    data,
-    end: () => {
-      call.end ||= 'ended';
-    },
-    closed: () => {
-      call.end ||= 'reset';
-    },
-  });
-  stream.write(hello);
-  await simulation.runUntil(() => call.echoed === 0, 5 * SECOND_MS);
-  const send = (bytes: number): void => {
-    if (stream.bufferedBytes > 2 * PERIOD) return;
-    stream.write(PATTERN.subarray(call.sent % PERIOD, (call.sent % PERIOD) + bytes));
-    call.sent += bytes;
-  };
-  return Object.assign(call, { send });
-}
 
 function gatewaysOf(lab: PathLab, datacenter: string): readonly string[] {
   return lab.gateways.filter((one) => one.datacenter === datacenter).map(({ name }) => name);
 }
 
-describe.each(seeds([1, 2]))('seed %i', (seed) => {
+// With the third seed, an old tunnel is heard once more after an outage, and is then closed.
+describe.each(seeds([1, 2, 14_962_766]))('seed %i', (seed) => {
   test('no byte is lost or repeated across outages of under 30 s', LIMIT, async () => {
     const hub = seed % 2 === 0 ? (['accepts', 'accepts'] as const) : SPOKES.hub;
     const lab = await labOf(seed, { ...SPOKES, hub });
