@@ -4,8 +4,9 @@
  * first hub, while 64 downloads run through that hub, or through the other federation. Then 2,000
  * connections are opened at once.
  *
- *     npm run bench -- isolation [--beside COMMIT]
+ *     npm run bench -- isolation [site] [--beside COMMIT]
  *
+ * With `site`, an untrusted site takes the place of each spoke.
  * `MOBIUS_BENCH_SAMPLES` (default 5), `MOBIUS_BENCH_SAMPLE_MS` (default 4000) and
  * `MOBIUS_BENCH_FLOOD` (default 2000) set the sizes.
  */
@@ -23,6 +24,9 @@ const DOWNLOADS = 64;
 const SERVICE_PORT = 19_030;
 const WRITE_PAUSE_MS = 10;
 
+const [INVITE, CALLER] =
+  process.argv[2] === 'site' ? ['invite -untrusted', 'till@hub'] : ['invite', 'till'];
+
 const hosts = new Hosts();
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
@@ -30,11 +34,11 @@ async function startFederation(number: number) {
   const [hub, spoke] = [hosts.host(`hub-${number}`), hosts.host(`shop-${number}`)];
   const [address, port] = [`${NETWORK}.${86 + number}.1`, SERVICE_PORT + number];
   await hub.start(`-datacenter=hub -node=hub-1 -address=${address} -wan-address=${address}:8443`);
-  const invitation = await hub.output('federation invite -data-dir=mobius-data shop');
+  const invitation = await hub.output(`federation ${INVITE} -data-dir=mobius-data shop`);
   await spoke.start(`-join=${invitation} -node=shop-1 -address=${NETWORK}.${86 + number}.2`);
   const token = hub.managementToken();
   await untilReaches(address, 'shop', token);
-  await spoke.output(`expose -data-dir=mobius-data -allow=till stock ${SERVICE_PORT}`);
+  await spoke.output(`expose -data-dir=mobius-data -allow=${CALLER} stock ${SERVICE_PORT}`);
   await hub.output(`reach -data-dir=mobius-data -as=till stock.shop ${port}`);
   await until('the first call', READY_MS, async () => (await flood(port, 1)) === 1);
   return { address, port, token };

@@ -1,7 +1,7 @@
 // Both ends of the load for `isolation.ts`, each a process of its own.
 //
 //     serve PORT        sends without end to a client that sends `d`, and one byte to any other
-//     fetch PORT COUNT  downloads on COUNT connections, and prints `running` when all are open
+//     fetch PORT COUNT  downloads on COUNT connections, and prints `running` when all have bytes
 
 const { connect, createServer } = require('node:net');
 
@@ -19,22 +19,18 @@ function serve(socket) {
   });
 }
 
-/** The downloads begin when all connections are open, so that they delay no handshake. */
 function fetchAll() {
   let silent = count;
-  const sockets = Array.from({ length: count }, () => {
+  for (let opened = 0; opened < count; opened++) {
     let isOpen = false;
     const callback = () => {
       if (isOpen) return;
       isOpen = true;
-      if (--silent > 0) return;
-      for (const one of sockets) one.write('d');
-      process.stdout.write('running\n');
+      if (--silent === 0) process.stdout.write('running\n');
     };
     const socket = connect({ port, host: '127.0.0.1', onread: { buffer: block, callback } });
-    socket.on('close', () => process.exit(1)).write('.');
-    return socket;
-  });
+    socket.on('close', () => process.exit(1)).write('d');
+  }
 }
 
 if (role === 'serve') createServer(serve).listen({ port, host: '127.0.0.1', backlog: 65_535 });

@@ -223,23 +223,13 @@ const SOURCE = `const chunk = Buffer.alloc(65536);
     socket.on('drain', pour).on('error', () => {});
     pour();
   }).listen(0, '127.0.0.1', function () { console.log(this.address().port); });`;
-/**
- * Prints a line for each download that has got 4 MiB, and goes on. They are opened one by one, and
- * read only when all are open: on a busy machine, those that run can delay a handshake past its limit.
- */
-const DOWNLOADS = `(async () => {
-    const sockets = [];
-    while (sockets.length < 64) {
-      sockets.push(net.connect(process.argv[1], '127.0.0.1'));
-      await events.once(sockets.at(-1), 'readable');
-    }
-    for (const socket of sockets) {
-      let bytes = 0;
-      socket.on('data', ({ length }) => {
-        if (bytes < 2 ** 22 && (bytes += length) >= 2 ** 22) console.log('flows');
-      }).resume();
-    }
-  })();`;
+/** Prints a line for each download that has got 4 MiB, and goes on. All begin at once. */
+const DOWNLOADS = `for (let count = 0; count < 64; count++) {
+    let bytes = 0;
+    net.connect(process.argv[1], '127.0.0.1').on('data', ({ length }) => {
+      if (bytes < 2 ** 22 && (bytes += length) >= 2 ** 22) console.log('flows');
+    });
+  }`;
 
 test('64 downloads pass through reach', async () => {
   // The port is below those that the system hands out by itself.
