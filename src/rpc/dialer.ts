@@ -22,14 +22,14 @@ export type DialKind = 'rpc-single' | 'raft' | 'rpc-multi' | 'snapshot' | 'grpc'
 interface KindDescription {
   readonly byte: number;
   readonly alpn: string;
-  readonly tls?: Pick<TlsClientOptions, 'halfClose'>;
+  readonly tls?: Pick<TlsClientOptions, 'halfClose' | 'smallChunks'>;
 }
 
 /** Type bytes and their ALPN names (Consul 1.8). */
 export const DIAL_KINDS: Readonly<Record<DialKind, KindDescription>> = {
   'rpc-single': { byte: 0, alpn: 'consul/rpc-single' },
   raft: { byte: 1, alpn: 'consul/raft' },
-  'rpc-multi': { byte: 4, alpn: 'consul/rpc-multi' },
+  'rpc-multi': { byte: 4, alpn: 'consul/rpc-multi', tls: { smallChunks: true } },
   // A Consul server that sends a snapshot reads nothing after the request.
   snapshot: { byte: 5, alpn: 'consul/rpc-snapshot', tls: { halfClose: 'tcp' } },
   grpc: { byte: 8, alpn: 'consul/rpc-grpc' },
