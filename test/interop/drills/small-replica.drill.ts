@@ -80,5 +80,6 @@ test('a small server survives the largest share and the largest undo', async () 
   server.child.kill('SIGKILL');
   await server.ended;
   await shop.start('');
-  expect(await shop.output('kv get -data-dir=mobius-data most/new-0')).toBe('1.20');
+  const read = `kv get -data-dir=mobius-data -token=${token} most/new-0`;
+  expect(await shop.output(read)).toBe('1.20');
 });
