@@ -48,6 +48,8 @@ export function leaderSpec(
     consensus: barrierOf(base, { ...raft, consensus: raft }),
     readinessChanged: own('readyForConsistentReads'),
     gatewayOpened: async (signal) => {
+      // A gateway listens only when the catalog has a server, and it takes a duty to register one.
+      if (!serviceOn(raft.store.view(), plan.node.name, CONSUL_SERVICE)) return;
       while (views.gateway.kind === 'opening' && !signal.aborted) {
         await pauseUnless(signal, world.clock, GATEWAY_LOOK_MS);
       }

@@ -56,6 +56,19 @@ test('a restart locks its directory once, and opens the gateway before the dutie
   expect(locked).toEqual(['/data']);
 });
 
+test('the duties of a new server do not wait for a gateway that needs them', async () => {
+  const { simulation, host } = oneHost();
+  // With a slow disk, the gateway is opened before the leader is established.
+  const slow = (_: number, run: () => void): void => void host.world.clock.setTimeout(run, 20);
+  const { texts } = start({ ...host.world, disk: host.disk.door(slow) });
+  const untilLogged = async (text: string): Promise<number> => {
+    while (!texts().includes(text) && simulation.nowMs < 60_000) await simulation.run(10);
+    return simulation.nowMs;
+  };
+  const leadsMs = await untilLogged('cluster leadership established');
+  expect((await untilLogged('member registered')) - leadsMs).toBeLessThan(150);
+});
+
 test('a read that comes before its agent has the answer is repeated within moments', async () => {
   const clock = new ManualClock();
   let asked = 0;
