@@ -3,7 +3,7 @@
 type Reasons = Readonly<Record<string, string>>;
 
 const PART_OF_PATHS =
-  'the charts of paths, admission and tunnels are parts of one gateway, and their actions ' +
+  'the charts of paths, admission, tunnels and lanes are parts of one gateway, and their actions ' +
   'send on its connections and close them';
 
 /** Values that several actors change, by the name of their class or variable. */
@@ -42,6 +42,8 @@ export const SHARED_VALUES: Reasons = {
   TunnelSession: PART_OF_PATHS,
   TunnelStream: PART_OF_PATHS,
   ResumableConnection: PART_OF_PATHS,
+  ResumableStreams: PART_OF_PATHS,
+  LaneEnd: PART_OF_PATHS,
   TunnelTable: PART_OF_PATHS,
   Announcements: PART_OF_PATHS,
 };

@@ -10,8 +10,8 @@ import type { ByteStream } from '../../world.ts';
 import { NodeStream } from '../stream.ts';
 import { DirectStream } from './stream.ts';
 
-/** Some milliseconds of work, also with TLS. */
-const PASS_BYTES = 2 * 1024 * 1024;
+/** Some 15 ms of work with TLS. A quarter of it makes a sidecar a fifth slower. */
+const PASS_BYTES = 8 * 1024 * 1024;
 /** A smaller chunk never makes its stream wait. */
 const BULK_BYTES = 32 * 1024;
 
