@@ -22,7 +22,7 @@ function sectionOf(page: string, anchor: string): string {
 function unmeasured(statement: string, page: string): readonly string[] {
   const measured: readonly string[] =
     sectionOf(page, LINK.exec(statement)?.[1] ?? '').match(NUMBER) ?? [];
-  const stated = statement.replaceAll('Consul 2', '').match(NUMBER) ?? [];
+  const stated = statement.match(NUMBER) ?? [];
   return stated.filter((number) => !measured.includes(number));
 }
 
