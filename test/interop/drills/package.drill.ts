@@ -137,7 +137,7 @@ test('so do the tutorial and a backup', async () => {
   try {
     for (const step of stepsOf('start/tutorial.md')) await hosts.follow(step);
     const backup = { place: 'a backup', host: 'east-1', commands: 'mobius backup now' };
-    await hosts.follow({ kind: 'command', ...backup, shows: ['local saved and verified …'] });
+    await hosts.follow({ kind: 'command', ...backup, shows: ['local  saved and verified …'] });
   } finally {
     await hosts.close();
   }
