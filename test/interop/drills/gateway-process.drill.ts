@@ -2,7 +2,7 @@
 // it, it is replaced, and it ends with its server. A flood of connections gets through.
 
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clientHello } from '../../support/protocols/client-hello.ts';
@@ -17,9 +17,7 @@ const LIMIT = { timeout: 600_000 };
 const [FAR_PORT, NEAR_PORT] = [15_461, 15_462];
 
 const hosts = new Hosts();
-// The hub takes its host for one with four cores, of which the gateway may use two.
-const hub = hosts.host('hub', ['env', 'NODE_OPTIONS=--require=./cores.cjs']);
-writeFileSync(`${hub.folder}/cores.cjs`, "require('node:os').availableParallelism = () => 4;");
+const hub = hosts.host('hub', ['env', 'MOBIUS_TRAFFIC_CORES=2']);
 const shop = hosts.host('shop');
 const service = createServer((socket) => socket.on('error', () => {}).pipe(socket));
 let server: Program;
