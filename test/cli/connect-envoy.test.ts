@@ -237,7 +237,11 @@ it.each([
 });
 
 it('warns of settings without effect', async () => {
-  const config = { envoy_promethues_bind_addr: ':1', envoy_dns_discovery_type: 'strict_dns' };
+  const config = {
+    envoy_promethues_bind_addr: ':1',
+    envoy_dns_discovery_type: 'strict_dns',
+    envoy_gateway_trusted_hops: 1,
+  };
   expect((await withConfig(config, '-prometheus-scrape-path=/m')).stderr.split('\n')).toEqual([
     "Warning: envoy_promethues_bind_addr in the proxy's Config has no effect",
     'Warning: -prometheus-scrape-path has no effect without envoy_prometheus_bind_addr',

@@ -46,7 +46,7 @@ const KEYS = {
 
 /** The keys that the agent reads, for the resources that it sends. */
 const AGENT_KEYS =
-  /^envoy_((public_listener|local_cluster|listener_tracing)_json|dns_discovery_type|(mesh_)?gateway_(no_default_bind|bind_(tagged_)?addresses|remote_tcp_(enable_keepalive|keepalive_(time|interval|probes))))$/;
+  /^envoy_((public_listener|local_cluster|listener_tracing)_json|dns_discovery_type|gateway_trusted_hops|(mesh_)?gateway_(no_default_bind|bind_(tagged_)?addresses|remote_tcp_(enable_keepalive|keepalive_(time|interval|probes))))$/;
 
 /** The `envoy_*` keys that neither the bootstrap nor the agent uses. */
 export function idleKeys(config: OpaqueSettings): readonly string[] {
