@@ -57,13 +57,13 @@ const FEDERATION: readonly MetricEntry[] = [
   [
     'kv.share.current',
     'gauge',
-    'prefix, replica',
+    'prefix replica',
     'On the leader of a source: 1 if the replica has reported the present state of the shared prefix',
   ],
   [
     'kv.share.lag_seconds',
     'gauge',
-    'prefix, replica',
+    'prefix replica',
     'For how long that replica has been outdated; absent until it has reported to this leader',
   ],
   [
