@@ -216,7 +216,9 @@ it("every example of an agent's file has only known keys, with values of their t
 
 it('every environment variable is one that the program or its tests name', () => {
   const variablesOf = ({ text }: Source): readonly string[] =>
-    text.match(/\b(CONSUL|MOBIUS|VAULT|AWS)_[A-Z\d_]+/g) ?? [];
+    text
+      .replaceAll("awsVariable(world, '", 'AWS_')
+      .match(/\b(CONSUL|MOBIUS|VAULT|AWS)_[A-Z\d_]+/g) ?? [];
   const known = new Set([...program, ...sourcesIn('test')].flatMap(variablesOf));
   const unknown = (page: Source) => variablesOf(page).filter((name) => !known.has(name));
   expect(faultsIn(manual, unknown)).toEqual([]);
