@@ -49,7 +49,9 @@ function instancesIn(json: string): readonly string[] {
 }
 
 function endpointsOf(envoy: Envoy, dc: string): readonly string[] {
-  const [ours] = envoy.resources('endpoints').filter((one) => `${one['clusterName']}`.includes(dc));
+  const [ours] = envoy
+    .resources('endpoints')
+    .filter((one) => `${one['clusterName']}`.includes(`.${dc}.`));
   const found = JSON.stringify(ours ?? {}).matchAll(/"portValue":(\d+).*?"healthStatus":"(\w+)"/g);
   return [...found].map(([, port, is]) => `${port} ${is === 'HEALTHY' ? 'passing' : 'critical'}`);
 }
