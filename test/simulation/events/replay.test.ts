@@ -26,6 +26,7 @@ useSynchronousZlib();
 
 /** The machines that the story does not make run. A new machine belongs in the story if it can. */
 const NOT_RUN: Readonly<Record<string, string>> = {
+  lane: 'only the real world reports an overloaded core; simulation/tunnels/lanes.test.ts plays that',
   'auto-config': 'needs agents that are set up with signed tokens instead of invitations',
   demo: 'starts real processes',
   'rolling-restart': 'needs a service manager that starts the agents again',
