@@ -137,7 +137,8 @@ test('so do the tutorial and a backup', async () => {
   try {
     for (const step of stepsOf('start/tutorial.md')) await hosts.follow(step);
     const backup = { place: 'a backup', host: 'east-1', commands: 'mobius backup now' };
-    await hosts.follow({ kind: 'command', ...backup, shows: ['local  saved and verified …'] });
+    const shows = ['local  saved and verified east-20261229T113829Z-397.snap'];
+    await hosts.follow({ kind: 'command', ...backup, shows });
   } finally {
     await hosts.close();
   }
