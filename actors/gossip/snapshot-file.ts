@@ -1,5 +1,6 @@
 /** serf's snapshot file. Lines are appended, and the file is rewritten when it is too long. */
 
+import { posix } from 'node:path';
 import {
   EMPTY_SNAPSHOT,
   parseSnapshot,
@@ -18,6 +19,12 @@ const COMPACT_BYTES_MIN = 128 * 1024;
 const BYTES_A_NODE = 2 * 128;
 /** Lines that wait for the disk. Beyond this, the oldest are dropped, and the file is rewritten. */
 const WAITING_MAX = 10_000;
+/**
+ * A node that comes back from a power failure and knows no member stays alone for minutes: the others
+ * still get answers from it, and so see no reason to call. The first members are therefore synced.
+ * A few are enough to rejoin, and the changes of a large pool must not keep raft's disk busy.
+ */
+const SYNCED_MEMBERS = 8;
 
 /** The content of a snapshot file; empty when there is no file. Rejects with the disk's error. */
 export async function loadSnapshot(
@@ -47,6 +54,7 @@ export class SnapshotFile {
   #bytes = 0;
   #writing: Promise<void> = Promise.resolve();
   #needsCompaction = false;
+  #needsSync = false;
 
   constructor(options: SnapshotFileOptions) {
     this.#options = options;
@@ -61,6 +69,7 @@ export class SnapshotFile {
   append(lines: readonly SnapshotLine[]): void {
     for (const line of lines) {
       this.#content.apply(line);
+      this.#needsSync ||= line.kind === 'alive' && this.#content.aliveCount <= SYNCED_MEMBERS;
       this.#waiting.push(`${renderSnapshotLine(line)}\n`);
     }
     if (this.#waiting.length > WAITING_MAX) {
@@ -76,26 +85,31 @@ export class SnapshotFile {
   }
 
   async #write(): Promise<void> {
-    const text = this.#waiting.join('');
+    const [text, needsSync] = [this.#waiting.join(''), this.#needsSync];
     this.#waiting = [];
+    this.#needsSync = false;
     try {
       const limit = Math.max(COMPACT_BYTES_MIN, BYTES_A_NODE * this.#content.aliveCount);
       if (this.#needsCompaction || this.#bytes + text.length > limit) await this.#compact();
-      else await this.#extend(Buffer.from(text));
+      else await this.#extend(Buffer.from(text), needsSync);
     } catch (error) {
       this.#needsCompaction = true;
       this.#options.log.error('writing the gossip snapshot failed', { error });
     }
   }
 
-  async #extend(bytes: Buffer): Promise<void> {
+  async #extend(bytes: Buffer, needsSync: boolean): Promise<void> {
+    const { world, path } = this.#options;
     if (bytes.length === 0) return;
     if (this.#file === null) {
-      this.#file = await this.#options.world.disk.open(this.#options.path, 'create');
+      this.#file = await world.disk.open(path, 'create');
       this.#bytes = await this.#file.size();
     }
     await this.#file.write(this.#bytes, [bytes]);
     this.#bytes += bytes.length;
+    if (!needsSync) return;
+    await this.#file.sync();
+    await world.disk.syncDirectory(posix.dirname(path));
   }
 
   async #compact(): Promise<void> {

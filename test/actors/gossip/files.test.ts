@@ -13,8 +13,8 @@ function alive(index: number): SnapshotLine {
   return { kind: 'alive', name: `node ${index}`, address: `10.0.0.1:${index}` };
 }
 
-function setup() {
-  const simulation = createSimulation({ seed: 1 });
+function setup(seed = 1) {
+  const simulation = createSimulation({ seed });
   const host = simulation.host({ name: 'a', addresses: ['10.0.0.1'] });
   const log = createMemoryLog();
   const { world } = host;
@@ -30,6 +30,22 @@ function setup() {
 }
 
 describe('snapshot file', () => {
+  test.each([1, 2, 3, 4, 5, 6])(
+    'keeps its first members through power failure %i',
+    async (seed) => {
+      const { simulation, host, file, world } = setup(seed);
+      await simulation.settle(world.disk.makeDirectory('/data'));
+      await simulation.settle(world.disk.syncDirectory('/'));
+      for (const index of [1, 2]) {
+        file.append([alive(index)]);
+        await simulation.run(1_000);
+      }
+      host.crash();
+      const facts = await simulation.settle(loadSnapshot(host.world, PATH, 'forget'));
+      expect([...facts.alive.keys()]).toEqual(['node 1', 'node 2']);
+    },
+  );
+
   test('grows, is rewritten when it is too long, and always has the same content', async () => {
     const { simulation, file, load, world } = setup();
     await simulation.settle(world.disk.makeDirectory('/data'));
