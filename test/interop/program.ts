@@ -1,7 +1,7 @@
 // Runs the bundle as a process, and collects its output, its exit code and what it leaves behind.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +15,7 @@ export const BUNDLE =
   process.env['MOBIUS_BENCH_PROGRAM'] ??
   fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const LINES_MAX = 50_000;
+const CHILDREN_END_MS = 30_000;
 
 export interface Ending {
   readonly code: number | null;
@@ -79,10 +80,45 @@ export async function runProgram(
   return { ...(await ended), lines };
 }
 
-/** Kills the program and waits until it has ended. */
+/**
+ * Kills the program and waits until its ports are free. A node's gateway and workers are processes
+ * of their own, which end a moment after it.
+ */
 export async function killProgram({ child, ended }: Program): Promise<void> {
+  const isRunning = child.exitCode === null && child.signalCode === null;
+  const own = isRunning && child.pid !== undefined ? nodeProcessesBelow(child.pid) : [];
   child.kill('SIGKILL');
   await ended;
+  await until(`the end of the child processes ${own.join(', ')}`, CHILDREN_END_MS, () =>
+    own.every(hasEnded),
+  );
+}
+
+/** The descendants that run in the same Node as this test, and were started by such a process. */
+function nodeProcessesBelow(pid: number): readonly number[] {
+  const runsNode = (one: number): boolean =>
+    ofProcess(() => readlinkSync(`/proc/${one}/exe`)) === process.execPath;
+  if (!runsNode(pid)) return [];
+  const listed = ofProcess(() => readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1'));
+  const children = (listed?.match(/\d+/g) ?? []).map(Number).filter(runsNode);
+  return children.flatMap((one) => [one, ...nodeProcessesBelow(one)]);
+}
+
+/** A process that nobody has reaped yet counts as ended once its other threads are gone. */
+function hasEnded(pid: number): boolean {
+  const status = ofProcess(() => readFileSync(`/proc/${pid}/status`, 'latin1'));
+  return (
+    status === undefined || (/^State:\s+[ZX]/m.test(status) && /^Threads:\s+[01]$/m.test(status))
+  );
+}
+
+/** Returns `undefined` if the process is gone. */
+function ofProcess<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
 }
 
 export function temporaryFolder(): { readonly path: string; remove(): void } {
