@@ -6,13 +6,15 @@ import { addDatacenter, addNode, found } from './operations/join.ts';
 import { addPeer } from './operations/peer.ts';
 import type { Datacenter, Scene } from './scene.ts';
 
-export async function build(scene: Scene): Promise<void> {
+/** An earlier release has no untrusted sites and no peers of `start`. */
+export async function build(scene: Scene, release: 'present' | 'earlier'): Promise<void> {
   const { random } = scene;
   const hub = await found(scene, { name: 'east', kind: 'hub', token: '', nodes: [] });
   const spoke = await addDatacenter(scene, 'spoke');
   const second = random.chance(0.7) ? await addDatacenter(scene, 'hub') : undefined;
-  const site = random.chance(0.5) ? await addDatacenter(scene, 'site') : undefined;
-  const peer = random.chance(0.25) ? await addPeer(scene) : undefined;
+  const isPresent = release === 'present';
+  const site = random.chance(0.5) && isPresent ? await addDatacenter(scene, 'site') : undefined;
+  const peer = random.chance(0.25) && isPresent ? await addPeer(scene) : undefined;
   const large = scene.pick([hub, hub, hub, second, spoke, undefined]);
   for (let more = 0; large && more < 2; more += 1) await addNode(scene, large, 'server');
   if (random.chance(0.5)) await addNode(scene, scene.pick([hub, spoke]) ?? hub, 'client');

@@ -6,12 +6,6 @@ import { type Host, KILLED, type Outcome, type Process, type Undo } from './stag
 
 const RESTART_MS = 2 * SECOND_MS;
 const GATEWAY_PORT = 8443;
-/** Idle gossip and the flight recorder are most of the cost of a simulation. */
-const SETTINGS = {
-  gossip_lan: { gossip_interval: '1s' },
-  gossip_wan: { gossip_interval: '2s' },
-  recorder: { max_mb: 0 },
-};
 
 export interface NodePlan {
   readonly name: string;
@@ -64,7 +58,8 @@ export class Node implements NodePlan {
    */
   async setUp(flags: readonly string[]): Promise<Outcome> {
     const { files, home } = this.host;
-    const written = files.write(`${home}/settings.json`, JSON.stringify(SETTINGS));
+    const settings = JSON.stringify(this.#scene.stage.settings);
+    const written = files.write(`${home}/settings.json`, settings);
     const isWritten = await written.then(() => true).catch(() => false);
     if (!isWritten) return { exit: 1, stdout: '', stderr: 'the settings cannot be written' };
     for (let stdout = ''; ; ) {

@@ -7,7 +7,7 @@ import { Callers } from './checks/calls.ts';
 import { untilHealed } from './checks/healing.ts';
 import { keepWriting } from './checks/writes.ts';
 import { FAULTS } from './faults/all.ts';
-import type { Fault } from './operation.ts';
+import type { Fault, Operation } from './operation.ts';
 import { OPERATIONS } from './operations/all.ts';
 import type { Scene } from './scene.ts';
 
@@ -17,23 +17,34 @@ const FAULT_MS_MAX = 60 * SECOND_MS;
 
 type Named<T> = readonly (readonly [name: string, T])[];
 
-/** Rejects with a `Violation`, or with an error of the test itself. */
-export function play(scene: Scene): Promise<void> {
-  return Promise.race([playActs(scene), scene.violated]);
+/** How a play with real processes may differ. */
+export interface Variant {
+  /** The names of the faults that the stage cannot have. */
+  readonly without?: readonly string[];
+  /** The hosts begin with an earlier release. This operation moves them on, in an act of its own. */
+  readonly upgrade?: Operation;
 }
 
-async function playActs(scene: Scene): Promise<void> {
+/** Rejects with a `Violation`, or with an error of the test itself. */
+export function play(scene: Scene, variant: Variant = {}): Promise<void> {
+  return Promise.race([playActs(scene, variant), scene.violated]);
+}
+
+async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promise<void> {
+  const possible = FAULTS.filter(([name]) => !without.includes(name));
   const callers = new Callers(scene);
-  await build(scene);
+  await build(scene, upgrade ? 'earlier' : 'present');
   scene.beside(keepWriting(scene));
   scene.beside(callers.keepCalling());
-  await untilHealed(scene);
-  for (let act = 1; act <= ACTS; act += 1) {
+  // The earlier release has no `mobius status`.
+  if (!upgrade) await untilHealed(scene);
+  for (let act = upgrade ? 0 : 1; act <= ACTS; act += 1) {
     const count = scene.pick([1, 2, 2, 3]) ?? 1;
-    const operated = operate(scene, act);
+    const operated =
+      act === 0 && upgrade ? carryOut(scene, [['upgrade', upgrade]]) : operate(scene, act);
     const faults = Array.from({ length: count }, async (_, turn) => {
       await untilOnset(scene, operated);
-      await suffer(scene, callers, drawn(FAULTS, scene.seed, act, turn));
+      await suffer(scene, callers, drawn(possible, scene.seed, act, turn));
     });
     await Promise.all([...faults, operated]);
     await untilHealed(scene);
@@ -58,15 +69,19 @@ export function openingOf(seed: number): readonly (string | undefined)[] {
 async function operate(scene: Scene, act: number): Promise<void> {
   for (let turn = 0; turn < OPERATIONS_OF_AN_ACT; turn += 1) {
     await scene.stage.pause(anyScale(scene, 15 * SECOND_MS));
-    for (const [name, operation] of drawn(OPERATIONS, scene.seed, act, turn)) {
-      const planned = operation(scene);
-      if (planned === undefined) continue;
-      scene.say(`The operator ${planned.text}.`);
-      scene.played.push(name);
-      scene.isAsHealed = false;
-      await planned.run();
-      break;
-    }
+    await carryOut(scene, drawn(OPERATIONS, scene.seed, act, turn));
+  }
+}
+
+/** Carries out the first of the operations that applies. */
+async function carryOut(scene: Scene, operations: Named<Operation>): Promise<void> {
+  for (const [name, operation] of operations) {
+    const planned = operation(scene);
+    if (planned === undefined) continue;
+    scene.say(`The operator ${planned.text}.`);
+    scene.played.push(name);
+    scene.isAsHealed = false;
+    return planned.run();
   }
 }
 

@@ -1,7 +1,6 @@
 /**
  * All that operations, faults and checks may use of the world: hosts, their network, and the time.
- * `simulated/` implements it with the simulator. Nothing here needs one, so a driver with real
- * processes can play the same files.
+ * `simulated/` implements it with the simulator, and `real/` with processes in namespaces.
  */
 
 /** How a command has ended. */
@@ -80,6 +79,8 @@ export interface Host {
 }
 
 export interface Stage {
+  /** The configuration file of every node. */
+  readonly settings: object;
   nowMs(): number;
   pause(ms: number): Promise<void>;
   /** A new host with an empty disk. */

@@ -9,6 +9,12 @@ import { HostInSimulator } from './host.ts';
 const namesOf = (hosts: readonly Host[]) => hosts.map(({ name }) => name);
 
 export class SimulatedStage implements Stage {
+  /** Idle gossip and the flight recorder are most of the cost of a simulation. */
+  readonly settings = {
+    gossip_lan: { gossip_interval: '1s' },
+    gossip_wan: { gossip_interval: '2s' },
+    recorder: { max_mb: 0 },
+  };
   readonly simulation: Simulation;
   readonly hosts: HostInSimulator[] = [];
   /** That of a host which never fails. */
