@@ -1,12 +1,13 @@
-// A FUSE daemon that shows the directory `FILES` at `MOUNT`: `fuse-mirror.ts FILES MOUNT`.
+// A FUSE daemon that shows the directory `FILES` at `MOUNT`: `fuse-mirror.ts FILES MOUNT KIND`.
 // `hung-mount.ts` starts it, and stops it to make the mount hang. The kernel caches nothing, so
 // every call on the mount waits for this process. Numbers and layouts are those of `linux/fuse.h`.
 
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-const [files = '', mountPoint = ''] = process.argv.slice(2);
+const [files = '', mountPoint = '', kind = ''] = process.argv.slice(2);
 const WRITE_BYTES_MAX = 128 * 1024;
 const NOT_IMPLEMENTED = -38;
 const BIG_WRITES = 1 << 5;
@@ -39,7 +40,8 @@ function entry(path: string): Buffer[] {
 }
 
 function open(path: string, flags: number, mode?: number): Buffer[] {
-  return [u64(fs.openSync(path, flags & ~fs.constants.O_DSYNC, mode)), u32(DIRECT_IO, 0)];
+  const passed = kind === 'disk' ? flags : flags & ~fs.constants.O_DSYNC;
+  return [u64(fs.openSync(path, passed, mode)), u32(DIRECT_IO, 0)];
 }
 
 function setAttributes(path: string, body: Buffer): Buffer[] {
@@ -78,8 +80,28 @@ function space(): Buffer[] {
   return [u64(blocks, bfree, bavail, nodes, ffree), u32(bsize, 255, bsize), Buffer.alloc(28)];
 }
 
-/** By operation code. The kernel takes a sync or flush that is not implemented for done. */
-const OPERATIONS: Record<number, (path: string, body: Buffer) => Buffer[] | undefined> = {
+/** By operation code. */
+type Operations = Record<number, (path: string, body: Buffer) => Buffer[] | undefined>;
+
+const OF_A_DISK: Operations = {
+  // Node has no `mknod`. Connections never reach this listener: the kernel ties them to the mount.
+  8: (path, body) => {
+    createServer()
+      .on('error', () => {})
+      .listen(childAt(path, body, 16));
+    return entry(childAt(path, body, 16));
+  },
+  20: (_, body) => void fs.fsyncSync(numberAt(body, 0)),
+  30: (path) => {
+    const directory = fs.openSync(path, 'r');
+    fs.fsyncSync(directory);
+    return void fs.closeSync(directory);
+  },
+};
+
+/** The kernel takes a sync or flush that is not implemented for done. */
+const OPERATIONS: Operations = {
+  ...(kind === 'disk' && OF_A_DISK),
   1: (path, body) => entry(childAt(path, body, 0)),
   3: (path) => [u64(0, 0), ...attributes(path)],
   4: setAttributes,

@@ -36,11 +36,18 @@ export function lacksHungMounts(what: string): boolean {
   return true;
 }
 
-/** Mounts at `path`, which is created. With `within`, the new `enter` shows that mount too. */
-export async function hangingMount(path: string, within?: HangingMount): Promise<HangingMount> {
+/**
+ * Mounts at `path`, which is created. With `within`, the new `enter` shows that mount too. Only a
+ * `disk` passes syncs on to its files, and can hold sockets.
+ */
+export async function hangingMount(
+  path: string,
+  within?: Pick<HangingMount, 'enter'>,
+  kind: 'share' | 'disk' = 'share',
+): Promise<HangingMount> {
   const files = `${path}.files`;
   for (const directory of [path, files]) mkdirSync(directory, { recursive: true });
-  const daemonWords = [process.execPath, '--import', 'tsx', DAEMON, files, path];
+  const daemonWords = [process.execPath, '--import', 'tsx', DAEMON, files, path, kind];
   const [program = '', ...args] = [...(within?.enter ?? []), 'unshare', '-m', ...daemonWords];
   const daemon = startCommand(program, args);
   const { child, lines } = daemon;

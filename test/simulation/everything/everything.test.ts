@@ -5,7 +5,8 @@
 
 import { beforeAll, expect, test } from 'vitest';
 import { seeds } from '../../support/seeds.ts';
-import { bundleWorker, failureText, Player } from './simulated/player.ts';
+import { failureText } from './report.ts';
+import { bundleWorker, Player } from './simulated/player.ts';
 
 let player: Player;
 

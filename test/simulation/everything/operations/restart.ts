@@ -4,8 +4,9 @@
  */
 
 import { MINUTE_MS } from '../../../../src/base/time.ts';
+import type { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { Violation } from '../scene.ts';
+import { type Scene, Violation } from '../scene.ts';
 
 export const restart: Operation = (scene) => {
   const datacenter = scene.pick(scene.datacenters);
@@ -13,16 +14,18 @@ export const restart: Operation = (scene) => {
   return {
     text: `restarts the nodes of ${datacenter.name}, one at a time`,
     async run() {
-      for (const node of datacenter.nodes) {
-        scene.say(`${node.name} gets SIGTERM.`);
-        const hangs = scene.stage.pause(5 * MINUTE_MS).then(() => 'hangs' as const);
-        if ((await Promise.race([node.stop(), hangs])) === 'hangs') {
-          throw new Violation(`${node.name} still runs five minutes after SIGTERM.`);
-        }
-        await scene.until(`The restart of ${node.name}`, async () =>
-          node.isReady ? undefined : (node.refusal?.stderr ?? 'it is not ready'),
-        );
-      }
+      for (const node of datacenter.nodes) await restartNode(scene, node);
     },
   };
 };
+
+export async function restartNode(scene: Scene, node: Node): Promise<void> {
+  scene.say(`${node.name} gets SIGTERM.`);
+  const hangs = scene.stage.pause(5 * MINUTE_MS).then(() => 'hangs' as const);
+  if ((await Promise.race([node.stop(), hangs])) === 'hangs') {
+    throw new Violation(`${node.name} still runs five minutes after SIGTERM.`);
+  }
+  await scene.until(`The restart of ${node.name}`, async () =>
+    node.isReady ? undefined : (node.refusal?.stderr ?? 'it is not ready'),
+  );
+}

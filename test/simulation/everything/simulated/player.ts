@@ -46,10 +46,3 @@ export class Player {
     this.#child.kill();
   }
 }
-
-export function failureText({ seed, story, violation }: Result): string {
-  const repeat = `npm run sim:everything -- ${seed} --logs DIRECTORY`;
-  return [`seed ${seed}: ${violation}`, '', ...story, '', violation, `to repeat: ${repeat}`].join(
-    '\n',
-  );
-}

@@ -2,6 +2,7 @@
 
 import { HOUR_MS } from '../../../../src/base/time.ts';
 import { play } from '../play.ts';
+import type { Played } from '../report.ts';
 import { Scene, Violation } from '../scene.ts';
 import { makeRepeatable } from './repeatable.ts';
 import { SimulatedStage } from './stage.ts';
@@ -11,19 +12,11 @@ export interface Order {
   readonly withLogs: boolean;
 }
 
-export interface Result {
-  readonly seed: number;
-  /** Absent if the seed has passed. */
-  readonly violation: string | undefined;
-  readonly story: readonly string[];
-  readonly played: readonly string[];
-  readonly writes: number;
+/** It has logs only if they were ordered. */
+export interface Result extends Played {
   readonly simulatedMs: number;
-  readonly cpuMs: number;
   /** Of all packets. Two plays of a seed have the same. */
   readonly hash: string;
-  /** The log of each host, if that was ordered. */
-  readonly logs: Readonly<Record<string, string>>;
 }
 
 /** In a real process, an error that nothing catches ends the node. */
