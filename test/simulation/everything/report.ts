@@ -89,7 +89,7 @@ export class Tally {
     const failed = this.#failed;
     const played = [...this.#played].sort().map(([name, times]) => `${name} ${times}`);
     say(`played: ${played.join(', ')}`);
-    say(`${this.#count} seeds, ${seconds(this.cpuMs / this.#count)} of CPU each`);
+    say(`${this.#count} seeds, ${seconds(this.cpuMs / this.#count || 0)} of CPU each`);
     say(failed.length === 0 ? 'no violation' : `violations in the seeds ${failed.join(', ')}`);
     process.exitCode = failed.length === 0 ? 0 : 1;
   }

@@ -75,16 +75,20 @@ try {
   const without = [...impossible, ...options.without];
   const folder = join(temporary.path, 'hosts');
   mkdirSync(folder);
+  const usual = { folder, without, clockLibrary, earlier: undefined };
+  const rehearsal = await playSeed({ ...usual, seed: 0, isRehearsal: true }, say, stop.signal);
+  if (rehearsal.violation !== undefined) throw new Error(rehearsal.violation);
   for (const seed of seeds) {
+    if (stop.signal.aborted) break;
     const first = earlier && seed % 2 === 0 ? resolve(earlier) : undefined;
-    const order = { seed, folder, without, clockLibrary, earlier: first };
+    const order = { ...usual, seed, isRehearsal: false, earlier: first };
     if (options.story) say(`seed ${seed}:`);
     const result = await playSeed(order, (line) => options.story && say(line), stop.signal);
     report(result);
-    if (stop.signal.aborted || (result.violation !== undefined && options['until-failure'])) break;
+    if (result.violation !== undefined && options['until-failure']) break;
     if (named.length === 0 && performance.now() > endMs) break;
   }
-  const cores = (tally.cpuMs / playedMs).toFixed(2);
+  const cores = (tally.cpuMs / playedMs || 0).toFixed(2);
   say(`${(playedMs / MINUTE_MS).toFixed(1)} minutes, with ${cores} cores on average`);
   if (without.length > 0) say(`left out: ${without.join(', ')}`);
   tally.conclude();

@@ -22,9 +22,6 @@ const TOOLS = `for tool in ip nft ss nsenter hostname perl fallocate mkfs.ext4; 
   mount -n -t tmpfs trial "$1"; mount -n -t overlay -o "lowerdir=$1:/etc" etc /etc`;
 const DISK = `mount -n -t tmpfs trial "$1"; mkdir "$1/disk"; mkfs.ext4 -q "$1/image" 8M
   mount -n -o loop "$1/image" "$1/disk"`;
-/** Without `CONFIG_INET_DIAG_DESTROY`, `ss -K` does nothing and succeeds. */
-const RESET = `ip link set lo up; "$2" -e "net.createServer().listen(9, () => {
-  child_process.execSync('ss -Kltn'); process.exit(child_process.execSync('ss -Hltn').length) })"`;
 
 /** Returns why a program has failed, or `undefined`. */
 function failureOf(program: string, args: readonly string[]): string | undefined {
@@ -35,23 +32,17 @@ function failureOf(program: string, args: readonly string[]): string | undefined
 /** Throws if no seed can be played here. Each fault that is not possible is named on the terminal. */
 export function examineMachine(folder: string): Pick<Order, 'without' | 'clockLibrary'> {
   const trial = (script: string) =>
-    failureOf('unshare', [...NAMESPACES, 'sh', '-ec', script, 'sh', folder, process.execPath]);
+    failureOf('unshare', [...NAMESPACES, 'sh', '-ec', script, 'sh', folder]);
   const refusal = trial(TOOLS) ?? trial(DISK);
   if (refusal !== undefined) {
     throw new Error(`This drill needs Linux, root, namespaces and loop devices: ${refusal}`);
   }
   const library = join(folder, 'clock-shift.so');
-  const reasons = {
-    clockJump: failureOf('cc', ['-shared', '-fPIC', '-O2', '-o', library, CLOCK_SOURCE, '-ldl']),
-    reset: trial(RESET)?.replace(/^$/, 'this kernel cannot end sockets'),
-  };
+  const failure = failureOf('cc', ['-shared', '-fPIC', '-O2', '-o', library, CLOCK_SOURCE, '-ldl']);
   const without = lacksHungMounts('the fault hungDisk') ? ['hungDisk'] : [];
-  for (const [name, reason] of Object.entries(reasons)) {
-    if (reason === undefined) continue;
-    skipLoudly(`the fault ${name}`, reason);
-    without.push(name);
-  }
-  return { without, clockLibrary: reasons.clockJump === undefined ? library : undefined };
+  if (failure === undefined) return { without, clockLibrary: library };
+  skipLoudly('the fault clockJump', `its library needs a C compiler: ${failure}`);
+  return { without: [...without, 'clockJump'], clockLibrary: undefined };
 }
 
 /** Resolves when no process of the seed is left. `told` gets each line of the story as it happens. */

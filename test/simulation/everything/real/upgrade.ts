@@ -16,6 +16,7 @@ export function upgradeOn(stage: RealStage): Operation {
       const ranked = scene.nodes.map((node) => ({ node, rank: scene.random.float() }));
       for (const { node } of ranked.sort((one, other) => one.rank - other.rank)) {
         for (const host of stage.hosts) if (host === node.host) host.program = BUNDLE;
+        scene.commandBegins();
         await restartNode(scene, node);
         // Meanwhile writers, callers and faults meet a federation of both releases.
         await stage.pause(scene.random.between(0, MIXED_MS_MAX));

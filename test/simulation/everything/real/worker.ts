@@ -10,11 +10,14 @@ import { play } from '../play.ts';
 import type { Played } from '../report.ts';
 import { Scene, Violation } from '../scene.ts';
 import { cpuMsOfAll } from './processes.ts';
+import { rehearse } from './rehearsal.ts';
 import { RealStage } from './stage.ts';
 import { upgradeOn } from './upgrade.ts';
 
 export interface Order {
   readonly seed: number;
+  /** Only tries whether the faults have an effect. */
+  readonly isRehearsal: boolean;
   /** An empty directory. */
   readonly folder: string;
   /** The program with which the hosts begin, if that is not the present one. */
@@ -61,7 +64,8 @@ delays.enable();
 
 if (earlier !== undefined) stage.program = earlier;
 const variant = { without, ...(earlier !== undefined && { upgrade: upgradeOn(stage) }) };
-const ending = await Promise.race([play(scene, variant), stopped]).catch((error: Error) => ({
+const playing = order.isRehearsal ? rehearse(stage, order.folder, without) : play(scene, variant);
+const ending = await Promise.race([playing, scene.violated, stopped]).catch((error: Error) => ({
   violation: error instanceof Violation ? error.message : (error.stack ?? `${error}`),
 }));
 tell();
