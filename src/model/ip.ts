@@ -2,9 +2,12 @@
 
 import ipaddr from 'ipaddr.js';
 
+const DIGITS_AND_DOTS = /^[\d.]+$/;
+
 /** 4 or 6; 0 when the text is no IP address. */
 export function ipFamily(text: string): 0 | 4 | 6 {
-  if (ipaddr.IPv4.isValidFourPartDecimal(text)) return 4;
+  // The library throws and catches an error for each name, which costs many times the rest.
+  if (DIGITS_AND_DOTS.test(text)) return ipaddr.IPv4.isValidFourPartDecimal(text) ? 4 : 0;
   return ipaddr.IPv6.isValid(text) ? 6 : 0;
 }
 
