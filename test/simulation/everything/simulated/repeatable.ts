@@ -6,6 +6,8 @@
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import zlib from 'node:zlib';
+// It draws random bytes while it is loaded, which must not be those of the first seed.
+import 'age-encryption';
 import { createSeededRandom } from '../../../../src/world/simulated/random.ts';
 import { deterministicSign } from '../../../support/world/deterministic-sign.ts';
 import { synchronousZlib } from '../../../support/world/synchronous-zlib.ts';
@@ -27,7 +29,7 @@ export function makeRepeatable(seed: number): void {
   syncBuiltinESMExports();
 }
 
-function replace(exports: object, parts: object): void {
+export function replace(exports: object, parts: object): void {
   for (const [name, value] of Object.entries(parts)) {
     Object.defineProperty(exports, name, { value, configurable: true });
   }

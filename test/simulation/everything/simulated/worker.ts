@@ -4,6 +4,7 @@ import { HOUR_MS } from '../../../../src/base/time.ts';
 import { play } from '../play.ts';
 import type { Played } from '../report.ts';
 import { Scene, Violation } from '../scene.ts';
+import { parseOnce } from './parse-once.ts';
 import { makeRepeatable } from './repeatable.ts';
 import { SimulatedStage } from './stage.ts';
 
@@ -27,6 +28,7 @@ process.on('uncaughtException', (error) => uncaught(error));
 async function resultOf({ seed, withLogs }: Order): Promise<Result> {
   const began = process.cpuUsage();
   makeRepeatable(seed);
+  parseOnce();
   const stage = new SimulatedStage(seed);
   const scene = new Scene(stage, seed);
   uncaught = (error) => scene.beside(Promise.reject(error));
