@@ -1,6 +1,7 @@
 /** All that the operator can do. A seed draws from these with equal chances. */
 
 import type { Operation } from '../operation.ts';
+import { admit } from './admit.ts';
 import { apart } from './apart.ts';
 import { backUp } from './back-up.ts';
 import { deny } from './deny.ts';
@@ -8,6 +9,7 @@ import { expel } from './expel.ts';
 import { expose } from './expose.ts';
 import { goBack } from './go-back.ts';
 import { joinDatacenter, joinNode } from './join.ts';
+import { loseMajority } from './lose-majority.ts';
 import { peer } from './peer.ts';
 import { promote } from './promote.ts';
 import { promoteByForce } from './promote-by-force.ts';
@@ -15,13 +17,16 @@ import { remove } from './remove.ts';
 import { repairLog } from './repair-log.ts';
 import { restart } from './restart.ts';
 import { restore } from './restore.ts';
+import { restoreFromDirectory } from './restore-from-directory.ts';
 import { restoreTwice } from './restore-twice.ts';
 import { restoreWithoutKeeperServer } from './restore-without-keeper-server.ts';
 import { rotate } from './rotate.ts';
+import { setAddress } from './set-address.ts';
 import { share } from './share.ts';
 import { undo } from './undo.ts';
 
 export const OPERATIONS = Object.entries<Operation>({
+  admit,
   apart,
   backUp,
   deny,
@@ -30,16 +35,19 @@ export const OPERATIONS = Object.entries<Operation>({
   goBack,
   joinDatacenter,
   joinNode,
+  loseMajority,
   peer,
   promote,
   promoteByForce,
   remove,
   repairLog,
+  restoreFromDirectory,
   restoreTwice,
   restoreWithoutKeeperServer,
   restart,
   restore,
   rotate,
+  setAddress,
   share,
   undo,
 });

@@ -36,9 +36,10 @@ export async function removeDatacenter(scene: Scene, removed: Datacenter): Promi
   }
 }
 
-async function traceOf(scene: Scene, removed: Datacenter): Promise<string | undefined> {
+export async function traceOf(scene: Scene, removed: Datacenter): Promise<string | undefined> {
   const { name } = removed;
-  const traces = scene.members.map(async (member) => {
+  const others = scene.members.filter((one) => one !== removed);
+  const traces = others.map(async (member) => {
     const [into, from] = await Promise.all([
       ask(nodeAt(scene, member), 'GET', `/v1/catalog/nodes?dc=${name}`),
       ask(nodeAt(scene, removed), 'PUT', `/v1/kv/from-${name}?dc=${member.name}`),

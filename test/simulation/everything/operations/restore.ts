@@ -9,6 +9,8 @@ import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 import { backUpNow } from './back-up.ts';
 import { replace } from './replace.ts';
 
+type Copies = NonNullable<Datacenter['copies']>;
+
 export const restore: Operation = (scene) => {
   const lost = scene.pick(scene.datacenters.filter(({ copies }) => copies !== undefined));
   if (lost === undefined) return undefined;
@@ -28,6 +30,7 @@ export async function loseAndRestore(
   datacenter: Datacenter,
   fromMs: number,
   under = scene.pick(['its name', 'its name', 'a new name'] as const),
+  fetch = fromKeeper,
 ) {
   const servers = serversOf(datacenter);
   const hasRoutes = (one: Node) => scene.routes.some(({ from, to }) => from === one || to === one);
@@ -44,24 +47,30 @@ export async function loseAndRestore(
     node,
     (lost) => lost.name !== name,
     async () => {
-      await setUp(scene, node, await flagsFor(scene, node));
+      await setUp(scene, node, await flagsFor(scene, node, fetch));
       scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
     },
   );
   await checkWrites(scene, datacenter);
 }
 
-async function flagsFor(scene: Scene, { datacenter, host, place, wanName }: Node) {
-  const { keeper, recoveryKey } = datacenter.copies as NonNullable<Datacenter['copies']>;
-  await host.files.write(`${host.home}/recovery.key`, recoveryKey);
+/** Resolves with the value of `-restore` for the new node. */
+async function fromKeeper(scene: Scene, { datacenter, host }: Node): Promise<string> {
+  const { keeper } = datacenter.copies as Copies;
   const { wanAddress } = nodeAt(scene, keeper);
-  const source = wanAddress ? `${keeper.name}@${wanAddress}` : `${host.home}/copy.snap.age`;
-  if (wanAddress === undefined) {
-    const at = nodeAt(scene, keeper);
-    const file = `${at.host.home}/${scene.number()}.snap.age`;
-    await insist(scene, at, ['backup fetch', `-output=${file}`, datacenter.name]);
-    await host.files.write(source, (await at.host.files.read(file)) ?? '');
-  }
+  if (wanAddress !== undefined) return `${keeper.name}@${wanAddress}`;
+  const at = nodeAt(scene, keeper);
+  const file = `${at.host.home}/${scene.number()}.snap.age`;
+  await insist(scene, at, ['backup fetch', `-output=${file}`, datacenter.name]);
+  const source = `${host.home}/copy.snap.age`;
+  await host.files.write(source, (await at.host.files.read(file)) ?? '');
+  return source;
+}
+
+async function flagsFor(scene: Scene, node: Node, fetch: typeof fromKeeper) {
+  const { datacenter, host, place, wanName } = node;
+  await host.files.write(`${host.home}/recovery.key`, (datacenter.copies as Copies).recoveryKey);
+  const source = await fetch(scene, node);
   // Without another datacenter, none can confirm that this one is lost.
   const isAlone = scene.members.length === 1 && datacenter === scene.primary;
   return [

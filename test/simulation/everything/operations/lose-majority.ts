@@ -1,0 +1,64 @@
+/** All servers of a datacenter but one are lost. It goes on alone with `peers.json`, as the manual says. */
+
+import { checkWrites } from '../checks/writes.ts';
+import type { Node } from '../node.ts';
+import type { Operation } from '../operation.ts';
+import { answerOf, ask, insist } from '../operator.ts';
+import { type Scene, serversOf } from '../scene.ts';
+import { expelNode } from './expel.ts';
+import { disconnect } from './expose.ts';
+
+export const loseMajority: Operation = (scene) => {
+  const left = scene.pick(
+    scene.datacenters.map(serversOf).flatMap((servers) => (servers.length > 1 ? servers : [])),
+  );
+  if (left === undefined) return undefined;
+  const { datacenter, host, name } = left;
+  const lost = serversOf(datacenter).filter((one) => one !== left);
+  return {
+    text: `has lost all servers of ${datacenter.name} but ${name}`,
+    async run() {
+      await disconnect(scene, lost);
+      const peers = await peersFileFor(scene, left);
+      const fromMs = await untilCaughtUp(scene, left);
+      for (const node of lost) node.retire();
+      datacenter.nodes = datacenter.nodes.filter((one) => !lost.includes(one));
+      scene.say(`Lost with their disks: ${lost.map((one) => one.name).join(', ')}.`);
+      scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
+
+      const release = left.hold();
+      await left.stop();
+      await scene.until('Writing peers.json', () =>
+        host.files.write(`${left.dataDir}/raft/peers.json`, peers).then(() => undefined, String),
+      );
+      scene.say(`${name} is started with a peers.json.`);
+      release();
+      await checkWrites(scene, datacenter);
+      for (const node of lost) await expelNode(scene, node);
+    },
+  };
+};
+
+async function peersFileFor(scene: Scene, { datacenter, name }: Node): Promise<string> {
+  let peers: readonly object[] = [];
+  await scene.until(`Finding ${name} in its raft group`, async () => {
+    const { text } = await answerOf(scene, datacenter, { path: '/v1/operator/raft/configuration' });
+    const group: readonly Record<string, unknown>[] = JSON.parse(text).Servers;
+    peers = group.flatMap(({ Node, ID, Address }) =>
+      Node === name ? { id: ID, address: Address } : [],
+    );
+    return peers.length > 0 ? undefined : text;
+  });
+  return JSON.stringify(peers);
+}
+
+/** Resolves with the time before which all acknowledged writes have reached the server. */
+async function untilCaughtUp(scene: Scene, server: Node): Promise<number> {
+  const [key, beganMs] = [`marker${scene.number()}`, scene.stage.nowMs()];
+  await insist(scene, server.datacenter, ['kv put', key, '1']);
+  await scene.until(`The replication of ${key} to ${server.name}`, async () => {
+    const { status, text } = await ask(server, 'GET', `/v1/kv/${key}?stale`);
+    return status === 200 ? undefined : `${status} ${text}`;
+  });
+  return beganMs;
+}
