@@ -58,6 +58,8 @@ export class Selection {
   readonly #rules: readonly Rule[];
   readonly #node: string;
   readonly #kinds: ReadonlySet<string>;
+  /** The query's texts in lower case. Any caller can send long ones, so no record converts them again. */
+  readonly #lower: { readonly name: string; readonly prefix: string; readonly by: string };
   readonly #groups = new Map<string, Group>();
   readonly #flaps = new Map<string, number>();
   #found: StoredChange[] = [];
@@ -71,6 +73,8 @@ export class Selection {
     this.#rules = rules;
     this.#node = node;
     this.#kinds = kindsOf(query);
+    const { Name, Prefix, By } = query;
+    this.#lower = { name: Name.toLowerCase(), prefix: Prefix.toLowerCase(), by: By.toLowerCase() };
   }
 
   /** Whether a file or a block may have a change for the page. */
@@ -91,7 +95,7 @@ export class Selection {
     while (record.next()) {
       if (!this.#isWithin(record) || !this.#mayBeNamed(record)) continue;
       if (known?.place !== record.authorPlace) known = this.#originOf(record);
-      if (By !== '' && !isBy(known.author, By)) continue;
+      if (By !== '' && !isBy(known.author, this.#lower.by)) continue;
       const draft = record.draft();
       if (this.#isNamed(draft) && seesChange(this.#reader, draft)) {
         this.#add(record, draft, known, isFormer);
@@ -147,7 +151,7 @@ export class Selection {
       ...(Kind === 'config' ? [name.slice(name.indexOf('/') + 1)] : []),
     ];
     if (Kind === 'intention') names.push(`service-intentions/${Service}`);
-    const [wanted, start] = [Name.toLowerCase(), Prefix.toLowerCase()];
+    const { name: wanted, prefix: start } = this.#lower;
     const isSame = Name === '' || names.some((one) => one.toLowerCase() === wanted);
     return isSame && name.toLowerCase().startsWith(start);
   }
@@ -241,8 +245,8 @@ function summaryOf({ first, count, prefix, action }: Group): StoredChange {
   return { ...first, ...about, Part: 0, Count: count };
 }
 
-function isBy({ Token, TokenName }: Author, wanted: string): boolean {
-  const text = wanted.toLowerCase();
+/** `text` is in lower case. */
+function isBy({ Token, TokenName }: Author, text: string): boolean {
   if (text.length >= ACCESSOR_START_MIN && Token.toLowerCase().startsWith(text)) return true;
   return TokenName.toLowerCase() === text;
 }
