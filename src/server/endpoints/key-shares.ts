@@ -17,6 +17,7 @@ import { inTurns } from '../../world/turns.ts';
 import type { TlsHandshake } from '../../world/world.ts';
 import { hasSource, isFor } from '../shares/records.ts';
 import { type ReplicaDeps, sizeRefusal } from '../shares/replica.ts';
+import { tokenRefusal } from '../shares/rights.ts';
 import type { ShareSource, SourceDeps } from '../shares/source.ts';
 import { type KeyRows, wholeTally } from '../shares/tally.ts';
 import { receivedShares, type SharingSources } from '../shares/view.ts';
@@ -115,7 +116,7 @@ async function shareRefusal(
   { Prefix, To, Overwrite, Token }: ShareRequest,
   signal: AbortSignal,
 ): Promise<string> {
-  const { datacenter, store, clock } = deps;
+  const { datacenter, store, clock, acls } = deps;
   if (Prefix === '' || Prefix.startsWith('/') || Prefix.length > PREFIX_LENGTH_MAX) {
     return `the prefix must have 1 to ${PREFIX_LENGTH_MAX} characters, and not begin with a slash`;
   }
@@ -134,8 +135,11 @@ async function shareRefusal(
     if (site !== undefined) return `the site ${unknown} gets keys only from its hub ${site.hub}`;
     return `${datacenter} knows no datacenter ${unknown}. A pattern such as '${unknown}*' also covers those that join later`;
   }
-  if ((await deps.acls?.tokenOf(Token))?.Local === true) {
-    return 'a share writes keys in other datacenters, so it needs a global token, and this one is local';
+  const token = await acls?.tokenOf(Token);
+  if (acls && token) {
+    const source = { datacenter, reader: store.view(), defaultPolicy: acls.defaultPolicy, others };
+    const refusal = tokenRefusal(source, token, { prefix: Prefix, to: To });
+    if (refusal !== '') return refusal;
   }
   const older = deps.olderServers();
   if (older.length > 0) {

@@ -102,6 +102,28 @@ test(
   },
 );
 
+test('a token shares only with datacenters in which it may write the prefix', LIMIT, async () => {
+  const { east, shop } = await datacenters(1, { east: 1, shop: 1 });
+  await east.json('PUT', '/v1/kv/p/a', 'east');
+  await shop.json('PUT', '/v1/kv/p/a', 'shop');
+  const shareWith = async (to: string, Datacenters: readonly string[]) => {
+    const Rules = 'operator = "write" key_prefix "p/" { policy = "write" }';
+    const Name = `${to.length}-${Datacenters.join('-')}`;
+    await east.json('PUT', '/v1/acl/policy', { Name, Rules, Datacenters });
+    const { SecretID: token } = await east.json<{ SecretID: string }>('PUT', '/v1/acl/token', {
+      Policies: [{ Name }],
+    });
+    return east.ask('PUT', `${SHARES}?prefix=p/&to=${to}&overwrite=${to}`, { token });
+  };
+  const refused = (text: string) => ({ status: 409, text: expect.stringContaining(text) });
+  expect(await shareWith('shop', ['east'])).toMatchObject(refused('the whole prefix in shop'));
+  expect(await shareWith('s*', ['east'])).toMatchObject(refused('the whole prefix in shop'));
+  expect(await shareWith('s*', ['east', 'shop'])).toMatchObject(refused('join later'));
+  expect(await east.json('GET', SHARES)).toMatchObject({ Shared: [] });
+  expect(await shareWith('shop', ['east', 'shop'])).toMatchObject({ status: 200 });
+  await untilKeys(shop, 'p/', { 'p/a': 'east' });
+});
+
 test('nothing is overwritten or emptied without a yes, and a yes counts once', LIMIT, async () => {
   const { simulation, east, shop } = await datacenters(1, { east: 1, shop: 1 });
   const share = (more = '') => east.json('PUT', `${SHARES}?prefix=p/&to=shop${more}`);
