@@ -23,6 +23,8 @@ const KEPT_MS = 90 * SECOND_MS;
 /** Beyond this, the service with the most rows loses its oldest reports. */
 const ROWS_MAX = 50_000;
 const TEXT_MAX = 300;
+/** Each so many characters in a report count as a further row, so that the limit bounds the memory. */
+const TEXT_OF_A_ROW = 200;
 
 interface Kept {
   readonly service: string;
@@ -61,7 +63,7 @@ export function trafficEndpoints(deps: TrafficDeps): readonly ServedMethod[] {
       expire();
       if (calls.length === 0) return true;
       reports.set(key, { service, node: Node, id: ID, atMs: deps.clock.monotonic(), calls });
-      for (const evicted of rows.add(service, key, calls.length)) reports.delete(evicted);
+      for (const evicted of rows.add(service, key, sizeOf(key, calls))) reports.delete(evicted);
       return true;
     }),
     serve(TRAFFIC_BY_PROXY, ({ SeriesMax }) => {
@@ -83,6 +85,17 @@ export function trafficEndpoints(deps: TrafficDeps): readonly ServedMethod[] {
       return [...sums(reports.values()), ...declaredCalls(deps.store.view(), deps.datacenter)];
     }),
   ];
+}
+
+function sizeOf(key: string, calls: readonly Calls[]): number {
+  // The parts of the key are kept twice.
+  let size = Math.floor((2 * key.length) / TEXT_OF_A_ROW);
+  for (const { Source, SourceDatacenter, Destination, DestinationDatacenter, Reason } of calls) {
+    const places = SourceDatacenter.length + DestinationDatacenter.length;
+    const length = Source.length + Destination.length + places + Reason.length;
+    size += 1 + Math.floor(length / TEXT_OF_A_ROW);
+  }
+  return size;
 }
 
 /** A sidecar reports only its own end of a call, and a gateway must be registered as one. */

@@ -30,6 +30,15 @@ test('a service that reports without end loses its own rows', async () => {
   expect(await callsOf('noisy')).toMatchObject([{ Connections: 195 * REPORTED_CALLS_MAX }]);
 });
 
+test('rows with long texts count as several', async () => {
+  const { report, callsOf } = leader();
+  const long = 'x'.repeat(300);
+  const texts = { Destination: long, DestinationDatacenter: long, Reason: long };
+  const rows = Array(REPORTED_CALLS_MAX).fill({ SeenBy: 'caller', Connections: 1, ...texts });
+  for (let proxy = 0; proxy < 50; proxy += 1) await report('noisy', `${proxy}`, rows);
+  expect(await callsOf('noisy')).toMatchObject([{ Connections: 39 * REPORTED_CALLS_MAX }]);
+});
+
 test('a service reports neither in the name of another, nor as a gateway', async () => {
   const { report, callsOf } = leader();
   const call = { Source: 'till', Destination: 'stock' };
