@@ -9,6 +9,7 @@ import { mayReadEntry } from '../../src/rpc/permits/config-entry.ts';
 
 it.each([
   ['inline-certificate', false],
+  ['jwt-provider', false],
   ['exported-services', true],
   ['http-route', true],
 ])('whether a diagnosis token reads an entry of the kind %s: %s', (Kind, reads) => {

@@ -72,9 +72,10 @@ function hasOneRight(may: Authorizer, entry: Pick<ConfigEntryRow, 'Kind' | 'Name
     if (may.allows('service:write-any')) return true;
     return may.allows('service:read', Name) || may.allows('operator:read');
   }
-  if (kind === JWT_PROVIDER) return may.allows('service:write-any') || may.allows('mesh:read');
-  if (kind !== INLINE_CERTIFICATE) return true;
+  if (kind !== INLINE_CERTIFICATE && kind !== JWT_PROVIDER) return true;
+  // A provider may have a symmetric key, with which its reader can make JWTs.
   if (onlyDiagnoses(may)) return false;
+  if (kind === JWT_PROVIDER) return may.allows('service:write-any') || may.allows('mesh:read');
   return may.allows('mesh:write') || may.allows('operator:read') || may.allows('acl:write');
 }
 
