@@ -37,8 +37,12 @@ async function installedHost(record: NodeRecord) {
   const files = new NodeFolder(disk, FOLDER);
   const node = async () => (await ManagedNode.open(files)) as ManagedNode;
   const unit = { state: 'inactive' };
+  const host = { linkOfService: '', changesOfOwner: 0 };
   const answer = async ([program, verb, ...rest]: readonly string[]): Promise<string> => {
     if (program === 'install') await disk.makeDirectory(`${rest.at(-1)}`);
+    if (program === 'chown') host.changesOfOwner += 1;
+    if (program === 'find' && rest.includes('-user'))
+      return [verb, ...rest].find((path) => path === host.linkOfService) ?? '';
     if (program !== 'systemctl') return '';
     if (verb === 'stop') unit.state = 'inactive';
     if (verb === 'start') {
@@ -72,7 +76,7 @@ async function installedHost(record: NodeRecord) {
   };
   await simulation.settle(prepare());
   await installWith('');
-  return { simulation, surroundings, unit, node, installWith };
+  return { simulation, surroundings, unit, host, node, installWith };
 }
 
 test('an address with which the node does not start is taken back', async () => {
@@ -89,6 +93,17 @@ test('a client agent goes on when a restore into its directory is refused', asyn
   await expect(installWith('-restore=/backups')).rejects.toThrow('holds the data of a node');
   expect(unit.state).toBe('active');
 });
+
+test.each([FOLDER, '/var/lib'])(
+  "a link of the service's user at %s gets it nothing",
+  async (link) => {
+    const { unit, host, installWith } = await installedHost(RECORD);
+    unit.state = 'failed';
+    Object.assign(host, { linkOfService: link, changesOfOwner: 0 });
+    await expect(installWith('')).rejects.toThrow(`${link} is a link of the user mobius`);
+    expect(host.changesOfOwner).toBe(0);
+  },
+);
 
 test('the remedy for a damaged file stops the service before it moves anything', async () => {
   const { simulation, surroundings } = await installedHost(RECORD);

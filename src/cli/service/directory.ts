@@ -4,7 +4,7 @@
  * key can come from files that only root may read, and a refusal appears on the terminal.
  */
 
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { JoinRefusal } from '../../federation/joining/invitation.ts';
 import {
@@ -156,8 +156,27 @@ async function changeOwner(
   folder: string,
   owner: string,
 ) {
+  await refuseLinkOfService(world, folder);
   await (await lockFolder(folder))();
   // The slash follows a link to the directory, and -P no link in it.
   await runProgram(world, 'chown', '-R', '-P', owner, `${folder}/`);
   await runProgram(world, 'chmod', '700', folder);
+}
+
+/**
+ * The service's user can replace a data directory within its home by a link, and would then be given
+ * whatever that leads to. Links that an operator has made are followed.
+ */
+async function refuseLinkOfService(world: StartSurroundings['world'], folder: string) {
+  const steps: string[] = [];
+  for (let path = folder; path !== dirname(path); path = dirname(path)) {
+    if (await world.disk.exists(path)) steps.push(path);
+  }
+  if (steps.length === 0) return;
+  const tests = ['-maxdepth', '0', '-type', 'l', '-user', USER];
+  const link = await runProgram(world, 'find', ...steps, ...tests, '-print', '-quit');
+  if (link === '') return;
+  throw new CommandError(
+    `${link} is a link of the user ${USER}, so it is not followed. If you have made it, give it to root with "chown -h", and run this again.`,
+  );
 }
