@@ -10,6 +10,7 @@ import type { Namespaces } from './namespaces.ts';
 
 /** The image is sparse, and so is the file that fills the disk. */
 const SIZE = '4G';
+// These scripts get the image as $1, and the place of its file system as $2.
 const FORMAT = `mkfs.ext4 -q -m 0 -N 16384 -J size=4 -E lazy_itable_init=1,lazy_journal_init=1 "$1" ${SIZE}`;
 const MOUNT = 'mkdir -p "$2"; mount -n -o loop,noinit_itable "$1" "$2"';
 /** `EXT4_IOC_SHUTDOWN` with `EXT4_GOING_FLAGS_NOLOGFLUSH`: neither data nor journal are written. */
@@ -18,18 +19,27 @@ const SHUT_DOWN = `perl -e 'open D, "<", shift; $how = pack "L", 2; ioctl D, 0x8
 const RENEW = 'umount -n -l "$2"; cp --sparse=always "$1" "$1.new"; mv "$1.new" "$1"';
 const FILL = `fallocate -l ${SIZE} "$2/ballast" || cat /dev/zero >>"$2/ballast" || sync "$2/ballast"`;
 
+interface Plan {
+  /** Where the programs of the host see the disk. */
+  readonly home: string;
+  readonly image: string;
+  readonly canHang: boolean;
+}
+
 export class Disk {
   readonly #namespaces: Namespaces;
   readonly #home: string;
+  readonly #image: string;
   readonly #canHang: boolean;
   /** Where ext4 is mounted. */
   readonly #files: string;
   #mirror: HangingMount | undefined;
   #isHung = false;
 
-  constructor(namespaces: Namespaces, home: string, { canHang }: { readonly canHang: boolean }) {
+  constructor(namespaces: Namespaces, { home, image, canHang }: Plan) {
     this.#namespaces = namespaces;
     this.#home = home;
+    this.#image = image;
     this.#canHang = canHang;
     this.#files = canHang ? `${home}.files` : home;
   }
@@ -128,6 +138,6 @@ export class Disk {
   }
 
   #shell(script: string): Promise<void> {
-    return this.#namespaces.shell(script, `${this.#home}.image`, this.#files);
+    return this.#namespaces.shell(script, this.#image, this.#files);
   }
 }

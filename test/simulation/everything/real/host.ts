@@ -71,10 +71,11 @@ export class RealHost implements Host {
     this.name = name;
     this.address = address;
     this.program = program;
-    this.home = join(around.folder, name, 'home');
+    // Each host has its own mounts. So a copy of a disk can have the path of the original.
+    this.home = join(around.folder, 'home');
     this.#around = around;
     this.#namespaces = new Namespaces(around.residentProgram, around.fail);
-    const disk = new Disk(this.#namespaces, this.home, around);
+    const disk = new Disk(this.#namespaces, { ...around, home: this.home, image: this.#beside('disk') });
     this.#disk = disk;
     this.#change(() => this.#boot());
     const use = async <T>(step: () => T): Promise<T> => {
@@ -274,7 +275,7 @@ export class RealHost implements Host {
 
   /** A file of the test, which is not on the disk of the host. */
   #beside(name: string): string {
-    return join(this.home, '..', name);
+    return join(this.#around.folder, this.name, name);
   }
 
   #inTurn<T>(step: () => T | Promise<T>): Promise<T> {
