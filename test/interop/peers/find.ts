@@ -168,6 +168,17 @@ export function pythonPackages(...requirements: readonly string[]): Peer {
   });
 }
 
+/** A folder whose `node_modules` has a package that is no dependency of the project. */
+export function npmPackages(requirement: string): Peer {
+  const path = join(INSTALLED, requirement.replace('/', '+'));
+  if (existsSync(path)) return { path };
+  const install = ['install', '--ignore-scripts', '--no-audit', `--prefix=${path}.part`];
+  return attempt(path, () => {
+    run('npm', [...install, requirement], tmpdir());
+    renameSync(`${path}.part`, path);
+  });
+}
+
 /** A program that Go builds from its published module. */
 export function goProgram(module: string, program: string): Peer {
   if (onPath('go') === null) return { missing: 'Go is not installed' };

@@ -1,0 +1,160 @@
+/**
+ * The code that guards data and access, by subject, and the tests that must notice a change of it.
+ * Each entry is the beginning of a path, so a directory or a family of files takes one line.
+ */
+
+import { ROOT } from '../support/bundle.ts';
+import { filesBelow } from '../support/files.ts';
+
+export interface Subject {
+  readonly name: string;
+  readonly sources: readonly string[];
+  readonly tests: readonly string[];
+}
+
+const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
+  rights: {
+    sources: [
+      'src/acl/',
+      'src/api/http/cache-rights.ts',
+      'src/api/http/lasting-rights.ts',
+      'src/api/http/local-guard.ts',
+      'src/api/http/rights.ts',
+      'src/rpc/changed-rights.ts',
+      'src/rpc/guard.ts',
+      'src/rpc/needs.ts',
+      'src/rpc/permits/',
+      'src/rpc/tokens/',
+      'src/rpc/visible.ts',
+      'src/server/endpoints/acl/',
+    ],
+    tests: [
+      'test/acl/',
+      'test/actors/leader/leader-acls.',
+      'test/actors/mesh/proxy-rights.',
+      'test/api/http/agent-cache.',
+      'test/cli/acl.',
+      'test/replay/agent.',
+      'test/rpc/guard.',
+      'test/security/mended.',
+      'test/server/endpoints/',
+      'test/simulation/access/acl-tokens.',
+      'test/simulation/access/gateway-rights.',
+      'test/simulation/access/token-purposes.',
+    ],
+  },
+  membership: {
+    sources: [
+      'actors/agent/membership',
+      'machines/agent/membership.ts',
+      'machines/agent/own-expulsion.ts',
+      'machines/gossip/exclusion.ts',
+      'machines/leader/expulsion.ts',
+      'machines/leader/member-upkeep.ts',
+      'src/federation/members/',
+      'src/server/endpoints/membership.ts',
+      'src/server/joining/',
+      'src/server/members/',
+    ],
+    tests: [
+      'test/federation/expulsions-spread.',
+      'test/federation/former-host.',
+      'test/federation/joining/',
+      'test/federation/member',
+      'test/machines/agent/membership.',
+      'test/machines/agent/own-expulsion.',
+      'test/machines/leader/expulsion.',
+      'test/machines/leader/member-upkeep.',
+      'test/server/primary/shared-records.',
+      'test/simulation/access/callers.',
+      'test/simulation/access/expulsions.',
+      'test/simulation/access/machines.',
+      'test/simulation/backups/restores.',
+      'test/simulation/federation/joining.',
+      'test/simulation/rotation/renewals.',
+    ],
+  },
+  backups: {
+    sources: [
+      'actors/leader/backup',
+      'actors/server/restore',
+      'machines/leader/backup',
+      'machines/server/backup-mirror.ts',
+      'machines/server/restore.ts',
+      'src/federation/backups/',
+      'src/server/backups/',
+      'src/server/endpoints/backups.ts',
+      'src/server/endpoints/restore.ts',
+      'src/server/restoring/',
+    ],
+    tests: [
+      'test/federation/backups/',
+      'test/machines/leader/backups.',
+      'test/machines/server/backup-mirror.',
+      'test/machines/server/restore.',
+      'test/simulation/backups/',
+      'test/simulation/sites/old-backups.',
+    ],
+  },
+  tunnels: {
+    sources: [
+      'actors/gateway/admission.ts',
+      'machines/gateway/admission.ts',
+      'src/federation/paths/admission.ts',
+      'src/federation/paths/copies.ts',
+      'src/federation/paths/followed-trust.ts',
+      'src/federation/paths/rivals.ts',
+      'src/federation/paths/tunnel.ts',
+    ],
+    tests: [
+      'test/actors/gateway/admission.',
+      'test/federation/followed-trust',
+      'test/federation/tunnel-',
+      'test/machines/gateway/admission',
+      'test/simulation/tunnels/lanes.',
+      'test/simulation/tunnels/spoke-copies.',
+      'test/simulation/tunnels/tunnel',
+    ],
+  },
+  sites: {
+    sources: ['actors/sites/', 'machines/sites/', 'src/federation/sites/', 'src/server/sites/'],
+    tests: ['test/machines/sites.', 'test/simulation/shares/sites.', 'test/simulation/sites/'],
+  },
+  shares: {
+    sources: [
+      'actors/leader/key-',
+      'machines/leader/key-',
+      'src/model/kv/key-share.ts',
+      'src/server/endpoints/key-shares.ts',
+      'src/server/shares/',
+    ],
+    tests: ['test/machines/leader/key-', 'test/simulation/shares/'],
+  },
+  history: {
+    sources: ['src/server/endpoints/history.ts', 'src/server/history/'],
+    tests: ['test/server/history/', 'test/simulation/changes/'],
+  },
+};
+
+/** The subjects with these names, or all of them, with the paths of their files. */
+export function subjectsNamed(names: readonly string[]): readonly Subject[] {
+  const files = ['actors', 'machines', 'src', 'test']
+    .flatMap((top) => filesBelow(`${ROOT}${top}`).map((path) => `${top}/${path}`))
+    .sort();
+  const matching = (ending: string, beginning: string): readonly string[] => {
+    const found = files.filter((file) => file.startsWith(beginning) && file.endsWith(ending));
+    if (found.length > 0) return found;
+    throw new Error(`no file begins with ${beginning}: correct test/mutation/subjects.ts`);
+  };
+  return (names.length > 0 ? names : Object.keys(TABLE)).map((name) => {
+    const row = Object.hasOwn(TABLE, name) ? TABLE[name] : undefined;
+    if (row === undefined) {
+      throw new Error(`${name} is no subject: choose from ${Object.keys(TABLE).join(', ')}`);
+    }
+    return {
+      name,
+      sources: row.sources.flatMap((beginning) => matching('.ts', beginning)),
+      tests: row.tests.flatMap((beginning) => matching('.test.ts', beginning)),
+    };
+  });
+}
