@@ -58,6 +58,9 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
           sendBack({ type: 'identity.read', identity }),
         ),
       ),
+      sockets: fromCallback(({ sendBack }) =>
+        proxy.watchSockets(world.clock, () => sendBack({ type: 'socket.lost' })),
+      ),
       traffic: fromCallback<AnyEventObject, ProxySettings>(({ input: { service, listeners } }) => {
         const report = { Service: service, ID: `${listeners[0]?.at.port ?? 0}` };
         return reportTraffic(world.clock, proxy.traffic, (Calls) =>

@@ -17,6 +17,7 @@ export type ConnectProxyEvent =
   | { readonly type: 'settings.read'; readonly settings: ProxySettings }
   | IdentityRead
   | ListenersSet
+  | { readonly type: 'socket.lost' }
   | { readonly type: 'shutdown' };
 
 interface IdentityRead {
@@ -47,6 +48,8 @@ const s = setup({
     settings: fromCallback(() => {}),
     /** Reports certificate and roots for a service at once and after each change. */
     identity: fromCallback<AnyEventObject, { readonly service: string }>(() => {}),
+    /** Sends `socket.lost` when the file of a unix socket was deleted or replaced. */
+    sockets: fromCallback(() => {}),
     /** Reports the counts of its calls to the agent. */
     traffic: fromCallback<AnyEventObject, ProxySettings>(() => {}),
   },
@@ -136,7 +139,8 @@ export const connectProxyMachine = s.createMachine({
             },
             open: {
               description: 'All listeners are open.',
-              on: followSettings,
+              invoke: { src: 'sockets' },
+              on: { ...followSettings, 'socket.lost': 'opening' },
             },
             incomplete: {
               description:

@@ -89,6 +89,8 @@ export type StreamUse = 'join' | 'join-tls' | 'cluster';
 /** An open listener. `close` stops accepting; accepted streams stay open. */
 export interface Listener {
   readonly endpoint: Endpoint;
+  /** Only of a unix socket: whether its file was deleted or replaced, so that no client finds it. */
+  readonly isLost?: () => Promise<boolean>;
   /** Why its streams for `join` are no faster than others. */
   readonly slowBecause?: string;
   close(): Promise<void>;

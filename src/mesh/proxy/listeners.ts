@@ -8,7 +8,8 @@ import { sameValue } from '../../base/same-value.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { WorkQueue } from '../../base/work-queue.ts';
 import { discard } from '../../world/join.ts';
-import type { ByteStream, Endpoint, Listener, Network } from '../../world/world.ts';
+import { pauseUnless } from '../../world/pause.ts';
+import type { ByteStream, Clock, Endpoint, Listener, Network } from '../../world/world.ts';
 import type { ListenerSettings } from './settings.ts';
 
 export interface OpenedListeners {
@@ -22,13 +23,16 @@ export interface OpenListener {
   readonly endpoint: Endpoint;
 }
 
+/** How often the files of unix sockets are looked for. */
+const LOOK_MS = 2_000;
+
 type Listens = Pick<Network, 'listenTcp' | 'listenUnix' | 'connectUnix'>;
 
 export class ProxyListeners {
   readonly #network: Listens;
   readonly #accepted: (stream: ByteStream, settings: ListenerSettings) => void;
   /** The open listeners by their address. A listener stays open while its other settings change. */
-  readonly #open = new Map<string, OpenListener & { readonly close: Listener['close'] }>();
+  readonly #open = new Map<string, OpenListener & { readonly listener: Listener }>();
   readonly #changes = new WorkQueue();
 
   constructor(
@@ -47,11 +51,29 @@ export class ProxyListeners {
     return this.#changes.run(() => this.#change(wanted));
   }
 
+  /**
+   * Calls `lost` when the file of a socket is gone, as after systemd has made a service's directory in
+   * `/run` anew. `set` then opens it again. Returns the function that ends the watch.
+   */
+  watchSockets(clock: Clock, lost: () => void): () => void {
+    const sockets = [...this.#open.values()].flatMap(({ listener }) => listener.isLost ?? []);
+    const ending = new AbortController();
+    const { signal } = ending;
+    const watch = async (): Promise<void> => {
+      do await pauseUnless(signal, clock, LOOK_MS);
+      while (!signal.aborted && !(await Promise.all(sockets.map((is) => is()))).includes(true));
+      if (!signal.aborted) lost();
+    };
+    if (sockets.length > 0) void watch();
+    return () => ending.abort();
+  }
+
   async #change(wanted: readonly ListenerSettings[]): Promise<OpenedListeners> {
     const places = new Set(wanted.map(placeOf));
     const kinds = new Map(wanted.toReversed().map((one) => [placeOf(one), one.kind]));
-    for (const [place, listener] of this.#open) {
-      if (kinds.get(place) === listener.settings.kind) continue;
+    for (const [place, { settings, listener }] of this.#open) {
+      const isWanted = kinds.get(place) === settings.kind;
+      if (isWanted && !(listener.isLost && (await listener.isLost()))) continue;
       this.#open.delete(place);
       await listener.close();
     }
@@ -84,7 +106,7 @@ export class ProxyListeners {
         ? await this.#listenUnix(settings.socket, accept)
         : await this.#network.listenTcp({ address, port }, accept, 'join-tls');
     const { endpoint } = listener;
-    this.#open.set(place, { settings, endpoint, close: () => listener.close() });
+    this.#open.set(place, { settings, endpoint, listener });
   }
 
   /** Listening replaces a socket at the path, which another program may have taken since the last start. */

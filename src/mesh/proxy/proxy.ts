@@ -4,6 +4,7 @@
  */
 
 import { TrafficCounts } from '../../federation/gateway/traffic.ts';
+import type { Clock } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
 import { type DialerOptions, UpstreamDialer } from './dialer.ts';
@@ -53,6 +54,11 @@ export class ConnectProxy {
         this.traffic.of('caller', settings.name, settings.datacenter);
     }
     return opened;
+  }
+
+  /** As `ProxyListeners.watchSockets`. */
+  watchSockets(clock: Clock, lost: () => void): () => void {
+    return this.#listeners.watchSockets(clock, lost);
   }
 
   /** Closes all listeners and connections, and forgets the identity. */

@@ -12,7 +12,12 @@ import { parseInstances } from '../../federation/gateway/answers.ts';
 import { lanAddress, type ServiceInstance, weightOf } from '../../federation/gateway/instances.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
-import { type CallHop, type OwnSidecar, placeOf } from '../../model/catalog/own-sidecar.ts';
+import {
+  type CallHop,
+  isSocket,
+  type OwnSidecar,
+  placeOf,
+} from '../../model/catalog/own-sidecar.ts';
 import { DESTINATIONS_KEY } from '../../model/peering/peer-destinations.ts';
 import type { PeerAnswer } from '../../rpc/methods/sites.ts';
 import { api } from '../../wire/http/api.ts';
@@ -127,9 +132,12 @@ function listener(walk: Walk, { State, ...place }: OwnSidecar): void {
     walk.passed('port', `${placeOf(place)} listens`);
     return;
   }
+  const freeing = isSocket(place.Host)
+    ? advice`Make its directory writable for the agent, and stop the program or remove the file that has the path; the agent then takes it within seconds.`
+    : advice`Stop the program that has the port; the agent then takes it within seconds.`;
   const remedy =
     State === 'port in use'
-      ? advice`Stop the program that has the port; the agent then takes it within seconds.`
+      ? freeing
       : advice`Try again in a moment. If it lasts, the log of the agent has the cause.`;
   throw new FailedHop('port', `${placeOf(place)} does not listen: ${State}`, remedy);
 }

@@ -1,9 +1,10 @@
 /** Streams over unix sockets. */
 
 import { once } from 'node:events';
+import { lstat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import type { SocketFile } from '../api-sockets.ts';
-import { systemErrorFrom } from '../errors.ts';
+import { codeOf, systemErrorFrom } from '../errors.ts';
 import type { ByteStream, Listener } from '../world.ts';
 import { listen } from './api-listener.ts';
 import { descriptorOf, descriptors } from './descriptors.ts';
@@ -13,11 +14,35 @@ export async function listenUnix(
   file: SocketFile,
   accepted: (stream: ByteStream) => void,
 ): Promise<Listener> {
+  let isOpen = true;
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    if (descriptors.admits(descriptorOf(socket), 'traffic')) accepted(new NodeStream(socket));
+    if (isOpen && descriptors.admits(descriptorOf(socket), 'traffic'))
+      accepted(new NodeStream(socket));
     else socket.destroy();
   });
-  return { endpoint: await listen(server, file), close: async () => void server.close() };
+  const endpoint = await listen(server, file);
+  const own = await fileAt(file.path);
+  return {
+    endpoint,
+    isLost: async () => {
+      const present = await fileAt(file.path);
+      return present === 'none' || (present !== 'unknown' && present !== own);
+    },
+    close: async () => {
+      isOpen = false;
+      // Node deletes whatever has the path when it closes. Keeping a descriptor is the smaller harm.
+      if ([own, 'none', 'unknown'].includes(await fileAt(file.path))) server.close();
+      else server.unref();
+    },
+  };
+}
+
+/** Tells files apart. The system does not reuse the number of a socket's file while the socket is open. */
+function fileAt(path: string): Promise<`${bigint} ${bigint}` | 'none' | 'unknown'> {
+  return lstat(path, { bigint: true }).then(
+    ({ dev, ino }) => `${dev} ${ino}` as const,
+    (error: unknown) => (['ENOENT', 'ENOTDIR'].includes(codeOf(error) ?? '') ? 'none' : 'unknown'),
+  );
 }
 
 /** Needs no timeout: the system accepts or refuses at once. */

@@ -24,6 +24,7 @@ describe('connect-proxy', () => {
       ...[web, changedWeb, api].map(read),
       ...[web, changedWeb, api].flatMap((settings) => [set(settings), set(settings, 'in use')]),
       identityRead,
+      { type: 'socket.lost' },
       { type: 'shutdown' },
     ];
     modelTest(connectProxyMachine, {
