@@ -4,7 +4,7 @@
  * from the known servers. Certificates by `auto_config` are renewed here too.
  */
 
-import { fromPromise } from 'xstate';
+import { fromCallback, fromPromise } from 'xstate';
 import {
   autoEncryptMachine,
   PAUSE_FIRST_MS,
@@ -27,6 +27,7 @@ import type { RpcCaller } from '../../src/rpc/method.ts';
 import { AUTO_ENCRYPT_SIGN } from '../../src/rpc/methods/auto-encrypt.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../src/rpc/methods/connect-ca.ts';
 import type { GivenMaterial } from '../../src/wire/tls/configurator.ts';
+import { onClockSet } from '../../src/world/clock-steps.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Endpoint } from '../../src/world/world.ts';
@@ -72,6 +73,11 @@ export function autoEncryptParts(base: Foundation, rpc: RpcCaller): readonly Chi
   const logic = autoEncryptMachine.provide({
     actors: {
       renew: fromPromise(({ signal }) => renew(base, rpc, ownLog, signal)),
+      clockSteps: fromCallback(({ sendBack }) =>
+        onClockSet(base.world.clock, (direction) => {
+          if (direction === 'ahead') sendBack({ type: 'clock.advanced' });
+        }),
+      ),
       poll: fromPromise(async ({ input, signal }: PollOrder): Promise<PolledRoots> => {
         const request = DCSpecificRequest.of({
           Datacenter: plan.datacenter,

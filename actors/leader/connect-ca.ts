@@ -17,7 +17,7 @@ import type { ChangesCa } from '../../src/server/ca/changes.ts';
 import { comingRoot } from '../../src/server/ca/handover.ts';
 import { lacksIntermediate } from '../../src/server/ca/vault/primary.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import { onClockSetBack } from '../../src/world/clock-steps.ts';
+import { onClockSet } from '../../src/world/clock-steps.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
@@ -122,7 +122,7 @@ function whenClockSetBack({ clock }: ConnectCaDeps, signal: AbortSignal): Promis
   let stop = (): void => {};
   signal.addEventListener('abort', () => stop());
   return new Promise<void>((resolve) => {
-    stop = onClockSetBack(clock, resolve);
+    stop = onClockSet(clock, (direction) => direction === 'back' && resolve());
   }).finally(() => stop());
 }
 

@@ -4,7 +4,7 @@
  * certificate is fetched before the agent starts. Servers that do not answer only cause a retry.
  */
 
-import { fromPromise, setup } from 'xstate';
+import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { REST_MS } from './certificate-renewal.ts';
@@ -36,7 +36,7 @@ export interface AutoEncryptContext extends AutoEncryptInput {
   readonly error: string;
 }
 
-export type AutoEncryptEvent = { readonly type: 'signer.replaced' };
+export type AutoEncryptEvent = { readonly type: 'signer.replaced' | 'clock.advanced' };
 
 const pauseMs = (failures: number): number =>
   doubledPauseMs(failures, PAUSE_FIRST_MS, PAUSE_MOST_MS);
@@ -50,6 +50,8 @@ const s = setup({
   actors: {
     /** Gets a certificate and puts it to use. Resolves with the time until the next renewal. */
     renew: fromPromise<AutoEncryptInput>(() => Promise.reject(new Error('no server to ask'))),
+    /** Sends `clock.advanced` when the wall clock was set ahead, or the host has been suspended. */
+    clockSteps: fromCallback(() => {}),
     /** Long poll of the roots for a change after `minIndex`. */
     poll: fromPromise<PolledRoots, { readonly minIndex: number }>(() =>
       Promise.reject(new Error('no server to ask')),
@@ -116,6 +118,8 @@ export const autoEncryptMachine = s.createMachine({
       states: {
         holding: {
           description: 'Uses the current certificate until its time for renewal has come.',
+          invoke: { src: 'clockSteps' },
+          on: { 'clock.advanced': 'renewing' },
           after: { renewal: 'renewing' },
         },
         spreading: {

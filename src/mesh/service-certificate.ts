@@ -17,7 +17,7 @@ import { createKey } from '../wire/tls/pki/keys.ts';
 import { dnsName } from '../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
 import { attribute, extension, OID, periodOf, uriName } from '../wire/tls/pki/x509.ts';
-import { onClockSetBack } from '../world/clock-steps.ts';
+import { onClockSet } from '../world/clock-steps.ts';
 import type { Clock, Random, TimerId } from '../world/world.ts';
 import type { SharedReads } from './watch/shared-reads.ts';
 
@@ -106,9 +106,17 @@ export function whenDue(
     };
     const isEarly = (): boolean => periodOf(CertPEM).fromMs > clock.now();
     const dueInMs = isEarly() ? EARLY_RETRY_MS : renewInMs(CertPEM, clock.now(), random);
-    const old = clock.setTimeout(end, Math.max(dueInMs, RENEWAL_REST_MS));
-    const unwatchClock = onClockSetBack(clock, () => {
+    const waitMs = Math.max(dueInMs, RENEWAL_REST_MS);
+    const due = { wallMs: clock.now() + waitMs, monotonicMs: clock.monotonic() + waitMs };
+    let old = clock.setTimeout(end, waitMs);
+    const unwatchClock = onClockSet(clock, (direction) => {
       if (isEarly()) end();
+      else if (direction === 'ahead') {
+        // The certificate has aged by a time that the timer has not counted.
+        const leftMs = Math.min(due.wallMs - clock.now(), due.monotonicMs - clock.monotonic());
+        clock.clearTimeout(old);
+        old = clock.setTimeout(end, Math.max(leftMs, 0));
+      }
     });
     const unfollow = reads.follow(CONNECT_CA_ROOTS, followedRead(datacenter), (roots) => {
       // The first answer may be older than the certificate.

@@ -4,6 +4,7 @@
  */
 
 import { GLOBAL_MANAGEMENT_ID } from '../../acl/builtin.ts';
+import { isExpired } from '../../acl/expiry.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { HOUR_MS, NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import { isAuthorityOf } from '../../federation/joining/authority.ts';
@@ -114,7 +115,9 @@ export class SiteEnd implements LinkServer {
     // A token that could not be written is made again; that call has reported the failure.
     const secret = await known?.secret.catch(() => undefined);
     const isFresh = known !== undefined && clock.monotonic() - known.atMs < TOKEN_USE_MS;
-    if (secret && isFresh && tokenBySecret(store.view(), secret).result !== null) return secret;
+    const stored = secret ? tokenBySecret(store.view(), secret).result : null;
+    // It expires by the wall clock, which also runs while the host is suspended.
+    if (secret && isFresh && stored !== null && !isExpired(stored, clock)) return secret;
     if (this.#token === undefined || this.#token === known) {
       const content = ACLToken.of({
         Description: `Operators of the hub ${this.#hub}`,

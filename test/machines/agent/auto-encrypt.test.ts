@@ -28,6 +28,7 @@ test('the model reaches every state and transition', () => {
     ],
     situationsMax: 2000,
     events: (snapshot) => [
+      { type: 'clock.advanced' },
       ...(snapshot.matches({ roots: 'polling' })
         ? [polled('same'), polled('other'), failed('roots.polling')]
         : []),

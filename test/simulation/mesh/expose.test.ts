@@ -294,6 +294,19 @@ test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (se
   expect(await hostTokens()).toEqual([]);
 });
 
+test('calls work again after all hosts were suspended for longer than their certificates last', {
+  timeout: 600_000,
+}, async () => {
+  const { simulation, hub, shop } = await federation(1);
+  await shop.serve(5432);
+  await shop.make('/v1/agent/expose/stock', { Port: 5432, Allow: ['till'] });
+  await hub.make('/v1/agent/reach/15432', { As: 'till', Service: 'stock' });
+  await hub.reaches(15432, 'shop-1');
+  for (const { at } of [hub, shop]) at.host.clockSkewMs = 4 * DAY_MS;
+  await simulation.run(SECOND_MS);
+  await hub.reaches(15432, 'shop-1');
+});
+
 test('the status shows calls that fail at the certificate of the caller', {
   timeout: 600_000,
 }, async () => {
