@@ -1,12 +1,13 @@
 /**
  * The operator's rules for the history: prefixes of keys that are not recorded, and values that are
  * erased. Each is a row of system metadata, so it reaches every server, also one that was away and
- * gets a snapshot.
+ * gets a snapshot. A restore keeps the rows, because it does not replace the files of the history.
  */
 
 import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
 import { type WriteCommand, writeRecord } from '../../federation/replication/identity.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import type { Version } from '../../model/history/change.ts';
 import type { RuleRequest } from '../../model/history/undo.ts';
 import { RpcError } from '../../rpc/errors.ts';
@@ -42,8 +43,12 @@ const STRICTEST: Rule = {
   excluded: 'now',
 };
 
+export function ruleRowsIn(reader: StoreReader): readonly SystemMetadataEntry[] {
+  return reader.scan(systemMetadataTable, ROW_PREFIX);
+}
+
 export function rulesIn(reader: StoreReader): readonly Rule[] {
-  return reader.scan(systemMetadataTable, ROW_PREFIX).map((row) => {
+  return ruleRowsIn(reader).map((row) => {
     try {
       return checkedRow(row, Rule);
     } catch {

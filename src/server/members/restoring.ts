@@ -1,7 +1,7 @@
 /**
  * Carries out `snapshot restore` on the leader, and computes its plan. A restore brings back data,
- * but keeps the current members, expulsions, shares of keys, and charter (the record of the primary's
- * moves and of removed datacenters).
+ * but keeps the current members, expulsions, shares of keys, rules of the history, and charter (the
+ * record of the primary's moves and of removed datacenters).
  */
 
 import type { Role } from '../../federation/charter/role.ts';
@@ -13,6 +13,7 @@ import type { StateEdit } from '../../state/fsm/rewrite.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
+import { ruleRowsIn } from '../history/rules.ts';
 import { storedAuthority } from '../joining/records.ts';
 import { keepingCharter, type PrimaryRestoreDeps, restorePrimary } from '../primary/restore.ts';
 import { restoredSharesRow } from '../shares/restoring.ts';
@@ -42,9 +43,7 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
         await deps.barrier();
         const tables = () => kept(shared, caller);
         const replaceAll = () =>
-          keepingCharter(deps, () =>
-            replace(editOf(tables(), restoredSharesRow(store.view(), shared))),
-          );
+          keepingCharter(deps, () => replace(editOf(tables(), rowsThatStay(store.view(), shared))));
         await (role.isPrimary ? restorePrimary(deps, shared, replaceAll, tables) : replaceAll());
       }),
     planning: async (snapshot, caller) => {
@@ -62,15 +61,24 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
   };
 }
 
+/** The rows that replace those of the snapshot, also in a datacenter that was set up by hand. */
+function rowsThatStay(present: StoreReader, snapshot: StoreReader): readonly SystemMetadataEntry[] {
+  const shares = restoredSharesRow(present, snapshot);
+  return [...(shares ? [shares] : []), ...ruleRowsIn(present)];
+}
+
 function editOf(
   tables: RestoredTables | undefined,
-  shares: SystemMetadataEntry | undefined,
+  staying: readonly SystemMetadataEntry[],
 ): StateEdit | undefined {
-  const withShares = (rows: readonly SystemMetadataEntry[]) =>
-    shares ? [...rows.filter(({ Key }) => Key !== shares.Key), shares] : rows;
-  if (tables === undefined) return shares && { metadata: withShares };
+  const replaced = new Set(staying.map(({ Key }) => Key));
+  const merged = (rows: readonly SystemMetadataEntry[]) => [
+    ...rows.filter(({ Key }) => !replaced.has(Key)),
+    ...staying,
+  ];
+  if (tables === undefined) return staying.length === 0 ? undefined : { metadata: merged };
   return {
-    metadata: () => withShares(tables.metadata),
+    metadata: () => merged(tables.metadata),
     policies: () => tables.policies,
     tokens: () => tables.tokens,
     federationStates: () => tables.federationStates,

@@ -457,17 +457,24 @@ async function* inTurn(pieces: readonly Uint8Array[]): AsyncIterable<Uint8Array>
   yield* pieces;
 }
 
+/** Saves a snapshot, and resolves with the function that restores it. */
+async function saved(): Promise<() => Promise<unknown>> {
+  const { snapshots } = sites.agent('server1').running?.context ?? expect.fail('server1 is down');
+  const request = { Datacenter: 'dc1', Token: ROOT, AllowStale: false };
+  const pieces: Uint8Array[] = [];
+  const save = async () => {
+    const { archive } = await snapshots.exchange({ ...request, Op: SNAPSHOT_SAVE }, inTurn([]));
+    for await (const piece of archive) pieces.push(piece);
+  };
+  await sites.simulation.settle(save());
+  const restore = () => snapshots.exchange({ ...request, Op: SNAPSHOT_RESTORE }, inTurn(pieces));
+  return () => sites.simulation.settle(restore());
+}
+
 it('marks a restored snapshot as a gap, over which no undo goes', async () => {
   const at = await mark();
-  const { snapshots } = sites.agent('server1').running?.context ?? expect.fail('server1 is down');
-  const restore = async () => {
-    const request = { Datacenter: 'dc1', Token: ROOT, AllowStale: false };
-    const { archive } = await snapshots.exchange({ ...request, Op: SNAPSHOT_SAVE }, inTurn([]));
-    const pieces: Uint8Array[] = [];
-    for await (const piece of archive) pieces.push(piece);
-    await snapshots.exchange({ ...request, Op: SNAPSHOT_RESTORE }, inTurn(pieces));
-  };
-  await sites.simulation.settle(restore());
+  const restore = await saved();
+  await restore();
   await sites.simulation.run(2_000);
   const entries = await list(`dc=dc1&since=${at}&kind=command`);
   expect(entries.map(({ Kind, Name }) => `${Kind} ${Name}`).sort()).toEqual([
@@ -475,4 +482,25 @@ it('marks a restored snapshot as a gap, over which no undo goes', async () => {
     'gap ',
   ]);
   expect((await undo(`prefix=shop/&at=${at}`, 409)).Refusal).toContain('has a gap');
+});
+
+it('keeps erasures and exclusions through a restore, also for a server that was away', async () => {
+  const restore = await saved();
+  await root('PUT /v1/kv/mail/password', 'leaked-phrase');
+  await sites.simulation.run(3_000);
+  expect(await filesAt(sites, 'server3', '/data/history')).toContain('leaked-phrase');
+  const away = sites.agent('server3');
+  away.end('kill');
+  for (const rule of ['erase?name=mail/password', 'exclusions?prefix=safe/']) {
+    await sites.eventually(60_000, async () =>
+      (await ask(`PUT /v1/history/${rule}`)).status === 200 ? [] : ['refused'],
+    );
+  }
+  await restore();
+  away.start();
+  await sites.eventually(
+    60_000,
+    async () => (await filesAt(sites, 'server3', '/data/history')).match(/leaked-phrase/g) ?? [],
+  );
+  expect(await root('GET /v1/history/exclusions')).toEqual({ Prefixes: ['safe/'] });
 });
