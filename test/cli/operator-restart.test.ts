@@ -3,14 +3,17 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import type { CommandClient } from '../../src/cli/command.ts';
 import { restartCommand } from '../../src/cli/commands/operator-restart.ts';
+import { runCommandLine } from '../../src/cli/run.ts';
+import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
 import { releaseOf, runOf } from '../../src/model/cluster/release.ts';
 import { RESTART_EVENT, type RestartNode } from '../../src/model/cluster/restart.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl/acl-agent.ts';
-import { runLine } from '../support/agents/terminal.ts';
+import { createMemoryTerminal, runLine } from '../support/agents/terminal.ts';
 
 /** A server without a service manager, and a client agent with one but without any token. */
 async function datacenter() {
@@ -84,6 +87,37 @@ test('a token that cannot see the checks of a node restarts none', async () => {
   });
   await simulation.run(5_000);
   expect(seen.ending).toBe('');
+});
+
+test.each([
+  [ACL_REPLICATION_CHECK_ID, 0],
+  ['federation:link:west', 0],
+  ['service:stock', 1],
+])('a former leader that is back without the check %s gives the exit code %i', async (id, code) => {
+  const simulation = createSimulation({ seed: 1 });
+  const { world } = simulation.host({ name: 'operator', addresses: ['10.0.0.3'] });
+  let isBack = false;
+  const answer = (method: string, path: string): unknown => {
+    if (path.endsWith('/authorize')) return [{ Allow: true }, { Allow: true }];
+    if (path.includes('/health/')) return isBack ? [] : [{ CheckID: id, Status: 'passing' }];
+    isBack ||= method === 'PUT';
+    const node = { Status: 'alive', Release: '0.1.0', Healthy: true };
+    return [
+      { ...node, Node: 'a', Role: isBack ? 'server' : 'leader', Run: isBack ? 'new' : 'old' },
+      { ...node, Node: 'b', Role: isBack ? 'leader' : 'server', Run: 'old' },
+    ];
+  };
+  const request = async ({ method, path }: { readonly method: string; readonly path: string }) => ({
+    status: 200,
+    headers: {},
+    body: Buffer.from(JSON.stringify(answer(method, path))),
+  });
+  const unused = () => expect.fail('the command needs no stream');
+  const client: CommandClient = { request, stream: unused, upload: unused, close: () => {} };
+  const terminal = { ...createMemoryTerminal(), connect: () => client };
+  const words = ['operator', 'restart', '-yes', '-node=a', '-timeout=10s'];
+  const exit = runCommandLine('mobius', [restartCommand(world)], words, terminal);
+  expect(await simulation.settle(exit), terminal.stderr()).toBe(code);
 });
 
 test('a tag of another form counts as none', () => {
