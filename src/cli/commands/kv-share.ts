@@ -17,6 +17,7 @@ import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
 const WAIT_MS = { report: 10 * SECOND_MS, transfer: 60 * SECOND_MS };
 const LOOK_EVERY_MS = 100;
 const HELD = ['own-keys', 'empty-source', 'refused', 'failing'];
+const NOT_ENDED = 'Error ending the share';
 
 const FLAGS: readonly FlagSpec[] = [
   ...AGENT_FLAGS,
@@ -115,7 +116,7 @@ async function settledReplicas(
   { prefix, to, agreed }: ReturnType<typeof argumentsOf> & { readonly agreed: readonly string[] },
 ): Promise<readonly Replica[]> {
   const beganMs = clock.monotonic();
-  const named = new RegExp(`^(${to.join('|').replace(/\*+/g, '.*')})$`);
+  const named = patternOf(to);
   for (;;) {
     const { Shared } = await list(api);
     const all = Shared.find(({ Prefix }) => Prefix === prefix)?.Replicas ?? [];
@@ -129,6 +130,10 @@ async function settledReplicas(
     if (!replicas.some(isAwaited)) return replicas;
     await pause(clock, LOOK_EVERY_MS);
   }
+}
+
+function patternOf(names: readonly string[]): RegExp {
+  return new RegExp(`^(${names.join('|').replace(/\*+/g, '.*')})$`);
 }
 
 function sharesCommand({ disk }: Needs): Command {
@@ -185,23 +190,37 @@ If a source is lost for good, run this with -source in each of its replicas.`,
       if ((source === '') === (flags.rest.length === 0)) {
         throw new UsageError('This command takes either a prefix or -source.');
       }
-      const { prefix, to } = argumentsOf(flags);
+      const ended = argumentsOf(flags);
       return withAgentApi(disk, async (api) => {
-        await attempt('Error ending the share', () =>
-          api.send(
-            'DELETE /v1/operator/kv-shares',
-            source === '' ? { prefix, to: to.join() } : { source },
-          ),
-        );
-        terminal.out(
-          source === ''
-            ? `${printable(prefix)} is no longer shared${to.length > 0 ? ` with ${to.join(', ')}` : ''}. The keys stay in the former replicas, and become writable there.\n`
-            : `The keys from ${source} are writable here, until ${source} shares them again.\n`,
-        );
+        terminal.out(await (source === '' ? unshare(api, ended) : giveUp(api, source)));
         return 0;
       })(flags, terminal);
     },
   };
+}
+
+async function giveUp(api: AgentApi, source: string): Promise<string> {
+  await attempt(NOT_ENDED, () => api.send('DELETE /v1/operator/kv-shares', { source }));
+  return `The keys from ${source} are writable here, until ${source} shares them again.\n`;
+}
+
+/** Resolves with the text for the operator. A shorter or longer prefix may still give the keys away. */
+async function unshare(api: AgentApi, { prefix, to }: ReturnType<typeof argumentsOf>) {
+  const before = (await list(api, NOT_ENDED)).Shared.flatMap(({ Replicas }) => Replicas);
+  await attempt(NOT_ENDED, () =>
+    api.send('DELETE /v1/operator/kv-shares', { prefix, to: to.join() }),
+  );
+  const named = patternOf(to.length === 0 ? ['*'] : to);
+  const former = new Set(before.flatMap((one) => (one.Prefix === prefix ? one.Replica : [])));
+  const remaining = before
+    .filter(({ Replica: name }) => former.has(name) && named.test(name))
+    .filter(({ Prefix }) => Prefix !== prefix)
+    .filter(({ Prefix }) => Prefix.startsWith(prefix) || prefix.startsWith(Prefix))
+    .map(({ Prefix, Replica: name }) => `  ${printable(Prefix)} with ${printable(name)}\n`);
+  const whom = to.length > 0 ? ` with ${to.join(', ')}` : '';
+  return remaining.length === 0
+    ? `${printable(prefix)} is no longer shared${whom}. The keys stay in the former replicas, and become writable there.\n`
+    : `The share of ${printable(prefix)}${whom} has ended, but keys under it are still replicated until you end these shares too:\n${remaining.join('')}`;
 }
 
 function argumentsOf({ rest: [prefix = '', ...to] }: Flags) {
@@ -212,10 +231,10 @@ function argumentsOf({ rest: [prefix = '', ...to] }: Flags) {
   };
 }
 
-async function list(api: AgentApi): Promise<KeySharing> {
+async function list(api: AgentApi, failure = 'Error listing the shares'): Promise<KeySharing> {
   const read = () => api.read('GET /v1/operator/kv-shares');
   // Its lists are never `null`, which the types of clients allow for every list.
-  return (await attempt('Error listing the shares', read)) as KeySharing;
+  return (await attempt(failure, read)) as KeySharing;
 }
 
 /** The rows, and below them what is wrong with each. */
