@@ -18,6 +18,7 @@ import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { allTokens } from '../joining/access-writes.ts';
 import { storedAuthority } from '../joining/records.ts';
+import { siteKeyLines } from '../sites/membership.ts';
 import { invitationsOf, isMadeFor, isTokenOfNode } from './clearing.ts';
 import type { MembersDeps } from './deps.ts';
 import { majorityRefusal, votersWithout } from './majority.ts';
@@ -63,7 +64,7 @@ export async function planExpulsion(
         : [`${datacenter} can then lose no further server.`]),
       ...warningsOf(deps, view, expulsion),
     ],
-    Secrets: secretsOf(expulsion),
+    Secrets: secretsOf(view, expulsion),
   };
 }
 
@@ -108,7 +109,10 @@ function withoutNode(deps: MembersDeps, view: StoreReader, name: string): ExpelP
   }
   const exposed = exposures(view, datacenter, deps.gossipKeys()).filter(isIt);
   const worst = exposed.find(({ Role }) => Role === 'server') ?? exposed[0];
-  return { Role: (worst ?? before).Role, Secrets: worst === undefined ? [] : secretsOf(worst) };
+  return {
+    Role: (worst ?? before).Role,
+    Secrets: worst === undefined ? [] : secretsOf(view, worst),
+  };
 }
 
 export function unrecordedMembers(deps: MembersDeps, view: StoreReader): readonly Member[] {
@@ -152,7 +156,7 @@ function warningsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion):
   ];
 }
 
-function secretsOf({ Role, Datacenter }: Expulsion): readonly string[] {
+function secretsOf(view: StoreReader, { Role, Datacenter }: Expulsion): readonly string[] {
   const gossip = 'The gossip key, with which it can read and disturb gossip.';
   if (Role !== 'server')
     return [gossip, 'The tokens and certificates of the services that it ran.'];
@@ -162,6 +166,7 @@ function secretsOf({ Role, Datacenter }: Expulsion): readonly string[] {
     `The key of the certificate authority of the agents of ${Datacenter}.`,
     'A key with which it can sign for any service of the mesh.',
     `All data that ${Datacenter} had until now.`,
+    ...siteKeyLines(view, Datacenter),
   ];
 }
 

@@ -14,6 +14,7 @@ import {
 } from '../../federation/secrets/shared-secrets.ts';
 import { CHAIN_MAX } from '../../federation/secrets/succession.ts';
 import type { RotateRequest, RotationPlan } from '../../model/federation/rotation.ts';
+import { siteKeyLines } from '../sites/membership.ts';
 import type { SecretsDeps } from './keeping.ts';
 import { meshObstacle } from './mesh-roots.ts';
 import { absentIn, type Standing } from './survey.ts';
@@ -53,6 +54,7 @@ export function propose(
     ...(obstacle === undefined ? [] : [meshText(obstacle)]),
     ...leftInOthers(scope, chosen, standings),
     ...(parts.includes('tokens') ? chosen.flatMap(tokensOfOperators) : []),
+    ...(chosen.length > 0 ? siteKeyLines(deps.store.view(), deps.datacenter) : []),
   ];
   const Refusals = [
     ...misuse(request, named, scope, standings),

@@ -58,6 +58,16 @@ export function hasJoined(reader: StoreReader, name: string, key: string): boole
   throw new JoinRefusal('this host has the key of a removed site: use an empty directory');
 }
 
+/** For the plans of `expel` and `rotate` in a site, neither of which ends its key. Empty elsewhere. */
+export function siteKeyLines(reader: StoreReader, datacenter: string): readonly string[] {
+  const hub = hubIn(reader)?.name;
+  if (hub === undefined) return [];
+  const remove = inSentence(mobius('federation remove', {}, datacenter));
+  return [
+    `The key of the site ${datacenter}, with which a copy of one of its servers can take its place at ${hub}. No rotation replaces it: if a server was stolen, run ${remove} in ${hub}, and invite the site again.`,
+  ];
+}
+
 interface RemovalDeps extends Needs<'store' | 'log' | 'datacenter'>, ChangesSecrets {
   /** Gives the shared secrets to the leader of another datacenter. Rejects if that does not answer. */
   readonly tell: (datacenter: string) => Promise<unknown>;

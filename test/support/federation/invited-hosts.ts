@@ -135,7 +135,7 @@ export class InvitedHost {
       capture,
       recordings,
       gatewayClient: hasGateway(managed.record)
-        ? followingToken(this.#client(''), () => files.read('gatewayToken'))
+        ? followingToken(this.client(''), () => files.read('gatewayToken'))
         : undefined,
     });
     recordings?.start();
@@ -186,7 +186,7 @@ export class InvitedHost {
 
   /** As `request`, with the body as bytes. */
   answer(token: string, method: Verb, path: string, body: string | Buffer = '') {
-    return this.#client(token).request({ method, path, body });
+    return this.client(token).request({ method, path, body });
   }
 
   /** `query` is that of the route, such as `name=west&ttl=1m`. */
@@ -212,7 +212,7 @@ export class InvitedHost {
     }
   }
 
-  #client(token: string) {
+  client(token: string) {
     const atWork = () =>
       this.#running && { context: this.#running.agent.context, gone: this.#running.gone.signal };
     return createSimulatedClient(atWork, this.host.world.clock, token);
