@@ -1,10 +1,9 @@
 /** The history, its undo and the audit stream in two datacenters of whole agents, as users reach them. */
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { SNAPSHOT_RESTORE, SNAPSHOT_SAVE } from '../../../src/model/cluster/operator.ts';
 import type { UndoPlan } from '../../../src/model/history/undo.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
-import { filesAt, historyAt } from '../../support/sites/history.ts';
+import { filesAt, historyAt, savedAt } from '../../support/sites/history.ts';
 import { Sites } from '../../support/sites/sites.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
@@ -453,27 +452,9 @@ describe('the audit stream', () => {
   });
 });
 
-async function* inTurn(pieces: readonly Uint8Array[]): AsyncIterable<Uint8Array> {
-  yield* pieces;
-}
-
-/** Saves a snapshot, and resolves with the function that restores it. */
-async function saved(): Promise<() => Promise<unknown>> {
-  const { snapshots } = sites.agent('server1').running?.context ?? expect.fail('server1 is down');
-  const request = { Datacenter: 'dc1', Token: ROOT, AllowStale: false };
-  const pieces: Uint8Array[] = [];
-  const save = async () => {
-    const { archive } = await snapshots.exchange({ ...request, Op: SNAPSHOT_SAVE }, inTurn([]));
-    for await (const piece of archive) pieces.push(piece);
-  };
-  await sites.simulation.settle(save());
-  const restore = () => snapshots.exchange({ ...request, Op: SNAPSHOT_RESTORE }, inTurn(pieces));
-  return () => sites.simulation.settle(restore());
-}
-
 it('marks a restored snapshot as a gap, over which no undo goes', async () => {
   const at = await mark();
-  const restore = await saved();
+  const restore = await savedAt(sites, 'server1');
   await restore();
   await sites.simulation.run(2_000);
   const entries = await list(`dc=dc1&since=${at}&kind=command`);
@@ -485,7 +466,7 @@ it('marks a restored snapshot as a gap, over which no undo goes', async () => {
 });
 
 it('keeps erasures and exclusions through a restore, also for a server that was away', async () => {
-  const restore = await saved();
+  const restore = await savedAt(sites, 'server1');
   await root('PUT /v1/kv/mail/password', 'leaked-phrase');
   await sites.simulation.run(3_000);
   expect(await filesAt(sites, 'server3', '/data/history')).toContain('leaked-phrase');

@@ -1,5 +1,7 @@
 /** Reads the history of simulated sites as a user does. */
 
+import { expect } from 'vitest';
+import { SNAPSHOT_RESTORE, SNAPSHOT_SAVE } from '../../../src/model/cluster/operator.ts';
 import type { History, HistoryEntry } from '../../../src/model/history/entry.ts';
 import { ROOT } from '../acl/acl-agent.ts';
 import type { Sites } from './sites.ts';
@@ -29,4 +31,22 @@ export async function filesAt(sites: Sites, agent: string, directory: string): P
   const paths = disk.files.filter((path) => path.startsWith(directory));
   const contents = await sites.simulation.settle(Promise.all(paths.map(world.disk.readFile)));
   return Buffer.concat(contents).toString('latin1');
+}
+
+async function* inTurn(pieces: readonly Uint8Array[]): AsyncIterable<Uint8Array> {
+  yield* pieces;
+}
+
+/** Saves a snapshot, and resolves with the function that restores it. */
+export async function savedAt(sites: Sites, server: string): Promise<() => Promise<unknown>> {
+  const { snapshots } = sites.agent(server).running?.context ?? expect.fail(`${server} is down`);
+  const request = { Datacenter: 'dc1', Token: ROOT, AllowStale: false };
+  const pieces: Uint8Array[] = [];
+  const save = async () => {
+    const { archive } = await snapshots.exchange({ ...request, Op: SNAPSHOT_SAVE }, inTurn([]));
+    for await (const piece of archive) pieces.push(piece);
+  };
+  await sites.simulation.settle(save());
+  const restore = () => snapshots.exchange({ ...request, Op: SNAPSHOT_RESTORE }, inTurn(pieces));
+  return () => sites.simulation.settle(restore());
 }
