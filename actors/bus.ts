@@ -9,7 +9,12 @@
  */
 
 import type { AnyActorRef } from 'xstate';
-import type { Message, MessageType, Reply } from '../machines/messages.ts';
+import {
+  MAY_CROSS_STOP,
+  type Message,
+  type MessageType,
+  type Reply,
+} from '../machines/messages.ts';
 import type { ActorName, Post, SenderName } from '../machines/routes.ts';
 import type { Log } from '../src/world/log/log.ts';
 import { soon } from '../src/world/microtask.ts';
@@ -274,7 +279,8 @@ class QueueBus implements Bus {
     this.#deadByRoute.set(route, count);
     const { reply, stream } = letter.message;
     // A question may cross the stop of its receiver. Its asker is refused, and reports that itself.
-    const crossedStop = reply !== undefined && this.#ended.has(letter.to);
+    const mayCross = reply !== undefined || MAY_CROSS_STOP.has(letter.message.type);
+    const crossedStop = mayCross && this.#ended.has(letter.to);
     // Logged at each power of two: the first is visible at once, and a flood does not fill the log.
     if (!crossedStop && (count & (count - 1)) === 0) {
       this.#log.warn('dead letter', { ...addressOf(letter), reason, count });

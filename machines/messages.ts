@@ -81,6 +81,19 @@ export const STATE_REPORTS: ReadonlySet<string> = new Set([
   'paths.changed',
 ] satisfies readonly MessageType[]);
 
+/**
+ * Types of the messages that a child process may have sent before it learned that their receiver in
+ * the agent has ended. Nothing is lost with them: the receiver cancels all requests at its end, and
+ * asks for the states again if it is restarted.
+ */
+export const MAY_CROSS_STOP: ReadonlySet<string> = new Set([
+  'gateway.cancel',
+  'gateway.failed',
+  'gateway.listens',
+  'sidecar.cancel',
+  'sidecar.changed',
+] satisfies readonly MessageType[]);
+
 /** A message as an event: its payload with its type. Distributes over a union of types. */
 export type Message<T extends MessageType> = T extends MessageType
   ? { readonly type: T } & Messages[T]

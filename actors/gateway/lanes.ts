@@ -15,6 +15,7 @@ import { LANE_CORES_MAX } from '../../src/wire/tunnel/limits.ts';
 import { discard } from '../../src/world/join.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { ByteStream } from '../../src/world/world.ts';
+import { mayOutliveParent } from '../ended-parent.ts';
 import type { TunnelTable } from './tunnel.ts';
 
 /** While an overload lasts, the wish for lanes is renewed this often. */
@@ -199,6 +200,7 @@ export class Lanes {
     const actor: Actor<typeof laneMachine> = createActor(logic, { parent, id, input: { side } });
     if (bundle.lanes.size === 0) log.info('opens lanes, to use more cores', { datacenter });
     bundle.lanes.set(number, { end, actor });
+    mayOutliveParent(actor);
     actor.start();
   }
 }

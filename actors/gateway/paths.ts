@@ -47,6 +47,7 @@ import type { Log } from '../../src/world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
 import { soon } from '../../src/world/microtask.ts';
 import type { ByteStream, Network, World } from '../../src/world/world.ts';
+import { mayOutliveParent } from '../ended-parent.ts';
 import {
   type AdmissionDeps,
   circumstancesOf,
@@ -288,6 +289,7 @@ export class Paths implements PathFinder {
       },
     });
     this.#actor = createActor(logic, { parent, id: 'paths', input });
+    mayOutliveParent(this.#actor);
     this.#actor.start();
     for (const event of this.#early.splice(0)) this.#post(event);
   }

@@ -18,6 +18,7 @@ import { soon } from '../../src/world/microtask.ts';
 import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { Network } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { mayOutliveParent } from '../ended-parent.ts';
 import { askAgent, type CallMessages } from '../processes/api-calls.ts';
 import type { ChildDeps } from '../processes/kinds.ts';
 import { createConnectProxyActor } from './connect-proxy.ts';
@@ -107,6 +108,7 @@ class SidecarRunner {
       if (snapshot.matches({ running: { configured: 'open' } })) enter('listening');
       if (snapshot.matches({ running: { configured: 'incomplete' } })) enter('port in use');
     });
+    mayOutliveParent(actor);
     actor.start();
   }
 

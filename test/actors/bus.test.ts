@@ -174,3 +174,17 @@ it('refuses a question that crosses the stop of its receiver, without a warning'
   await expect(ask('never-started')).rejects.toBeInstanceOf(UndeliveredError);
   expect(log.lines.map(({ text }) => text)).toEqual(['dead letter']);
 });
+
+it('does not warn of a cancellation that crosses the stop of its receiver', async () => {
+  const log = createMemoryLog();
+  const bus = createBus({ clock: handClock(), log });
+  const post = (bus as unknown as LooseBus).postFor('child');
+  bus.ended('stopped');
+  post.send('stopped', { type: 'gateway.cancel' });
+  await settled();
+  expect(log.lines).toEqual([]);
+  post.send('stopped', { type: 'tick' });
+  post.send('never-started', { type: 'gateway.cancel' });
+  await settled();
+  expect(log.lines.map(({ text }) => text)).toEqual(['dead letter', 'dead letter']);
+});

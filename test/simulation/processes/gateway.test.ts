@@ -3,7 +3,7 @@
  * cannot read admits nobody.
  */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { reportedTrust } from '../../../src/federation/paths/trust-report.ts';
@@ -15,6 +15,8 @@ import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 useRepeatableSignatures();
 
 test('a gateway whose port is taken says why, and listens once it is free', async () => {
+  const warn = vi.spyOn(console, 'warn');
+  onTestFinished(() => warn.mockRestore());
   const simulation = createSimulation({ seed: 1 });
   const hub = new InvitedHost(simulation, 'hub-1', '10.1.0.11', 'gateway');
   const token = await hub.found('hub', DAY_MS);
@@ -36,6 +38,9 @@ test('a gateway whose port is taken says why, and listens once it is free', asyn
   await simulation.settle(other.close());
   await simulation.run(10 * SECOND_MS);
   expect(agent.gateway()).toEqual({ kind: 'listening' });
+  await hub.stop();
+  expect(hub.log.lines.filter(({ text }) => text === 'dead letter')).toEqual([]);
+  expect(warn.mock.calls).toEqual([]);
 });
 
 test('while a record is damaged, no tunnel is opened or kept, and a copy stays one', async () => {
