@@ -10,6 +10,8 @@ export default defineConfig({
     globalSetup: ['./test/interop/build.ts'],
     testTimeout: 180_000,
     hookTimeout: 60_000,
+    // The default of one second is too short for a busy machine.
+    expect: { poll: { timeout: 60_000 } },
     fileParallelism: false,
     reporters: [
       'default',

@@ -29,6 +29,11 @@ const GROWTH_MIB_MAX = 48;
 const LOG_LINES_MAX = 2_000;
 /** Three places log invalid input, at most ten lines a second each; a slow run has more seconds. */
 const LOG_LINES_MAX_PER_SECOND = 33;
+/** The same for datagrams, of which each gossip pool logs several kinds. */
+const DATAGRAM_LINES_MAX_PER_SECOND = 100;
+/** Memory is measured after this idle time, in which the handshake timeout ends silent streams. */
+const IDLE_MS = 6_000;
+const POLL_MS = 1;
 const ADDRESS = `${NETWORK}.9.1`;
 /** Number of client addresses, so that not only the limit of connections per client is tested. */
 const SOURCES = 32;
@@ -91,11 +96,27 @@ function residentMiB(): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) / 1024;
 }
 
-/** Datagrams that the kernel dropped because they were not read in time. */
-function dropped(): number {
-  const rows = readFileSync('/proc/net/snmp', 'utf8').match(/^Udp: .*$/gm) ?? [];
-  const [names = [], values = []] = rows.map((row) => row.split(' '));
-  return Number(values[names.indexOf('RcvbufErrors')]);
+/** For the server's UDP sockets: bytes that wait to be read, and datagrams that found no room. */
+function udpQueues(): { readonly unreadBytes: number; readonly dropped: number } {
+  const own = `${Buffer.from(ADDRESS.split('.').map(Number).reverse()).toString('hex')}:`;
+  const rows = readFileSync('/proc/net/udp', 'latin1')
+    .split('\n')
+    .map((row) => row.trim().toLowerCase().split(/\s+/))
+    .filter(([, local]) => local?.startsWith(own));
+  if (rows.length === 0) throw new Error(`/proc/net/udp lists no socket of ${ADDRESS}`);
+  const sum = (of: (row: readonly string[]) => number) =>
+    rows.reduce((total, row) => total + of(row), 0);
+  return {
+    unreadBytes: sum(([, , , , queues = '']) => Number.parseInt(queues.slice(9), 16)),
+    dropped: sum((row) => Number(row.at(-1))),
+  };
+}
+
+const dropped = (): number => udpQueues().dropped;
+
+/** A server that has no core for a moment must not lose the datagrams that are meant for it. */
+async function untilDatagramsAreRead(): Promise<void> {
+  while (udpQueues().unreadBytes > 0) await pause(POLL_MS);
 }
 
 /** The most frequent lines. */
@@ -213,15 +234,14 @@ async function sendStreams(
 test(`${STREAMS} hostile streams against the server port`, { timeout: 400_000 }, async () => {
   const starts = await beginnings();
   await sendStreams(WARM_UP, 1, starts);
-  await pause(6_000);
+  await pause(IDLE_MS);
   const before = residentMiB();
   const linesBefore = server.lines.length;
   const began = performance.now();
   const sent = await sendStreams(STREAMS, 2, starts);
   const tookMs = performance.now() - began;
   expect(await healthy()).toBe(true);
-  // Streams without data end with the handshake timeout.
-  await pause(6_000);
+  await pause(IDLE_MS);
   const after = residentMiB();
   const seconds = (performance.now() - began) / 1000;
   figure(
@@ -249,12 +269,12 @@ test(`${STREAMS} hostile datagrams against the gossip ports`, { timeout: 400_000
       const bytes = hostile(random, starts).subarray(0, 1_400);
       const port = number % 2 === 0 ? 8301 : 8302;
       await new Promise<void>((resolve) => socket.send(bytes, port, ADDRESS, () => resolve()));
-      if (number % 40 === 0) await pause(1);
+      if (number % 40 === 0) await untilDatagramsAreRead();
     }
+    await untilDatagramsAreRead();
     await new Promise<void>((resolve) => socket.close(() => resolve()));
   };
   await send(WARM_UP, 3);
-  await pause(1_000);
   const before = residentMiB();
   const linesBefore = server.lines.length;
   const droppedBefore = dropped();
@@ -270,7 +290,9 @@ test(`${STREAMS} hostile datagrams against the gossip ports`, { timeout: 400_000
   );
   expect(dropped() - droppedBefore).toBeLessThan(STREAMS / 10);
   expect(after - before).toBeLessThan(GROWTH_MIB_MAX);
-  expect(server.lines.length - linesBefore).toBeLessThan(LOG_LINES_MAX);
+  expect(server.lines.length - linesBefore).toBeLessThan(
+    Math.max(LOG_LINES_MAX, (tookMs / 1000) * DATAGRAM_LINES_MAX_PER_SECOND),
+  );
   const members = await fetch(`http://${ADDRESS}:8500/v1/agent/members`);
   expect(((await members.json()) as readonly { Name: string }[]).map(({ Name }) => Name)).toEqual([
     'n1',

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { createCa, createCertificate } from '../../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { reservePort } from '../../support/world/reserved-port.ts';
 import { envoyPeer, pathOr } from '../peers/find.ts';
 import {
   killProgram,
@@ -27,8 +28,8 @@ const WAITING = { timeout: 240_000, interval: 250 };
 const [INGRESS, MESH, TERMINATING, OUTSIDE] = ['1.10', '2.10', '2.11', '2.20'].map(
   (end) => `${NETWORK}.${end}`,
 ) as [string, string, string, string];
-/** `localhost` is the only name that resolves everywhere, so its ports differ between runs. */
-const NAMED_PORT = 18_000 + 2 * Number(NETWORK.split('.')[1]);
+/** `localhost` is the only name that resolves everywhere, and other tests listen there too. */
+const [NAMED_PORT, BANK_PORT] = [await reservePort(), await reservePort()];
 
 /** Callers apply the filter of a subset to the gateway, and the gateway to the instances. */
 const IS_GATEWAY = 'Service.Kind == "terminating-gateway"';
@@ -139,7 +140,7 @@ async function describeServices(): Promise<void> {
     ...['bank', 'impostor'].map((Service) => ({
       Service,
       Address: 'localhost',
-      Port: NAMED_PORT + 1,
+      Port: BANK_PORT,
     })),
   ];
   for (const Service of instances)
@@ -190,7 +191,7 @@ describe.skipIf(envoy === null)(
     beforeAll(async () => {
       one.listen(9001, OUTSIDE);
       two.listen(9002, OUTSIDE);
-      bank.listen(NAMED_PORT + 1, '127.0.0.1');
+      bank.listen(BANK_PORT, '127.0.0.1');
       statsd.bind(8125, OUTSIDE).on('message', (text) => {
         hasMetrics ||= String(text).startsWith('envoy.');
       });
