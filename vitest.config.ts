@@ -65,15 +65,24 @@ const LONG = FILES.filter(
 
 const SHORT = FILES.filter((file) => !LONG.includes(file));
 
+/** A warning fails a short test. These files are added to the `setupFiles` of all projects. */
+const setupOf = (files: readonly string[]) =>
+  files === SHORT ? { setupFiles: ['./test/support/no-warnings.ts'] } : {};
+
 const withOwnModules = (name: string, files: readonly string[]) => ({
   extends: true as const,
-  test: { name, include: files.filter((file) => OWN_MODULES.includes(file)) },
+  test: { name, include: files.filter((file) => OWN_MODULES.includes(file)), ...setupOf(files) },
 });
 
 /** Loading the same sources for each of 500 files would cost a third of the time. */
 const sharingModules = (name: string, files: readonly string[]) => ({
   extends: true as const,
-  test: { name, include: files.filter((file) => !OWN_MODULES.includes(file)), isolate: false },
+  test: {
+    name,
+    include: files.filter((file) => !OWN_MODULES.includes(file)),
+    isolate: false,
+    ...setupOf(files),
+  },
 });
 
 export default defineConfig({
