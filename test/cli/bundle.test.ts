@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 import { buildProgram } from '../replay/agents.ts';
 
-beforeAll(buildProgram, 60_000);
+beforeAll(buildProgram);
 
 it('the built program loads nothing by import()', () => {
   const program = readFileSync(new URL('../../dist/mobius.cjs', import.meta.url), 'latin1');

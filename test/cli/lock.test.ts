@@ -10,6 +10,8 @@ import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { readRecordedRun, runLine } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
+const POLL_MS = 5;
+
 let server: BoxedServer;
 let disk: FolderDisk;
 beforeAll(async () => {
@@ -36,7 +38,7 @@ function run(line: string, interrupts: (() => void)[] = []) {
 const keys = async () => (await run('kv get -keys lock/')).stdout;
 
 async function until(holds: () => Promise<boolean>): Promise<void> {
-  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 5));
+  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
 }
 
 /** Programs write to the terminal of the test, so that their effects are read from files. */

@@ -286,6 +286,7 @@ describe('a file larger than the memory', () => {
     let before = -1;
     while (made !== before) {
       before = made;
+      // The sender counts as held back once it has made nothing for this long.
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     expect(made * PIECE.length).toBeLessThan(UNDER_WAY_BYTES_MAX);
@@ -316,6 +317,7 @@ describe('a file larger than the memory', () => {
       for await (const piece of archive) {
         taken += piece.length;
         aheadMost = Math.max(aheadMost, given - taken);
+        // The agent reads slowly.
         if (taken % 16 === 0) await new Promise((resolve) => setTimeout(resolve, 1));
       }
       return { response: RESPONSE, archive: NO_ARCHIVE };

@@ -220,6 +220,7 @@ export function apiCompliance(name: string, open: OpenBench): void {
         const wait = () => called(client, get('/v1/wait'), NOTHING);
         const calls = Array.from({ length: STREAMS_MAX + 10 }, wait);
         await until(bench, () => seen.waiting.size >= STREAMS_MAX);
+        // No further request may be taken in this time.
         await bench.settle(client.ping().then(() => pause(bench.world.clock, 20)));
         expect(seen.waiting.size).toBe(STREAMS_MAX);
         await until(bench, () => {

@@ -5,6 +5,8 @@ import { pause } from '../../src/world/pause.ts';
 import type { Http2Client, Http2Exchange, Http2Headers } from '../../src/world/world.ts';
 import { type Bench, bytes, hear, isClosed, type OpenBench, streamPair } from './bench.ts';
 
+const POLL_MS = 5;
+
 const POST = { ':method': 'POST', ':path': '/a' };
 const PIECE = new Uint8Array(32 * 1024);
 
@@ -12,7 +14,7 @@ const PIECE = new Uint8Array(32 * 1024);
 export async function until(bench: Bench, condition: () => boolean): Promise<void> {
   for (let looks = 0; !condition(); looks += 1) {
     if (looks > 4_000) throw new Error(`never true: ${condition}`);
-    await bench.settle(pause(bench.world.clock, 5));
+    await bench.settle(pause(bench.world.clock, POLL_MS));
   }
 }
 

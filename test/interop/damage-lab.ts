@@ -24,6 +24,7 @@ import {
 } from './program.ts';
 
 const LIMIT_MS = 150_000;
+const POLL_MS = 200;
 
 export class ProcessDamageLab extends DamageLab {
   readonly #folder = temporaryFolder();
@@ -133,7 +134,7 @@ export class ProcessDamageLab extends DamageLab {
   }
 
   async eventually<T>(look: () => Promise<T>): Promise<T> {
-    for (const endMs = Date.now() + LIMIT_MS; ; await pause(200)) {
+    for (const endMs = Date.now() + LIMIT_MS; ; await pause(POLL_MS)) {
       try {
         return await look();
       } catch (cause) {

@@ -2,7 +2,7 @@
 
 import { pause } from './program.ts';
 
-const REFUSED_PAUSE_MS = 50;
+const RETRY_MS = 50;
 
 export interface KeyWriterOptions {
   /** Common prefix of its keys, without the last slash. */
@@ -57,7 +57,7 @@ export class KeyWriter {
         lastGood = performance.now();
       } else {
         this.refused += 1;
-        await pause(REFUSED_PAUSE_MS);
+        await pause(RETRY_MS);
       }
     }
   }

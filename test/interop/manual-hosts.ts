@@ -19,16 +19,20 @@ import { join } from 'node:path';
 import { type CommandStep, type Step, unmet } from './manual-pages.ts';
 import {
   BUNDLE,
+  hasEnded,
   killProgram,
   NETWORK,
   type Program,
   pause,
   startCommand,
   temporaryFolder,
+  until,
 } from './program.ts';
 
 /** Time limit for one promised output; the slowest are members that are reaped. */
 const PROMISE_MS = 90_000;
+const POLL_MS = 50;
+const RETRY_MS = 500;
 
 /** Hosts without an address run no agent. */
 const ADDRESSES: Readonly<Record<string, string>> = {
@@ -99,15 +103,19 @@ export class ManualHosts {
   /** Ends all processes. Those that a page has started in the background have files with their IDs. */
   async close(): Promise<void> {
     await Promise.all([...this.#terminals].map(({ program }) => killProgram(program)));
+    const killed: number[] = [];
     for (const folder of Object.keys(ADDRESSES).map((host) => this.#folderOf(host))) {
       for (const name of readdirSync(folder).filter((file) => file.endsWith('.pid'))) {
         try {
-          process.kill(Number(readFileSync(join(folder, name), 'utf8')), 'SIGKILL');
+          const pid = Number(readFileSync(join(folder, name), 'utf8'));
+          process.kill(pid, 'SIGKILL');
+          killed.push(pid);
         } catch {
           // It has already ended, as the page says.
         }
       }
     }
+    await until('the end of the background processes', PROMISE_MS, () => killed.every(hasEnded));
     if (process.env['MOBIUS_INTEROP_KEEP'] === undefined) this.#folder.remove();
   }
 
@@ -123,7 +131,7 @@ export class ManualHosts {
         const what = `exit ${code}, missing ${JSON.stringify(missing)}`;
         throw failure(step, what, [...this.#logOf(step.host), ...lines]);
       }
-      await pause(500);
+      await pause(RETRY_MS);
     }
   }
 
@@ -150,7 +158,7 @@ export class ManualHosts {
       if (program.child.exitCode !== null || Date.now() > end) {
         throw failure(step, 'the node is not ready', program.lines);
       }
-      await pause(50);
+      await pause(POLL_MS);
     }
   }
 

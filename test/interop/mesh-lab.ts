@@ -29,6 +29,7 @@ export interface ServiceOptions {
 }
 
 export const PATIENT_MS = 90_000;
+const CALL_PACE_MS = 20;
 const ANSWER_LIMIT_MS = 10_000;
 const FIRST_HOST = 50;
 const FIRST_UPSTREAM_PORT = 9191;
@@ -284,7 +285,7 @@ async function call(place: Place): Promise<string> {
 /** The answers to calls at all places, every 20 ms for this time. */
 export async function steadyCalls(places: readonly Place[], forMs: number): Promise<string[]> {
   const answers: string[] = [];
-  for (const end = performance.now() + forMs; performance.now() < end; await pause(20)) {
+  for (const end = performance.now() + forMs; performance.now() < end; await pause(CALL_PACE_MS)) {
     answers.push(...(await Promise.all(places.map(call))));
   }
   return answers;

@@ -16,6 +16,7 @@ export const BUNDLE =
   fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const LINES_MAX = 50_000;
 const CHILDREN_END_MS = 30_000;
+const POLL_MS = 50;
 
 export interface Ending {
   readonly code: number | null;
@@ -105,7 +106,7 @@ function nodeProcessesBelow(pid: number): readonly number[] {
 }
 
 /** A process that nobody has reaped yet counts as ended once its other threads are gone. */
-function hasEnded(pid: number): boolean {
+export function hasEnded(pid: number): boolean {
   const status = ofProcess(() => readFileSync(`/proc/${pid}/status`, 'latin1'));
   return (
     status === undefined || (/^State:\s+[ZX]/m.test(status) && /^Threads:\s+[01]$/m.test(status))
@@ -148,7 +149,7 @@ export async function until(
   const end = Date.now() + limitMs;
   while (!(await done())) {
     if (Date.now() > end) throw new Error(`${what} did not happen within ${limitMs} ms`);
-    await pause(50);
+    await pause(POLL_MS);
   }
 }
 

@@ -7,6 +7,7 @@ import type { HttpServer, ServerName } from './raft-server.ts';
 const WRITERS = 32;
 /** A leader in Go can wait 10 s on a silent connection, and pause as long before it tries the next. */
 const LIMIT_MS = 45_000;
+const RETRY_MS = 20;
 
 /** Frequent snapshots, and few trailing log entries. */
 export const COMPACTING = {
@@ -127,7 +128,7 @@ export class Writer {
       for (let number = 0; !this.#ended; number += 1) {
         const [key, value] = [`${prefix}/${number}`, `value ${number}`];
         if (await write(key, value).catch(() => false)) this.acknowledged.set(key, value);
-        else await new Promise((resolve) => setTimeout(resolve, 20));
+        else await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       }
     };
     this.#done = run();

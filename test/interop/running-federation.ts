@@ -305,6 +305,7 @@ export function poll(
         goodSince = undefined;
         failures.push(answer);
       }
+      // The pace of the requests.
       await pause(Math.max(0, everyMs - (performance.now() - askedAt)));
     }
   })();

@@ -20,6 +20,8 @@ import {
 } from './program.ts';
 
 export const LIMIT_MS = 150_000;
+const POLL_MS = 50;
+const RETRY_MS = 400;
 const DATACENTERS = ['east', 'west'];
 const QUICK = {
   retry_interval: '1s',
@@ -144,7 +146,7 @@ export class StartLab {
           throw new Error(`${error}\n${logs.join('\n')}`, { cause: error });
         }
       }
-      await pause(400);
+      await pause(RETRY_MS);
     }
   }
 
@@ -236,7 +238,7 @@ export class StartLab {
   async #untilReady({ lines, child }: Program): Promise<void> {
     const isReady = () => lines.some((line) => line.includes('"msg":"ready"'));
     const endMs = Date.now() + LIMIT_MS;
-    while (!isReady() && child.exitCode === null && Date.now() < endMs) await pause(50);
+    while (!isReady() && child.exitCode === null && Date.now() < endMs) await pause(POLL_MS);
     if (!isReady()) throw new Error(`not ready:\n${lines.slice(-20).join('\n')}`);
   }
 

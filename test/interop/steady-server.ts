@@ -9,6 +9,7 @@ import { KeyWriter } from './key-writer.ts';
 import { BUNDLE, NETWORK, pause, until } from './program.ts';
 
 export const LIMIT_MS = 60_000;
+const WRITE_PACE_MS = 20;
 
 export class SteadyServer {
   /** The command line that starts it. */
@@ -18,7 +19,7 @@ export class SteadyServer {
   readonly #writer = new KeyWriter({
     prefix: 'steady',
     write: async (key, value) => {
-      await pause(20);
+      await pause(WRITE_PACE_MS);
       return (await this.call('PUT', `kv/${key}`, value).catch(() => '')).trim() === 'true';
     },
   });

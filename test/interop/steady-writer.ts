@@ -5,7 +5,8 @@ import { KeyWriter } from './key-writer.ts';
 import { pause, until } from './program.ts';
 
 const LIMIT_MS = 90_000;
-const PAUSE_MS = 20;
+const END_LIMIT_MS = 5_000;
+const WRITE_PACE_MS = 20;
 /** Together more than a segment of raft's log, which has 16 MiB. */
 const LARGE_WRITES = 36;
 const LARGE_VALUE = 'x'.repeat(500_000);
@@ -13,7 +14,7 @@ const LARGE_VALUE = 'x'.repeat(500_000);
 export class SteadyWriter {
   readonly keys = new KeyWriter({
     prefix: 'steady',
-    write: (key, value) => pause(PAUSE_MS).then(() => this.#put(key, value)),
+    write: (key, value) => pause(WRITE_PACE_MS).then(() => this.#put(key, value)),
   });
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
   readonly #address: string;
@@ -42,7 +43,7 @@ export class SteadyWriter {
 
   async end(): Promise<void> {
     const ended = this.keys.end();
-    await Promise.race([ended, pause(5_000)]);
+    await Promise.race([ended, pause(END_LIMIT_MS)]);
     this.#agent.destroy();
   }
 

@@ -11,6 +11,7 @@ import type { Target } from './replay.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const READY_TIMEOUT_MS = 120_000;
+const POLL_MS = 100;
 const LOG_CHARACTERS_MAX = 4_000;
 
 const PORT_NAMES = ['http', 'dns', 'server', 'serf_lan', 'serf_wan', 'grpc'] as const;
@@ -235,7 +236,7 @@ async function startAgent(
     while (performance.now() < giveUpAt) {
       last = await ask(ports.http, path);
       if (holds(last)) return;
-      await new Promise((resolve) => setTimeout(resolve, 100));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     throw new Error(`${path} is still ${last}`);
   };

@@ -25,6 +25,7 @@ import { replay } from './replay.ts';
 import { replayFailures, replayTable } from './table.ts';
 
 const START_TIMEOUT_MS = 600_000;
+const RETRY_MS = 100;
 /** Time until the members have exchanged their state. */
 const SETTLE_MS = 60_000;
 
@@ -200,7 +201,7 @@ it.each(STEPS)(
       const same = JSON.stringify(ours) === JSON.stringify(wanted);
       if (!same && performance.now() < giveUpAt) {
         if (PLACED.includes(name)) await placeBoth();
-        await new Promise((resolve) => setTimeout(resolve, 100));
+        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
         continue;
       }
       expect(ours).toEqual(wanted);

@@ -100,6 +100,7 @@ class Run {
       throw new Error(`setup ${request.method} ${request.path}: ${answer.status} ${answer.body}`);
     }
     this.#capture(request.capture, answer);
+    // The recording was made with this pause.
     if (request.sleep_ms !== undefined) await pause(request.sleep_ms);
   }
 
@@ -116,6 +117,7 @@ class Run {
   async #once(exchange: RecordedExchange): Promise<readonly string[]> {
     const pending = this.send(exchange.request);
     const beside = (exchange.during ?? []).map(async (request) => {
+      // The recording was made with this delay, in which the main request blocks.
       await pause(request.after_ms ?? 0);
       const answer = await this.send(request);
       this.#capture(request.capture, answer);

@@ -32,6 +32,7 @@ interface Page {
 export async function inspectPlan(plan: Plan, times: number): Promise<void> {
   const pages = await openPages(plan.servers);
   for (const [at, { url }] of pages.entries()) say(`s${at + 1}: ${url}`);
+  // A person needs this time to open the page.
   await pause(OPENING_MS);
   const onlooker: Onlooker = {
     inspected: ({ number }, event) => pages[number - 1]?.inspected(event),

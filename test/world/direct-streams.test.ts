@@ -28,6 +28,12 @@ import { countedJoin, exchange, expectIntact, joinedEnds } from '../compliance/j
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { joiningNetwork } from '../support/world/joining.ts';
 
+/**
+ * Lets bytes arrive at a stream that nobody reads yet, which shows no sign of them. If they are late,
+ * the result must be the same.
+ */
+const HEAD_START_MS = 20;
+
 const PATIENT = { timeout: 120_000 };
 
 describe('the check at the start', () => {
@@ -214,10 +220,10 @@ describe('a TLS stream that is joined to a direct stream', () => {
     const sent = createNodeWorld().random.bytes(300_000);
     const { client, server } = await sidecar(async (early) => {
       early.write(sent.subarray(0, 5));
-      await pause(20);
+      await pause(HEAD_START_MS);
       early.write(sent.subarray(5));
       early.end();
-      await pause(20);
+      await pause(HEAD_START_MS);
     });
     hear(client);
     const chunks: Uint8Array[] = [];
@@ -234,7 +240,7 @@ describe('a TLS stream that is joined to a direct stream', () => {
       const { client, server, ending } = await sidecar(async (early) => {
         early.write(new Uint8Array(size));
         early.end();
-        await pause(20);
+        await pause(HEAD_START_MS);
       });
       const atClient = hear(client);
       expect((await hear(server).until((h) => h.ended)).bytes).toBe(size);
@@ -304,6 +310,7 @@ describe('workers', () => {
     const stalled = [await joinedEnds(bench, cores), await joinedEnds(bench, cores)];
     const transfers = stalled.map(async ({ client, server }) => {
       const sending = exchange(bench, client, (sent) => sent < 12e6);
+      // The receiver reads nothing for several periods, in which the connection must not move.
       await pause(4 * PERIOD_MS);
       const [out, back] = await Promise.all([sending, exchange(bench, server, () => false)]);
       expect(back.received).toBe(out.sent);

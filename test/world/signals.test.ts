@@ -34,6 +34,7 @@ describe.each([AbortController, WaitController])('the signal of %o', (Controller
 
   it("ends a wait of Node's own modules", async () => {
     const over = new Controller();
+    // This wait is the subject, and is cancelled at once.
     const slept = sleep(60_000, undefined, { signal: over.signal });
     over.abort();
     await expect(slept).rejects.toMatchObject({ cause: { name: 'AbortError' } });

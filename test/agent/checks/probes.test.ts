@@ -2,9 +2,9 @@
 
 import { createSocket } from 'node:dgram';
 import { createServer as createHttp, type RequestListener } from 'node:http';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type AddressInfo, createServer, Socket } from 'node:net';
 import { createServer as createTls } from 'node:tls';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import type { ProbeTls } from '../../../src/agent/checks/probes/connect.ts';
 import { probe } from '../../../src/agent/checks/probes.ts';
 import { checkRegistrationInput } from '../../../src/agent/local/bodies.ts';
@@ -171,9 +171,14 @@ it.each([
 
 it('goes by the status when the body is cut off or never ends', async () => {
   const begun = `${OK}Content-Length: 9\r\n\r\nok`;
-  const reset = await raw((socket) =>
-    socket.write(begun, () => setTimeout(() => socket.resetAndDestroy(), 100)),
-  );
+  const reads = vi.spyOn(Socket.prototype, 'push');
+  closers.push(() => reads.mockRestore());
+  const reset = await raw(async (socket) => {
+    socket.write(begun);
+    const isProbe = (one: unknown) => (one as Socket).localPort === socket.remotePort;
+    await vi.waitUntil(() => reads.mock.contexts.some(isProbe), { timeout: 60_000, interval: 5 });
+    socket.resetAndDestroy();
+  });
   const endless = await raw((socket) => socket.write(begun));
   const silent = await raw(() => {});
   const results = await Promise.all(

@@ -11,6 +11,7 @@ import { untilEqual } from './catalog.ts';
 
 /** An agent sends its coordinate every 15 to 30 s, and the first may find no leader. */
 const COORDINATES_LIMIT_MS = 120_000;
+const ESTIMATE_POLL_MS = 2_000;
 /** An event that gossip did not bring to a member comes with an exchange of state, every 30 s. */
 const WATCH_LIMIT_MS = 70_000;
 
@@ -99,7 +100,7 @@ export function clusterTests(datacenter: () => MixedDatacenter): void {
       let rtt = '';
       // The first coordinates rest on few probes, made while all agents were starting.
       await until('an estimate below 50 ms', COORDINATES_LIMIT_MS, async () => {
-        if (rtt !== '') await pause(2_000);
+        if (rtt !== '') await pause(ESTIMATE_POLL_MS);
         rtt = await agent.succeed('rtt', 'client1', 'client2');
         const estimate = /client1 <-> client2 rtt: ([\d.]+) ms \(using LAN coordinates\)/.exec(rtt);
         return Number(estimate?.[1]) < 50;

@@ -135,7 +135,6 @@ export function storageTests(datacenter: () => MixedDatacenter): void {
     expect(performance.now() - beganAt).toBeGreaterThan(SESSION_TTL_MS - 500);
     expect(await take(other, next)).toBe('false');
     await until('the end of the lock delay', 30_000, async () => {
-      await pause(100);
       return (await take(other, next)) === 'true';
     });
     expect((await client.put(`/v1/session/renew/${session}`)).status).toBe(404);
@@ -175,6 +174,7 @@ export function storageTests(datacenter: () => MixedDatacenter): void {
     const index = first.headers.get('x-consul-index');
     expect(Number(index)).toBeGreaterThan(0);
     const waiting = client.ask(`/v1/kv/awaited?index=${index}&wait=20s`);
+    // Nothing may wake the query in this time. It is right too if it arrives after the write.
     await pause(300);
     const beganAt = performance.now();
     await other.put('/v1/kv/awaited', 'two');

@@ -33,6 +33,7 @@ const reference =
 const HTTP = 'http://127.0.0.1:18512';
 const ROOT = '5ec2e700-0000-4000-8000-000000000000';
 const WAIT_MS = 40_000;
+const POLL_MS = 200;
 /** Number of tokens; each is checked with 168 questions, and more about its identities. */
 const TOKENS = Number(process.env['ACL_TOKENS'] ?? 120);
 const QUESTIONS_MIN = 20_000;
@@ -184,7 +185,7 @@ beforeAll(async () => {
     );
   while (!(await ready())) {
     if (Date.now() > end) throw new Error('the real server is not ready');
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 });
 

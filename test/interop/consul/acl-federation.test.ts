@@ -19,6 +19,7 @@ const installed = CONSUL !== '';
 
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
 const READY_MS = 150_000;
+const POLL_MS = 50;
 /** Replication takes up to 1.2 s. This stays below the 30 s for which a token is cached. */
 const SOON_MS = 20_000;
 /** How long a server that cannot reach the primary tries other paths. */
@@ -47,7 +48,7 @@ async function untilAnswers(
     const answer = await ask(datacenter, path, undefined, token);
     if (answer.status === status) return;
     if (performance.now() > giveUpAt) expect(answer).toMatchObject({ status });
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 

@@ -18,12 +18,14 @@ const AGENTS = 5;
 const READY_LIMIT_MS = 90_000;
 const STEP_LIMIT_MS = 60_000;
 const ROUND_LIMIT_MS = AGENTS * STEP_LIMIT_MS;
+/** How long an agent is down. */
 const DOWN_MS = 1_000;
+/** No check may fail in this time after the last restart. */
 const QUIET_MS = 5_000;
 /** A comparison that meets a connection to the killed leader fails, and is repeated within 30 s. */
 const REPAIR_LIMIT_MS = 70_000;
 const FAILURE_LIMIT_MS = 60_000;
-const SAMPLE_MS = 200;
+const POLL_MS = 200;
 
 interface Variant {
   readonly title: string;
@@ -75,7 +77,7 @@ class CheckWatch {
           this.wrong.push(`${CheckID} of ${Node} is ${Status}: ${Output}`);
         }
       }
-      await pause(SAMPLE_MS);
+      await pause(POLL_MS);
     }
   }
 }

@@ -10,6 +10,8 @@ import { type Command, MovingDatacenter, type Node } from '../programs/moving-da
 import { MOUNTING_POLICY, VaultNode } from '../programs/vault.ts';
 import { Writer } from '../raft-group.ts';
 
+const WRITE_PACE_MS = 50;
+
 const consul = pathOr('the move from Consul and back', todaysConsulPeer());
 const vault = consul && programFor('the move from Consul with Vault as CA', 'vault');
 const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer());
@@ -79,7 +81,7 @@ async function eachServer(name: string, replace: (server: Node) => Promise<void>
   const writer = new Writer(name, async (key, value) => {
     await client.ask(`kv/${key}`, value);
     [lastMs, pauseMs] = [performance.now(), Math.max(pauseMs, performance.now() - lastMs)];
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await new Promise((resolve) => setTimeout(resolve, WRITE_PACE_MS));
     return true;
   });
   try {

@@ -13,7 +13,7 @@ const ADVERTISED_GROUP = 67;
 const CUT_WRITES = 20;
 /** Number of times that all connections are reset during traffic. */
 const RESETS = 10;
-const RESET_PAUSE_MS = 150;
+const RESET_PACE_MS = 150;
 
 const consul = pathOr('a real Consul and ours, whose links fail', consulPeer());
 
@@ -104,7 +104,7 @@ describe.skipIf(consul === null)('X7 a real Consul and two of ours, links fail',
       await until('some writes', SETTLE_LIMIT_MS, () => writer.acknowledged.size > CUT_WRITES);
       for (let count = 0; count < RESETS; count++) {
         links.reset();
-        await pause(RESET_PAUSE_MS);
+        await pause(RESET_PACE_MS);
       }
       const reached = writer.acknowledged.size;
       await until('writes again', SETTLE_LIMIT_MS, () => {

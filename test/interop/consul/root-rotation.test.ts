@@ -20,6 +20,7 @@ import { consulPeer, pathOr } from '../peers/find.ts';
 
 const CONSUL = pathOr('rotation of roots with a real Consul', consulPeer());
 const READY_MS = 150_000;
+const POLL_MS = 500;
 /** Services request new certificates within 30 s after the roots have changed. */
 const RENEWED_MS = 60_000;
 
@@ -60,7 +61,7 @@ async function until(what: string, limitMs: number, holds: () => Promise<boolean
   const end = performance.now() + limitMs;
   while (!(await holds())) {
     if (performance.now() > end) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 

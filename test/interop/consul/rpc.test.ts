@@ -33,6 +33,7 @@ const CONSUL = pathOr('calls to and from a real Consul', consulPeer()) ?? '';
 const installed = CONSUL !== '';
 
 const WAIT_MS = 40_000;
+const POLL_MS = 200;
 const folder = mkdtempSync(join(tmpdir(), 'mobius-consul-rpc-'));
 const processes: Program[] = [];
 const world = createNodeWorld();
@@ -51,7 +52,7 @@ async function until(what: string, done: () => Promise<boolean>): Promise<void> 
   const end = Date.now() + WAIT_MS;
   while (!(await done().catch(() => false))) {
     if (Date.now() > end) throw new Error(`${what} did not happen within ${WAIT_MS} ms`);
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 

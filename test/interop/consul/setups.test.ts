@@ -39,7 +39,7 @@ type Run = (typeof RUNS)[number];
 const START_LIMIT_MS = 30_000;
 /** It takes a while until checks, watches and the catalog are equal. */
 const SAME_LIMIT_MS = 45_000;
-const LOOK_AGAIN_MS = 200;
+const POLL_MS = 200;
 const ALWAYS_ASKED = ['GET /v1/agent/services', 'GET /v1/agent/checks'];
 
 const BASE = {
@@ -132,7 +132,7 @@ async function compared(
     const complete = JSON.stringify(sights[1]).includes(setup.shows ?? '');
     const same = isDeepStrictEqual(our, their);
     if ((same && complete) || Date.now() > end) return { sight: sights[1], both, our, their };
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_MS);
   }
 }
 

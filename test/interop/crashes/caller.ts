@@ -18,7 +18,7 @@ import type { Call, HttpCalls, Outcome } from './calls.ts';
 const CALL_LIMIT_MS = 800;
 /** The final reads may take longer. */
 const LAST_READ_LIMIT_MS = 15_000;
-const PAUSE_MS_MAX = 60;
+const PACE_MS_MAX = 60;
 
 export type ReadMode = Extract<RegisterCall, { kind: 'read' }>['mode'];
 
@@ -100,7 +100,7 @@ export class Caller {
     while (!this.#stopped) {
       const key = pick(random, keys());
       await this.#perform(pick(random, hosts), key, this.#choose(key));
-      await pause(random.between(0, PAUSE_MS_MAX));
+      await pause(random.between(0, PACE_MS_MAX));
     }
   }
 

@@ -12,7 +12,7 @@ const CALLERS = 12;
 const KEYS = 6;
 /** Shared keys are replaced after this many faults: each history includes several faults. */
 const FAULTS_OF_KEYS = 8;
-const WRITER_PAUSE_MS = 30;
+const WRITE_PACE_MS = 30;
 const OWN_PREFIX = 'own';
 const OWN_LIMIT_MS = 60_000;
 
@@ -42,7 +42,7 @@ export class CrashClients {
     });
     this.#writers = cluster.nodes.map((node) => {
       const write = async (key: string, value: string): Promise<boolean> => {
-        await pause(WRITER_PAUSE_MS);
+        await pause(WRITE_PACE_MS);
         return probe.put(node, key, value);
       };
       return new KeyWriter({ prefix: `${OWN_PREFIX}/${node.server.name.node}`, write });

@@ -14,6 +14,7 @@ const AWAY_MS = [1_200, 3_000] as const;
 /** How long a process runs that is killed during its start. */
 const STARTING_MS = [50, 600] as const;
 const CUT_WRITE_BYTES_MAX = 4_096;
+/** How long a disk has room for only part of a write. */
 const CUT_WRITE_MS = 150;
 
 export interface Stage {

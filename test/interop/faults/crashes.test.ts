@@ -22,6 +22,7 @@ const KILLS = Number(process.env['MOBIUS_INTEROP_KILLS'] ?? 22);
 const SEED = Number(process.env['MOBIUS_INTEROP_SEED'] ?? 1);
 /** Time for a kill, the faults around it, and the final checks, with a wide margin. */
 const LIMIT_MS = 120_000 + KILLS * 15_000;
+/** The clients write undisturbed for this long between two faults. */
 const REST_MS = [100, 600] as const;
 const READ_LIMIT_MS = 4_000;
 const ANSWER_LIMIT_MS = 20_000;

@@ -16,7 +16,9 @@ import { figure, pause, skipLoudly } from '../program.ts';
 const SEED = Number(process.env['MOBIUS_INTEROP_SEED'] ?? 1);
 const ROUNDS = 2;
 const LIMIT_MS = 240_000;
+/** The clients write undisturbed for this long between two faults. */
 const REST_MS = [100, 600] as const;
+/** How long a server runs on a full disk before it is killed. */
 const FULL_MS = 1_500;
 
 const whyNot = whyNoSmallDisks();

@@ -15,6 +15,7 @@ describe.skipIf(lacksHungMounts('a hung mount'))('a hung mount', () => {
     await mount.hang();
     const [program, ...args] = mount.enter;
     const { ended } = startCommand(program, [...args, 'sh', '-c', 'echo one >"$0/file"', path]);
+    // The write must not end in this time.
     expect(await Promise.race([ended, pause(300)])).toBeUndefined();
     mount.resume();
     expect((await ended).code).toBe(0);

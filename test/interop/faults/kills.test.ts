@@ -98,6 +98,7 @@ test(`${KILLS} kills in the order of seed ${SEED}`, { timeout: LIMIT_MS }, async
   for (const { keys } of writers) keys.begin();
   const killed: string[] = [];
   for (let kill = 0; kill < KILLS; kill += 1) {
+    // The time between two kills, so that some hit a datacenter that is still healing.
     await pause(random() * 3_000);
     const wantsLeader = random() < 0.25;
     const leader = wantsLeader ? await leaderOf(1) : undefined;
@@ -105,6 +106,7 @@ test(`${KILLS} kills in the order of seed ${SEED}`, { timeout: LIMIT_MS }, async
     const id = leader?.id ?? ids[Math.floor(random() * ids.length)] ?? '';
     killed.push(leader === undefined ? id : `${id} (leader)`);
     await standing.kill(id);
+    // The length of the outage.
     await pause(1_000 + random() * 2_000);
     standing.up(id);
   }

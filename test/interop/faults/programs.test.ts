@@ -18,6 +18,8 @@ import {
 import { agentCommand, LONE_SERVER } from '../real-agent.ts';
 
 const LIMIT_MS = 120_000;
+const COUNT_POLL_MS = 500;
+const WRITE_PACE_MS = 100;
 const SECRET = 'not-for-the-process-list';
 let lastHost = 0;
 
@@ -94,7 +96,7 @@ async function writesDuring(server: Server, what: string, trouble: () => Promise
       const startMs = performance.now();
       await server.call('kv/steady', times.length);
       times.push(Math.round(performance.now() - startMs));
-      await pause(100);
+      await pause(WRITE_PACE_MS);
     }
   };
   const ending = trouble().finally(() => {
@@ -179,7 +181,7 @@ test('300 checks and 100 handlers that hang', { timeout: 600_000 }, async () => 
     for (let at = 0; at < 30; at++) await server.checks(`hanging-${at}`, ten);
     for (let at = 0; at < 100; at++) await server.call(`kv/watched/${at}`, 1);
     await until('400 programs', LIMIT_MS, () =>
-      pause(500).then(() => count(server, 'sleep') >= 400),
+      pause(COUNT_POLL_MS).then(() => count(server, 'sleep') >= 400),
     );
     await server.runsPrograms('beside');
   });

@@ -8,6 +8,8 @@ import { CLIENT, HAS_NAMESPACES, type Peers, ProcessLab } from '../fault-lab.ts'
 import { earlierMobiusPeer, envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, skipLoudly } from '../program.ts';
 
+const POLL_MS = 1_000;
+
 if (!HAS_NAMESPACES) {
   skipLoudly('faults of firewalls, addresses and names', 'they need root, unshare, ip and nft');
 }
@@ -65,7 +67,7 @@ async function statusSays(lab: ProcessLab, site: Site, code: number, text: RegEx
   const says = async (): Promise<boolean> => {
     last = await lab.command(site, ['federation', 'status'], [READER], agent);
     if (last.code === code && text.test(last.text)) return true;
-    await lab.pause(1_000);
+    await lab.pause(POLL_MS);
     return false;
   };
   await lab.until('the status', says, 60_000).catch(() => {});

@@ -150,6 +150,7 @@ describe('the only gateway of dc1 is killed', () => {
     const { into, outOf } = watch(federation);
     await federation.kill('dc1-gateway');
     const brokenMs = 5_000;
+    // The length of the outage.
     await pause(brokenMs);
     expect(into.failures.length).toBeGreaterThan(1);
     expect(outOf.failures.length).toBeGreaterThan(1);
@@ -177,6 +178,7 @@ describe('one of two gateways of dc1', () => {
     });
     const { into, outOf } = watch(federation);
     await federation.kill('dc1-gateway');
+    // Hardly any call may fail in this time.
     await pause(10_000);
     await federation.healthy(30_000);
     report('dc2 → dc1, one of two gateways dies', into, '0–0.29 s');

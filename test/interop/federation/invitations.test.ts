@@ -8,6 +8,7 @@ import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
 /** Time of calls under certificates of one minute; 0 leaves that test out. */
 const RENEWAL_MS = Number(process.env['MOBIUS_INTEROP_RENEWAL_MS'] ?? 0);
+const CALL_PACE_MS = 200;
 vi.setConfig({ testTimeout: 4 * READY_MS });
 const [EAST, WEST, APP, OTHER] = ['.27.1', '.28.1', '.28.2', '.29.1'].map(
   (end) => NETWORK + end,
@@ -101,7 +102,7 @@ test.skipIf(RENEWAL_MS === 0)(
     const certificates = new Set<string>();
     const failures: string[] = [];
     let calls = 0;
-    for (const endMs = Date.now() + RENEWAL_MS; Date.now() < endMs; await pause(200)) {
+    for (const endMs = Date.now() + RENEWAL_MS; Date.now() < endMs; await pause(CALL_PACE_MS)) {
       // Each snapshot takes new connections, and so new handshakes.
       const paths = ['/v1/catalog/nodes', ...(calls % 50 === 0 ? ['/v1/snapshot'] : [])];
       for (const [from, to] of [

@@ -10,6 +10,7 @@ import { RunningFederation } from '../running-federation.ts';
 
 const TOKEN = '5ec2e700-0000-4000-8000-00000000000a';
 const LIMIT_MS = 60_000;
+const WRITE_PACE_MS = 100;
 
 describe('the life of a federation', { timeout: 180_000 }, () => {
   let standing: RunningFederation;
@@ -68,7 +69,7 @@ describe('the life of a federation', { timeout: 180_000 }, () => {
         else failures.push(`${name}: ${text}`);
         const isTrusted = count % 10 > 0 || leadsTo(await leafOf(dc, name), oldRoots, Date.now());
         if (!isTrusted) failures.push(`${name} is not trusted`);
-        await pause(100);
+        await pause(WRITE_PACE_MS);
       }
     });
     const moved = await run(3, 'federation', 'promote', '-yes', 'dc2');

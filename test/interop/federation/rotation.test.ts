@@ -10,6 +10,8 @@ import { DAY_MS } from '../../../src/base/time.ts';
 import { BUNDLE, killProgram, NETWORK, type Program, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
+const CALL_PACE_MS = 20;
+
 vi.setConfig({ testTimeout: 4 * READY_MS });
 const at = (end: string): string => `${NETWORK}.${end}`;
 const [EAST, WEST, APP] = [at('61.1'), at('62.1'), at('62.2')];
@@ -90,7 +92,7 @@ test('no call fails in a rotation, and the old tokens and certificates are refus
   const statuses = new Set<number>();
   let isOver = false;
   const calls = (async () => {
-    for (; !isOver; await pause(20)) {
+    for (; !isOver; await pause(CALL_PACE_MS)) {
       statuses.add((await ask(APP, '/v1/kv/a?dc=east', caller, 'PUT')).status);
       statuses.add((await ask(EAST, '/v1/kv/a?dc=west', caller, 'PUT')).status);
     }

@@ -30,6 +30,7 @@ import {
 export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const START_MS = 600_000;
+const POLL_MS = 3_000;
 const CONTROLLERS = ['devices', 'freezer'];
 
 function given(variable: string): Peer {
@@ -178,7 +179,7 @@ export class Cluster {
     let last = '';
     await until(`${wanted} of ${script}`, START_MS, async () => {
       last = await this.run(script).catch((error: Error) => error.message.replace(script, ''));
-      if (!wanted.test(last)) await pause(3_000);
+      if (!wanted.test(last)) await pause(POLL_MS);
       return wanted.test(last);
     }).catch(async (error: Error) => {
       throw new Error(`${error.message}\n${last}\n${await this.run('kubectl get pods -A')}`);

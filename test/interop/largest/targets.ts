@@ -55,6 +55,7 @@ export class Target {
       const wasDone = isDone;
       const before = this.#times();
       await this.#askLeader();
+      // The pace of the requests. After the work, each pause also shows whether the server is idle.
       await sleep(wasDone ? IDLE_CHECK_MS : 5);
       const after = this.#times();
       longest = Math.max(longest, after.runMs - before.runMs);

@@ -9,6 +9,7 @@ import { envoyArgs, RunningFederation } from '../running-federation.ts';
 
 const envoy = pathOr('services that call each other through Envoys', envoyPeer());
 const LIMIT_MS = 240_000;
+const CALL_PACE_MS = 20;
 const ANSWER_LIMIT_MS = 5_000;
 /** A gateway is checked every 10 s, and a datacenter may report its gateways only every 5 s. */
 const HEALED_LIMIT_MS = 40_000;
@@ -171,7 +172,7 @@ async function failures(forMs: number, done: () => boolean = () => false): Promi
     const calledAt = Math.round(performance.now() - began);
     const answer = await call();
     if (answer !== GREETING) failed.push(`after ${calledAt} ms: ${answer}`);
-    await pause(20);
+    await pause(CALL_PACE_MS);
   }
   return failed;
 }

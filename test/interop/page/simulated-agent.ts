@@ -11,6 +11,7 @@ import { builtInPage, type PageSource } from '../../../src/api/page/serve.ts';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 
+/** The simulation catches up with real time at this pace. */
 const STEP_MS = 25;
 const STEP_MAX_MS = 250;
 

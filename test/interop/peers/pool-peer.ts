@@ -3,6 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { pause, until } from '../program.ts';
 
+const POLL_MS = 200;
+
 export interface SeenMember {
   readonly status: string;
   readonly tags: Readonly<Record<string, string>>;
@@ -44,7 +46,7 @@ export async function allSeeAlive(
       const lacks = alive.filter((name) => !names.has(name));
       if (names.size === alive.length && lacks.length === 0) continue;
       missing.set(peer.name, `sees ${names.size} of ${alive.length}, lacks ${lacks.join(', ')}`);
-      await pause(200);
+      await pause(POLL_MS);
       return false;
     }
     return true;

@@ -37,6 +37,7 @@ export function startTraffic(pool: MixedPool): Traffic {
   const repeat = async (everyMs: number, act: (turn: number) => Promise<void>): Promise<void> => {
     for (let turn = 0; running; turn++) {
       await act(turn);
+      // The pace of the load.
       await pause(everyMs);
     }
   };

@@ -19,6 +19,7 @@ const envoy = nomad && pathOr(WHAT, envoyPeer());
 const curl = envoy && pathOr(WHAT, presentPeer('curl'));
 
 const LIMIT_MS = 400_000;
+const POLL_MS = 250;
 const STEP_LIMIT_MS = 180_000;
 /** In the sandbox's own memory, and short enough for the paths of unix sockets. */
 const NOMAD_DATA = '/run/nomad';
@@ -62,7 +63,7 @@ const allow = (Name: string, ...sources: readonly string[]) =>
 async function answers(ask: () => Promise<string>, wanted: RegExp): Promise<void> {
   const end = Date.now() + STEP_LIMIT_MS;
   let answer = await ask();
-  for (; !wanted.test(answer) && Date.now() < end; answer = await ask()) await pause(250);
+  for (; !wanted.test(answer) && Date.now() < end; answer = await ask()) await pause(POLL_MS);
   expect(answer, wanted.test(answer) ? '' : await lastEvents()).toMatch(wanted);
 }
 

@@ -281,7 +281,7 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
       const names = (await old.nodes()).map(({ Name }) => Name);
       return names.includes('ours-x') && x.status('go-old') === 'alive';
     });
-    await pause(10 * FAST.probeIntervalMs);
+    await pause(10 * FAST.probeIntervalMs); // No probe may fail in these rounds.
     expect(x.status('go-old')).toBe('alive');
     expect(old.logged('Suspect ours-x')).toBe(false);
     expect(poolOf(x).counts).toMatchObject({ packetsUnreadable: 0, probesFailed: 0 });
@@ -358,7 +358,7 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
     await until('both have fallen back', LIMIT_MS, () => {
       return logged(x, 'Was able to connect to go-a') && a.logged('Was able to connect to ours-x');
     });
-    await pause(10 * FAST.probeIntervalMs);
+    await pause(10 * FAST.probeIntervalMs); // Both must stay alive in these rounds.
     expect(x.status('go-a')).toBe('alive');
     expect(await a.status('ours-x')).toBe('alive');
     expect(x.changes.filter((change) => change.kind === 'failed')).toEqual([]);
@@ -372,7 +372,7 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
     const [x, y] = ours as [GossipMember, GossipMember];
     // Nothing passes between a and x; both stay alive by the indirect pings of b and y.
     await a.gate({ DropPacketsIn: true, From: addressOf(x), DropStreams: true });
-    await pause(20 * FAST.probeIntervalMs);
+    await pause(20 * FAST.probeIntervalMs); // The member must not be suspected in these rounds.
     expect(logged(x, 'Suspect go-a')).toBe(false);
     expect(x.status('go-a')).toBe('alive');
     // a is unreachable. The nacks show its probers that the fault is not their own.
@@ -466,7 +466,7 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
       const atGo = [await a.status('go-b'), await a.status('ours-y')];
       return [...atGo, x.status('go-b'), x.status('ours-y')].every((how) => how === 'failed');
     });
-    await pause(700);
+    await pause(700); // The reclaim time must pass, and nothing reports its end.
     const b2 = await pool.go('go-b');
     const y2 = await pool.ours('ours-y', { timing });
     await b2.join(addressOf(x));

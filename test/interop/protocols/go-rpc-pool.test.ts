@@ -16,6 +16,7 @@ import { figure, NETWORK, pause, until } from '../program.ts';
 
 const path = pathOr("our RPC pool against HashiCorp's yamux and msgpack-RPC", goPeer('rpc'));
 const ADDRESS = `${NETWORK}.12.1`;
+const LIMIT_MS = 30_000;
 const MIB = 1_048_576;
 const world = createNodeWorld();
 /** Runs a hundred times as fast, so that keepalive takes fractions of a second. */
@@ -66,7 +67,9 @@ async function fixture(options: object = {}, clock: Clock = world.clock) {
   const echo = (args: Partial<EchoArgs>, signal?: AbortSignal) =>
     pool.call(server, ECHO, EchoArgs.of(args), signal === undefined ? {} : { signal });
   const reported = (kind: string) => peer.reports.filter(({ Kind }) => Kind === kind);
-  return { peer, pool, echo, reported };
+  /** Resolves when the server has received all earlier calls, which share the connection. */
+  const received = () => echo({ Text: 'behind the others' });
+  return { peer, pool, echo, reported, received };
 }
 
 describe.skipIf(path === null)("HashiCorp's RPC server", () => {
@@ -91,7 +94,7 @@ describe.skipIf(path === null)("HashiCorp's RPC server", () => {
   );
 
   test('requests larger than the window reach a slow reader, and delay no others', async () => {
-    const { echo } = await fixture({ ReadBytesPerMs: 2_048 });
+    const { echo, reported } = await fixture({ ReadBytesPerMs: 2_048 });
     const payload = Buffer.alloc(2 * MIB, 'request ');
     const began = performance.now();
     const large = Promise.all(
@@ -100,7 +103,7 @@ describe.skipIf(path === null)("HashiCorp's RPC server", () => {
         expect(payload.equals(Payload ?? Buffer.alloc(0))).toBe(true);
       }),
     );
-    await pause(100);
+    await until('the connection', LIMIT_MS, () => reported('session').length > 0);
     const asked = performance.now();
     await echo({ Text: 'small' });
     const smallMs = performance.now() - asked;
@@ -136,41 +139,44 @@ describe.skipIf(path === null)("HashiCorp's RPC server", () => {
   });
 
   test('an error keeps the session open, and a cancelled call closes only its own stream', async () => {
-    const { echo, reported } = await fixture();
+    const { echo, reported, received } = await fixture();
     await expect(echo({ Text: 'fail' })).rejects.toThrow('rpc error making call: told to fail');
+    await until('the end of its stream', LIMIT_MS, () => reported('stream over').length > 0);
     const cancel = new AbortController();
     const held = echo({ Text: 'held', WaitMs: 60_000 }, cancel.signal);
     const other = echo({ Text: 'other', WaitMs: 300 });
-    await pause(100);
+    await received();
     const over = reported('stream over').length;
     cancel.abort();
     await expect(held).rejects.toThrow('call was cancelled');
-    await until('the server hears of it', 5_000, () => reported('stream over').length > over);
+    await until('the server hears of it', LIMIT_MS, () => reported('stream over').length > over);
     expect(reported('stream over').at(-1)?.Text).toBe('connection reset');
     expect((await other).Text).toBe('other');
     expect(reported('session')).toHaveLength(1);
   });
 
   test('a server that shuts down answers open requests, and is dialed again', async () => {
-    const { peer, echo, reported } = await fixture();
+    const { peer, echo, reported, received } = await fixture();
     await echo({ Text: 'first' });
     const under = echo({ Text: 'under way', WaitMs: 300 });
-    await pause(50);
+    await received();
     await peer.order('server.go-away');
-    await pause(50);
+    // The ping follows that frame, so its answer shows that the pool has read both.
+    await peer.order('server.pings', { Calls: 1 });
     expect((await echo({ Text: 'later' })).Text).toBe('later');
     expect((await under).Text).toBe('under way');
-    expect(reported('session')).toHaveLength(2);
+    await expect.poll(() => reported('session')).toHaveLength(2);
   });
 
   test('both sides answer keepalive pings, and use them to detect a frozen server', async () => {
-    const { peer, echo, reported } = await fixture({ KeepAliveMs: 20 }, fastClock);
+    const { peer, echo, reported, received } = await fixture({ KeepAliveMs: 20 }, fastClock);
     await echo({ Text: 'before' });
     expect(await peer.order<number>('server.pings', { Calls: 20 })).toBeLessThan(1_000);
+    // The session must outlast several intervals of the keepalive.
     await pause(1_000);
     expect(reported('session over')).toEqual([]);
     const held = echo({ Text: 'held', WaitMs: 60_000 });
-    await pause(50);
+    await received();
     peer.freeze();
     await expect(held).rejects.toThrow(/EOF/);
   });

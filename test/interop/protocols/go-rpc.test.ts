@@ -103,6 +103,7 @@ describe.skipIf(path === null)("HashiCorp's RPC client", () => {
     const began = performance.now();
     await quick('get', { Key: 'small', Bytes: 100 });
     const tookMs = performance.now() - began;
+    // The server has this time to pile up answers, which it must not do.
     await pause(1_500);
     const grown = residentMiB() - before;
     figure(

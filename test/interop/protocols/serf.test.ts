@@ -16,7 +16,7 @@ import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { type GossipMember, startGossipMember } from '../../support/gossip/gossip-member.ts';
 import { debianPeer, pathOr } from '../peers/find.ts';
 import { GOSSIP_PORT, type SerfAgent, startSerfAgent } from '../peers/serf-agent.ts';
-import { NETWORK, pause, skipLoudly, until } from '../program.ts';
+import { NETWORK, skipLoudly, until } from '../program.ts';
 
 const serfPath = pathOr('gossip with serf agents', debianPeer('serf', 'serf'));
 
@@ -229,12 +229,15 @@ describe.skipIf(serfPath === null)('two serf agents and three of ours', () => {
   });
 
   test('a running member stays alive after a force-leave', async () => {
-    const refuted = 'refuting an older leave intent';
+    const isRefuted = () =>
+      x.log.lines.some(({ text }) => text === 'refuting an older leave intent');
     // Gossip may send all copies of one intent to the other members.
     await until('refutation', WAIT_MS, async () => {
       await a.cli('force-leave', 'ours-x');
-      await pause(2_000);
-      return x.log.lines.some((line) => line.text === refuted);
+      return until('it', 2_000, isRefuted).then(
+        () => true,
+        () => false,
+      );
     });
     await until('alive again', WAIT_MS, async () => (await statusAt(a, 'ours-x')) === 'alive');
   });

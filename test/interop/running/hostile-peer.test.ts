@@ -23,6 +23,8 @@ import { ask, started } from '../peer-lab.ts';
 import { BUNDLE, figure, pause, startCommand, temporaryFolder } from '../program.ts';
 import { HttpServer, serverName } from '../raft-server.ts';
 
+const WRITE_PACE_MS = 20;
+
 const EXCHANGE = PEERING_EXCHANGE_SECRET.grpc;
 const folder = temporaryFolder();
 const name = serverName(82, 1);
@@ -134,7 +136,7 @@ test.each([
         const beforeMs = cpuMs();
         expect([await server.put('probe', what, 60_000), server.fallen]).toEqual([true, undefined]);
         longestMs = Math.max(longestMs, cpuMs() - beforeMs);
-        await pause(20);
+        await pause(WRITE_PACE_MS);
       }
       figure(
         `${what}: ${result.slice(0, 70)}; a write has waited for at most ${longestMs} ms of work`,

@@ -38,6 +38,7 @@ function prints({ lines }: Program, pattern: RegExp): Promise<void> {
 
 async function survivesSignal({ child, lines }: Program): Promise<void> {
   child.kill('SIGUSR1');
+  // The program must neither end nor open a debugger in this time.
   await pause(500);
   expect(lines.filter((line) => /Debugger listening|Starting inspector/.test(line))).toEqual([]);
   expect([child.exitCode, child.signalCode]).toEqual([null, null]);

@@ -13,6 +13,8 @@ import { encodeHeader, FLAG, FRAME } from '../../../src/wire/yamux/frames.ts';
 import { killProgram, NETWORK, type Program, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
+const CALL_PACE_MS = 20;
+
 const [HUB, APP, SHOP] = [`${NETWORK}.87.1`, `${NETWORK}.87.2`, `${NETWORK}.88.1`];
 const SMALL_HEAP = ['env', 'NODE_OPTIONS=--max-old-space-size=256'];
 
@@ -102,7 +104,7 @@ async function longestRequestMs(server: Program, address: string, work: () => Pr
       const [beganMs, beforeMs] = [performance.now(), workedMs()];
       await (await fetch(`http://${address}:8500/v1/status/leader`)).text();
       longestMs = Math.max(longestMs, Math.min(performance.now() - beganMs, workedMs() - beforeMs));
-      await pause(20);
+      await pause(CALL_PACE_MS);
     }
   })();
   const working = work().finally(() => {

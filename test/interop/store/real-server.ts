@@ -32,6 +32,7 @@ export async function startRealServer(consul: string, more: object): Promise<() 
       throw error;
     },
   );
+  // A margin for further first writes of the leader: Consul does not report the last of them.
   await new Promise((resolve) => setTimeout(resolve, 3000));
   return stop;
 }

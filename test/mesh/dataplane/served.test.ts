@@ -40,6 +40,7 @@ async function call(method: string, request: Message, token = '') {
   const called = unaryCall(client, method, request, token);
   for (;;) {
     await simulation.run(20);
+    // The pace of the poll.
     const answer = await Promise.race([called, setTimeout(1)]);
     if (answer !== undefined) return answer;
   }

@@ -98,6 +98,7 @@ export async function withRealWork<T>(simulation: Simulation, work: Promise<T>):
   work.then(settle, settle);
   while (!isSettled) {
     await simulation.run(20);
+    // The pace of the poll.
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
   return work;

@@ -15,7 +15,7 @@ const MOBIUS = join(ROOT, 'dist/main.js');
 const NETWORK = process.env['INTEROP_NETWORK'] ?? '127.66';
 const GATEWAY_HOST = 100;
 const WAIT_MS = 90_000;
-const PAUSE_MS = 200;
+const POLL_MS = 200;
 
 export type Program = 'consul' | 'mobius';
 
@@ -113,7 +113,7 @@ export async function untilHolds(
     }));
     last = `${answer.status} ${answer.text}`;
     if (answer.status === 200 && holds(JSON.parse(answer.text))) return;
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   const log = datacenter.log.slice(-40).join('\n');
   throw new Error(`${datacenter.name} ${path} is still ${last}\n${log}`);

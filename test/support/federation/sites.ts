@@ -274,6 +274,7 @@ async function withZlib<T>(simulation: Simulation, work: Promise<T>): Promise<T>
     isDone = true;
   };
   work.then(done, done);
+  // Real work ends in real time, which passes between the steps of the simulation.
   while (!isDone) await simulation.run(5).then(() => sleep(1));
   return work;
 }
