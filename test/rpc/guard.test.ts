@@ -1,5 +1,4 @@
 import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { PolicyAuthorizer, type Right } from '../../src/acl/authorizer.ts';
 import { parseRules } from '../../src/acl/parse.ts';
@@ -19,7 +18,7 @@ import { WorkingClock } from '../support/world/working-clock.ts';
 const DIRECTORY = new URL('../../src/rpc/methods/', import.meta.url);
 /** Of all files, so that the methods of a new subject cannot be forgotten. */
 const modules: readonly Readonly<Record<string, AnyMethod>>[] = await Promise.all(
-  readdirSync(DIRECTORY).map((file) => import(fileURLToPath(new URL(file, DIRECTORY)))),
+  readdirSync(DIRECTORY).map((file) => import(`../../src/rpc/methods/${file.slice(0, -3)}.ts`)),
 );
 const METHODS = [...new Set([...RPC_METHODS, ...modules.flatMap(Object.values)])].filter(
   (method): method is AnyMethod => typeof method === 'object' && 'needs' in method,
