@@ -1,11 +1,15 @@
 /** Agents leave out of a list what the token may not read, and do not say so. The commands do. */
 
+import { ACL_DISABLED } from '../acl/errors.ts';
 import { printable } from '../base/text/printable.ts';
+import { UnexpectedStatusError } from '../wire/http/client.ts';
 import type { AgentApi } from './agent-api.ts';
 import { type DatacenterReads, isEmpty } from './all-datacenters.ts';
 import type { Terminal } from './command.ts';
 
 export type Listed = 'node' | 'service' | 'intention' | 'key';
+
+type Place = { readonly dc?: string | undefined };
 
 const AUTHORIZE = '/v1/internal/acl/authorize';
 /** So many datacenters are asked for the rights of the token at once. */
@@ -66,24 +70,32 @@ function warn(api: AgentApi, terminal: Terminal, list: string, hidden: Listed): 
   if (origin !== undefined) terminal.err(`${origin}\n`);
 }
 
+/** For a warning, which must not fail the command: `undefined` also if the agent cannot tell. */
+function unreadable(api: AgentApi, listed: readonly Listed[], prefix: string, place: Place = {}) {
+  // If that datacenter cannot tell, the rights in the agent's own count.
+  return firstUnreadable(api, listed, prefix, place)
+    .catch(() => firstUnreadable(api, listed, prefix, { dc: undefined }))
+    .catch(() => undefined);
+}
+
 /**
- * The first of these kinds of which the token may not read all that begins with `Segment`. An agent
- * that cannot tell, such as one without ACLs, does not fail the command.
+ * The first of these kinds of which the token may not read all that begins with `Segment`. Rejects if
+ * the agent does not answer for each kind, unless it has no ACLs.
  */
-export async function unreadable(
+export async function firstUnreadable(
   api: AgentApi,
   listed: readonly Listed[],
   Segment: string,
-  place: { readonly dc?: string } = {},
+  place: Place = {},
 ): Promise<Listed | undefined> {
   const body = JSON.stringify(listed.map((Resource) => ({ Resource, Segment, Access: 'read' })));
-  const ask = async (query: { readonly dc?: string | undefined }) => {
-    const answer = await api.post(AUTHORIZE, { ...query, stale: undefined }, body);
-    const rights: readonly { readonly Allow: boolean }[] = JSON.parse(answer.toString());
-    return listed.find((_, at) => rights[at]?.Allow === false);
-  };
-  // If that datacenter cannot tell, the rights in the agent's own count.
-  return ask(place)
-    .catch(() => ask({ dc: undefined }))
-    .catch(() => undefined);
+  const answer = await api.post(AUTHORIZE, { ...place, stale: undefined }, body).catch((error) => {
+    if (!(error instanceof UnexpectedStatusError && error.body.includes(ACL_DISABLED))) throw error;
+  });
+  if (answer === undefined) return undefined;
+  const rights: readonly { readonly Allow?: unknown }[] | null = JSON.parse(answer.toString());
+  if (listed.some((_, at) => typeof rights?.[at]?.Allow !== 'boolean')) {
+    throw new Error('the answer of the agent is incomplete');
+  }
+  return listed.find((_, at) => rights?.[at]?.Allow === false);
 }

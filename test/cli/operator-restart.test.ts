@@ -65,15 +65,18 @@ test('a node restarts for an order of an operator, and for nothing else', async 
   expect((await nodes()).map(({ Node }) => Node)).toContain('app');
 });
 
-test('a token that cannot see the checks of a node restarts none', async () => {
+test('a token that is not known to see the checks of a node restarts none', async () => {
   const { simulation, seen, ask } = await datacenter();
   await ask('PUT', 'acl/policy', ROOT, { Name: 'ops', Rules: 'operator = "write"' });
   const made = await ask('PUT', 'acl/token', ROOT, { Policies: [{ Name: 'ops' }] });
   const token: string = JSON.parse(made.text).SecretID;
   expect((await ask('GET', 'health/node/app', token)).text.trim()).toBe('[]');
+  let ofRights: { readonly status: number; readonly text: string } | undefined;
   const front = createServer(async (request, response) => {
     const body = Buffer.concat(await request.toArray()).toString();
-    const { status, text } = await ask(`${request.method}`, `${request.url}`.slice(4), token, body);
+    const { status, text } =
+      (request.url?.includes('/authorize') && ofRights) ||
+      (await ask(`${request.method}`, `${request.url}`.slice(4), token, body));
     response.writeHead(status, { connection: 'close' }).end(text);
   });
   onTestFinished(() => void front.close());
@@ -85,6 +88,17 @@ test('a token that cannot see the checks of a node restarts none', async () => {
     exit: 1,
     stderr: expect.stringContaining('Nothing was changed: the token may not read all nodes'),
   });
+  for (ofRights of [
+    { status: 500, text: 'No cluster leader' },
+    { status: 200, text: '[]' },
+  ]) {
+    expect(await runLine(commands, 'operator restart -yes', environment)).toMatchObject({
+      exit: 1,
+      stderr: expect.stringContaining('the rights of the token could not be checked'),
+    });
+  }
+  ofRights = { status: 401, text: 'ACL support disabled' };
+  expect((await runLine(commands, 'operator restart', environment)).stderr).toContain('Add -yes');
   await simulation.run(5_000);
   expect(seen.ending).toBe('');
 });

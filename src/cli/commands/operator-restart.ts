@@ -2,6 +2,7 @@
 
 import { restartInTurn } from '../../../actors/agent/rolling-restart.ts';
 import { unhealthyServers } from '../../../machines/agent/rolling-restart.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
@@ -15,7 +16,7 @@ import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-a
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
-import { unreadable } from '../hidden-lists.ts';
+import { firstUnreadable } from '../hidden-lists.ts';
 import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
 
 const PATH = '/v1/operator/restart';
@@ -200,7 +201,12 @@ function refuseIfUnsafe(nodes: readonly RestartNode[]): void {
 
 /** Checks that the token may not read are left out of the answer, so a broken node would look healthy. */
 async function refuseIfBlind(api: AgentApi): Promise<void> {
-  const hidden = await unreadable(api, ['node', 'service'], '');
+  const hidden = await firstUnreadable(api, ['node', 'service'], '').catch((cause: unknown) => {
+    throw new CommandError(
+      `Nothing was changed: the rights of the token could not be checked: ${printable(textOf(cause))}. Run the command again.`,
+      { cause },
+    );
+  });
   if (hidden === undefined) return;
   throw new CommandError(
     `Nothing was changed: the token may not read all ${hidden}s, so the command could not tell whether a node is healthy again. ` +
