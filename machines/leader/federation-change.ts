@@ -51,7 +51,7 @@ export const federationChangeMachine = phaseMachine<Phase, ChangeTrait>({
     taking: {
       description: 'This datacenter makes itself the primary, without the former primary.',
       next: [{ to: 'spreading' }],
-      fails: SUPERSEDED,
+      fails: 'its clock is ahead, or another move came first',
     },
     removing: {
       description: 'The datacenter is recorded as removed, and its gateways are forgotten.',

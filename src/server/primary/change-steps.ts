@@ -22,8 +22,9 @@ import { pauseUnless } from '../../world/pause.ts';
 import { isNotYetValid } from '../ca/certificates.ts';
 import { comingRoot } from '../ca/handover.ts';
 import type { PhaseAttempt } from '../phase-attempt.ts';
+import { clockObstacles, clockReadings } from './clock-obstacles.ts';
 import type { PlanDeps } from './promotion-plan.ts';
-import { askStanding, consider } from './standing.ts';
+import { askStanding, consider, ownStanding } from './standing.ts';
 import { listed, survey } from './survey.ts';
 
 /** The time that proxies are given to receive a new root after their servers have it. */
@@ -143,10 +144,28 @@ function isMade({ store }: StepDeps, { move }: Change): boolean {
   return charterIn(store.view()).Moves.some((made) => isSameMove(made, move));
 }
 
-async function taking(deps: StepDeps, { change }: Attempt): Promise<Partial<Change>> {
-  if (change.move !== undefined && !isMade(deps, change))
+async function taking(deps: StepDeps, { change, signal }: Attempt): Promise<Partial<Change>> {
+  if (change.move !== undefined && !isMade(deps, change)) {
+    const refusal = await clockRefusal(deps, signal);
+    if (refusal !== undefined) return failed(`the primary has not moved. ${refusal}`);
     await deps.changeCharter('force', change.move);
+  }
   return isMade(deps, change) ? {} : superseded(deps);
+}
+
+/**
+ * Compares the clocks just before a forced move makes its root. Since the plan, the clock may have
+ * jumped, or a server with another clock may have become the leader.
+ */
+async function clockRefusal(deps: StepDeps, signal: AbortSignal): Promise<string | undefined> {
+  const { role, clock } = deps;
+  if (!deps.mesh || role.isPrimary) return undefined;
+  const beganMs = clock.monotonic();
+  const known = () =>
+    deps.known().filter((name) => name !== role.datacenter && deps.isReachable(name));
+  const { answers } = await survey({ ...deps, known }, { except: role.primaryDatacenter }, signal);
+  const standings = [...answers.values(), ownStanding(deps)].filter(({ Mesh }) => Mesh);
+  return clockObstacles(clockReadings(clock, beganMs, standings), role.datacenter).Refusals[0];
 }
 
 async function removing(deps: StepDeps, { change }: Attempt): Promise<Partial<Change>> {

@@ -73,6 +73,27 @@ test('a move is called off if the clock of its target jumps ahead after the plan
   expect((await move()).Phase).toBe('done');
 });
 
+test('a forced move is called off if the clock of its target jumps ahead after the plan', async () => {
+  const { scene, hub, spoke } = await hubAndSpoke();
+  await scene.add(hub, 'datacenter', 'plant-1');
+  await spoke.until(scene.token, STATUS, (text) => {
+    const { Healthy, Datacenters }: FederationStatus = JSON.parse(text);
+    return Healthy && Datacenters.length === 3;
+  });
+  hub.crash();
+  const move = async (skewMs: number) => {
+    await scene.json(spoke, 'PUT', `${FEDERATION}/promote?name=shop&force`);
+    spoke.host.clockSkewMs = skewMs;
+    await spoke.until(scene.token, `${FEDERATION}/progress?dc=shop`, (text) =>
+      /"done"|"failed"/.test(text),
+    );
+    spoke.host.clockSkewMs = 0;
+    return scene.json<ChangeProgress>(spoke, 'GET', `${FEDERATION}/progress?dc=shop`);
+  };
+  expect((await move(10 * MINUTE_MS)).Error).toMatch(/has not moved.*s ahead of that of plant/);
+  expect((await move(0)).Phase).toBe('done');
+});
+
 test('an intermediate that is dated ahead is a fault, and is replaced when the clock is right', async () => {
   const scene = new MemberScene(1);
   const hub = await scene.found('hub-1', 'hub');
