@@ -77,7 +77,10 @@ each secret. "mobius federation admit" lets it join again.`,
         synopsis: 'Lets a removed datacenter join again',
         examples: ['north'],
       },
-      [PLAN],
+      [
+        PLAN,
+        { ...YES, help: 'For scripts that give it to all these commands; this one never asks.' },
+      ],
       admit,
     ),
   ];

@@ -60,7 +60,7 @@ const COMMON_FLAGS: readonly FlagSpec[] = [
 
 const FIELDS = {
   ID: 'ID of the invitation, which is no secret.',
-  Kind: 'What it invites: datacenter, server or client.',
+  Kind: 'What it invites: datacenter, site, server or client.',
   Name: 'The name that it is for.',
   State: 'open, used, expired or revoked.',
   ExpiresAt: 'When it expires, in RFC 3339.',

@@ -23,7 +23,9 @@ export function invitationEndpoints({ changeMembers }: ChangesMembers): readonly
     serve(method.INVITE_NODE, (request) => {
       const { Kind: kind } = request;
       if (kind === 'server' || kind === 'client') return changeMembers('invite', { kind, request });
-      throw new RpcError(`Kind must be datacenter, server or client, got ${JSON.stringify(kind)}`);
+      throw new RpcError(
+        `Kind must be datacenter, site, server or client, got ${JSON.stringify(kind)}`,
+      );
     }),
     serve(method.INVITATION_LIST, () => changeMembers('list-invitations', {})),
     serve(method.INVITATION_REVOKE, ({ ID }) => changeMembers('revoke-invitation', { id: ID })),
