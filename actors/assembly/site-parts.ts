@@ -2,14 +2,15 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { diagnosisToken } from '../../src/acl/diagnosis.ts';
+import { hubIn } from '../../src/federation/sites/records.ts';
 import { serve } from '../../src/rpc/method.ts';
 import { SITE_REMOVE } from '../../src/rpc/methods/sites.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
-import { exchangeWith } from '../../src/server/secrets/exchange.ts';
+import { tellOfSites } from '../../src/server/secrets/exchange.ts';
 import type { SecretsDeps } from '../../src/server/secrets/keeping.ts';
 import { removeSite } from '../../src/server/sites/membership.ts';
 import { createSitePort, type SitePort } from '../../src/server/sites/port.ts';
-import { linkWarnings } from '../../src/server/sites/status.ts';
+import { linkWarnings, unreportedWarnings } from '../../src/server/sites/status.ts';
 import { handleOf } from '../handles.ts';
 import { changeRequester } from '../server/record-owner.ts';
 import { createSitesActor } from '../sites/sites.ts';
@@ -38,10 +39,7 @@ export function siteParts(
   };
   const removal = serve(SITE_REMOVE, async (request, { signal }) => {
     await secrets.barrier();
-    return removeSite(
-      { ...asking, tell: (hub) => exchangeWith(asking, hub, 'facts', signal) },
-      request,
-    );
+    return removeSite({ ...asking, tell: (hub) => tellOfSites(asking, hub, signal) }, request);
   });
   for (const method of guardedAll(given, [removal])) rpc.server.registry.add(method);
   const { store, raftApply, consensus, clock, random, datacenter } = given;
@@ -64,7 +62,12 @@ export function siteParts(
       post.send('peerings', { type: 'peer-stream.accepted', ...opened });
     },
   });
-  base.warnings.derive('sites', () => linkWarnings(views.siteLinks), 'leader');
+  const warnings = () => {
+    const links = views.siteLinks;
+    const isHub = links.size > 0 && hubIn(store.view()) === null;
+    return [...linkWarnings(links), ...(isHub ? unreportedWarnings(links, clock.now()) : [])];
+  };
+  base.warnings.derive('sites', warnings, 'leader');
   base.metrics.gauges(() =>
     [...views.siteLinks].flatMap(([to, { isOnline, told }]) => [
       { name: 'federation.site.online', labels: { to }, value: Number(isOnline) },

@@ -14,7 +14,10 @@ import {
 import { restoredTables } from '../../src/federation/members/restoring.ts';
 import { writeRecord } from '../../src/federation/replication/identity.ts';
 import { ManagedTokens } from '../../src/federation/secrets/managed-tokens.ts';
-import { writeSharedSecrets } from '../../src/federation/secrets/shared-secrets.ts';
+import {
+  sharedSecretsIn,
+  writeSharedSecrets,
+} from '../../src/federation/secrets/shared-secrets.ts';
 import type { Member } from '../../src/model/cluster/member.ts';
 import { ExpelRequest, Expulsion } from '../../src/model/federation/membership.ts';
 import { allTokens, createManagedToken } from '../../src/server/joining/access-writes.ts';
@@ -167,11 +170,20 @@ describe('limits', () => {
     expect(await fill(4_000, 5_000)).toEqual([full, full]);
   });
 
+  test('the sites outlast a leader that rewrites the secrets without them', async () => {
+    const { raftApply, deps } = await MemberRecord.found();
+    const sites = [['shop', { version: 2, removed: true, hub: 'east', key: 'a' }]] as const;
+    await writeSharedSecrets(raftApply, deps.store.view(), { datacenters: [], sites });
+    const datacenters = [['east', {}]];
+    await writeRecord(raftApply, 'members-secret-rotation', { datacenters });
+    expect(sharedSecretsIn(deps.store.view())).toEqual({ datacenters, sites });
+  });
+
   test('rotations leave no rows behind, and no restore revives their tokens', async () => {
     const { state, raftApply, deps } = await MemberRecord.found();
     const rotate = async (version: number) => {
       const tokens = { version, mark: `a000000${version}`, alone: true };
-      await writeSharedSecrets(raftApply, {
+      await writeSharedSecrets(raftApply, deps.store.view(), {
         management: tokens,
         datacenters: [['west', { tokens }]],
       });

@@ -12,7 +12,7 @@ const SITES = jsonForm('A list with one object for each site.', {
   Hub: 'The datacenter that it dials.',
   State: 'online, offline, or unknown if its hub does not answer.',
   Since: 'Since when the leader of the hub has seen that state, in RFC 3339.',
-  Healthy: 'Whether it is online, and neither it nor its hub reports a problem.',
+  Healthy: 'Whether it is online and has reported, and neither it nor its hub finds a problem.',
   Cause: 'What is wrong with its link.',
   Remedy: 'What to do about that.',
   Servers: 'The number of its servers, as the site reports it; 0 while that is not known.',

@@ -13,6 +13,8 @@ import { digestOf } from '../members/records.ts';
 import { type WriteCommand, writeRecord } from '../replication/identity.ts';
 
 const ROW = 'members-secret-rotation';
+/** A leader of a release without sites rewrites `ROW` without them, but leaves this row alone. */
+const SITES_ROW = 'members-secret-sites';
 
 export const PARTS = ['gossip-key', 'tokens', 'agent-ca', 'mesh-ca'] as const;
 export type Part = (typeof PARTS)[number];
@@ -102,12 +104,35 @@ export type SharedSecrets = z.infer<typeof SharedSecrets>;
 
 export const NO_SHARED_SECRETS: SharedSecrets = { datacenters: [] };
 
+const StoredSites = z.object({ sites: SharedSecrets.shape.sites });
+
+/** The two rows are joined once for each pair of their versions, since every call to a site reads them. */
+const JOINED = new WeakMap<object, { readonly others: object; readonly all: SharedSecrets }>();
+
 export function sharedSecretsIn(reader: StoreReader): SharedSecrets {
-  return checkedRecordIn(reader, ROW, SharedSecrets) ?? NO_SHARED_SECRETS;
+  const others = checkedRecordIn(reader, ROW, SharedSecrets) ?? NO_SHARED_SECRETS;
+  const stored = checkedRecordIn(reader, SITES_ROW, StoredSites);
+  if (stored === null) return others;
+  const known = JOINED.get(stored);
+  if (known?.others === others) return known.all;
+  const all = merged({ ...others, sites: stored.sites }, { sites: others.sites });
+  JOINED.set(stored, { others, all });
+  return all;
 }
 
-export function writeSharedSecrets(raftApply: WriteCommand, facts: SharedSecrets): Promise<void> {
-  return writeRecord(raftApply, ROW, facts);
+/** Writes the rows that differ from those of `before`. Either may get ahead of the other. */
+export async function writeSharedSecrets(
+  raftApply: WriteCommand,
+  before: StoreReader,
+  { sites, ...others }: SharedSecrets,
+): Promise<void> {
+  const storedSites = checkedRecordIn(before, SITES_ROW, StoredSites);
+  if (sites !== undefined && JSON.stringify(sites) !== JSON.stringify(storedSites?.sites)) {
+    await writeRecord(raftApply, SITES_ROW, { ...storedSites, sites });
+  }
+  if (JSON.stringify(others) !== JSON.stringify(checkedRecordIn(before, ROW, SharedSecrets))) {
+    await writeRecord(raftApply, ROW, others);
+  }
 }
 
 export function secretsOfDatacenter(
@@ -189,6 +214,11 @@ function later<Fact extends { readonly version: number }>(
 /** Covers only the fields that this release knows, since an exchange does not take any others. */
 export function sharedSecretsDigest(secrets: SharedSecrets): string {
   return digestOf(JSON.stringify(SharedSecrets.parse(secrets)));
+}
+
+/** The digest that a leader of a release without sites has when it knows all other facts. */
+export function digestWithoutSites(secrets: SharedSecrets): string {
+  return sharedSecretsDigest({ ...secrets, sites: undefined });
 }
 
 export function runningRotation({ rotation }: SharedSecrets): Rotation | undefined {

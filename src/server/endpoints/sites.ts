@@ -10,7 +10,7 @@ import { SITE_CALL, SITE_LIST, SITE_LIST_OWN, SITE_LOOKUP } from '../../rpc/meth
 import type { BackupDeps } from '../backups/stores.ts';
 import { callSite } from '../sites/calls.ts';
 import { refuseForeignKey } from '../sites/recovery-keys.ts';
-import { lookUp, siteStatus } from '../sites/status.ts';
+import { linkStatus, lookUp, siteStatus } from '../sites/status.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 
 export interface SiteEndpointDeps extends ReadDeps, Needs<'rpc'> {
@@ -36,7 +36,7 @@ export function siteEndpoints(deps: SiteEndpointDeps): readonly ServedMethod[] {
     serve(SITE_LIST, async ({ Token }, { signal }) => {
       const [view, links] = [store.view(), siteLinks()];
       const ownHub = hubIn(view)?.name;
-      if (ownHub !== undefined) return [siteStatus(datacenter, ownHub, links.get(ownHub))];
+      if (ownHub !== undefined) return [linkStatus(datacenter, ownHub, links.get(ownHub))];
       const sites = sitesIn(view);
       const others = new Set(sites.map(({ hub }) => hub).filter((hub) => hub !== datacenter));
       const ask = async (Datacenter: string) => {

@@ -48,6 +48,7 @@ export async function takePresent(
     // leader would mistake newer secrets for replaced ones.
     await writeSharedSecrets(
       raftApply,
+      store.view(),
       merged(
         sharedSecretsIn(store.view()),
         checkedJson(SharedSecrets, json, 'the facts of another server'),

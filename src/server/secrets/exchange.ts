@@ -11,6 +11,7 @@ import { charterIn } from '../../federation/charter/charter.ts';
 import { anyServerEntry } from '../../federation/join-addresses.ts';
 import { tokenDescription } from '../../federation/joining/access.ts';
 import {
+  digestWithoutSites,
   SharedSecrets,
   sharedSecretsDigest,
   sharedSecretsIn,
@@ -46,8 +47,10 @@ export async function answerExchange(
   const facts = sharedSecretsIn(view);
   const Digest = sharedSecretsDigest(facts);
   const tokens = writesGlobally(deps) ? publishedTokens(view) : undefined;
+  // A caller of a release without sites would never reach `Digest`, and its rotation would wait for that.
+  const lacksOnlySites = request.Digest === digestWithoutSites(facts);
   return {
-    Digest,
+    Digest: lacksOnlySites ? request.Digest : Digest,
     Facts: Digest === request.Digest ? '' : JSON.stringify(facts),
     ReplicationToken: tokens?.present(tokenDescription(From, 'replication'))?.SecretID ?? '',
     Readiness: request.Survey ? readinessOf(deps) : null,
@@ -79,6 +82,13 @@ export async function exchangeWith(
   };
   const reply = await ask('');
   return reply.Digest === sharedSecretsDigest(known()) ? reply : ask(JSON.stringify(known()));
+}
+
+/** Gives the sites to the leader of `datacenter`, and rejects unless that has stored them. */
+export async function tellOfSites(deps: SecretsCaller, datacenter: string, signal: AbortSignal) {
+  const { Digest } = await exchangeWith(deps, datacenter, 'facts', signal);
+  if (Digest !== digestWithoutSites(sharedSecretsIn(deps.store.view()))) return;
+  throw new Error(`the leader of ${datacenter} runs a release that knows no sites`);
 }
 
 async function take(deps: SecretsCaller, json: string): Promise<void> {

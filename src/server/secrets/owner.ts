@@ -25,9 +25,11 @@ import { addsTo, isRingChanged, ownName, ownRing, type SecretsDeps } from './kee
 
 export function secretsChanges(deps: SecretsDeps): SecretsChanges {
   const write = async (offer: (known: SharedSecrets) => Partial<SharedSecrets>): Promise<void> => {
-    const known = sharedSecretsIn(deps.store.view());
+    const view = deps.store.view();
+    const known = sharedSecretsIn(view);
     const offered = offer(known);
-    if (addsTo(known, offered)) await writeSharedSecrets(deps.raftApply, merged(known, offered));
+    if (!addsTo(known, offered)) return;
+    await writeSharedSecrets(deps.raftApply, view, merged(known, offered));
   };
   return {
     merge: (offered) => write(() => offered),

@@ -8,6 +8,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { trustedAuthorities } from '../../federation/joining/access.ts';
 import {
+  digestWithoutSites,
   secretsOfDatacenter,
   sharedSecretsDigest,
   sharedSecretsIn,
@@ -53,9 +54,11 @@ export async function survey(
   ]);
   const others = [...names].filter((name) => name !== datacenter && !Removed.includes(name));
   const asked = await Promise.all(others.map((name) => ask(deps, name, signal)));
-  const digest = sharedSecretsDigest(sharedSecretsIn(store.view()));
-  const standings = asked.map(([standing, theirs]): Standing => {
-    if (standing.kind !== 'answers' || theirs === digest) return standing;
+  const facts = sharedSecretsIn(store.view());
+  // The sites are no step of a rotation, and an earlier release does not keep them.
+  const current = [sharedSecretsDigest(facts), digestWithoutSites(facts)];
+  const standings = asked.map(([standing, theirs = '']): Standing => {
+    if (standing.kind !== 'answers' || current.includes(theirs)) return standing;
     const Waiting = 'it has not heard of the last step yet';
     return { ...standing, readiness: { ...standing.readiness, Waiting } };
   });

@@ -2,6 +2,7 @@
 
 import { mobius } from '../../base/shell/command.ts';
 import { advice, remedyText, sentRemedy } from '../../base/shell/remedy.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { timeText } from '../../federation/links/faults.ts';
 import { hubIn, isLinked, siteNamed } from '../../federation/sites/records.ts';
 import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
@@ -12,7 +13,21 @@ import type { PeerAnswer } from '../../rpc/methods/sites.ts';
 import { peeringByName } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
+/** A site reports when its link opens, and then every 30 seconds. */
+const FIRST_REPORT_MS = 45 * SECOND_MS;
+
+const unreportedText = (name: string): string =>
+  `The site ${name} is online, but has not reported how it is.`;
+
+/** A site as its hub sees it. Until the site has reported, it is not known to be healthy. */
 export function siteStatus(Name: string, Hub: string, end: LinkEnd | undefined): SiteStatus {
+  const status = linkStatus(Name, Hub, end);
+  if (!end?.isOnline || end.told !== null) return status;
+  return { ...status, Healthy: false, Cause: status.Cause || unreportedText(Name) };
+}
+
+/** The link alone, which is all that a site shows of itself. */
+export function linkStatus(Name: string, Hub: string, end: LinkEnd | undefined): SiteStatus {
   const Problems = end?.told?.Problems ?? [];
   return SiteStatus.of({
     ...{ Name, Hub, Problems },
@@ -86,4 +101,17 @@ export function linkWarnings(links: SiteLinksView): readonly Warning[] {
     const remedy = advice`${mobius('status')} on a host of ${name} shows each problem with its remedy.`;
     return [{ kind: 'site.unhealthy', cause, remedy, peer: name }];
   });
+}
+
+/** For a hub: a site that keeps its link open and never reports must not look well. */
+export function unreportedWarnings(links: SiteLinksView, nowMs: number): readonly Warning[] {
+  return [...links]
+    .filter(([, end]) => end.isOnline && end.told === null && nowMs - end.sinceMs > FIRST_REPORT_MS)
+    .map(([name, { sinceMs }]) => ({
+      kind: 'site.unreported',
+      cause: unreportedText(name),
+      remedy: advice`Run ${mobius('status')} on a host of ${name}.`,
+      peer: name,
+      sinceMs,
+    }));
 }

@@ -62,6 +62,17 @@ function openMany(count: number, open: () => ByteStream | Error, sent: Uint8Arra
 }
 
 describe.each(seeds([1]))('seed %i', (seed) => {
+  test('a site that does not report is not called healthy', LONG, async () => {
+    const scene = await SiteScene.of(seed);
+    await stolenLink(scene, await scene.site('shop'), () => {});
+    await scene.simulation.run(SECOND_MS);
+    const Cause = expect.stringContaining('has not reported');
+    expect(await scene.statusOf('shop')).toMatchObject({ State: 'online', Healthy: false, Cause });
+    await scene.simulation.run(50 * SECOND_MS);
+    const { Warnings } = await scene.json(scene.hub, 'GET', '/v1/federation/status');
+    expect(JSON.stringify(Warnings)).toContain('site.unreported');
+  });
+
   test('a site shares its recovery key with nobody', LONG, async () => {
     const scene = await SiteScene.of(seed, { 'backup.enabled': true, 'backup.keeper_max_mb': 64 });
     const { hub, token } = scene;
