@@ -8,6 +8,7 @@ import { advice } from '../../base/shell/remedy.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { NodeService } from '../../model/catalog/catalog.ts';
 import { REACH_META } from '../../model/catalog/own-sidecar.ts';
+import { PEER_PLACE } from '../../model/catalog/traffic.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
@@ -111,6 +112,7 @@ function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | unde
   if (sources.nowMs - pair.lastMs > FAILING_MS) return undefined;
   const { datacenter: site } = sources;
   if (source === '') return ofUnknownCaller(site, pair, since);
+  if (SourceDatacenter.startsWith(PEER_PLACE)) return ofPeerCaller(site, pair, since);
   const troubleshoot = mobius('troubleshoot call', { as: source }, destination);
   return namedProblem(
     {
@@ -124,6 +126,29 @@ function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | unde
       remedy: advice`Run ${troubleshoot} on the host of ${source}: it names the hop that fails.`,
     },
     { Services: [source, destination] },
+  );
+}
+
+/** A service of an untrusted site or a peer may have the name of a local one, and is not that one. */
+function ofPeerCaller(site: string, pair: RefusedPair, since: string): NamedProblem {
+  const { Source, SourceDatacenter, Destination: destination, Reason } = pair;
+  const peer = SourceDatacenter.slice(PEER_PLACE.length);
+  const caller = `${Source}@${peer}`;
+  const troubleshoot = mobius('troubleshoot call');
+  return namedProblem(
+    {
+      kind: 'calls.failing',
+      health: 'warning',
+      site,
+      subject: destination,
+      key: `calls.failing:${caller}:${destination}`,
+      since,
+      cause: sentence(`Calls from ${caller} to ${destination} fail in ${site}: ${Reason}`),
+      remedy: Reason.startsWith('denied')
+        ? advice`If it should call, name ${caller} in -allow of ${mobius('expose')} on a host of ${destination}, or in the intentions of ${destination}.`
+        : advice`Run ${troubleshoot} on the host of ${Source} in ${peer}: it names the hop that fails.`,
+    },
+    { Services: [destination] },
   );
 }
 

@@ -54,6 +54,8 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
   const answering = known.filter(({ now }) => now !== undefined);
   const behind = releaseProblems(new Map(answering.map((one) => [one.status.Name, one.releases])));
   const marked = acceptance(known, [Datacenter, Primary]);
+  // An accepted warning is not shown, so it does not explain what is unknown.
+  const shownBehind = behind.filter((one) => marked(one).AcceptedAt === '');
   const reported = [
     ...causesOf({
       status: federation,
@@ -64,7 +66,7 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
       isAccepted: (one) => marked(one).AcceptedAt !== '',
     }),
     ...behind,
-    ...answering.flatMap((one) => gapsOf(one, behind)),
+    ...answering.flatMap((one) => gapsOf(one, shownBehind)),
   ].map(marked);
   const tried = sources.tried(reported.filter(({ AcceptedAt }) => AcceptedAt === ''));
   const all = [...reported, ...tried.map(marked)];

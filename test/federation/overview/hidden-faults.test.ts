@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { advice } from '../../../src/base/shell/remedy.ts';
 import { causesOf } from '../../../src/federation/overview/causes.ts';
 import { serviceProblem } from '../../../src/federation/overview/checks.ts';
+import { type OverviewSources, overviewOf } from '../../../src/federation/overview/compose.ts';
 import { earlierReport } from '../../../src/federation/overview/earlier.ts';
 import { NO_ONSETS } from '../../../src/federation/overview/onsets.ts';
 import { problemOf } from '../../../src/federation/overview/problems.ts';
@@ -14,8 +15,9 @@ import {
   FederationStatus,
   LinkStatus,
 } from '../../../src/model/federation/federation-status.ts';
-import type { Problem } from '../../../src/model/federation/overview.ts';
+import { type Problem, SiteReport } from '../../../src/model/federation/overview.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
+import { Store } from '../../../src/state/store/store.ts';
 
 describe('a service with an instance in maintenance', () => {
   const critical = (Node: string, ServiceID: string, CheckID: string, ServiceName = 'web') =>
@@ -71,4 +73,32 @@ it('does not take a catalog that ACLs have emptied for a healthy one', async () 
   const place = { datacenter: 'west', isManaged: false };
   const { signal } = new AbortController();
   expect(await earlierReport(rpc as unknown as RpcCaller, place, 'token', signal)).toBeNull();
+});
+
+it('says what an earlier release does not report, once the warning of that release is accepted', () => {
+  const sources = {
+    status: {
+      ...{ datacenter: 'east', primaryDatacenter: 'east', store: new Store() },
+      ...{
+        clock: { now: () => 0 },
+        links: () => new Map(),
+        conflicts: () => [],
+        servers: () => [],
+      },
+    },
+    views: { wan: () => undefined, keptReports: () => new Map() },
+    ...{ last: new Map(), tried: () => [], noticed: () => new Map() },
+  } as unknown as OverviewSources;
+  const kinds = (accepted: readonly string[]) => {
+    const status = DatacenterStatus.of({ Name: 'east', Report: 'current', Leader: 'east-1' });
+    const site = SiteReport.of({
+      Releases: ['0.2.0', '0.1.0'].map((Release) => ({ Release, Nodes: 1, Names: [] })),
+      Accepted: accepted.map((Key) => ({ Key, At: '2027-01-01T00:00:00Z' })),
+    });
+    const reports = { status: { status, index: 1 }, site, isEarlier: false };
+    const { Problems } = overviewOf(sources, new Map([['east', { status: reports, index: 1 }]]));
+    return Problems.map(({ Kind }) => Kind).filter((kind) => /^re(lease|port)\./.test(kind));
+  };
+  expect(kinds([])).toEqual(['release.behind']);
+  expect(kinds(['release.behind:east'])).toEqual(['report.partial']);
 });

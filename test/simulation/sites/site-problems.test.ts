@@ -39,3 +39,26 @@ test.each(seeds([1]))('a hub shows the dead service of a site (seed %i)', LONG, 
     expect(await shown()).toEqual({ problems: [], row: 'passing' }),
   );
 });
+
+test("a site's caller is not taken for a service of the hub", LONG, async () => {
+  const scene = await SiteScene.of(1);
+  const shop = await scene.site('shop');
+  await scene.serve(scene.hub, 5432);
+  await scene.json(scene.hub, 'PUT', '/v1/agent/expose/stock', {
+    Port: 5432,
+    Allow: ['till@shop'],
+  });
+  const reach = { As: 'guest', Service: 'stock', Datacenter: 'hub' };
+  await scene.own(shop, 'PUT', '/v1/agent/reach/15432', reach);
+  await scene.eventually(async () => {
+    await scene.call(shop, 15_432);
+    const { Problems }: Overview = await scene.json(scene.hub, 'GET', '/v1/overview');
+    expect(Problems.filter(({ Kind }) => Kind.startsWith('calls.'))).toMatchObject([
+      {
+        Key: 'calls.failing:guest@shop:stock',
+        Cause: expect.stringContaining('Calls from guest@shop to stock'),
+        Remedy: expect.stringContaining('name guest@shop in -allow'),
+      },
+    ]);
+  });
+});
