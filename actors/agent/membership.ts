@@ -101,7 +101,8 @@ async function enrol(
 
 /**
  * Gossip refuses the node IDs of expelled nodes. While such a node knows a gossip key in use, it
- * could come back under any name and ID, so servers then admit only the names that they know.
+ * could come back under any name and ID, so servers then admit only the names that they know. All
+ * datacenters have the same key, so it does not matter from which one the node was expelled.
  */
 function exclusionOf(
   base: AgentBase,
@@ -114,9 +115,7 @@ function exclusionOf(
   const byIdOnly = { barred: { ids, admitted: null }, awaitsStore: false };
   const raft = base.raft();
   if (reader === undefined || raft?.leader === undefined) return byIdOnly;
-  const isExposed = expulsionsIn(reader).some(
-    (one) => one.Datacenter === plan.datacenter && knowsGossipKey(one, views.lanKeys),
-  );
+  const isExposed = expulsionsIn(reader).some((one) => knowsGossipKey(one, views.lanKeys));
   if (!isExposed) return byIdOnly;
   // After a start the store is that of the last snapshot, and lacks the members that joined since.
   const isCurrent = Boolean(told?.barred.admitted) || raft.appliedIndex > raft.snapshotIndex;

@@ -109,7 +109,7 @@ export const ExpelRequest = struct({
   Node: str,
   /** Only report what would be done. */
   Plan: bool,
-  /** Expel the node even if that also shuts out nodes whose keys are not recorded. */
+  /** Expel the node even if it has the only gateway, or nodes without a recorded key are shut out too. */
   Force: bool,
   ...WriteRequest.fields,
 });

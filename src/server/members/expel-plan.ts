@@ -4,17 +4,19 @@
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
+import { carriesServers, GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
 import { needsSeal } from '../../federation/members/expelling.ts';
 import { exposures } from '../../federation/members/exposure.ts';
 import { limitRefusal } from '../../federation/members/limits.ts';
 import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import { hubIn, sitesIn } from '../../federation/sites/records.ts';
 import { serverOfMember } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import type { ExpelPlan, ExpelRequest, Expulsion } from '../../model/federation/membership.ts';
 import { nodeByName } from '../../state/store/index.ts';
 import { policies } from '../../state/store/read/acl.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
+import { peerings } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { allTokens } from '../joining/access-writes.ts';
 import { storedAuthority } from '../joining/records.ts';
@@ -46,6 +48,7 @@ export async function planExpulsion(
   const remaining = await votersWithout(deps, expulsion.NodeID);
   const shutOut = needsSeal(expulsion) ? unrecorded(deps, view).filter((one) => one !== name) : [];
   const shutOutText = `The keys of ${some(shutOut)} are not recorded, so they would be refused too.`;
+  const cutOff = cutOffText(deps, view, name);
   return {
     expulsion,
     Role: expulsion.Role,
@@ -55,6 +58,9 @@ export async function planExpulsion(
       shutOut.length === 0 || Force
         ? []
         : `${shutOutText} A node of "mobius start" is recorded when it runs this release: upgrade or start them first, or add -force.`,
+      cutOff === undefined || Force || !needsGateway(deps, view)
+        ? []
+        : `${cutOff} If ${name} is stolen and that cannot wait, add -force.`,
     ].flat(),
     Steps: stepsOf(deps, view, expulsion),
     Warnings: [
@@ -62,7 +68,8 @@ export async function planExpulsion(
       ...(remaining === undefined || remaining.voters - remaining.silent.length > 2
         ? []
         : [`${datacenter} can then lose no further server.`]),
-      ...warningsOf(deps, view, expulsion),
+      ...(cutOff === undefined ? [] : [cutOff]),
+      ...consulWarnings(deps, expulsion),
     ],
     Secrets: secretsOf(view, expulsion),
   };
@@ -140,20 +147,33 @@ function stepsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion): re
   ];
 }
 
-function warningsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion): readonly string[] {
-  const { Node, Role } = expulsion;
+/**
+ * Says that the datacenter would have no gateway left, or none that works in place of one that does;
+ * `undefined` if the expulsion of `node` takes neither away.
+ */
+function cutOffText({ datacenter }: MembersDeps, view: StoreReader, node: string) {
+  const all = serviceDumpByKind(view, GATEWAY_KIND).result;
+  const own = all.filter((one) => one.Node?.Node.toLowerCase() === node);
+  const others = all.filter((one) => !own.includes(one));
+  const isOnly = own.length > 0 && others.length === 0;
+  if (!isOnly && (others.some(carriesServers) || !own.some(carriesServers))) return undefined;
+  const first =
+    'another server with -wan-address, or with -dial-out if the datacenter only dials out';
+  return isOnly
+    ? `${node} has the only gateway, so ${datacenter} would be cut off from the other datacenters. First restart ${first}.`
+    : `${node} has the only gateway that works, so ${datacenter} would be cut off from the other datacenters. First start the other gateways again.`;
+}
+
+function needsGateway({ others }: MembersDeps, view: StoreReader): boolean {
+  const hasSiteLinks = sitesIn(view).length > 0 || hubIn(view) !== null;
+  return others().length > 0 || hasSiteLinks || peerings(view).result.length > 0;
+}
+
+function consulWarnings({ foreign }: MembersDeps, { Role }: Expulsion): readonly string[] {
   if (Role !== 'server') return [];
-  const hosts = serviceDumpByKind(view, GATEWAY_KIND).result.map((one) => one.Node?.Node);
-  return [
-    ...(hosts.length > 0 && hosts.every((host) => host === Node)
-      ? [
-          `${Node} has the only gateway, so ${deps.datacenter} is cut off from the other datacenters. Restart another server with -wan-address first.`,
-        ]
-      : []),
-    ...deps
-      .foreign()
-      .map((name) => `${name} has servers of Consul, which know no expulsion and still accept it.`),
-  ];
+  return foreign().map(
+    (name) => `${name} has servers of Consul, which know no expulsion and still accept it.`,
+  );
 }
 
 function secretsOf(view: StoreReader, { Role, Datacenter }: Expulsion): readonly string[] {

@@ -39,7 +39,9 @@ export const MEMBERSHIP_ROUTES = routesOf({
       ...DC,
       name: text('The node that is meant.'),
       plan: flag('Only show the plan.'),
-      force: flag('Also if nodes whose keys are not recorded are shut out.'),
+      force: flag(
+        'Also if it has the only gateway, or nodes whose keys are not recorded are shut out.',
+      ),
     },
     reply: planJson,
     statuses: { [CONFLICT]: 'The plan has `Refusals`.' },
