@@ -14,10 +14,12 @@ import {
   timeOf,
 } from '../../src/server/restoring/finding/found.ts';
 import { keeperIn } from '../../src/server/restoring/finding/sources.ts';
+import { keptState, type LaterState, laterBackup } from '../../src/server/restoring/later.ts';
 import * as marks from '../../src/server/restoring/marks.ts';
 import { deregisterServers, lostServers } from '../../src/server/restoring/servers.ts';
 import { keepRemovals } from '../../src/server/restoring/sites.ts';
 import { forgetUnfinished } from '../../src/server/restoring/succession.ts';
+import { keepExpulsions, type RestoreRisk } from '../../src/server/restoring/unconfirmed.ts';
 import type { World } from '../../src/world/world.ts';
 import { writeClients, writeRaft, writeSidecars } from './restored-directory.ts';
 
@@ -33,6 +35,8 @@ export interface RestoreRequest {
    * not fit the backup.
    */
   readonly orderFor: (draft: Draft) => Promise<federated.RestoreOrder | undefined>;
+  /** Shows the operator what a restore risks if no other datacenter answers. Rejects unless it may go on. */
+  readonly agreeTo: (risk: RestoreRisk) => Promise<void>;
   readonly inspect?: ((event: InspectionEvent) => void) | undefined;
 }
 
@@ -57,7 +61,9 @@ interface Materials {
   sidecars: ReturnType<typeof lostSidecars>;
   standing: federated.Standing;
   present: federated.Present;
-  siteNotes: readonly string[];
+  later: Promise<LaterState | undefined>;
+  risk: RestoreRisk;
+  removalNotes: readonly string[];
   server: federated.RestoredNode;
   before: marks.BeforeMark;
   report: RestoreReport;
@@ -74,6 +80,8 @@ export async function runRestore(world: World, request: RestoreRequest) {
       check: fromPromise(() => steps.check()),
       probeAndAsk: fromPromise(() => steps.probeAndAsk()),
       probe: fromPromise(() => steps.probe()),
+      recall: fromPromise(() => steps.recall()),
+      warn: fromPromise(() => request.agreeTo(steps.made('risk'))),
       mark: fromPromise(() => steps.mark()),
       join: fromPromise(() => steps.join()),
       ask: fromPromise(() => steps.ask()),
@@ -160,6 +168,17 @@ class RestoreSteps {
     return federated.refuseIfAlive(this.#world, this.made('draft'), place, this.#made.standing);
   }
 
+  async recall(): Promise<void> {
+    const later = [await this.#later(), await keptState(this.#files)].flatMap((one) => one ?? []);
+    const { notes, risk } = await keepExpulsions(
+      this.made('draft'),
+      this.made('found').name,
+      later,
+    );
+    this.#made.risk = risk;
+    this.#made.removalNotes = [...notes, ...(await this.#keepRemovals())];
+  }
+
   async mark(): Promise<void> {
     this.#made.before = await marks.markBegun(this.#world.disk, this.#request);
   }
@@ -179,12 +198,8 @@ class RestoreSteps {
   }
 
   async update(): Promise<void> {
-    const present = this.made('present');
-    await federated.updateState(this.#successor(), present);
-    this.#made.siteNotes = await keepRemovals(this.made('draft'), {
-      ...{ found: this.made('found'), order: this.made('order'), answers: present.answers },
-      load: (later) => this.#draftOf(later),
-    });
+    await federated.updateState(this.#successor(), this.made('present'));
+    this.#made.removalNotes ??= await this.#keepRemovals();
   }
 
   async replaceServers(): Promise<void> {
@@ -202,9 +217,24 @@ class RestoreSteps {
     await writeClients(this.#world.disk, this.#request.folder, clients);
     const host = { ...this.#request, place: order?.place };
     const ofSidecars = await writeSidecars(this.#world, draft, this.made('sidecars'), host);
-    const notes = [...ofSidecars, ...(this.#made.siteNotes ?? [])];
+    const notes = [...ofSidecars, ...(this.#made.removalNotes ?? [])];
     const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     this.#made.report = { datacenter, found, atMs: timeOf(found, draft.madeAtMs), notes };
+  }
+
+  #keepRemovals(): Promise<readonly string[]> {
+    const [found, order, { answers }] = [
+      this.made('found'),
+      this.made('order'),
+      this.made('present'),
+    ];
+    return keepRemovals(this.made('draft'), { found, order, answers, later: () => this.#later() });
+  }
+
+  #later(): Promise<LaterState | undefined> {
+    const load = (later: FoundBackup) => this.#draftOf(later);
+    this.#made.later ??= laterBackup(this.made('draft'), this.made('found'), load);
+    return this.#made.later;
   }
 
   #draftOf(found: FoundBackup): Promise<Draft> {

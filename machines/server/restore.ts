@@ -43,6 +43,8 @@ const s = setup({
     check: step<CheckedRestore>(),
     probeAndAsk: step<readonly string[]>(),
     probe: step(),
+    recall: step(),
+    warn: step(),
     mark: step(),
     join: step(),
     ask: step<readonly string[]>(),
@@ -63,6 +65,7 @@ const s = setup({
   },
   guards: {
     needsRestore: ({ event }) => outputOf<boolean>(event),
+    isUnanswered: ({ event }) => outputOf<readonly string[]>(event).length === 0,
     isInvited: ({ context }) => context.kind === 'invitation',
     hasOwnKey: ({ context }) => context.kind === 'key in the backup',
   },
@@ -112,9 +115,21 @@ export const restoreMachine = s.createMachine({
         'Refuses if a lost server still answers, and asks the other datacenters what has changed.',
       invoke: {
         src: 'probeAndAsk',
-        onDone: { target: 'marking', actions: 'noteAnswers' },
+        onDone: [
+          { guard: 'isUnanswered', target: 'recalling' },
+          { target: 'marking', actions: 'noteAnswers' },
+        ],
         onError: fails,
       },
+    },
+    recalling: {
+      description:
+        'No other datacenter has answered, so later backups and files show whom to keep out.',
+      invoke: { src: 'recall', onDone: 'warning', onError: fails },
+    },
+    warning: {
+      description: 'The operator learns which expulsions and rotations the restore may undo.',
+      invoke: { src: 'warn', onDone: 'marking', onError: fails },
     },
     probing: {
       description: 'Refuses if a lost server still answers, before the invitation is used up.',

@@ -154,7 +154,8 @@ async function report(
   try {
     const found = await find();
     // The secrets of the backup touch no disk, and nothing here can reach the network.
-    const sealed = { clock: world.clock, random: world.random, disk: createMemoryDisk() };
+    const { clock, random, memory } = world;
+    const sealed = { clock, random, ...(memory && { memory }), disk: createMemoryDisk() };
     const draft = await loadBackup(found, (snapshot) => openDraft(sealed, snapshot, '/verify'));
     refuseIfRenamed(found, draft.meta.Index);
     const atMs = timeOf(found, draft.madeAtMs);

@@ -64,7 +64,11 @@ export const START_FLAGS: readonly FlagSpec[] = [
     fallback: DEFAULT_KEY_FILE,
   },
   ...TRUST_FLAGS,
-  { name: 'force', kind: 'bool', help: 'With -restore: go on if no other datacenter answers.' },
+  {
+    name: 'force',
+    kind: 'bool',
+    help: 'With -restore: go on if no other datacenter answers, although that may undo later expulsions and rotations.',
+  },
   {
     name: 'removed-sites',
     kind: 'list',

@@ -17,12 +17,14 @@ import { datacenterIn, type RestoreOrder } from '../../server/restoring/datacent
 import type { Draft } from '../../server/restoring/draft.ts';
 import { restoreMarks } from '../../server/restoring/marks.ts';
 import { RestoreRefusal } from '../../server/restoring/refusal.ts';
+import type { RestoreRisk } from '../../server/restoring/unconfirmed.ts';
 import { silentLog } from '../../world/log/log.ts';
 import type { Disk } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { originText, timeAndAge } from '../backup-origin.ts';
 import { backupAt } from '../backup-source.ts';
 import { CommandError } from '../command.ts';
+import { agrees } from '../federation-change/session.ts';
 import { inspectAddress } from '../inspect-flags.ts';
 import { FEDERATION_FLAGS } from './flags.ts';
 import { placeGateway } from './gateway-place.ts';
@@ -112,6 +114,7 @@ async function restore(
       refuseUnlessPlain(draft, flags);
       return undefined;
     },
+    agreeTo: (risk) => agreeTo(risk, order, say),
     inspect: inspector?.inspect,
   });
   if (report === undefined) return say(`${folder} was restored before, and goes on with its data`);
@@ -120,6 +123,23 @@ async function restore(
   say(`Restored ${datacenter} from ${found.name}${time}`);
   say(`The backup is ${originText(found, flags)}`);
   for (const note of [...found.notes, ...notes]) say(note);
+}
+
+/**
+ * A script cannot be asked. It goes on, as it has in earlier releases, unless the restore is known to
+ * undo something.
+ */
+async function agreeTo(
+  { text, isCertain }: RestoreRisk,
+  { flags, terminal }: StartOrder,
+  say: (text: string) => void,
+): Promise<void> {
+  if (flags.bool('force') || (terminal.ask === undefined && !isCertain)) return say(text);
+  if (terminal.ask === undefined) {
+    throw new RestoreRefusal(`${printable(text)}. Take a newer backup, or add -force to agree`);
+  }
+  terminal.err(`${printable(text)}.\n`);
+  if (!(await agrees(terminal, 'Restore it?'))) throw new CommandError('Nothing was changed.');
 }
 
 async function federationOrder(

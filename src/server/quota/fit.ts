@@ -35,7 +35,11 @@ const RESTORE_SHARE = 0.9;
  * before V8 or the kernel would end the process without naming the cause. The estimate of the size
  * only says when to look: the verdict is that of the real memory.
  */
-export function fitCheck(memory: ProcessMemory, clock: Clock): (size: StoreSize) => void {
+export function fitCheck(
+  memory: ProcessMemory,
+  clock: Clock,
+  loaded: 'own data' | 'a backup' = 'own data',
+): (size: StoreSize) => void {
   const room = roomOf(memory.limits);
   const startedMs = clock.monotonic();
   let lookedAt = 0;
@@ -49,10 +53,15 @@ export function fitCheck(memory: ProcessMemory, clock: Clock): (size: StoreSize)
     if (!memory.isNearlyExhausted()) return;
     const { heapBytes, totalBytes } = memory.limits;
     const isHeap = size.heapBytes / room.heapBytes > size.totalBytes / room.totalBytes;
+    const heapOption = `NODE_OPTIONS=--max-old-space-size=${Math.ceil((4 * heapBytes) / 2 ** 20)}`;
     const remedy = isHeap
-      ? `Start it with a larger heap, such as NODE_OPTIONS=--max-old-space-size=${Math.ceil((4 * heapBytes) / 2 ** 20)}, on a host or in a container that has this memory.`
+      ? `Start it with a larger heap, such as ${heapOption}, on a host or in a container that has this memory.`
       : `Give its host or container more memory, such as ${bytesText(4 * totalBytes)}, and start it again.`;
     const limit = isHeap ? `heap of ${bytesText(heapBytes)}` : `${bytesText(totalBytes)} of memory`;
+    if (loaded === 'a backup') {
+      const more = isHeap ? `a larger heap, such as ${heapOption}` : 'more memory';
+      throw new Error(`its data do not fit into the ${limit} of this process, which needs ${more}`);
+    }
     throw new FatalError(
       `The data of this datacenter do not fit into this server's ${limit}. ${remedy} Its files are not damaged, and no data are lost. To return to less memory, delete data while it runs, and then run \`snapshot save -stale\` at it.`,
     );

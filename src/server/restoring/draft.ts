@@ -13,6 +13,7 @@ import { createRaftApply, type RaftApply } from '../../state/fsm/raft-apply.ts';
 import type { Store } from '../../state/store/store.ts';
 import { silentLog } from '../../world/log/log.ts';
 import type { Clock, Random, World } from '../../world/world.ts';
+import { fitCheck } from '../quota/fit.ts';
 
 /**
  * An upper bound of how many writes a second the lost servers may have made after the backup. The
@@ -37,16 +38,18 @@ export interface Draft {
 
 /**
  * Loads a snapshot archive into a store in memory that the restore can edit. The temporary
- * `directory` holds the data until the archive is verified. Rejects if the archive is damaged.
+ * `directory` holds the data until the archive is verified. Rejects if the archive is damaged,
+ * or its data do not fit into the memory.
  */
 export async function openDraft(
-  { disk, clock, random }: Pick<World, 'disk' | 'clock' | 'random'>,
+  { disk, clock, random, memory }: Pick<World, 'disk' | 'clock' | 'random' | 'memory'>,
   archive: AsyncIterable<Uint8Array>,
   directory: string,
 ): Promise<Draft> {
+  const requireFit = memory && fitCheck(await memory(), clock, 'a backup');
   await disk.remove(directory);
   const state = await createSnapshotSpool({ disk, directory }).create();
-  const fsm = new Fsm({ log: silentLog });
+  const fsm = new Fsm({ log: silentLog, requireFit });
   try {
     const meta = await readArchive(archive, (piece) => state.append(piece));
     checkRestorable(meta, state.size);

@@ -128,7 +128,7 @@ function noAnswer({ lost, spokes }: Inquiry, failures: string): RestoreRefusal {
   const forSpokes = `If -wan-address is new, do so while ${tell} waits in a datacenter that only dials out. `;
   return new RestoreRefusal(
     `no other datacenter answers (${failures}), so ${lost} may be alive, and the backup may lack ` +
-      `members. Run this again when one does. ${spokes.names.length > 0 ? forSpokes : ''}` +
+      `members, expulsions and rotations. Run this again when one does. ${spokes.names.length > 0 ? forSpokes : ''}` +
       'If all are lost too, add -force',
   );
 }

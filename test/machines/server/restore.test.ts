@@ -12,8 +12,10 @@ const ORDERS: Readonly<Record<RestoreKind, readonly string[]>> = {
   'key in the backup': [...CHECKS, 'probingAndAsking', 'marking', ...FEDERATED, ...LAST],
   invitation: [...CHECKS, 'probing', 'marking', 'joining', 'asking', ...FEDERATED, ...LAST],
 };
+/** These come before `marking` if no other datacenter has answered. */
+const UNANSWERED = ['recalling', 'warning'];
 const ENDINGS = ['unmarking', 'failed', 'restoredBefore'];
-const PHASES = [...new Set(Object.values(ORDERS).flat()), 'unmarking'];
+const PHASES = [...new Set(Object.values(ORDERS).flat()), ...UNANSWERED, 'unmarking'];
 
 const done = (phase: string, output?: unknown) => ({
   type: `xstate.done.actor.0.restore.${phase}`,
@@ -23,14 +25,17 @@ const error = new Error('refused');
 const EVENTS = [
   ...[true, false].map((isNeeded) => done('checkingDirectory', isNeeded)),
   ...Object.keys(ORDERS).map((kind) => done('checkingBackup', { kind, datacenter: 'east' })),
-  ...PHASES.filter((phase) => !phase.startsWith('checking')).map((phase) => done(phase)),
+  ...[[], ['west']].map((answered) => done('probingAndAsking', answered)),
+  ...PHASES.filter((phase) => !/^(checking|probingAndAsking)/.test(phase)).map((phase) =>
+    done(phase),
+  ),
   ...PHASES.map((phase) => ({ type: `xstate.error.actor.0.restore.${phase}`, error })),
 ];
 
 it('begins a phase only when all before it have succeeded, and writes only after the checks', () => {
   modelTest(restoreMachine, {
     events: (snapshot) => possibleIn(snapshot, EVENTS),
-    key: ({ kind }) => kind,
+    key: ({ kind, answered }) => `${kind} ${answered}`,
     invariant: ({ before, snapshot, path, event }) => {
       if (snapshot.value === before.value) return;
       const phase = String(snapshot.value);
@@ -44,7 +49,11 @@ it('begins a phase only when all before it have succeeded, and writes only after
       // A directory in which raft's files are half written must keep its mark.
       if (phase === 'unmarking') expect(LAST).not.toContain(before.value);
       if (ENDINGS.includes(phase)) return;
-      const order = ORDERS[snapshot.context.kind as RestoreKind];
+      const { kind, answered } = snapshot.context;
+      const isUnanswered = kind === 'key in the backup' && !answered?.length;
+      const order = ORDERS[kind as RestoreKind].flatMap((one) =>
+        one === 'marking' && isUnanswered ? [...UNANSWERED, one] : one,
+      );
       expect(order).toContain(phase);
       expect(events).toEqual(order.slice(0, order.indexOf(phase)).map((one) => done(one).type));
     },

@@ -64,7 +64,11 @@ export async function setUp(scene: Scene, node: Node, flags: readonly string[]) 
   let [stdout, stderr, last] = ['', '', flags];
   scene.newcomer = node;
   await scene.until(`The start of ${node.name}`, async () => {
-    const filled = withNamedBackup(node.datacenter, flags, stderr) ?? last;
+    const filled = withRemovedSites(
+      scene,
+      withNamedBackup(node.datacenter, last, stderr) ?? last,
+      stderr,
+    );
     last = filled;
     const line = ['start', ...filled] as const;
     scene.commandBegins();
@@ -85,6 +89,18 @@ function withNamedBackup({ newestBackup }: Datacenter, flags: readonly string[],
   const source = new RegExp(`\\S+/${newestBackup}\\.snap(\\.age)?`).exec(refusal)?.[0];
   if (source === undefined) return undefined;
   return flags.map((flag) => (flag.startsWith('-restore=') ? `-restore=${source}` : flag));
+}
+
+/** A restore that no datacenter answers lists its sites. The operator names those that were removed. */
+function withRemovedSites({ datacenters }: Scene, flags: readonly string[], refusal: string) {
+  const listed = /would admit these untrusted sites.*: (.+)\. Add -removed-sites/.exec(
+    refusal,
+  )?.[1];
+  if (listed === undefined) return flags;
+  const removed = listed
+    .split(', ')
+    .filter((site) => !datacenters.some(({ name }) => name === site));
+  return [...flags, `-removed-sites=${removed.join() || 'none'}`];
 }
 
 function messagesIn(output: string): string {

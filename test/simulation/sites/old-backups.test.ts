@@ -76,10 +76,13 @@ test('a later backup beside the restored one keeps its removals', {
     'These untrusted sites stay removed, as -removed-sites says: kiosk, plant',
     expect.stringContaining(`that: shop. If one was removed after ${old.name}`),
   ]);
-  expect((await restored('hub-8', [old, later], {}, undefined, '/copies')).notes).toEqual([
+  // An old copy of a whole directory looks like a current one, whichever of its backups is taken.
+  await expect(restored('hub-10', [first, old], {}, undefined, '/copies')).rejects.toThrow(doubt);
+  await expect(restored('hub-11', [old, later])).rejects.toThrow(/made: shop\. Add -removed-sites/);
+  expect((await restored('hub-8', [old, later], {}, ['none'], '/copies')).notes).toEqual([
     expect.stringContaining(`that: kiosk, shop. If one was removed after ${later.name}`),
   ]);
-  const { next, notes } = await restored('hub-9', [old, later, damaged, renamed]);
+  const { next, notes } = await restored('hub-9', [old, later, damaged, renamed], {}, ['none']);
   expect(notes).toEqual([
     `These untrusted sites stay removed, as they are in ${later.name}: kiosk, plant`,
     expect.stringContaining(`that: shop. If one was removed after ${later.name}`),
