@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { type File, startTests, type Task, type VitestRunner } from '@vitest/runner';
 import { getNames, getTasks, getTests } from '@vitest/runner/utils';
-import { refuseNetwork } from './confinement.ts';
+import { confineNetwork } from './confinement.ts';
 import {
   type Answer,
   type MeasuredTest,
@@ -37,7 +37,7 @@ const config = {
 Object.assign(globalThis, {
   __vitest_worker__: { config, providedContext: {}, metaEnv: process.env },
 });
-refuseNetwork();
+confineNetwork();
 // Such an error may be left over from an earlier mutant, so it proves nothing about this one.
 process.on('uncaughtException', () => {});
 process.on('disconnect', () => process.exit());
