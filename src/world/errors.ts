@@ -104,6 +104,10 @@ export class TlsError extends Error {
   }
 }
 
+export function handshakeTimeout(timeoutMs: number): TlsError {
+  return new TlsError('timeout', `tls: handshake: i/o timeout after ${timeoutMs} ms`);
+}
+
 /** The connection below a TLS session has ended, although the peer has not ended the session. */
 export function truncationError(): TlsError {
   return new TlsError('closed', 'tls: unexpected EOF: the connection ended without close_notify');

@@ -62,14 +62,10 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     checked[use] ??= directProblem(use);
     return checked[use];
   };
-  const lending = async (handshake: () => Promise<ByteStream>): Promise<ByteStream> => {
-    const [secure, slowBecause] = await Promise.all([handshake(), whyPlain('join-tls')]);
-    if (slowBecause === undefined) secure.lendChunks?.();
-    return secure;
-  };
-  const copying = async (handshake: () => Promise<ByteStream>): Promise<ByteStream> => {
-    const [secure, slowBecause] = await Promise.all([handshake(), whyPlain('join-tls')]);
-    if (slowBecause === undefined && secure instanceof NodeStream) secure.gatherReads('copied');
+  /** Changes how the session reads, unless this Node lacks the internals that it takes. */
+  const tuned = async (handshake: Promise<ByteStream>, tune: (secure: ByteStream) => void) => {
+    const [secure, slowBecause] = await Promise.all([handshake, whyPlain('join-tls')]);
+    if (slowBecause === undefined) tune(secure);
     return secure;
   };
   return {
@@ -93,20 +89,28 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
       (await import('./unix-datagrams.ts')).sendUnixDatagrams(...given),
     bindUdp,
     tlsClient: (stream, options) => {
-      const handshake = () => tlsClient(contexts, stream, options);
-      if (options.lends) return lending(handshake);
-      return options.smallChunks && WASTES_BLOCKS ? copying(handshake) : handshake();
+      const handshake = tlsClient(contexts, stream, options);
+      if (options.lends) return tuned(handshake, lendChunks);
+      return options.smallChunks && WASTES_BLOCKS ? tuned(handshake, copyChunks) : handshake;
     },
-    tlsServer: (stream, options) =>
-      options.lends
-        ? lending(() => tlsServer(contexts, stream, options))
-        : tlsServer(contexts, stream, options),
+    tlsServer: (stream, options) => {
+      const handshake = tlsServer(contexts, stream, options);
+      return options.lends ? tuned(handshake, lendChunks) : handshake;
+    },
     http2Client,
     http2Server,
     askUdp,
     resolve: (host) => resolveHost(host),
     interfaces,
   };
+}
+
+function lendChunks(secure: ByteStream): void {
+  secure.lendChunks?.();
+}
+
+function copyChunks(secure: ByteStream): void {
+  if (secure instanceof NodeStream) secure.gatherReads('copied');
 }
 
 /** What a stream is made of: a socket of Node, or only its handle. */

@@ -12,7 +12,14 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { textOf } from '../../base/errors/text.ts';
-import { codeOf, endpointText, systemErrorFrom, TlsError, type TlsFailure } from '../errors.ts';
+import {
+  codeOf,
+  endpointText,
+  handshakeTimeout,
+  systemErrorFrom,
+  TlsError,
+  type TlsFailure,
+} from '../errors.ts';
 import { trustAnchors } from '../trust-anchors.ts';
 import type {
   ByteStream,
@@ -217,7 +224,7 @@ function accept(server: Server, socket: Socket, timeoutMs: number): Promise<TLSS
       if (outcome instanceof TlsError) socket.destroy();
       resolve(outcome);
     };
-    const timer = setTimeout(() => settle(timeoutError(timeoutMs)), timeoutMs);
+    const timer = setTimeout(() => settle(handshakeTimeout(timeoutMs)), timeoutMs);
     server.once('secureConnection', settle);
     server.once('tlsClientError', (error: Error, secure: TLSSocket) =>
       settle(clientRefusal(secure) ?? readTlsError(error, 'handshake')),
@@ -244,15 +251,11 @@ function handshake(socket: TLSSocket, success: string, timeoutMs: number): Promi
     const succeeded = (): void => settle(resolve);
     const failed = (error: Error): void => refuse(readTlsError(error, 'handshake'));
     const closed = (): void => refuse(new TlsError('closed', 'tls: handshake: EOF'));
-    const timer = setTimeout(() => refuse(timeoutError(timeoutMs)), timeoutMs);
+    const timer = setTimeout(() => refuse(handshakeTimeout(timeoutMs)), timeoutMs);
     socket.once(success, succeeded);
     socket.once('error', failed);
     socket.once('close', closed);
   });
-}
-
-function timeoutError(timeoutMs: number): TlsError {
-  return new TlsError('timeout', `tls: handshake: i/o timeout after ${timeoutMs} ms`);
 }
 
 /** Why the client rejects the server's certificate; undefined if it accepts it. */

@@ -1,7 +1,7 @@
 /** One forwarding worker, as its parent sees it. `worker-program.ts` runs in it. */
 
 import { type ChildProcess, type SendHandle, spawn } from 'node:child_process';
-import { TlsError } from '../../errors.ts';
+import { handshakeTimeout } from '../../errors.ts';
 import type { Joined, JoinListener } from '../../join-types.ts';
 import type { Lane, LaneListener, Worker } from '../../worker-types.ts';
 import type { ByteStream, TlsClientOptions, TlsServerOptions } from '../../world.ts';
@@ -152,9 +152,7 @@ export class ForwardingWorker implements Worker, StreamHome {
     this.send({ stream: stream.id, ...handshake });
     // The worker has the same limit, but may be frozen.
     const limitMs = handshake.options.handshakeTimeoutMs;
-    const late = () =>
-      stream.reset(new TlsError('timeout', `tls: handshake: i/o timeout after ${limitMs} ms`));
-    const timer = setTimeout(late, limitMs + TICK_MS);
+    const timer = setTimeout(() => stream.reset(handshakeTimeout(limitMs)), limitMs + TICK_MS);
     return stream.untilSecured().finally(() => clearTimeout(timer));
   }
 
