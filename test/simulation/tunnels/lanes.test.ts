@@ -54,6 +54,17 @@ test.each(['hub-1', 'shop-1'] as const)(
   },
 );
 
+test('lanes take new connections for as long as the overload lasts', LIMIT, async () => {
+  const { lab } = await overloaded(1, 'hub-1');
+  for (let minute = 0; minute < 6; minute++) {
+    await lab.simulation.run(MINUTE_MS);
+    lab.overload('hub-1', 3);
+  }
+  const before = streamsInTunnel(lab);
+  for (let count = 0; count < 3; count++) await echoing(lab, 'shop-1', 'hub');
+  expect([connectionsOfShop(lab), streamsInTunnel(lab)]).toEqual([3, before + 1]);
+});
+
 test.each(seeds([1, 2]))(
   'seed %i: no byte in a lane is lost across outages',
   LIMIT,
