@@ -75,7 +75,11 @@ export class RealHost implements Host {
     this.home = join(around.folder, 'home');
     this.#around = around;
     this.#namespaces = new Namespaces(around.residentProgram, around.fail);
-    const disk = new Disk(this.#namespaces, { ...around, home: this.home, image: this.#beside('disk') });
+    const disk = new Disk(this.#namespaces, {
+      ...around,
+      home: this.home,
+      image: this.#beside('disk'),
+    });
     this.#disk = disk;
     this.#change(() => this.#boot());
     const use = async <T>(step: () => T): Promise<T> => {
@@ -241,7 +245,8 @@ export class RealHost implements Host {
     this.#change(() => {
       if (!this.#runs.has(run)) return;
       this.#note(`$ mobius ${words.join(' ')}`);
-      const [first = '', ...args] = [...this.#disk.enter, process.execPath, program, ...words];
+      const mobius = [process.execPath, this.#installed(program)];
+      const [first = '', ...args] = [...this.#disk.enter, ...mobius, ...words];
       const env = { PATH: process.env['PATH'], ...variables };
       const child = spawn(first, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
       run.child = child;
@@ -256,6 +261,14 @@ export class RealHost implements Host {
       child.on('close', (code, signal) => end(code ?? exitOf(signal)));
     });
     return run;
+  }
+
+  /** A link named `mobius`, as npm installs one. Remedies call the program as it was called. */
+  #installed(program: string): string {
+    const bin = this.#beside(program === BUNDLE ? 'present' : 'earlier');
+    const isNew = mkdirSync(bin, { recursive: true }) !== undefined;
+    if (isNew) symlinkSync(program, join(bin, 'mobius'));
+    return join(bin, 'mobius');
   }
 
   /** The stack trace follows the first line. */
