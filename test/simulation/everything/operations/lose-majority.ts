@@ -1,4 +1,7 @@
-/** All servers of a datacenter but one are lost. It goes on alone with `peers.json`, as the manual says. */
+/**
+ * All servers of a datacenter but one are lost. It goes on alone with `peers.json`, as the manual
+ * says. One of the lost ones returns after its expulsion, and must stay out.
+ */
 
 import { checkWrites } from '../checks/writes.ts';
 import type { Node } from '../node.ts';
@@ -7,6 +10,7 @@ import { answerOf, ask, insist } from '../operator.ts';
 import { type Scene, serversOf } from '../scene.ts';
 import { expelNode } from './expel.ts';
 import { disconnect } from './expose.ts';
+import { switchOff } from './switch-off.ts';
 
 export const loseMajority: Operation = (scene) => {
   const left = scene.pick(
@@ -21,9 +25,11 @@ export const loseMajority: Operation = (scene) => {
       await disconnect(scene, lost);
       const peers = await peersFileFor(scene, left);
       const fromMs = await untilCaughtUp(scene, left);
-      for (const node of lost) node.retire();
+      // Two that return would be a majority of the former group, and take writes among themselves.
+      const switchOn = switchOff(scene, lost.slice(0, 1));
+      for (const node of lost.slice(1)) node.retire();
       datacenter.nodes = datacenter.nodes.filter((one) => !lost.includes(one));
-      scene.say(`Lost with their disks: ${lost.map((one) => one.name).join(', ')}.`);
+      scene.say(`Lost: ${lost.map((one) => one.name).join(', ')}.`);
       scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
 
       const release = left.hold();
@@ -35,6 +41,7 @@ export const loseMajority: Operation = (scene) => {
       release();
       await checkWrites(scene, datacenter);
       for (const node of lost) await expelNode(scene, node);
+      await switchOn();
     },
   };
 };

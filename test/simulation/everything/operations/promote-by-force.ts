@@ -1,10 +1,11 @@
-/** The primary is lost for good. Another datacenter takes its role, and removes it. */
+/** The primary is lost. Another datacenter takes its role, and removes it. It returns, and must stay out. */
 
 import type { Operation } from '../operation.ts';
 import { insist } from '../operator.ts';
 import { disconnect } from './expose.ts';
 import { recordPrimary } from './promote.ts';
 import { isDispensable, removeDatacenter } from './remove.ts';
+import { switchOff } from './switch-off.ts';
 
 export const promoteByForce: Operation = (scene) => {
   const { primary } = scene;
@@ -15,10 +16,11 @@ export const promoteByForce: Operation = (scene) => {
     text: `has lost ${primary.name}, and makes ${next.name} the primary by force`,
     async run() {
       await disconnect(scene, primary.nodes);
-      for (const node of primary.nodes) node.retire();
+      const switchOn = switchOff(scene, primary.nodes);
       await insist(scene, next, ['federation promote', '-yes', '-force', next.name]);
       recordPrimary(scene, next);
       await removeDatacenter(scene, primary);
+      await switchOn();
     },
   };
 };
