@@ -2,8 +2,8 @@
 
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { insist, setUp } from '../operator.ts';
-import { serversOf } from '../scene.ts';
+import { ask, attempt, nodeAt, setUp } from '../operator.ts';
+import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 import { replace } from './replace.ts';
 
 export const setAddress: Operation = (scene) => {
@@ -22,9 +22,20 @@ export const setAddress: Operation = (scene) => {
       scene.stage.name(old.wanName ?? '', scene.stage.host(`vacant${number}`));
       const start = async () => void (await setUp(scene, node, node.place));
       await replace(scene, [old], node, () => false, start);
-      for (const dialer of dialers) {
-        await insist(scene, dialer, ['federation set-address', hub.name, node.wanAddress ?? '']);
-      }
+      for (const dialer of dialers) await tellAddress(scene, dialer, node);
     },
   };
 };
+
+/** The command refuses while the hub is reached: through another hub, or before the move is noticed. */
+function tellAddress(scene: Scene, dialer: Datacenter, { datacenter: hub, wanAddress = '' }: Node) {
+  return scene.until(`Telling ${dialer.name} the new address of ${hub.name}`, async () => {
+    scene.commandBegins();
+    const line = ['federation set-address', hub.name, wanAddress] as const;
+    const { exit, stderr } = await attempt(scene, dialer, line);
+    if (exit === 0) return undefined;
+    if (!stderr.includes(`reaches ${hub.name} already`)) return stderr;
+    const { status } = await ask(nodeAt(scene, dialer), 'GET', `/v1/catalog/nodes?dc=${hub.name}`);
+    return status === 200 ? undefined : stderr;
+  });
+}
