@@ -52,8 +52,8 @@ export class ProxyListeners {
   }
 
   /**
-   * Calls `lost` when the file of a socket is gone, as after systemd has made a service's directory in
-   * `/run` anew. `set` then opens it again. Returns the function that ends the watch.
+   * Calls `lost` when the file of a socket is gone, as after systemd has recreated a service's directory
+   * in `/run`. `set` then opens it again. Returns the function that ends the watch.
    */
   watchSockets(clock: Clock, lost: () => void): () => void {
     const sockets = [...this.#open.values()].flatMap(({ listener }) => listener.isLost ?? []);
