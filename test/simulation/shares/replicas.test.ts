@@ -9,7 +9,7 @@ import { SECOND_MS } from '../../../src/base/time.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
 import type { StoreReader } from '../../../src/state/store/view.ts';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { type Answered, answerOf, ROOT } from '../../support/acl/acl-agent.ts';
 import { restoreSnapshot, type Site } from '../../support/federation/sites.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -162,3 +162,39 @@ test.each(seeds([1, 2]))(
     for (const site of [east, shop]) site.kill();
   },
 );
+
+test('a new leader refuses writes before it has applied its log', {
+  timeout: 600_000,
+}, async () => {
+  setWitness(undefined);
+  const { simulation, east, 'shop-a': shop } = await datacenters(1, { east: 3, 'shop-a': 1 });
+  await untilAccepted(shop, 'PUT', `/v1/kv/${PREFIX}milk`, '1');
+  // A restarted server begins with its snapshot, which lacks the claim.
+  await east.saveSnapshot();
+  await untilAccepted(shop, 'PUT', `${SHARES}?prefix=${PREFIX}&to=east`);
+  await untilState(shop, PREFIX, 'east', 'current');
+  east.crash();
+  // On a slow line, much time passes between the election and the first commit.
+  simulation.network.link(east.names, east.names, { latencyMs: [40, 50] });
+  // With ACLs, the look-up of the token would already wait for the log.
+  east.settings = { acl: { enabled: false } };
+  await east.start();
+  const answers: Answered[] = [];
+  const writes: Promise<unknown>[] = [];
+  const write = (target: string, body: unknown): void => {
+    // A forwarded write would reach the leader too late, so each server gets its own.
+    for (const agent of east.agents) {
+      const asked = answerOf(agent, 'PUT', target, { token: ROOT, body });
+      writes.push(asked.then((answer) => answers.push(answer)));
+    }
+  };
+  for (let round = 0; round < 100; round++) {
+    write(`/v1/kv/${PREFIX}local`, 'x');
+    write('/v1/txn', [setOp(`${PREFIX}txn`, 'x')]);
+    await simulation.run(40);
+  }
+  await simulation.settle(Promise.all(writes));
+  expect(answers.filter(({ status }) => status === 200)).toEqual([]);
+  expect(answers.some(({ text }) => text.includes('read-only replica'))).toBe(true);
+  for (const site of [east, shop]) site.kill();
+});

@@ -75,6 +75,11 @@ export class Site {
     return agent;
   }
 
+  /** All running servers. */
+  get agents(): readonly RunningAgent[] {
+    return [...this.#agents.values()];
+  }
+
   /** Starts the servers that are down. */
   async start(): Promise<void> {
     for (const [at, { world }] of this.hosts.entries()) {
