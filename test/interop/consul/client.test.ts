@@ -62,6 +62,11 @@ describe.skipIf(!installed)('a real client agent on our server', () => {
       const nodes = await ask('/v1/catalog/nodes').catch(() => []);
       return (nodes as readonly unknown[]).length === 2;
     });
+    // A new leader registers members before its CA has a root, and refuses to sign until then.
+    await until('the root of the CA', WAIT_MS, async () => {
+      const answer = await fetch(`${base(SERVER)}/v1/connect/ca/roots`);
+      return /"ActiveRootID":\s*"[^"]/.test(await answer.text());
+    });
   }, WAIT_MS);
 
   afterAll(async () => {
