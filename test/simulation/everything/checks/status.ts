@@ -36,9 +36,11 @@ async function problemsAt(scene: Scene, at: Node): Promise<readonly Shown[]> {
 }
 
 function isIntended({ routes }: Scene, { Kind, Key }: Problem): boolean {
+  // A caller in a site or a peer is named with its place, as in `till@shop`.
+  const withoutPlace = Key.replace(/@[^:]*/, '');
   const isOfDenied = routes.some(
     ({ state, caller, service }) =>
-      (state === 'closing' || state === 'denied') && Key.endsWith(`:${caller}:${service}`),
+      (state === 'closing' || state === 'denied') && withoutPlace.endsWith(`:${caller}:${service}`),
   );
   return INTENDED.test(Kind) || (Kind.startsWith('calls.') && isOfDenied);
 }
