@@ -71,7 +71,8 @@ async function planOf(request: ExpelRequest, http: HttpRequest, { rpc, agent }: 
   const isOwn =
     request.Node.toLowerCase() === node.toLowerCase() &&
     request.Datacenter.toLowerCase() === datacenter.toLowerCase();
-  const asked = isOwn ? { ...request, Plan: true } : request;
+  // A refusal that advises -force would mislead here, since that does not help either.
+  const asked = isOwn ? { ...request, Plan: true, Force: true } : request;
   const plan = await rpc.call(method.MEMBERSHIP_EXPEL, asked, http.signal);
   if (!isOwn || plan.Refusals.length > 0) return plan;
   return { ...plan, Refusals: [`This command talks to ${node} itself. Run it on another host.`] };
