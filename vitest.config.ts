@@ -12,7 +12,7 @@ const OWN_MODULES = FILES.filter((file) => readFileSync(file, 'utf8').includes('
 /** `npm run test:long` runs these, so that `npm test` takes under two minutes. */
 const LONG = FILES.filter(
   (file) =>
-    (/^test\/(simulation|replay)\//.test(file) && !/\/cached-answers\./.test(file)) ||
+    (/^test\/(simulation|replay|rules)\//.test(file) && !/\/cached-answers\./.test(file)) ||
     [
       'test/acl/refusals/lasting-reads.test.ts',
       'test/acl/refusals/writes.test.ts',
