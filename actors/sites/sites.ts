@@ -2,8 +2,10 @@
 
 import { fromCallback, fromPromise } from 'xstate';
 import { type SitesEvent, sitesMachine } from '../../machines/sites/sites.ts';
+import { sameValue } from '../../src/base/same-value.ts';
 import { LINK_RESUMPTION } from '../../src/federation/sites/link.ts';
 import { hubIn, sitesIn } from '../../src/federation/sites/records.ts';
+import { askForReport, placesIn } from '../../src/server/sites/hub-end.ts';
 import { peeringsDiffer, settlePeerings } from '../../src/server/sites/peerings.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import { ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
@@ -22,11 +24,22 @@ export function createSitesActor(deps: SiteLinkDeps) {
       : own.map(({ name, key }) => ({ name, dials: false, key }));
     return { type: 'rows.changed', rows, differs: peeringsDiffer(reader, datacenter) };
   };
+  /** Reading the places parses certificates, which a datacenter without sites can spare. */
+  const placesOfSites = (reader: StoreReader) =>
+    sitesIn(reader).some((site) => site.hub === datacenter)
+      ? placesIn(reader, datacenter, deps.wanAddress())
+      : undefined;
   const storeWatch = fromCallback(({ sendBack }) => {
     const damaged = (error: Error): void => log.error('cannot follow the sites', { error });
     const stop = followStore(store, rowsIn, sendBack, damaged);
+    let known: ReturnType<typeof placesOfSites>;
+    const stopPlaces = followStore(store, placesOfSites, (places) => {
+      if (known && !sameValue(places, known)) sendBack({ type: 'places.changed' });
+      known = places;
+    });
     return () => {
       stop();
+      stopPlaces();
       resumable.abort('this server no longer leads', () => true);
       publish(new Map());
     };
@@ -43,6 +56,9 @@ export function createSitesActor(deps: SiteLinkDeps) {
         publish(new Map([...links()].filter(([one]) => one !== name)));
       },
       refuse: (_, { offer }) => objectOf(offer).refuse('later'),
+      askForReports: () => {
+        for (const end of links().values()) askForReport(end);
+      },
       announceFailure: (_, { error }) =>
         log.error('cannot write the peering of a site, will retry', { error }),
     },

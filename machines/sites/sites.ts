@@ -15,6 +15,8 @@ const SETTLE_AGAIN_MS = 5 * SECOND_MS;
 
 export type SitesEvent =
   | Message<'site.proven'>
+  /** The addresses or authorities that sites get with each report are no longer the same. */
+  | { readonly type: 'places.changed' }
   /** `differs`: a peering is missing or outdated. */
   | { readonly type: 'rows.changed'; readonly rows: readonly LinkRow[]; readonly differs: boolean };
 
@@ -36,6 +38,7 @@ const s = setup({
   actions: {
     forget: (_, _params: { readonly name: string }) => {},
     refuse: (_, _params: { readonly offer: Handle<LinkOffer> }) => {},
+    askForReports: () => {},
     announceFailure: (_, _params: { readonly error: unknown }) => {},
   },
   guards: { differs: ({ context }) => context.differs },
@@ -71,7 +74,12 @@ export const sitesMachine = s.createMachine({
   options: { maxIterations: 1000 },
   context: { rows: [], differs: false },
   invoke: { src: 'storeWatch' },
-  on: { 'rows.changed': { actions: followRows }, 'site.proven': { actions: handOver } },
+  on: {
+    'rows.changed': { actions: followRows },
+    'site.proven': { actions: handOver },
+    // A site that had to wait for its next report would miss them if this server were lost first.
+    'places.changed': { actions: 'askForReports' },
+  },
   initial: 'settled',
   states: {
     settled: {

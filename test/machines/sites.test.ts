@@ -39,6 +39,7 @@ it('only the stored sites have links, and only with their stored keys', () => {
         [true, false].map((differs) => ({ type: 'rows.changed', rows, differs })),
       ),
       ...[SHOP, HUB].map(({ name, key }) => ({ type: 'site.proven', name, key, ...OFFER })),
+      { type: 'places.changed' },
       ...resultsOf(snapshot, { settle: [undefined, new Error('no leader')] }),
     ],
     invariant: (step) => {
@@ -46,6 +47,7 @@ it('only the stored sites have links, and only with their stored keys', () => {
       const rows: readonly LinkRow[] = context.rows;
       const links = Object.keys(children).filter((id) => id.startsWith('site-link.'));
       expect(links).toEqual(rows.map(({ name }) => `site-link.${name}`));
+      expect(did(step, 'askForReports')).toBe(step.event.type === 'places.changed');
       if (step.event.type !== 'site.proven') return;
       const isStored = 'key' in step.event && step.event.key === 'one' && rows[0] === SHOP;
       expect(did(step, 'refuse')).toBe(!isStored);

@@ -21,6 +21,7 @@ import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { presentAuthority } from '../../federation/secrets/succession.ts';
 import { LINK_LIMITS, type StreamKind } from '../../federation/sites/link.ts';
 import { siteNamed } from '../../federation/sites/records.ts';
+import type { LinkEnd } from '../../federation/sites/view.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
 import type { HubNews, SiteReport } from '../../model/federation/site.ts';
 import { RpcError, serve } from '../../rpc/method.ts';
@@ -197,15 +198,18 @@ function newsFor(
     const isPartner = links().get(Name)?.told ? wantsToo(deps, site, Name) : had.has(Key);
     return isPartner ? [{ Name, Key }] : [];
   });
-  for (const { Name } of Partners) {
-    const news = !before.includes(Name) && links().get(Name)?.link?.open('news');
-    if (news && !(news instanceof Error)) turnAway(news);
-  }
+  for (const { Name } of Partners) if (!before.includes(Name)) askForReport(links().get(Name));
   return { Places: placesIn(view, datacenter, deps.wanAddress()), Partners };
 }
 
+/** Makes a site report at once, so that it gets what is new. One without a link reports when it has one. */
+export function askForReport(end: LinkEnd | undefined): void {
+  const news = end?.link?.open('news');
+  if (news && !(news instanceof Error)) turnAway(news);
+}
+
 /** The datacenters that a site may dial: this one first, then the primary, then others. */
-function placesIn(reader: StoreReader, own: string, ownAddress: string): HubNews['Places'] {
+export function placesIn(reader: StoreReader, own: string, ownAddress: string): HubNews['Places'] {
   const facts = sharedSecretsIn(reader);
   const primary = charterIn(reader).Moves.at(-1)?.To;
   const rank = (name: string): number => 2 * Number(name === own) + Number(name === primary);

@@ -23,11 +23,13 @@ export const loseMajority: Operation = (scene) => {
     text: `has lost all servers of ${datacenter.name} but ${name}`,
     async run() {
       await disconnect(scene, lost);
-      const peers = await peersFileFor(scene, left);
+      const { peers, voters } = await groupOf(scene, left);
       const fromMs = await untilCaughtUp(scene, left);
-      // Two that return would be a majority of the former group, and take writes among themselves.
-      const switchOn = switchOff(scene, lost.slice(0, 1));
-      for (const node of lost.slice(1)) node.retire();
+      // A majority of the former group would take writes by itself. So only one server returns, and
+      // none if the others are so new that it may have the only vote.
+      const returning = voters > 1 ? 1 : 0;
+      const switchOn = switchOff(scene, lost.slice(0, returning));
+      for (const node of lost.slice(returning)) node.retire();
       datacenter.nodes = datacenter.nodes.filter((one) => !lost.includes(one));
       scene.say(`Lost: ${lost.map((one) => one.name).join(', ')}.`);
       scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
@@ -46,17 +48,20 @@ export const loseMajority: Operation = (scene) => {
   };
 };
 
-async function peersFileFor(scene: Scene, { datacenter, name }: Node): Promise<string> {
+/** The text of a `peers.json` that names only this server, and the number of votes in its group. */
+async function groupOf(scene: Scene, { datacenter, name }: Node) {
   let peers: readonly object[] = [];
+  let voters = 0;
   await scene.until(`Finding ${name} in its raft group`, async () => {
     const { text } = await answerOf(scene, datacenter, { path: '/v1/operator/raft/configuration' });
     const group: readonly Record<string, unknown>[] = JSON.parse(text).Servers;
     peers = group.flatMap(({ Node, ID, Address }) =>
       Node === name ? { id: ID, address: Address } : [],
     );
+    voters = group.filter(({ Voter }) => Voter).length;
     return peers.length > 0 ? undefined : text;
   });
-  return JSON.stringify(peers);
+  return { peers: JSON.stringify(peers), voters };
 }
 
 /** Resolves with the time before which all acknowledged writes have reached the server. */
