@@ -3,7 +3,8 @@
  * certificates. `federation status`, the health checks and the metrics are all made from it.
  */
 
-import { advice } from '../../base/shell/remedy.ts';
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
@@ -214,8 +215,14 @@ function copyFinding(sources: StatusSources, copy: Copy, link: Link | undefined)
     cause: stopped
       ? sentence(lastError)
       : sentence(`${from} does not get the ${kind} of ${to}: ${lastError || 'no answer yet'}`),
-    remedy: explainRemedy({ from, to }),
+    remedy: copy.stoppedBy === 'consent' ? consentRemedy(from, to) : explainRemedy({ from, to }),
   });
+}
+
+function consentRemedy(datacenter: string, primary: string): Remedy {
+  const list = runAt({ datacenter }, mobius('operator join-primary'));
+  const agree = runAt({ datacenter }, mobius('operator join-primary', {}, primary));
+  return advice`Run ${list} in ${datacenter} for the whole list. If ${datacenter} can do without all that, run ${agree} there.`;
 }
 
 function disagreements(sources: StatusSources): readonly Finding[] {

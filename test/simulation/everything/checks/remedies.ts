@@ -17,14 +17,15 @@ const HARMLESS: Readonly<Record<string, readonly string[]>> = {
 
 /** Resolves with whether the remedy has a command to run. */
 export async function followRemedy(scene: Scene, problem: Shown): Promise<boolean> {
+  let hasCommand = false;
   for (const { Args, Blanks, Datacenter } of problem.RemedyParts ?? []) {
     const command = Args?.slice(0, 2).join(' ') ?? '';
     const flags = HARMLESS[command];
     if (flags === undefined || Blanks?.length) continue;
     const place = scene.datacenters.find(({ name }) => name === (Datacenter || problem.Site));
-    scene.say(textOfProblems([problem]));
+    if (!hasCommand) scene.say(textOfProblems([problem]));
     await attempt(scene, place ?? problem.at, [command, ...flags, ...(Args?.slice(2) ?? [])]);
-    return true;
+    hasCommand = true;
   }
-  return false;
+  return hasCommand;
 }
