@@ -11,11 +11,11 @@ import { Concealed } from '../../src/base/concealed.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { charterIn } from '../../src/federation/charter/charter.ts';
 import { trustedAuthorities } from '../../src/federation/joining/access.ts';
+import { knownServers } from '../../src/federation/joining/known-servers.ts';
 import type { ManagedNode, NodeRecord } from '../../src/federation/joining/node-folder.ts';
 import { merged, sharedSecretsIn } from '../../src/federation/secrets/shared-secrets.ts';
 import { type Authority, presentTrust, succeeds } from '../../src/federation/secrets/succession.ts';
 import { serverMembers } from '../../src/model/cluster/member.ts';
-import { serverAddresses } from '../../src/server/joining/host.ts';
 import { storedAuthority } from '../../src/server/joining/records.ts';
 import { policies } from '../../src/state/store/read/acl.ts';
 import { systemMetadataEntries } from '../../src/state/store/read/small-tables.ts';
@@ -72,9 +72,9 @@ async function saveRecord({ node, post }: Upkeep, changes: Partial<NodeRecord>):
 async function saveServers(upkeep: Upkeep): Promise<void> {
   const { base, node } = upkeep;
   const others = serverMembers(base.views.lan).filter(({ name }) => name !== node.record.node);
-  const servers = serverAddresses(others, 'gossip');
-  const serverPorts = serverAddresses(others, 'server');
-  if (servers.length > 0) await saveRecord(upkeep, { servers, serverPorts });
+  if (!others.some(({ status }) => status === 'alive')) return;
+  const isCutOff = node.record.role === 'server' && base.raft()?.leader === undefined;
+  await saveRecord(upkeep, knownServers(node.record, others, isCutOff));
 }
 
 async function saveGossipKey(upkeep: Upkeep): Promise<void> {

@@ -58,7 +58,7 @@ export const NodeRecord = z.object({
   primaryGateways: z.readonly(z.array(z.string())),
   /** The gossip key that was last seen in use, base64. */
   gossipKey: z.string(),
-  /** Gossip addresses of the other servers, as last seen. */
+  /** Gossip addresses of the other servers, including those that seem to have failed. */
   servers: z.readonly(z.array(z.string())),
   /**
    * The same servers with their RPC ports, where a node that has missed a new gossip key asks for
