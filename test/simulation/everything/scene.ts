@@ -121,8 +121,8 @@ export class Scene {
   }
 
   say(text: string): void {
-    const time = (this.stage.nowMs() / SECOND_MS).toFixed(1).padStart(7);
-    this.story.push(`${time} s  ${text.trim().replaceAll(/\n+/g, `\n${' '.repeat(13)}`)}`);
+    const time = storyTime(this.stage.nowMs());
+    this.story.push(`${time}  ${text.trim().replaceAll(/\n+/g, `\n${' '.repeat(13)}`)}`);
   }
 
   /** Resolves when the operator begins the next command. */
@@ -155,6 +155,11 @@ export class Scene {
       await this.stage.pause(REPEAT_MS);
     }
   }
+}
+
+/** The beginning of a line of the story, or of a host's log. */
+export function storyTime(nowMs: number): string {
+  return `${(nowMs / SECOND_MS).toFixed(1).padStart(7)} s`;
 }
 
 export function serversOf({ nodes }: Datacenter): readonly Node[] {

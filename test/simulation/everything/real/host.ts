@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { BUNDLE } from '../../../interop/program.ts';
-import { Violation } from '../scene.ts';
+import { storyTime, Violation } from '../scene.ts';
 import type { Answer, Files, Host, Outcome, Process, Request, Undo } from '../stage.ts';
 import { KILLED } from '../stage.ts';
 import { Disk } from './disk.ts';
@@ -283,7 +283,7 @@ export class RealHost implements Host {
   }
 
   #note(line: string): void {
-    this.log.push(`${(this.#around.nowMs() / SECOND_MS).toFixed(1).padStart(7)} s  ${line}\n`);
+    this.log.push(`${storyTime(this.#around.nowMs())}  ${line}\n`);
   }
 
   /** A file of the test, which is not on the disk of the host. */

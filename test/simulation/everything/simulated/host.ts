@@ -19,6 +19,7 @@ import type {
 } from '../../../../src/world/world.ts';
 import { createMemoryTerminal } from '../../../support/agents/terminal.ts';
 import { type AgentAtWork, createSimulatedClient } from '../../../support/whole/agent-client.ts';
+import { storyTime } from '../scene.ts';
 import type { Answer, Files, Host, Outcome, Process, Request, Undo } from '../stage.ts';
 import { KILLED } from '../stage.ts';
 import { commandClient, commandsIn } from './commands.ts';
@@ -83,14 +84,14 @@ export class HostInSimulator implements Host {
       running.end = (exit) => {
         gone.abort();
         tellReady(false);
-        this.log.push(`${terminal.stderr()}(the process ends with ${exit})\n`);
+        this.#note(`${terminal.stderr()}(the process ends with ${exit})\n`);
         resolve({ exit, stdout: terminal.stdout(), stderr: terminal.stderr() });
       };
     });
     this.#running = running;
     const write = (text: string): void => {
       if (gone.signal.aborted) return;
-      this.log.push(text);
+      this.#note(text);
       if (text.includes('"msg":"ready"')) tellReady(true);
     };
     const command = startCommand({
@@ -114,6 +115,11 @@ export class HostInSimulator implements Host {
       if (this.#running === running) this.#end(exit, 'kill');
     });
     return { ready, ended, output: terminal.stdout };
+  }
+
+  /** The logger stamps its lines with real time, which says nothing here. */
+  #note(text: string): void {
+    this.log.push(`${storyTime(this.#clock.monotonic())}  ${text}`);
   }
 
   async run(words: readonly string[], token?: string): Promise<Outcome> {
