@@ -62,9 +62,21 @@ test('the node waits for the disk of its data, and not for a share of backups', 
   expect(unitText({ ...settings, command: ['/usr/bin/mobius'] }).split('\n')).toEqual(
     expect.arrayContaining([
       'RequiresMountsFor="/srv/a b"',
-      'ReadWritePaths="/srv/a b" -/mnt/share/backups',
+      'ReadWritePaths="/srv/a b"',
       'TimeoutStartSec=30min',
     ]),
+  );
+});
+
+test.each([
+  [[], 'strict', ''],
+  [['/etc/mobius/out'], 'strict', ' -/etc/mobius/out'],
+  [['/etcetera'], 'full', ''],
+  [['/mnt/share', '/usr/local/out'], 'full', ' -/usr/local/out'],
+])('with the writable directories %j, the system has the protection %s', (writable, kind, more) => {
+  const settings = { dataDir: '/srv/a', isFederated: true, writable };
+  expect(unitText({ ...settings, command: ['/usr/bin/mobius'] })).toContain(
+    `\nProtectSystem=${kind}\nReadWritePaths=/srv/a${more}\n`,
   );
 });
 

@@ -74,9 +74,7 @@ OOMPolicy=continue
 StateDirectory=mobius
 StateDirectoryMode=0700
 UMask=0077
-ProtectSystem=strict
-# With "-", the node also starts while a share for backups is missing.
-ReadWritePaths=${[dataDir, ...writable.map((path) => `-${path}`)].map(quoted).join(' ')}
+${writeAccess(dataDir, writable)}
 ProtectHome=yes
 PrivateTmp=yes
 PrivateDevices=yes
@@ -106,6 +104,21 @@ SystemCallErrorNumber=EPERM
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/**
+ * systemd opens each path of `ReadWritePaths` before it starts the node. A share that hangs or is
+ * stale would keep the node down, also with "-", which excuses only a missing path. So further
+ * directories are named only where `ProtectSystem=full` makes them read-only.
+ */
+function writeAccess(dataDir: string, writable: readonly string[]): string {
+  const named = writable.filter((path) => /^\/(usr|etc|boot|efi)(\/|$)/.test(path));
+  const protection =
+    named.length === writable.length
+      ? 'ProtectSystem=strict'
+      : '# With "strict", a broken share for backups would keep the node from starting.\nProtectSystem=full';
+  const paths = [dataDir, ...named.map((path) => `-${path}`)];
+  return `${protection}\nReadWritePaths=${paths.map(quoted).join(' ')}`;
 }
 
 /** A drop-in file that replaces the command of the unit. */
