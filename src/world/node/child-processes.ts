@@ -102,7 +102,9 @@ function followGroups(pid: number, control: Socket): ProcessGroups {
   groups.add(pid);
   let rest = '';
   control.on('error', () => {}).setEncoding('utf8');
-  control.write(`${JSON.stringify(process.env)}\n`);
+  // systemd would take what a check or a watch reports of itself, such as its end, for the agent's.
+  const { NOTIFY_SOCKET: _, ...environment } = process.env;
+  control.write(`${JSON.stringify(environment)}\n`);
   control.on('data', (text: string) => {
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';

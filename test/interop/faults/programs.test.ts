@@ -28,9 +28,11 @@ interface Setup {
   readonly enter?: readonly string[];
   readonly build?: string;
   readonly outputBytesMax?: number;
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
-async function startServer({ watches = [], enter = [], build, outputBytesMax = 4096 }: Setup = {}) {
+async function startServer(setup: Setup = {}) {
+  const { watches = [], enter = [], build, outputBytesMax = 4096, variables } = setup;
   const folder = temporaryFolder();
   const address = `${NETWORK}.53.${++lastHost}`;
   const settings = {
@@ -43,7 +45,7 @@ async function startServer({ watches = [], enter = [], build, outputBytesMax = 4
   const dataDir = join(folder.path, 'data');
   const command = agentCommand({ node: 'one', address, dataDir, settings, build });
   const [file = '', ...args] = [...enter, ...command];
-  const program = startCommand(file, args, { ...process.env, SECRET });
+  const program = startCommand(file, args, { ...process.env, ...variables, SECRET });
   onTestFinished(() => killProgram(program).then(folder.remove));
   const call = async (path: string, body?: unknown): Promise<string> => {
     const put = body !== undefined && { method: 'PUT', body: JSON.stringify(body) };
@@ -259,4 +261,10 @@ test('a frozen child and its programs end with a parent that is killed', async (
   process.kill(server.child(), 'SIGSTOP');
   server.process.kill('SIGKILL');
   await untilGone(started);
+});
+
+test('a program cannot report to systemd in the name of its agent', async () => {
+  const server = await startServer({ variables: { NOTIFY_SOCKET: '/nonexistent/notify' } });
+  await server.checks('told', [{ Args: ['sh', '-c', 'echo "[$NOTIFY_SOCKET] $SECRET"'] }]);
+  await server.shows('told-0', `passing: [] ${SECRET}`);
 });
