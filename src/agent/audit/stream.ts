@@ -146,9 +146,10 @@ export class AuditStream {
   async #rotate(): Promise<void> {
     const { disk, path, filesMax } = this.#deps;
     const nameOf = (age: number): string => (age === 0 ? path : `${path}.${age}`);
-    for (let age = filesMax; age > 0; age--) {
-      if (await disk.exists(nameOf(age - 1))) await disk.rename(nameOf(age - 1), nameOf(age));
-    }
+    // Only up to the first free name, or each attempt after a failed one would push out another file.
+    let free = 0;
+    while (free < filesMax && (await disk.exists(nameOf(free)))) free += 1;
+    for (let age = free; age > 0; age--) await disk.rename(nameOf(age - 1), nameOf(age));
   }
 
   #markLoss(): void {

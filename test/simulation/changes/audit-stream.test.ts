@@ -6,11 +6,11 @@ import { emptyAnswer } from '../../../src/api/http/message.ts';
 import type { RawRequest } from '../../../src/api/http/serve.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
-function setUp(fileBytesMax = 2 ** 30) {
+function setUp(fileBytesMax = 2 ** 30, filesMax = 2) {
   const simulation = createSimulation({ seed: 1 });
   const host = simulation.host({ name: 'agent', addresses: ['10.0.0.1'] });
   const start = async () => {
-    const settings = { path: '/audit/a.jsonl', reads: false, fileBytesMax, filesMax: 2 };
+    const settings = { path: '/audit/a.jsonl', reads: false, fileBytesMax, filesMax };
     const stream = new AuditStream({ ...host.world, ...settings, node: 'n', datacenter: 'dc' });
     await simulation.settle(stream.open());
     return { stream, write: () => simulation.settle(stream.write()) };
@@ -65,6 +65,23 @@ it('begins a new file at its limit, and keeps the numbers in order', async () =>
     ...(await lines()),
   ];
   expect(kept.map(({ Seq }) => Seq)).toEqual(kept.map((_, at) => 42 - kept.length + at));
+});
+
+it('keeps its old files while the present one cannot be renamed', async () => {
+  const { host, start, textOf } = setUp(500, 3);
+  const { stream, write } = await start();
+  const fill = (): void => {
+    for (let line = 0; line < 30; line++) stream.add('http', { Operation: 'PUT /a' });
+  };
+  fill();
+  await write();
+  const older = (age: number) => textOf(`/audit/a.jsonl.${age}`);
+  const before = [await older(1), await older(2)];
+  host.disk.fault = ({ kind, path }) =>
+    kind === 'rename' && path.endsWith('.jsonl') ? 'EBUSY' : undefined;
+  fill();
+  for (let attempt = 0; attempt < 3; attempt++) await expect(write()).rejects.toThrow();
+  expect([await older(2), await older(3)]).toEqual(before);
 });
 
 // At the square of its length, the first path would take minutes, and the test would run out of time.
