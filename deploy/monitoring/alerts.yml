@@ -128,6 +128,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Backups of {{ $labels.dc }} to {{ $labels.store }} fail'
+      - alert: BackupOverdue
+        expr: max by (dc) (consul_federation_warnings{kind=~"backup.missing|backup.old"}) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.dc }} has no recent backup in one of its stores; run "mobius status"'
+      - alert: RecordsFailing
+        expr: consul_federation_warnings{kind=~"audit.failing|history.failing"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.server }} in {{ $labels.dc }} cannot write its audit stream or its history ({{ $labels.kind }})'
       - alert: StoreNearlyFull
         expr: max by (dc) (consul_store_quota_used_ratio) > 0.8
         for: 5m

@@ -131,6 +131,15 @@ it('a service with an enormous name is left out, and the others arrive', () => {
   ]);
 });
 
+it.each(['backup.missing', 'backup.old', 'audit.failing', 'history.failing'])(
+  'a shipped rule alerts for the warning %s',
+  (kind) => {
+    const rules = readFileSync('deploy/monitoring/alerts.yml', 'utf8');
+    const selected = [...rules.matchAll(/consul_federation_warnings\{kind=~"(.*?)"/g)];
+    expect(selected.flatMap(([, kinds = '']) => kinds.split('|'))).toContain(kind);
+  },
+);
+
 it('the shipped rules and dashboard read only metrics of the catalog', () => {
   const known = Object.values(METRICS).flatMap((all) =>
     all.map(([name]) => metricName(`consul.${name}`)),
