@@ -14,7 +14,7 @@ import {
   timeOf,
 } from '../../src/server/restoring/finding/found.ts';
 import { keeperIn } from '../../src/server/restoring/finding/sources.ts';
-import { keptState, type LaterState, laterBackup } from '../../src/server/restoring/later.ts';
+import { keptState, type LaterSearch, laterBackup } from '../../src/server/restoring/later.ts';
 import * as marks from '../../src/server/restoring/marks.ts';
 import { deregisterServers, lostServers } from '../../src/server/restoring/servers.ts';
 import { keepRemovals } from '../../src/server/restoring/sites.ts';
@@ -61,7 +61,7 @@ interface Materials {
   sidecars: ReturnType<typeof lostSidecars>;
   standing: federated.Standing;
   present: federated.Present;
-  later: Promise<LaterState | undefined>;
+  later: Promise<LaterSearch>;
   risk: RestoreRisk;
   removalNotes: readonly string[];
   server: federated.RestoredNode;
@@ -169,7 +169,7 @@ class RestoreSteps {
   }
 
   async recall(): Promise<void> {
-    const later = [await this.#later(), await keptState(this.#files)].flatMap((one) => one ?? []);
+    const later = [await this.#later(), await keptState(this.#world.disk, this.#files)];
     const { notes, risk } = await keepExpulsions(
       this.made('draft'),
       this.made('found').name,
@@ -231,7 +231,7 @@ class RestoreSteps {
     return keepRemovals(this.made('draft'), { found, order, answers, later: () => this.#later() });
   }
 
-  #later(): Promise<LaterState | undefined> {
+  #later(): Promise<LaterSearch> {
     const load = (later: FoundBackup) => this.#draftOf(later);
     this.#made.later ??= laterBackup(this.made('draft'), this.made('found'), load);
     return this.#made.later;

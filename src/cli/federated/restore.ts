@@ -127,14 +127,14 @@ async function restore(
 
 /**
  * A script cannot be asked. It goes on, as it has in earlier releases, unless the restore is known to
- * undo something.
+ * undo something, or could not read what would show that.
  */
 async function agreeTo(
-  { text, isCertain }: RestoreRisk,
+  { text, needsConsent }: RestoreRisk,
   { flags, terminal }: StartOrder,
   say: (text: string) => void,
 ): Promise<void> {
-  if (flags.bool('force') || (terminal.ask === undefined && !isCertain)) return say(text);
+  if (flags.bool('force') || (terminal.ask === undefined && !needsConsent)) return say(text);
   if (terminal.ask === undefined) {
     throw new RestoreRefusal(`${printable(text)}. Take a newer backup, or add -force to agree`);
   }

@@ -4,6 +4,8 @@
  * what shuts somebody out from them, since the operator may have passed a later backup over for a reason.
  */
 
+import { textOf } from '../../base/errors/text.ts';
+import { printable } from '../../base/text/printable.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { ManagedNode, type NodeFolder } from '../../federation/joining/node-folder.ts';
 import { expulsionsIn } from '../../federation/members/records.ts';
@@ -14,6 +16,7 @@ import {
 } from '../../federation/secrets/shared-secrets.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
+import type { Disk } from '../../world/world.ts';
 import type { Draft } from './draft.ts';
 import type { FoundBackup } from './finding/found.ts';
 
@@ -30,42 +33,66 @@ export interface LaterState {
   readonly removed: readonly string[];
 }
 
-/**
- * The expulsions of the node whose files are still in the data directory, as after a damaged raft log.
- * Its secrets need no care here: their file stays, and the leader merges it at its start.
- */
-export async function keptState(files: NodeFolder): Promise<LaterState | undefined> {
-  const node = await ManagedNode.open(files);
-  if (node === undefined) return undefined;
-  const { expulsions = [] } = node.record;
-  return { name: 'the data directory', secrets: NO_SHARED_SECRETS, expulsions, removed: [] };
+/** What a search for a later state has found, and what it could not look at. */
+export interface LaterSearch {
+  readonly state: LaterState | undefined;
+  /** One cause for each file or listing that was left out, and may be newer than `state`. */
+  readonly unread: readonly string[];
 }
 
 /**
- * Reads the newest backup beside `found`, if that was named and is not the newest itself.
- * A backup that cannot be listed or read is left out, and so is one that may be forged or is of another
- * federation: it could hide a removal, or make one up. The note names the one that has counted.
+ * The expulsions of the node whose files are still in the data directory, as after a damaged raft log.
+ * Its secrets need no care here: their file stays, and the leader merges it at its start. Rejects if
+ * the node's record is damaged.
+ */
+export async function keptState(disk: Disk, files: NodeFolder): Promise<LaterSearch> {
+  const node = await ManagedNode.open(files);
+  if (node === undefined) {
+    const isLost = await disk.exists(files.sparePath('record'));
+    const cause = `${files.path('record')} is missing, and was not repaired from its spare copy`;
+    return { state: undefined, unread: isLost ? [cause] : [] };
+  }
+  const { expulsions = [] } = node.record;
+  const state = { name: 'the data directory', secrets: NO_SHARED_SECRETS, expulsions, removed: [] };
+  return { state, unread: [] };
+}
+
+/**
+ * Reads the newest usable backup beside `found`, if that was named and is not the newest itself.
+ * Nothing is taken from one that may be forged: it could hide a removal, or make one up. It counts as
+ * unread, like one that is damaged. Only a backup that is known not to continue `draft` is passed over.
  */
 export async function laterBackup(
   draft: Draft,
   found: FoundBackup,
   load: (backup: FoundBackup) => Promise<Draft>,
-): Promise<LaterState | undefined> {
-  const all = (await found.later?.().catch(() => undefined)) ?? [];
+): Promise<LaterSearch> {
+  const unread: string[] = [];
+  const noted = (error: unknown): undefined => void unread.push(textOf(error));
+  const read = async (backup: FoundBackup): Promise<LaterState | undefined> => {
+    if (!isAsGenuine(backup, found)) {
+      throw new Error(`${backup.name} may be forged, or of another federation`);
+    }
+    const later = await load(backup);
+    if (!continues(later, draft)) return undefined;
+    const view = later.store.view();
+    const [secrets, expulsions] = [sharedSecretsIn(view), expulsionsIn(view)];
+    return { name: backup.name, secrets, expulsions, removed: charterIn(view).Removed };
+  };
+  const all = (await found.later?.().catch(noted)) ?? [];
   for (const open of all.slice(0, LATER_TRIED_MAX)) {
-    const read = async () => {
-      const backup = await open();
-      if (!isAsGenuine(backup, found)) return undefined;
-      const later = await load(backup);
-      if (!continues(later, draft)) return undefined;
-      const view = later.store.view();
-      const [secrets, expulsions] = [sharedSecretsIn(view), expulsionsIn(view)];
-      return { name: backup.name, secrets, expulsions, removed: charterIn(view).Removed };
-    };
-    const one = await read().catch(() => undefined);
-    if (one !== undefined) return one;
+    const state = await open().then(read).catch(noted);
+    if (state !== undefined) return { state, unread };
   }
-  return undefined;
+  if (all.length > LATER_TRIED_MAX) {
+    unread.push(`only the newest ${LATER_TRIED_MAX} of ${all.length} later backups were tried`);
+  }
+  return { state: undefined, unread };
+}
+
+/** A sentence without its full stop, for the operator. */
+export function unreadText(unread: readonly string[]): string {
+  return `What may show later changes could not be read (${printable(unread.join('; '))})`;
 }
 
 /** The operator has vouched only for the named backup, also with `-unsigned`. */

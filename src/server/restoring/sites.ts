@@ -19,7 +19,7 @@ import type { PresentFederation } from '../../model/federation/restore.ts';
 import type { RestoreOrder } from './datacenter.ts';
 import type { Draft } from './draft.ts';
 import type { FoundBackup } from './finding/found.ts';
-import { type LaterState, listed } from './later.ts';
+import { type LaterSearch, listed, unreadText } from './later.ts';
 import { RestoreRefusal } from './refusal.ts';
 
 /** Stands for an empty list in `-removed-sites`. */
@@ -27,8 +27,8 @@ const NO_SITE = 'none';
 
 export interface RemovalSources {
   readonly found: FoundBackup;
-  /** Resolves with the newest readable backup beside `found`, if there is a later one. */
-  readonly later: () => Promise<LaterState | undefined>;
+  /** Looks for the newest readable backup beside `found`. */
+  readonly later: () => Promise<LaterSearch>;
   /** Those of the other datacenters, which `draft` has taken already. */
   readonly answers: readonly PresentFederation[];
   readonly order: RestoreOrder;
@@ -47,18 +47,21 @@ export async function keepRemovals(
   // The primary carries out each removal. A secondary may have been cut off at that time.
   const isKnown = answers.some(({ IsPrimary }) => IsPrimary);
   if (isKnown || sitesIn(draft.store.view()).length === 0) return named;
-  const later = await sources.later();
+  const { state: later, unread } = await sources.later();
   const theirs = new Map(later?.secrets.sites);
   const ended = await removeSites(draft, (name, own) => {
     const { version = 0, removed = false, key = own.key } = theirs.get(name) ?? {};
     return version > own.version && (removed || key !== own.key);
   });
-  const admitted = answers.some(knowsSites) ? [] : sitesIn(draft.store.view());
+  // A backup that could not be read may have a removal that the secondaries have missed.
+  const isConfirmed = unread.length === 0 && answers.some(knowsSites);
+  const admitted = isConfirmed ? [] : sitesIn(draft.store.view());
+  const doubt = unread.length === 0 ? '' : `${unreadText(unread)}. `;
   const own = admitted.filter(({ hub }) => hub === order.place.datacenter);
   const newest = later?.name ?? found.name;
   if (own.length > 0 && order.removedSites === undefined) {
     throw new RestoreRefusal(
-      `${found.name} would admit these untrusted sites, and no other datacenter says whether one was removed after ${newest} was made: ${listed(own.map(({ name }) => name))}. ` +
+      `${doubt}${found.name} would admit these untrusted sites, and no other datacenter says whether one was removed after ${newest} was made: ${listed(own.map(({ name }) => name))}. ` +
         `Add -removed-sites=SITE,SITE with those that you have removed or invited anew, or -removed-sites=${NO_SITE}`,
     );
   }
@@ -68,7 +71,7 @@ export async function keepRemovals(
     ended.length > 0 &&
       `These untrusted sites stay removed, as they are in ${newest}: ${listed(ended)}`,
     admitted.length > 0 &&
-      `These untrusted sites are admitted, and no other datacenter has confirmed that: ${listed(admitted.map(({ name }) => name))}. If one was removed after ${newest} was made, run ${remove} at once`,
+      `${doubt}These untrusted sites are admitted, and no other datacenter has confirmed that: ${listed(admitted.map(({ name }) => name))}. If one was removed after ${newest} was made, run ${remove} at once`,
   ].filter((note) => note !== false);
 }
 

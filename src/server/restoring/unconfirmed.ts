@@ -18,21 +18,24 @@ import { type SharedSecrets, sharedSecretsIn } from '../../federation/secrets/sh
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { allTokens } from '../joining/access-writes.ts';
 import type { Draft } from './draft.ts';
-import { type LaterState, listed } from './later.ts';
+import { type LaterSearch, type LaterState, listed, unreadText } from './later.ts';
 import { deleteTokens } from './succession.ts';
 
 /** What the operator must agree to. */
 export interface RestoreRisk {
   /** Whole sentences, without the last full stop. */
   readonly text: string;
-  /** Whether something that has survived shows that the restore does undo a change. */
-  readonly isCertain: boolean;
+  /**
+   * Whether a warning is not enough: something that has survived shows that the restore does undo a
+   * change, or could not be read.
+   */
+  readonly needsConsent: boolean;
 }
 
 /** Writes the expulsions of `later` into `draft`. Resolves with notes, and with the risk that remains. */
-export async function keepExpulsions(draft: Draft, backup: string, later: readonly LaterState[]) {
+export async function keepExpulsions(draft: Draft, backup: string, later: readonly LaterSearch[]) {
   const [notes, losses] = [[] as string[], [] as string[]];
-  for (const state of later) {
+  for (const state of later.flatMap((one) => one.state ?? [])) {
     const view = draft.store.view();
     const added = newExpulsions(expulsionsIn(view), state.expulsions).filter(
       (one) => !isByRestore(one),
@@ -43,6 +46,8 @@ export async function keepExpulsions(draft: Draft, backup: string, later: readon
     if (added.length === 0) continue;
     notes.push(`These nodes stay expelled, as they are in ${state.name}: ${namesOf(added)}`);
   }
+  const unread = later.flatMap((one) => one.unread);
+  if (unread.length > 0) losses.push(unreadText(unread));
   const [expelAgain, rotateAgain] = [mobius('federation expel'), mobius('federation rotate')];
   const text = [
     `No other datacenter can say what has happened since ${backup} was made`,
@@ -50,7 +55,7 @@ export async function keepExpulsions(draft: Draft, backup: string, later: readon
     'A host that was expelled or removed since may be a member again, and keys and tokens that were replaced since may be valid again',
     `After the restore, repeat each ${inSentence(expelAgain)} and ${inSentence(rotateAgain)} of that time`,
   ].join('. ');
-  const risk: RestoreRisk = { text, isCertain: losses.length > 0 };
+  const risk: RestoreRisk = { text, needsConsent: losses.length > 0 };
   return { notes, risk };
 }
 

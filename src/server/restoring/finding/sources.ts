@@ -85,7 +85,12 @@ export async function findBackup(
     (backup): BackupFile => ({ Name: backup.Name, chunks: () => piecesOf(source, backup) }),
   );
   const plainRefusal = plainRefusalAt(kind, options);
-  return backupAmong(files, { place: `${place}/`, wanted, plainRefusal, opener });
+  const found = await backupAmong(files, { place: `${place}/`, wanted, plainRefusal, opener });
+  if (unasked.length === 0) return found;
+  // The servers that are off stand for one more later backup, which cannot be read.
+  const cause = `a later backup may be on ${unasked.join(', ')} of ${place}, which could not be asked`;
+  const unlisted = () => Promise.reject(new RestoreRefusal(cause));
+  return { ...found, later: async () => [unlisted, ...((await found.later?.()) ?? [])] };
 }
 
 /**
@@ -102,6 +107,8 @@ async function backupInFile(disk: Disk, path: string, opener: SourceOptions['key
   const search = { plainRefusal: undefined, opener };
   const found = await namedBackup([fileAt(disk, path)], search);
   const later = async () => {
+    // Without a time in its name, no other file is known to be later.
+    if (factsOf(found.name) === undefined) return [];
     const names = await disk.list(dirname(path));
     const files = names.map((name) => fileAt(disk, join(dirname(path), name)));
     return laterAmong(files, found.name, search);
