@@ -92,6 +92,7 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
       'test/machines/leader/backups.',
       'test/machines/server/backup-mirror.',
       'test/machines/server/restore.',
+      'test/rules/backups/',
       'test/simulation/backups/',
       'test/simulation/sites/old-backups.',
     ],
