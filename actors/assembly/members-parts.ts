@@ -76,7 +76,11 @@ export function membersParts(
     changeMembers: changeRequester(base.bus, caller, 'member-record'),
   });
   const waiting = () => views.expulsionWaitsFor;
-  const expulsion = expulsionDuty(depsOf('expulsion'), base.own('expulsionWaitsFor'));
+  const expulsion = expulsionDuty(
+    depsOf('expulsion'),
+    base.bus.postFor('expulsion'),
+    base.own('expulsionWaitsFor'),
+  );
   const kept = () => managed?.record.expulsions ?? [];
   const exposed = () => exposures(store.view(), datacenter, views.lanKeys).map(exposureWarning);
   base.warnings.derive('expulsions', exposed, 'leader');

@@ -256,6 +256,12 @@ export const GOSSIP_ROUTES = [
     to: 'gossip.wan',
     why: 'removes a dead server from the WAN pool',
   },
+  {
+    from: 'expulsion',
+    type: 'members.force-leave',
+    to: 'gossip.wan',
+    why: 'removes an expelled server whose ID is not known',
+  },
   { from: 'agent', type: 'user-event.fire', to: 'gossip.lan', why: '`event`' },
   { from: 'agent', type: 'keys.change', to: 'gossip.lan', why: 'keyring operations' },
   { from: 'agent', type: 'keys.change', to: 'gossip.wan', why: 'keyring operations' },
