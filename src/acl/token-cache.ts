@@ -76,6 +76,11 @@ export class TokenCache<Kept extends Answer> {
     const asked = this.#options
       .ask(secret, before)
       .then((answer) => this.#keep(secret, answer))
+      .catch((error: unknown) => {
+        // A refusal is an answer too: `async-cache` must not go on with the earlier one.
+        if (error instanceof TokenError) this.#kept.delete(secret);
+        throw error;
+      })
       .finally(() => this.#asked.delete(secret));
     this.#asked.set(secret, asked);
     return asked;

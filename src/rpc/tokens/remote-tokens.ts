@@ -7,6 +7,7 @@ import { type Authorizer, PolicyAuthorizer } from '../../acl/authorizer.ts';
 import { ANONYMOUS_SECRET } from '../../acl/builtin.ts';
 import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { isExpired } from '../../acl/expiry.ts';
+import { RulesError } from '../../acl/parse.ts';
 import { refuseRootNames, TokenError } from '../../acl/store-tokens.ts';
 import { type Answer, type DownPolicy, TokenCache } from '../../acl/token-cache.ts';
 import { rulesOf, tokenParts } from '../../acl/token-rules.ts';
@@ -113,6 +114,8 @@ export class RemoteTokens {
         return await this.#readOnce(secret, before);
       } catch (error) {
         const text = textOf(error);
+        // The servers have answered, so `down_policy` must not decide: the rules may deny something.
+        if (error instanceof RulesError) throw new TokenError(text, { cause: error });
         // The cached links are outdated, or the token was deleted.
         const isOld = text.endsWith(PERMISSION_DENIED) || text.includes(ACL_NOT_FOUND);
         if (!isOld || read === READS_MAX) throw error;
