@@ -41,7 +41,7 @@ export class AgentTokens {
   readonly #secrets = new Map<AgentTokenName, string>();
   /** The tokens in the configuration when it was last read. */
   readonly #configured = new Map<AgentTokenName, string>();
-  readonly #kept: Map<AgentTokenName, string>;
+  #kept: ReadonlyMap<AgentTokenName, string>;
   readonly #keep: KeepTokens | null;
   readonly #changed: () => void;
   readonly #recovery: Authorizer;
@@ -103,23 +103,24 @@ export class AgentTokens {
    * Sets a token through the API. Rejects if it cannot be saved; the old one then stays in effect.
    */
   async change(name: AgentTokenName, secret: string): Promise<void> {
-    if (this.#keep !== null) {
-      const kept = new Map(this.#kept).set(name, secret);
-      if (secret === '') kept.delete(name);
-      await this.#keep(kept);
-      if (secret === '') this.#kept.delete(name);
-      else this.#kept.set(name, secret);
-    }
+    if (this.#keep !== null) await this.#save(name, secret);
     this.#set(name, secret);
   }
 
   /** Sets a token that the caller stores itself. One that was set through the API is forgotten. */
   async replace(name: AgentTokenName, secret: string): Promise<void> {
-    if (this.#kept.has(name)) {
-      await this.#keep?.(new Map([...this.#kept].filter(([kept]) => kept !== name)));
-      this.#kept.delete(name);
-    }
+    if (this.#kept.has(name)) await this.#save(name, '');
     this.#set(name, secret);
+  }
+
+  /** Saves again if another token was saved meanwhile, which this write has left out. */
+  async #save(name: AgentTokenName, secret: string): Promise<void> {
+    const before = this.#kept;
+    const kept = new Map(before).set(name, secret);
+    if (secret === '') kept.delete(name);
+    await this.#keep?.(kept);
+    if (this.#kept !== before) return this.#save(name, secret);
+    this.#kept = kept;
   }
 
   #set(name: AgentTokenName, secret: string): void {
