@@ -163,7 +163,7 @@ async function setRole(deps: WriteDeps, given: ACLRole): Promise<ACLRole> {
 
 interface Known {
   readonly kind: 'Policy' | 'Role';
-  readonly byId: (id: string) => { readonly Name: string } | null;
+  readonly byId: (id: string) => { readonly ID: string } | null;
   readonly byName: (name: string) => { readonly ID: string } | null;
 }
 
@@ -185,11 +185,12 @@ function identityOf(
   if (uuidViolation(ID) !== null) throw new RpcError(`${kind} ID invalid UUID`);
   const before = known.byId(ID);
   if (before === null) throw new RpcError(`cannot find ${kind.toLowerCase()} ${ID}`);
-  if (before.Name !== Name && namesake !== null && namesake.ID !== ID) {
+  if (namesake !== null && namesake.ID !== before.ID) {
     const taken = `A ${kind.toLowerCase()} with name ${JSON.stringify(Name)} already exists`;
     throw new RpcError(`Invalid ${kind}: ${taken}`);
   }
-  return ID;
+  // The store ignores the letter case of IDs, but client agents compare them with those in links.
+  return before.ID;
 }
 
 /** Links by ID, without duplicates. Throws an RpcError if a linked policy does not exist. */
