@@ -1,13 +1,13 @@
 /** `ACL.*` on a server. */
 
-import { managementToken } from '../../../acl/builtin.ts';
+import { managementToken, RESERVED_PREFIX } from '../../../acl/builtin.ts';
 import { ACLTokenBootstrapRequest } from '../../../model/acl/acl.ts';
 import { ACLReplicationStatus } from '../../../model/acl/rpc.ts';
 import { randomUuid, uuidViolation } from '../../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
-import { tokenByAccessor, tokenBySecret } from '../../../state/store/index.ts';
+import { tokenByAccessor } from '../../../state/store/index.ts';
 import { ACL_BOOTSTRAP_ROW } from '../../../state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../../wire/msgpack/time.ts';
 import { serveWrite } from '../../history/authors.ts';
@@ -21,7 +21,7 @@ import type { LoginEndpointDeps } from './login.ts';
 import { loginEndpoints } from './login.ts';
 import { policyEndpoints, roleEndpoints, written } from './policies.ts';
 import { resolveEndpoints } from './resolve.ts';
-import { tokenEndpoints } from './tokens.ts';
+import { isTokenId, tokenEndpoints } from './tokens.ts';
 
 type AclDeps = LoginEndpointDeps & Needs<'log' | 'world'>;
 
@@ -86,7 +86,8 @@ async function bootstrap(deps: AclDeps, { bootstrapReset }: ServerAcls, options:
 function requireUnused(deps: AclDeps, secret: string): void {
   const violation = uuidViolation(secret);
   if (violation !== null) throw new RpcError(violation);
-  if (tokenBySecret(deps.store.view(), secret).result === null) return;
+  // Accessor IDs and reserved IDs are no secrets.
+  if (!isTokenId(deps.store.view(), secret) && !secret.startsWith(RESERVED_PREFIX)) return;
   throw new RpcError(
     'Provided token cannot be used because a token with that secret already exists.',
   );

@@ -12,13 +12,13 @@ import { withPurpose } from '../../../model/acl/token-purpose.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl-legacy.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
-import { tokenByAccessor, tokenBySecret, tokens } from '../../../state/store/index.ts';
+import { tokenBySecret, tokens } from '../../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../../wire/msgpack/time.ts';
 import { serveWrite } from '../../history/authors.ts';
 import { answerRead } from '../read.ts';
 import { freshUuid } from './names.ts';
 import type { TokenDeps } from './tokens.ts';
-import { storedToken } from './tokens.ts';
+import { isTokenId, storedToken } from './tokens.ts';
 
 const ALL = { local: false, global: true, policy: '', role: '', method: '' } as const;
 
@@ -57,8 +57,7 @@ async function setToken(deps: TokenDeps, given: LegacyACLRequest['ACL']): Promis
   const { Name: Description, Type, Rules } = given;
   if (Type !== 'client' && Type !== 'management') throw new RpcError('Invalid ACL Type');
   const view = deps.store.view();
-  const isTaken = (id: string): boolean =>
-    tokenByAccessor(view, id).result !== null || tokenBySecret(view, id).result !== null;
+  const isTaken = (id: string): boolean => isTokenId(view, id);
   const SecretID = given.ID || freshUuid(deps.random, isTaken);
   const known = tokenBySecret(view, SecretID).result;
   if (known !== null && !isLegacy(known)) {

@@ -212,14 +212,18 @@ export async function storedToken(
   return written(tokenByAccessor(deps.store.view(), token.AccessorID).result, 'token');
 }
 
+/** Whether a token has this as its accessor ID or as its secret. */
+export function isTokenId(view: StoreReader, id: string): boolean {
+  return tokenByAccessor(view, id).result !== null || tokenBySecret(view, id).result !== null;
+}
+
 /** Adds the IDs and times of a new token. */
 export function newToken(
   deps: Needs<'clock' | 'random'>,
   view: StoreReader,
   given: ACLToken,
 ): ACLToken {
-  const isTaken = (id: string): boolean =>
-    tokenByAccessor(view, id).result !== null || tokenBySecret(view, id).result !== null;
+  const isTaken = (id: string): boolean => isTokenId(view, id);
   const checked = (name: 'AccessorID' | 'SecretID'): string => {
     const id = given[name];
     if (id === '') return freshUuid(deps.random, isTaken);
