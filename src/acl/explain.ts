@@ -104,12 +104,12 @@ export class Explainer {
     this.#policies = sources.map(({ rules }) => rules);
     this.#default = defaultPolicy;
     this.authorizer = new PolicyAuthorizer(this.#policies, defaultPolicy);
-    // The most specific rule comes first, because it decides.
+    // The most specific rule comes first, because it decides. Of several for one name, `deny` does.
     this.#rules = sources
       .flatMap(({ label, rules }) =>
         [...rules.named, ...rules.plain].map((rule) => ({ source: label, rule })),
       )
-      .sort((a, b) => specificity(b.rule) - specificity(a.rule));
+      .sort((a, b) => specificity(b.rule) - specificity(a.rule) || denies(b) - denies(a));
   }
 
   reasonFor(right: Right, name: string): Reason {
@@ -143,6 +143,10 @@ function only(rule: AnyRule): PolicyRules {
 function specificity(rule: AnyRule): number {
   if (!('match' in rule)) return 0;
   return rule.match === 'exact' ? Number.MAX_SAFE_INTEGER : rule.name.length;
+}
+
+function denies({ rule }: Sourced): number {
+  return Number(rule.level === 'deny');
 }
 
 function allowingRule(right: Right, name: string): AnyRule {

@@ -42,7 +42,7 @@ export function whyCommand(disk: Disk): Command {
       AccessorID: 'ID of the token.',
       Description: 'Description of the token.',
       Reasons: 'Each Right with its Name, whether it is Allowed, Source, Rule and Remedy.',
-      Unnamed: 'How many further rights concern names that are not shown.',
+      Unnamed: 'How many further rights are refused, on names that are not shown.',
     }),
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const format = formatOf(flags);

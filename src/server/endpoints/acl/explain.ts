@@ -51,9 +51,9 @@ export function explainEndpoints(
         throw new RpcError(`rpc: can't find method ${request.Method}`);
       }
       const call = served === undefined ? {} : callOf(served, request);
-      const Refused =
-        served !== undefined && (await isRefused(deps, acls, served, { call, questions, origin }));
       const may = request.AccessorID === '' ? questions.plain : await acls.resolve(request.Token);
+      const trial = { call, questions, origin, caller: may };
+      const Refused = served !== undefined && (await isRefused(deps, acls, served, trial));
       const { AccessorID, Description } = token;
       const { named, unnamed } = questions.reasons(may, textsIn([request.Questions, call]));
       return {
@@ -146,7 +146,8 @@ class Questions {
       const { allowed, source, rule, remedy } = this.#explainer.reasonFor(Right, Name);
       return { Right, Name, Allowed: allowed, Source: source, Rule: rule, Remedy: remedy };
     });
-    return { named, unnamed: asked.length - named.length };
+    const refusals = asked.filter((one) => !this.plain.allows(...one)).length;
+    return { named, unnamed: refusals - named.filter(({ Allowed }) => !Allowed).length };
   }
 }
 
@@ -186,13 +187,29 @@ interface Trial {
   readonly call: object;
   readonly questions: Questions;
   readonly origin: RpcOrigin;
+  readonly caller: Authorizer;
+}
+
+/** The fields of a read that select rows by their content, each with the value that selects all. */
+const UNFILTERED = {
+  Filter: '',
+  NodeMetaFilters: null,
+  TagFilter: false,
+  ServiceAddress: '',
+  HealthFilterType: 0,
+};
+
+/** The number of hidden rows that pass a filter would tell the caller what is in them. */
+function unfilteredFor(caller: Authorizer, call: object): object {
+  if (caller.allows('node:read-all') && caller.allows('service:read-all')) return call;
+  return { ...call, ...UNFILTERED };
 }
 
 async function isRefused(
   deps: ExplainDeps,
   { settings }: ServerAcls,
   { method: { needs }, handle }: ServedMethod,
-  { call, questions, origin }: Trial,
+  { call, questions, origin, caller }: Trial,
 ): Promise<boolean> {
   const demands = needs.rights === undefined ? [] : needs.rights(call, settings);
   if (demands === null) return false;
@@ -206,8 +223,8 @@ async function isRefused(
   if ((needs.refused?.(call, truthful, stored) ?? null) !== null) return true;
   const isRead = 'AllowStale' in call;
   if (!isRead || needs.shown === undefined) return false;
-  const reply = await handle({ ...call, MinQueryIndex: 0 }, origin);
-  const shown = needs.shown(reply, truthful, call);
+  const read = { ...unfilteredFor(caller, call), MinQueryIndex: 0 };
+  const shown = needs.shown(await handle(read, origin), truthful, read);
   if (typeof shown === 'object' && shown !== null && 'next' in shown) {
     await inTurns(shown as Steps<unknown>, deps.clock);
   }
