@@ -59,15 +59,22 @@ function itemsOf(rules: HclObject): readonly Item[] {
     if (typeof given !== 'object' || given === null) {
       return [item([resource], JSON.stringify(given), 0)];
     }
-    return (Array.isArray(given) ? given : [given]).flatMap((blocks: HclObject) =>
-      Object.entries(blocks).map(([name, body]) => {
-        const settings = Object.entries(body as HclObject).map(([key, value], line) =>
-          item([key], JSON.stringify(value), line),
-        );
-        return item([resource, JSON.stringify(name)], settings, 0);
-      }),
-    );
+    return objectsIn(given)
+      .flatMap(Object.entries)
+      .flatMap(([name, bodies]) =>
+        objectsIn(bodies).map((body) => {
+          const settings = Object.entries(body).map(([key, value], line) =>
+            item([key], JSON.stringify(value), line),
+          );
+          return item([resource, JSON.stringify(name)], settings, 0);
+        }),
+      );
   });
+}
+
+/** Wherever JSON has a block, it may have a list of blocks. */
+function objectsIn(value: unknown): readonly HclObject[] {
+  return [value].flat() as readonly HclObject[];
 }
 
 class Reader {
@@ -89,7 +96,8 @@ class Reader {
   items(): readonly Item[] {
     const items: Item[] = [];
     for (;;) {
-      const comments = this.#while((token) => token.kind === 'comment' || token.text === ',');
+      const skipped = this.#while((token) => token.kind === 'comment' || token.text === ',');
+      const comments = skipped.filter(({ kind }) => kind === 'comment');
       const next = this.#tokens[this.#at];
       if (next === undefined || next.text === '}') {
         this.#at += 1;
@@ -153,7 +161,7 @@ function widthOf(names: readonly string[], value: Item['value']): number {
 }
 
 function oneItem({ comments, names, value, remark, line }: Item, width: number): string {
-  const above = comments.filter(({ text }) => text !== ',').map(({ text }) => text);
+  const above = comments.map(({ text }) => text);
   const isClose = (comments.at(-1)?.line ?? line) >= line - 1;
   const lead = above.length === 0 ? '' : `${above.join('\n')}\n${isClose ? '' : '\n'}`;
   if (names.length === 0) return lead.trimEnd();
