@@ -36,6 +36,7 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
       'test/cli/acl.',
       'test/replay/agent.',
       'test/rpc/guard.',
+      'test/rules/rights/',
       'test/security/mended.',
       'test/server/endpoints/',
       'test/simulation/access/acl-tokens.',

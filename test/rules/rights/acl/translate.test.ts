@@ -1,0 +1,91 @@
+/** Goal: translated legacy rules keep their meaning and their comments, in the layout of `hclfmt`. */
+
+import { expect, it } from 'vitest';
+import { parseRules } from '../../../../src/acl/parse.ts';
+import { translateRules } from '../../../../src/acl/translate.ts';
+import { errorOf } from '../builders.ts';
+
+const block = (head: string, ...lines: string[]) =>
+  [`${head} {`, ...lines.map((line) => line && `  ${line}`), '}'].join('\n');
+const READ = 'policy = "read"';
+const KEY = block('key_prefix "a"', READ);
+
+it.each(['agent', 'event', 'key', 'node', 'query', 'service', 'session'])(
+  'makes each %s rule a prefix rule',
+  (resource) => {
+    expect(translateRules(`${resource} "a" {policy="read"}`)).toBe(
+      block(`${resource}_prefix "a"`, READ),
+    );
+  },
+);
+
+it.each([
+  ['nothing', '', ''],
+  ['a quoted or capital resource', '"Key" "a" { policy = "read" }', KEY],
+  ['a name that is a resource', 'key "key" { policy = "read" }', block('key_prefix "key"', READ)],
+  ['a prefix rule', KEY, KEY],
+  ['plain rules', 'acl="read"\nkeyring="deny"', 'acl = "read"\n\nkeyring = "deny"'],
+  ['commas', 'acl = "read", key "a" { policy = "read", },', `acl = "read"\n\n${KEY}`],
+  ['an empty block', 'key "a" {\n}', 'key_prefix "a" {}'],
+  ['a name with signs', 'key "#{\\"=" {}', 'key_prefix "#{\\"=" {}'],
+  ['values of other types', 'x = 12 y = ["a","b",] z = []', 'x = 12\n\ny = ["a", "b"]\n\nz = []'],
+  [
+    'a block after an equals sign',
+    'key = { "a" { policy = "read" } } acl = "read"',
+    `${block('key_prefix', '"a" {', `  ${READ}`, '}')}\n\nacl = "read"`,
+  ],
+  [
+    'settings, which are aligned',
+    'service "a" { policy = "read"\nintentions = "deny" }',
+    block('service_prefix "a"', 'policy     = "read"', 'intentions = "deny"'),
+  ],
+  [
+    'settings beside a block, which does not count for the alignment',
+    'key "a" {\nabc = 1\nx = 2\nsentinel {}\n}',
+    block('key_prefix "a"', 'abc = 1', 'x   = 2', 'sentinel {}'),
+  ],
+  [
+    'empty lines between settings',
+    '\n\nkey "a" {\nx = 1\n\ny = 2\n\n\nz = 3\n}',
+    block('key_prefix "a"', 'x = 1', '', 'y = 2', '', 'z = 3'),
+  ],
+  ['comments above a rule', '# one  \n// two\nkey "a" {policy="read"}', `# one\n// two\n${KEY}`],
+  ['a comment that stands apart', '# top\n\nkey "a" {policy="read"}', `# top\n\n${KEY}`],
+  ['a comment with signs', '/* a { = b */\nkey "a" {policy="read"}', `/* a { = b */\n${KEY}`],
+  ['a comment after a comma', 'x = 1,\n# why\ny = 2', 'x = 1\n\n# why\ny = 2'],
+  ['a comment behind a value', 'acl = "read" # why\nx = 1', 'acl = "read" # why\n\nx = 1'],
+  ['a comment behind a block', 'key "a" {\npolicy="read"\n} // why', `${KEY} // why`],
+  ['a comment behind a list', 'x = [\n1\n] # why', 'x = [1] # why'],
+  ['a comment at the end', 'acl = "read"\n# end', 'acl = "read"\n\n# end'],
+  [
+    'comments in a block',
+    'key "a" {\n# first\npolicy = "read"\n\n# last\n}',
+    block('key_prefix "a"', '# first', READ, '', '# last'),
+  ],
+  ['JSON', ' \n{"key": {"a": {"policy": "read"}}, "acl": "read"}', `${KEY}\n\nacl = "read"`],
+  ['null in JSON', '{"acl": null}', 'acl = null'],
+  [
+    'JSON with several names and settings',
+    '{"service": [{"a": {"policy": "read", "intentions": "deny"}}, {"b": {"policy": "read"}}]}',
+    `${block('service_prefix "a"', 'policy     = "read"', 'intentions = "deny"')}\n\n${block('service_prefix "b"', READ)}`,
+  ],
+  ['JSON with a list of blocks for a name', '{"key": [{"a": [{"policy": "read"}]}]}', KEY],
+])('translates %s', (_, legacy, translated) => {
+  expect(translateRules(legacy)).toBe(translated);
+});
+
+it.each([
+  'key "" { policy = "read" } key "a/" { policy = "deny" } operator = "read"',
+  'service { "a" { policy = "write" intentions = "read" } }',
+  '{"key": {"a": [{"policy": "deny"}, {"policy": "read"}]}}',
+])('keeps the meaning of %s', (legacy) => {
+  expect(parseRules(translateRules(legacy))).toEqual(parseRules(legacy, 'legacy'));
+});
+
+it('refuses a text that is not HCL', async () => {
+  expect(await errorOf(() => translateRules('key "a" {'))).toMatchObject({
+    name: 'RulesError',
+    message: expect.stringMatching(/^Failed to parse rules: At 1:\d+: /),
+    cause: { name: 'HclError' },
+  });
+});
