@@ -236,7 +236,7 @@ describe('a blocking query', () => {
 
   it('does not wait if the rights have changed since the answer that the client has', async () => {
     const { now, call, change } = method(filtering(), [A]);
-    call();
+    await call();
     change(B);
     expect(await Promise.race([call(WAITS), settle()])).toEqual({ Keys: ['b'], Index: 5 });
     const next = call({ MinQueryIndex: 5 });
