@@ -17,6 +17,7 @@ import {
   proofKeysIn,
   signerIn,
 } from '../../../../src/federation/backups/signing.ts';
+import { deleteMember, writeMember } from '../../../../src/federation/members/records.ts';
 import { recordIn, writeRecord } from '../../../../src/federation/replication/identity.ts';
 import {
   keepSidecars,
@@ -177,6 +178,21 @@ describe('before a backup, the leader records', () => {
     await keepSetup(deps, invitingWith());
     const clients = names.slice(0, 32).map((name) => [name, '127.0.0.2:8311']);
     expect([setupIn(state.view()), state.writes()]).toEqual([{ ...SETUP, clients }, 1]);
+  });
+
+  test('a client that is off, for as long as it is a member', async () => {
+    const state = emptyState();
+    const recordedWith = async (...members: readonly object[]) => {
+      const deps = { ...state, lanMembers: () => members } as unknown as SetupDeps;
+      await keepSetup(deps, invitingWith());
+      return setupIn(state.view())?.clients.map(([name]) => name);
+    };
+    await writeMember(state.raftApply, { name: 'a', role: 'client', spki: '', sinceMs: 0 });
+    expect(await recordedWith(member('a', 'node', 'failed'), member('b'))).toEqual(['a', 'b']);
+    // The gossip of a restored server lists no client that has not answered.
+    expect(await recordedWith()).toEqual(['a']);
+    await deleteMember(state.raftApply, 'a');
+    expect(await recordedWith(member('a', 'node', 'failed'))).toEqual([]);
   });
 
   test('its sidecars without their tokens, and only when they have changed', async () => {
