@@ -215,7 +215,10 @@ function overRule(merge: Merge, kept: readonly ACLToken[]): (token: ACLToken) =>
     if (holder === undefined) return false;
     const { datacenter, node } = holder;
     if (purposes.has(purposeOf(token)) || removed.includes(datacenter)) return true;
-    if (expulsions.some((one) => one.Datacenter === datacenter && one.Node === node)) return true;
+    // A restore may expel a server without knowing its name. The tokens that all servers of a
+    // datacenter share name no node either, and must not be taken for that server's.
+    const isOfHolder = (one: Expulsion) => one.Datacenter === datacenter && one.Node === node;
+    if (node !== '' && expulsions.some(isOfHolder)) return true;
     if (!token.Local) return invited.includes(datacenter);
     return datacenter === own && memberIn(present, node) !== undefined;
   };

@@ -43,9 +43,10 @@ export function isTokenOfNode({ Datacenter, Node }: Place, token: ACLToken): boo
   );
 }
 
+/** What all servers of a datacenter share names no node, and is not made for the empty name. */
 export function isMadeFor({ Datacenter, Node }: Place, object: Described) {
   const holder = holderOf(object);
-  return holder?.datacenter === Datacenter && holder.node === Node;
+  return Node !== '' && holder?.datacenter === Datacenter && holder.node === Node;
 }
 
 /**
