@@ -82,6 +82,19 @@ describe('whatever other tunnels there are', () => {
     expect(gateway([]).greet(dialer(1, fields), { isCopy })).toBe(objection);
   });
 
+  test('a copy says why it refuses, and what the operator can do', () => {
+    expect(gateway([dialer(1), dialer(2)]).greet(dialer(3), { isCopy: true })).toBe(
+      `this host is a second copy of its datacenter, and talks to no other one. ${REMEDY}`,
+    );
+  });
+
+  test('a datacenter has 64 tunnels at most', () => {
+    const dialed = (tunnel: number) => dialer(tunnel, { endpoint: endpointOf('shop') });
+    const hub = gateway(Array.from({ length: 63 }, (_, at) => dialed(at)));
+    expect(hub.greet(dialed(63))).toBeUndefined();
+    expect(hub.greet(dialed(64))).toBe('shop has 64 tunnels to this gateway already');
+  });
+
   test('a stricter shape closes an open tunnel, and says why', () => {
     const { remote } = gateway([dialer(1)]);
     const objection = 'the shape of the federation allows no connection between shop and hub';
@@ -111,7 +124,7 @@ describe('whatever other tunnels there are', () => {
         decidesAboutCopy({ ...RULES, id: 'shop/1', shape }, endpoint, circumstances()),
       );
     expect(believed(DEFAULT_SHAPE)).toEqual([true, false, false]);
-    expect(believed(apart('shop', 'hub')).slice(0, 2)).toEqual([true, true]);
+    expect(believed(apart('shop', 'hub'))).toEqual([true, true, false]);
   });
 
   test('the rules list the nodes of datacenters whose gateways all run under start', () => {

@@ -80,14 +80,16 @@ export function withoutTunnel(remote: Remote, number: number): Remote {
 /**
  * Whether this host believes the gateway at `endpoint` when that calls it a clone of another host.
  * It believes only the primary, since any hub could otherwise cut a spoke off from all others. If
- * the federation's rules (`shape`) allow no tunnel to the primary, it believes any hub.
+ * the federation's rules (`shape`) allow no tunnel to the primary, it believes any hub. It never
+ * believes a peer that has dialed it, such as its own server.
  */
 export function decidesAboutCopy(
   { id, shape }: AdmissionRules,
   endpoint: Applicant['endpoint'],
   { primary }: Circumstances,
 ): boolean {
-  return endpoint?.datacenter === primary || !mayConnect(shape, datacenterOf(id), primary);
+  if (endpoint === undefined) return false;
+  return endpoint.datacenter === primary || !mayConnect(shape, datacenterOf(id), primary);
 }
 
 /**

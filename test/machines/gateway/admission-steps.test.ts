@@ -35,6 +35,7 @@ function chart(isCopy = false) {
       send({ type: 'tunnels.checked', datacenter, now: circumstances(now) }),
     of: (tunnel: number, type: 'tunnel.silent' | 'tunnel.heard' | 'tunnel.closed') =>
       send({ type, tunnel, datacenter: 'shop' }),
+    isRoutine: () => snapshot.hasTag('routine'),
     datacenters: () => [...snapshot.context.remotes.keys()],
   };
 }
@@ -130,6 +131,33 @@ test('this host becomes a copy by the word of the primary, once that is stored',
   ]);
   expect(check(undefined, { isCopy: true })).toEqual([{ type: 'host.judged', isCopy: true }]);
   expect(check(undefined)).toEqual([{ type: 'host.judged', isCopy: false }]);
+  expect(check(undefined, { isCopy: true })).toEqual([{ type: 'host.judged', isCopy: true }]);
+});
+
+test('another hub cannot call this host a copy', () => {
+  const accusation = { endpoint: endpointOf('east'), accuser: 'c', now: circumstances() };
+  expect(chart().send({ type: 'host.accused', ...accusation })).toEqual([]);
+});
+
+test('a copy that may not reach the primary is not acquitted by the tunnel of its own server', () => {
+  const { send, greet } = chart(true);
+  const shape = { ...DEFAULT_SHAPE, apart: [['west', 'hub']] } as const;
+  send({ type: 'rules.changed', rules: { ...RULES, shape } });
+  const server = dialer(1, { peer: { id: 'west/2', role: 'server' }, greetedAsCopy: true });
+  const effects = greet(server, { isCopy: true });
+  expect(effects).toContainEqual({ type: 'server.admitted' });
+  expect(effects.filter((effect) => 'storeVerdict' in Object(effect))).toEqual([]);
+});
+
+test('the inspector leaves out the repeated reviews and reports, and no step can be endless', () => {
+  const [admitting, refusing] = [chart(), chart()];
+  expect(admitting.isRoutine()).toBe(false);
+  admitting.greet(dialer(1));
+  refusing.greet(dialer(1, {}, { refusedBy: 'c' }));
+  expect([admitting.isRoutine(), refusing.isRoutine()]).toEqual([true, true]);
+  refusing.send({ type: 'xstate.after.copies.admission.refusedCopies.waiting' });
+  expect(refusing.isRoutine()).toBe(true);
+  expect(admissionMachine.config).toMatchObject({ options: { maxIterations: 1000 } });
 });
 
 test.each([
