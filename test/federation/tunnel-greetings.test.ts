@@ -1,5 +1,6 @@
 /** Goal: one end of a tunnel checks certificate and greeting. The test writes the other end's frames. */
 
+import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import {
   acceptTunnel,
@@ -15,6 +16,7 @@ import { encodeMessage } from '../../src/wire/tunnel/session.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import type { ByteStream, StreamListener, TlsHandshake } from '../../src/world/world.ts';
 import { endpointOf } from '../support/federation/applicants.ts';
+import { MemberRecord } from '../support/federation/member-record.ts';
 
 const HELLO = { type: 'hello', id: 'shop/1', role: 'gateway' } as const;
 const OWN_HELLO = { ...HELLO, id: 'hub/1' };
@@ -68,6 +70,8 @@ function scene(names: readonly string[] | undefined, own: Partial<TunnelOwner> =
   const feed = (bytes: Uint8Array) => listener?.data(bytes);
   return {
     simulation,
+    stream,
+    owner,
     seen,
     options,
     feed,
@@ -86,7 +90,10 @@ function scene(names: readonly string[] | undefined, own: Partial<TunnelOwner> =
         side === 'dialer'
           ? dialTunnel(network, owner, endpointOf('shop'))
           : acceptTunnel(network, owner, stream);
-      tunnel.then(() => note(), note);
+      tunnel.then(
+        () => note(),
+        (error) => note(error ?? new Error('rejected without a reason')),
+      );
       await simulation.run(1);
     },
   };
@@ -165,6 +172,20 @@ describe('the certificate', () => {
     expect(holderOf(handshake(names)).node).toBe('shop-1');
     expect([holderOf(handshake(OF_SHOP)).node, holderOf(undefined).node]).toEqual(['', '']);
     expect(holderOf(handshake(names, 'a')).key).not.toBe(holderOf(handshake(names, 'b')).key);
+  });
+
+  test('is known by the same key as in the record of members', async () => {
+    const { certPem, digest } = await (await MemberRecord.found()).admit('east-1', 'server');
+    const tls = handshake([]);
+    Object.assign(tls.peer ?? {}, { der: new X509Certificate(certPem).raw });
+    expect(holderOf(tls).key).toBe(digest);
+  });
+
+  test('that a caller does not show is refused with the reason', async () => {
+    const { begin, sent, stream } = scene(undefined);
+    Object.assign(stream, { tls: { alpn: null, servername: null } });
+    await begin('acceptor');
+    expect(await sent()).toEqual([{ type: 'refused', reason: notFor('no name', 'DATACENTER') }]);
   });
 
   test('that stops counting ends the tunnel and its connections', () => {
@@ -282,4 +303,63 @@ describe('a refusal', () => {
     say({ type: 'refused', reason: 'no', isCopy });
     expect(seen).toMatchObject({ calls, answers: ['it refuses: no'] });
   });
+});
+
+describe('an admitted tunnel', () => {
+  function admitted(side: 'dialer' | 'acceptor') {
+    const made = scene(OF_SHOP);
+    const open = made.tunnel(side);
+    made.say(HELLO);
+    return { ...made, open };
+  }
+
+  test.each([
+    ['dialer', 1],
+    ['acceptor', 2],
+  ] as const)('of the %s numbers its streams from %i', (side, id) => {
+    expect(admitted(side).open.session.open(['hub/1'])).toMatchObject({ id });
+  });
+
+  test('of the acceptor pings a quiet peer too', async () => {
+    const { tunnel, say, feed, simulation, seen } = scene(OF_SHOP);
+    const written = async (ms: number) => {
+      await simulation.run(ms);
+      const bytes = Buffer.from(seen.written, 'latin1');
+      seen.written = '';
+      return bytes;
+    };
+    tunnel('acceptor');
+    // Its first ping is sent back, and then its own answer to that, so no ping is open any more.
+    feed(await written(1));
+    feed(await written(1));
+    say(HELLO);
+    await written(1);
+    expect(await written(2000)).not.toHaveLength(0);
+  });
+
+  test.each([
+    ['shop/1', undefined],
+    ['shop/2', 'the other side has opened a stream in the name of another'],
+  ])('takes a stream only in the name of its peer: %s', async (id, error) => {
+    const [sender, receiver] = [admitted('dialer'), admitted('acceptor')];
+    await sender.sent();
+    sender.seen.written = '';
+    sender.open.session.open(['west/1', id]);
+    await sender.sent();
+    receiver.feed(Buffer.from(sender.seen.written, 'latin1'));
+    expect(receiver.open.error?.message).toBe(error);
+    expect(receiver.seen.calls.includes('opened')).toBe(error === undefined);
+  });
+});
+
+test('an owner need not listen for the end of a tunnel, or for a refusal as a copy', () => {
+  const [closing, refused] = [scene(OF_SHOP), scene(OF_SHOP)];
+  delete closing.owner.ending;
+  delete refused.owner.refusedAsCopy;
+  const open = closing.tunnel('acceptor');
+  closing.say(HELLO);
+  open.close('apart');
+  refused.tunnel('dialer');
+  refused.say({ type: 'refused', reason: 'no', isCopy: true });
+  expect([open.error?.message, refused.seen.answers]).toEqual(['apart', ['it refuses: no']]);
 });

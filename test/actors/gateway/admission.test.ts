@@ -13,7 +13,12 @@ import type { Tunnel } from '../../../src/federation/paths/tunnel.ts';
 import { DEFAULT_SHAPE } from '../../../src/model/federation/shape.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { circumstances, endpointOf, hostReport } from '../../support/federation/applicants.ts';
+import {
+  circumstances,
+  dialer,
+  endpointOf,
+  hostReport,
+} from '../../support/federation/applicants.ts';
 
 /** A gateway of `west`. Its tunnels and its host only note what is asked of them. */
 function gateway(noteCopy: (accuser: string | undefined) => Promise<void> = async () => {}) {
@@ -130,4 +135,15 @@ test('a refused copy is announced to the servers', async () => {
   send(greetingEvent(deps, add('shop'), peer));
   await simulation.run(1500);
   expect(calls).toMatchObject(['refuse shop', 'remove 0', [{ of: 'shop' }]]);
+});
+
+test('a decision about a tunnel that is gone, or a verdict without a host to store it, does no harm', async () => {
+  const { deps, calls, send, add, accuse } = gateway();
+  Object.assign(deps.trust, { host: undefined });
+  for (const applicant of [dialer(8), dialer(9)]) {
+    send({ type: 'tunnel.greeted', ...{ applicant, now: circumstances() } });
+  }
+  await accuse();
+  send(greetingEvent(deps, add('north'), peerOf('north')));
+  expect(calls).toEqual(['remove 9', 'admit north', 'check north']);
 });

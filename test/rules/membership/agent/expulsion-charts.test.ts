@@ -1,6 +1,7 @@
 /** The charts by which a leader expels and clears up, and by which an expelled node learns of it. */
 
 import { describe, expect, test } from 'vitest';
+import { membershipMachine } from '../../../../machines/agent/membership.ts';
 import { ownExpulsionMachine } from '../../../../machines/agent/own-expulsion.ts';
 import { expulsionMachine } from '../../../../machines/leader/expulsion.ts';
 import { memberUpkeepMachine, NO_FINDINGS } from '../../../../machines/leader/member-upkeep.ts';
@@ -8,6 +9,18 @@ import { stored } from '../../../support/phase-model.ts';
 import { Walk } from './walk.ts';
 
 const FAILURE = new Error('connection refused');
+
+test.each([
+  ['membership', membershipMachine],
+  ['own-expulsion', ownExpulsionMachine],
+  ['member-upkeep', memberUpkeepMachine],
+  ['expulsion', expulsionMachine],
+])(
+  'the chart %s has that name in recordings, and no step of it can be endless',
+  (id, { config }) => {
+    expect(config).toMatchObject({ id, options: { maxIterations: 1000 } });
+  },
+);
 
 describe('a node that is cut off', () => {
   const contact = (isCutOff: boolean) => ({ type: 'contact.changed', isCutOff });
@@ -71,6 +84,17 @@ describe('an expulsion', () => {
     ['spreading', [10_000]],
   ])('has these time limits in the phase %s: %j', (phase, delays) => {
     expect(new Walk(expulsionMachine).send(stored(phase)).delays).toEqual(delays);
+  });
+
+  test.each([
+    ['unseating', [], 'clearing'],
+    ['clearing', ['if the node needs a seal'], 'sealing'],
+    ['clearing', [], 'spreading'],
+    ['sealing', ['if the node needs a seal'], 'spreading'],
+    ['spreading', [], 'done'],
+  ])('goes from %s with %j to %s', (phase, traits, next) => {
+    const walk = new Walk(expulsionMachine).send(stored(phase, traits));
+    expect(walk.started('step')).toMatchObject([{ phase, next }]);
   });
 
   test.each(['done', 'failed'])('can follow one that is %s', (phase) => {

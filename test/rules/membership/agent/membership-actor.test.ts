@@ -90,7 +90,7 @@ class Agent {
       this.rpc,
       role === 'server' ? store : undefined,
     );
-    expect(id).toBe('membership');
+    expect([id, input]).toEqual(['membership', { role }]);
     const actor = createActor(logic as AnyActorLogic, { input, clock }).start();
     onTestFinished(() => void actor.stop());
     await clock.advance(0);

@@ -162,6 +162,12 @@ describe('a new invitation', () => {
     expect(east.records('invitation-')).toEqual({});
   });
 
+  test('of a datacenter needs no gossip', async () => {
+    const east = leader();
+    const { lanMembers: _, ...deps } = east.joining();
+    expect((await inviting(east, 'datacenter', 'west', {}, deps)).Servers).toEqual([]);
+  });
+
   test('of a datacenter names at most five gateways', async () => {
     const east = leader().gateways(
       'east',

@@ -10,6 +10,7 @@ import { Grant, RedeemRequest } from '../../../../src/model/federation/invitatio
 import { hostOf } from '../../../../src/server/joining/host.ts';
 import type { InvitationRecord } from '../../../../src/server/joining/records.ts';
 import { redeemInvitation } from '../../../../src/server/joining/redeeming.ts';
+import { COMMAND_TYPES } from '../../../../src/state/fsm/command-types.ts';
 import { failureOf, Leader } from '../leader.ts';
 import {
   authority,
@@ -93,6 +94,12 @@ describe('a node', () => {
       expect(names).toMatch(/^DNS:web\.server\.east\.consul, .*URI:mobius:\/\/pass\//);
     },
   );
+
+  test('is told of no servers by one that has no gossip', async () => {
+    const east = leader();
+    const { lanMembers: _, ...deps } = east.joining();
+    expect((await redeem(east, {}, deps)).Grant?.Servers).toEqual([]);
+  });
 
   test('writes to raft only its invitation twice, its membership and its token', async () => {
     const east = leader();
@@ -278,6 +285,18 @@ describe('a datacenter', () => {
     expect(endorsement.verify(new X509Certificate(Endorser).publicKey)).toBe(true);
     expect(east.asked).toEqual([['admit', { name: 'west' }]]);
     expect((await redeem(east, WEST)).Grant?.Endorser).toBe(Endorser);
+  });
+
+  test('costs no deletion in raft if its name is new', async () => {
+    const east = leader();
+    const types: unknown[] = [];
+    const raftApply: typeof east.raftApply = (type, codec, request) => {
+      types.push(type);
+      return east.raftApply(type, codec, request);
+    };
+    await redeem(east, WEST, east.joining({ raftApply }));
+    expect(types).not.toContain(COMMAND_TYPES.ACLPolicyDelete);
+    expect(types).not.toContain(COMMAND_TYPES.ACLTokenDelete);
   });
 
   test('inherits no token or permit of an earlier one of its name, and ends no node', async () => {

@@ -134,6 +134,14 @@ describe('the plan', () => {
     });
   });
 
+  test('names a kind of which an object only changes', async () => {
+    const [east, snapshot] = [new Leader().founded(), new Stored()];
+    for (const stored of [east, snapshot]) stored.kv('set', 'a');
+    expect((await plan(east, snapshot))?.Changes).toEqual([
+      RestoreChange.of({ Kind: 'keys', Changed: 1 }),
+    ]);
+  });
+
   test('names a session by its node unless it has a name', async () => {
     const sessions = [
       Session.of({ ID: 'a', Name: 'lock', Node: 'db' }),

@@ -93,6 +93,11 @@ describe('rows of system metadata', () => {
     );
   });
 
+  test('a later charter stays also after a single move', () => {
+    const having = (Revision: number) => store().charter({ Revision, Moves: [first] });
+    expect(restored(having(3), having(2)).rows['federation-charter'].charter.Revision).toBe(3);
+  });
+
   test('a later move is left to be repeated also if it is the first', () => {
     const { rows } = restored(
       store().charter({ Revision: 2, Moves: [first] }),
