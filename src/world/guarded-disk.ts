@@ -44,6 +44,8 @@ interface Turn {
 
 /** The places of each disk, by name. They outlive the actors that use them, as a hung call does. */
 const PLACES = new WeakMap<Disk, Map<string, Place>>();
+/** The places of `guardedCall`, which belong to the process. */
+const OTHER_PLACES = new Map<string, Place>();
 
 /** All disks of the same `place` share its one outstanding call. */
 export function guardedDisk(world: GuardedWorld, place: string, patience: Patience = 'patient') {
@@ -53,6 +55,17 @@ export function guardedDisk(world: GuardedWorld, place: string, patience: Patien
   return diskOf(world.disk, (call) => known.run(call, patience));
 }
 
+/** Gives the brief limit to a call of the real file system that no `Disk` offers. */
+export function guardedCall<Result>(
+  clock: GuardedWorld['clock'],
+  place: string,
+  call: Pick<Call<Result>, 'what' | 'run'>,
+): Promise<Result> {
+  const known = OTHER_PLACES.get(place) ?? new Place(clock);
+  OTHER_PLACES.set(place, known);
+  return known.run(call, 'brief');
+}
+
 /** Whether a guarded disk has given up a call, as opposed to an answer of the file system. */
 export function isDiskSilence(error: unknown): boolean {
   return codeOf(error) === 'EHUNG';
@@ -60,7 +73,8 @@ export function isDiskSilence(error: unknown): boolean {
 
 /** How long the oldest outstanding call of any place has been running; 0 if there is none. */
 export function longestCallMs(disk: Disk): number {
-  return Math.max(0, ...[...(PLACES.get(disk)?.values() ?? [])].map((place) => place.runningMs));
+  const places = [...(PLACES.get(disk)?.values() ?? []), ...OTHER_PLACES.values()];
+  return Math.max(0, ...places.map((place) => place.runningMs));
 }
 
 class Place {

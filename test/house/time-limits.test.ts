@@ -52,7 +52,7 @@ const EXCEPTIONS: readonly Exception[] = [
   [
     files('src/agent/checks/probes\\.', 'src/mesh/(own/sockets|proxy/listeners)'),
     ANSWER,
-    'a unix socket accepts or refuses at once, and nothing is read from it',
+    '`connectUnix` limits the wait for the path, and nothing is read from the socket',
   ],
   [
     files('src/mesh/proxy/connections'),

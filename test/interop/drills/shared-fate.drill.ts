@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type ListenOptions, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -125,6 +125,39 @@ describe.skipIf(lacksHungMounts('a configuration that hangs'))('a hung mount', (
     await expectUnharmed(server, 'a configuration that hangs');
     mount.resume();
     await until('a reload', READY_MS, async () => (await reload()) === '');
+  });
+
+  test('with the sockets of expose and reach fails only those sockets', async () => {
+    const host = ownHost();
+    const share = join(host.folder, 'share');
+    const mount = await hangingMount(share, undefined, 'disk');
+    onTestFinished(() => mount.close());
+    const { server, program } = await steadyServer(host, {}, mount.enter);
+    const put = (path: string, body: object) =>
+      server.call('PUT', `agent/${path}`, JSON.stringify(body));
+    const reach = (name: string) =>
+      put('reach/0', { As: 'till', Service: 'stock', Host: `${share}/${name}` });
+    const shows = (text: string) =>
+      until(`"${text}" in the check`, READY_MS, async () =>
+        (await server.call('GET', 'agent/checks')).includes(text),
+      );
+    const serving = `net.createServer((one) => one.destroy()).listen('${share}/stock')`;
+    host.launch([...mount.enter, process.execPath, '-e', serving]);
+    await put('expose/stock', { Host: `${share}/stock`, Port: 0, Allow: [] });
+    await shows(`${share}/stock: Success`);
+    const { ID, State } = JSON.parse(await reach('first')).Sidecar;
+    expect(State).toBe('listening');
+    await mount.hang();
+    await shows('the file system has not answered');
+    expect(await reach('second')).toContain('the file system has not answered');
+    await server.call('DELETE', `agent/reach/${ID.replace('reach-', '')}`);
+    // The process of the sidecars still works.
+    expect(await put('reach/15455', { As: 'till', Service: 'stock' })).toContain('"listening"');
+    await expectUnharmed(server, 'sockets that hang');
+    mount.resume();
+    await shows(`${share}/stock: Success`);
+    await until('the end of the socket', READY_MS, () => !existsSync(join(mount.files, 'first')));
+    expect(program.lines.filter((line) => line.includes('is replaced'))).toEqual([]);
   });
 });
 
