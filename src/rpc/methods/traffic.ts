@@ -9,6 +9,7 @@ import {
 } from '../../model/catalog/traffic.ts';
 import { MetricsRequest } from '../../model/federation/metrics.ts';
 import { bool, list, str, struct } from '../../wire/msgpack/schema.ts';
+import type { Steps } from '../../world/turns.ts';
 import type { RpcMethod } from '../method.ts';
 
 export const TRAFFIC_REPORT: RpcMethod<TrafficReportRequest, boolean> = {
@@ -51,8 +52,12 @@ export const TRAFFIC_BY_PROXY: RpcMethod<MetricsRequest, readonly ProxyCalls[]> 
   routing: { to: 'leader', access: 'read' },
 };
 
-function visibleCalls(all: readonly Calls[], may: Authorizer): readonly Calls[] {
+function* visibleCalls(all: readonly Calls[], may: Authorizer): Steps<readonly Calls[]> {
   const sees = (name: string): boolean => name === '' || may.allows('service:read', name);
-  const seen = all.filter(({ Source, Destination }) => sees(Source) && sees(Destination));
+  const seen: Calls[] = [];
+  for (const one of all) {
+    if (sees(one.Source) && sees(one.Destination)) seen.push(one);
+    yield;
+  }
   return seen.length === all.length ? all : seen;
 }

@@ -5,6 +5,7 @@
 
 import { FairShare } from '../../base/fair-share.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import { WorkQueue } from '../../base/work-queue.ts';
 import type { RecentRefusals } from '../../federation/overview/refusals.ts';
 import { type Calls, REPORTED_CALLS_MAX, type TrafficReport } from '../../model/catalog/traffic.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -15,6 +16,8 @@ import {
   TRAFFIC_REPORT,
 } from '../../rpc/methods/traffic.ts';
 import { servicesTable } from '../../state/store/tables.ts';
+import { sortedTexts } from '../../world/sorted-texts.ts';
+import { inTurns, type Steps } from '../../world/turns.ts';
 import { declaredCalls } from './declared-calls.ts';
 import type { ReadDeps } from './deps.ts';
 
@@ -53,6 +56,20 @@ export function trafficEndpoints(deps: TrafficDeps): readonly ServedMethod[] {
       forget(service, key);
     }
   };
+  const current = (): readonly Kept[] => {
+    expire();
+    return [...reports.values()];
+  };
+  // A sum can take megabytes, so one is made at a time. That of all calls needs no right, so all callers
+  // that wait for it share the next one.
+  const summing = new WorkQueue();
+  let nextOfAll: Promise<readonly Calls[]> | undefined;
+  const sumAll = async (): Promise<readonly Calls[]> => {
+    nextOfAll = undefined;
+    const counted = await inTurns(sums(current()), deps.clock);
+    const declared = await inTurns(declaredCalls(deps.store.view(), deps.datacenter), deps.clock);
+    return counted.concat(declared);
+  };
   return [
     serve(TRAFFIC_REPORT, ({ Node, Report }) => {
       const calls = checked(deps, Node, Report);
@@ -76,13 +93,12 @@ export function trafficEndpoints(deps: TrafficDeps): readonly ServedMethod[] {
       const rank = ({ Calls }: (typeof all)[number]): number => Number(Calls.Refused === 0);
       return all.sort((a, b) => rank(a) - rank(b)).slice(0, SeriesMax);
     }),
-    serve(TRAFFIC_OF_SERVICE, ({ Service }) => {
-      expire();
-      return sums(reports.values(), Service);
-    }),
+    serve(TRAFFIC_OF_SERVICE, ({ Service }, { signal }) =>
+      summing.run(() => inTurns(sums(current(), Service), deps.clock, signal)),
+    ),
     serve(TRAFFIC_ALL, () => {
-      expire();
-      return [...sums(reports.values()), ...declaredCalls(deps.store.view(), deps.datacenter)];
+      nextOfAll ??= summing.run(sumAll);
+      return nextOfAll;
     }),
   ];
 }
@@ -123,7 +139,7 @@ function checked(deps: ReadDeps, node: string, report: TrafficReport): readonly 
 }
 
 /** The calls from and to `service`; without it, all calls. */
-function sums(reports: Iterable<Kept>, service?: string): readonly Calls[] {
+function* sums(reports: readonly Kept[], service?: string): Steps<readonly Calls[]> {
   const all = new Map<string, Calls>();
   for (const { calls } of reports) {
     for (const one of calls) {
@@ -133,8 +149,9 @@ function sums(reports: Iterable<Kept>, service?: string): readonly Calls[] {
       const known = all.get(key);
       all.set(key, known === undefined ? one : added(known, one));
     }
+    yield;
   }
-  return [...all].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one);
+  return (yield* sortedTexts(all.keys())).map((key) => all.get(key) as Calls);
 }
 
 function added(older: Calls, newer: Calls): Calls {
