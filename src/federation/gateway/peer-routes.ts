@@ -5,6 +5,7 @@
 
 import * as z from 'zod/mini';
 import { splitHostPort } from '../../base/text/host-port.ts';
+import { DESTINATIONS_KEY } from '../../model/peering/peer-destinations.ts';
 import type { Address } from './instances.ts';
 
 /**
@@ -50,6 +51,13 @@ export function parsePeerRoutes(body: unknown): PeerTargets {
     }
   }
   return targets;
+}
+
+/** How an operator admits a caller that a route has refused. A route to the servers leads into the link of a site. */
+export function callerRemedy(leads: string): string {
+  return leads === 'to all servers'
+    ? 'If that caller is yours, register a node or a service with its address'
+    : `If that caller is yours, list the peer's gateways in Config.${DESTINATIONS_KEY} of proxy-defaults`;
 }
 
 function addressOf(text: string): readonly Address[] {

@@ -4,7 +4,7 @@
  * cannot decrypt the traffic. It also answers inquiries about its routes.
  */
 
-import { DESTINATIONS_KEY, networkOf } from '../../model/peering/peer-destinations.ts';
+import { networkOf } from '../../model/peering/peer-destinations.ts';
 import { LANE_ALPN, TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
 import type { StreamUse } from '../../wire/tunnel/session.ts';
 import {
@@ -40,6 +40,7 @@ import {
   tryOnward,
   type Visited,
 } from './onward.ts';
+import { callerRemedy } from './peer-routes.ts';
 import { readProxyHeader } from './proxy-header.ts';
 import { RouteOutages } from './route-outages.ts';
 import { findRoute, knownNames, NO_ROUTES, type Route, type RouteTable } from './routes.ts';
@@ -191,12 +192,12 @@ export class GatewayProxy {
     return 'unknown name';
   }
 
-  #mayUse({ name, callers }: Route, { from, isTunneled }: Caller): boolean {
+  #mayUse({ name, leads, callers }: Route, { from, isTunneled }: Caller): boolean {
     if (callers === undefined || (!isTunneled && callers.has(networkOf(from) ?? ''))) return true;
     this.#warn('connection refused: only the networks of the local catalog may call a peer', from, {
       name,
       from,
-      remedy: `If that caller is yours, list the peer's gateways in Config.${DESTINATIONS_KEY} of proxy-defaults`,
+      remedy: callerRemedy(leads),
     });
     return false;
   }

@@ -6,6 +6,7 @@
 
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { GATEWAY_KIND, wanAddress } from '../../federation/gateway-addresses.ts';
+import { isLinked } from '../../federation/sites/records.ts';
 import { ProxyDefaultsEntry } from '../../model/config-entry/defaults.ts';
 import {
   DESTINATIONS_KEY,
@@ -17,6 +18,7 @@ import {
   zoneViolation,
 } from '../../model/peering/peer-destinations.ts';
 import { PeerRoute } from '../../model/peering/peer-services.ts';
+import type { Peering } from '../../model/peering/peering.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import { configEntry } from '../../state/store/read/small-tables.ts';
@@ -36,10 +38,12 @@ interface Rules {
 
 /**
  * Returns the Raft index of the local catalog, which decides what addresses a peer may make
- * gateways dial; 0 if the operator has listed those addresses instead.
+ * gateways dial, and who may call into the link of a site; 0 if the operator has listed those
+ * addresses instead, and there is no link.
  */
-export function destinationsIndex(reader: StoreReader): number {
-  return listedIn(reader) === null ? maxIndex(reader, nodesTable.name, servicesTable.name) : 0;
+export function destinationsIndex(reader: StoreReader, peers: readonly Peering[]): number {
+  const decides = listedIn(reader) === null || peers.some(isLinked);
+  return decides ? maxIndex(reader, nodesTable.name, servicesTable.name) : 0;
 }
 
 /**
@@ -88,20 +92,38 @@ function* rulesIn(reader: StoreReader): Steps<Rules> {
   const entrances = gateways.length > 0 ? gateways : serverAddresses(reader, 'wan');
   const from = zoneOfPeers(entrances.flatMap(placesOf).map(({ host }) => host));
   const own = yield* ownPorts(reader);
-  const networks = new Set<string>();
-  for (const host of own.keys()) {
-    const network = networkOf(host);
-    if (network !== null) networks.add(network);
-    yield;
-  }
+  const Callers = yield* networksOf(own.keys());
   const check: Rules['check'] = ({ host, port }) => {
-    if (networks.size === 0) return 'no address of the local catalog may call';
+    if (Callers.length === 0) return 'no address of the local catalog may call';
     const ports = own.get(hostKey(host));
     // Clusters that share one machine differ only in their ports.
     const isOwn = from === 'host' ? ports?.has(port) : ports !== undefined;
     return isOwn ? 'is in the catalog of this datacenter' : zoneViolation(host, from);
   };
-  return { check, Callers: [...networks].sort() };
+  return { check, Callers };
+}
+
+/**
+ * Keeps the routes into the link of an untrusted site, which lead to the servers, for local callers. A
+ * gateway sees no certificate, and a stranger's connections would take the link's streams and bandwidth.
+ */
+export function* withLocalCallers(
+  reader: StoreReader,
+  imports: readonly PeerRoute[],
+): Steps<readonly PeerRoute[]> {
+  if (imports.every(({ Servers }) => Servers.length === 0)) return imports;
+  const Callers = yield* networksOf((yield* ownPorts(reader)).keys());
+  return imports.map((route) => (route.Servers.length === 0 ? route : { ...route, Callers }));
+}
+
+function* networksOf(hosts: Iterable<string>): Steps<readonly string[]> {
+  const networks = new Set<string>();
+  for (const host of hosts) {
+    const network = networkOf(host);
+    if (network !== null) networks.add(network);
+    yield;
+  }
+  return [...networks].sort();
 }
 
 /** The hosts of the local catalog, each with the ports of its services. */

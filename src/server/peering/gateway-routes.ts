@@ -38,7 +38,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { openGateways, serverAddresses } from './addresses.ts';
 import { acceptsPeers } from './beside-consul.ts';
-import { destinationsIndex, withOpenDestinations } from './destinations.ts';
+import { destinationsIndex, withLocalCallers, withOpenDestinations } from './destinations.ts';
 import { worstOf } from './exported.ts';
 
 export const PROXY = 'connect-proxy';
@@ -71,7 +71,7 @@ export function gatewayRoutes(
           configEntriesTable.name,
         ),
     importsIndex,
-    mayDial ? destinationsIndex(reader) : 0,
+    mayDial ? destinationsIndex(reader, all) : 0,
   );
   const quiet = reader.unwatched;
   function* routes(): Steps<readonly PeerRoute[]> {
@@ -82,7 +82,9 @@ export function gatewayRoutes(
         yield;
       }
     }
-    for (const bundle of bundles.result) found.push(...(yield* importRoutes(quiet, bundle)));
+    const imports: PeerRoute[] = [];
+    for (const bundle of bundles.result) imports.push(...(yield* importRoutes(quiet, bundle)));
+    found.push(...(yield* withLocalCallers(quiet, imports)));
     return yield* withOpenDestinations(quiet, found);
   }
   return { index, result: routes() };

@@ -24,7 +24,7 @@ import { STATUS_PING } from '../../../src/rpc/methods/status.ts';
 import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
 import { encodeResponse } from '../../../src/wire/rpc/headers.ts';
 import type { ByteStream, Disk } from '../../../src/world/world.ts';
-import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 import { PATH, SiteScene } from './scene.ts';
@@ -201,6 +201,46 @@ async function copyOf(scene: SiteScene, site: InvitedHost) {
 }
 
 describe.each(seeds([1]))('seed %i', (seed) => {
+  test("a hub's gateway forwards no stranger into the link of a site", LONG, async () => {
+    const scene = await SiteScene.of(seed);
+    const { hub, simulation } = scene;
+    const shop = await scene.site('shop');
+    await scene.serve(hub, 5432);
+    await scene.connectBothWays(shop, 'shop', 1631);
+    const { TrustDomain } = await scene.own(shop, 'GET', '/v1/connect/ca/roots');
+    const servername = `printer.default.default.hub.external.${TrustDomain}`;
+    const leaf = await scene.json(hub, 'GET', '/v1/agent/connect/ca/leaf/office');
+    const identity = { certPem: leaf.CertPEM, keyPem: leaf.PrivateKeyPEM };
+    const tls = { caPem: [], verify: 'none', minVersion: 'TLSv1.2' } as const;
+    const reachesSidecar = ({ host: { world } }: InvitedHost) =>
+      simulation.settle(
+        world.network
+          .connectTcp({ host: hub.address, port: 8443, timeoutMs: SECOND_MS })
+          .then((plain) =>
+            world.network.tlsClient(plain, {
+              ...tls,
+              identity,
+              servername,
+              handshakeTimeoutMs: 5_000,
+            }),
+          )
+          .then(
+            () => true,
+            () => false,
+          ),
+      );
+    const far = new InvitedHost(simulation, 'far', '203.0.113.9', 'none');
+    expect([await reachesSidecar(hub), await reachesSidecar(far)]).toEqual([true, false]);
+
+    // A list of the gateways of peers opens no link, but the catalog does.
+    const Config = { peer_destinations: ['gateway.partner.example'] };
+    await scene.json(hub, 'PUT', '/v1/config', { Kind: 'proxy-defaults', Name: 'global', Config });
+    await simulation.run(10 * SECOND_MS);
+    expect(await reachesSidecar(far)).toBe(false);
+    await scene.json(hub, 'PUT', '/v1/catalog/register', { Node: 'far', Address: far.address });
+    await scene.eventually(async () => expect(await reachesSidecar(far)).toBe(true));
+  });
+
   test(
     'a copy of all that a site has held opens nothing, and nothing at all once it is removed',
     LONG,
