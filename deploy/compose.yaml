@@ -8,6 +8,8 @@ services:
     secrets: [invitation]
     volumes:
       - data:/consul/data
+    # An init process reaps the orphans of programs that mobius has killed.
+    init: true
     restart: unless-stopped
     stop_grace_period: 30s
     read_only: true
