@@ -24,7 +24,7 @@ export async function changeConfigEntry<Entry extends object>(
 ): Promise<boolean> {
   for (let left = ATTEMPTS_MAX; left > 0; left--) {
     const stored = (await attempt(`Error reading config entry ${kind}/${name}`, () =>
-      unlessMissing(() => api.read('GET /v1/config/{kind}/{name}', { kind, name })),
+      left === ATTEMPTS_MAX ? localEntry(api, { kind, name }) : originalEntry(api, { kind, name }),
     )) as (Entry & { readonly ModifyIndex?: number }) | undefined;
     const changed = change(stored);
     if (changed === 'keep') return false;
@@ -43,4 +43,20 @@ export async function changeConfigEntry<Entry extends object>(
   throw new CommandError(
     `Config entry ${kind}/${name} was changed during update. Please try again`,
   );
+}
+
+function localEntry(api: AgentApi, { kind, name }: EntryName): Promise<unknown> {
+  return unlessMissing(() => api.read('GET /v1/config/{kind}/{name}', { kind, name }));
+}
+
+/**
+ * The copy in a secondary has an index of its own, which the primary refuses. A dry run answers with
+ * the entry that a write would replace. An agent of Consul has no such route.
+ */
+async function originalEntry(api: AgentApi, entry: EntryName): Promise<unknown> {
+  const body = JSON.stringify({ Kind: entry.kind, Name: entry.name });
+  const tried = (await unlessMissing(() => api.read('POST /v1/config-dry-run', {}, body))) as
+    | { readonly Current: unknown }
+    | undefined;
+  return tried === undefined ? localEntry(api, entry) : (tried.Current ?? undefined);
 }

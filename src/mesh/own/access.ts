@@ -26,8 +26,6 @@ import {
   peerCallerOf,
 } from '../../model/acl/host-access.ts';
 import { ACLTokenGetRequest } from '../../model/acl/rpc.ts';
-import { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
-import { ConfigEntryQuery } from '../../model/config-entry/rpc.ts';
 import {
   Intention,
   IntentionQueryRequest,
@@ -36,12 +34,15 @@ import {
 import { isUnknownMethod, NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
 import { type RpcCaller, RpcError } from '../../rpc/method.ts';
 import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
-import { CONFIG_ENTRY_APPLY, CONFIG_ENTRY_GET } from '../../rpc/methods/config-entry.ts';
 import { INTENTION_APPLY, INTENTION_MATCH } from '../../rpc/methods/intention.ts';
 import { HOST_PERMIT, HOST_TOKEN } from '../../rpc/methods/permits.ts';
 import { type PeerAnswer, SITE_LOOKUP } from '../../rpc/methods/sites.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
-import { allowPeerCallers, type Entries } from '../../server/peering/peer-callers.ts';
+import {
+  allowPeerCallers,
+  entriesAt,
+  exportToPeerCallers,
+} from '../../server/peering/peer-callers.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -209,19 +210,6 @@ async function allAllowed(host: Host, by: HostToken, service: string, callers: r
   return callers.every((source) => exact(all, source, service)?.Action === 'allow');
 }
 
-function entriesFor({ rpc, agent }: Host, Token: string): Entries {
-  const { datacenter: Datacenter } = agent.own;
-  return {
-    read: async (Kind, Name) =>
-      (await rpc.call(CONFIG_ENTRY_GET, ConfigEntryQuery.of({ Datacenter, Kind, Name, Token })))
-        .Entry,
-    write: (Entry) => {
-      const change = { Datacenter, Kind: Entry.Kind, Op: 'upsert-cas', Entry, Token };
-      return rpc.call(CONFIG_ENTRY_APPLY, { ...ConfigEntryRequest.zero(), ...change });
-    },
-  };
-}
-
 /** Whether `Name` is a site, a hub or a peer. Servers of earlier releases know none for these commands. */
 export function lookUpPeer({ rpc, agent }: Host, Token: string, Name: string): Promise<PeerAnswer> {
   return rpc
@@ -238,7 +226,9 @@ export function lookUpPeer({ rpc, agent }: Host, Token: string, Name: string): P
  */
 async function allow(host: Host, Token: string, service: string, callers: readonly string[]) {
   const all = callers.length === 0 ? [] : await intentionsTo(host, Token, service);
-  await allowPeerCallers(entriesFor(host, Token), service, callers);
+  const entries = entriesAt(host.rpc, host.agent.own.datacenter, Token);
+  await allowPeerCallers(entries, service, callers);
+  await exportToPeerCallers(entries, service, callers);
   for (const SourceName of callers.filter((one) => peerCallerOf(one) === undefined)) {
     const known = exact(all, SourceName, service);
     if (known?.Action === 'allow') continue;

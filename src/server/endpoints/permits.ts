@@ -45,7 +45,12 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { serveWrite } from '../history/authors.ts';
 import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
 import type { JoinDeps } from '../joining/host.ts';
-import { allowPeerCallers, type Entries } from '../peering/peer-callers.ts';
+import {
+  allowPeerCallers,
+  type Entries,
+  entriesAt,
+  exportToPeerCallers,
+} from '../peering/peer-callers.ts';
 import { preparedEntry, requireFeature, requirePeersKnown } from './config-entry-write.ts';
 import type { Needs } from './deps.ts';
 import { applyIntention, intentionsMayChange } from './intention-write.ts';
@@ -62,7 +67,14 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
     });
   };
   return [
-    serveWrite(deps, HOST_PERMIT, (deps, request) => oneAtATime(() => permit(deps, request))),
+    serveWrite(deps, HOST_PERMIT, async (deps, request) => {
+      const made = await oneAtATime(() => permit(deps, request));
+      // Each datacenter has its own peers and exports. A slow one must not hold up other permits.
+      const { Use, Allow, Token } = request;
+      if (Use.Datacenter !== deps.datacenter)
+        await exportToPeerCallers(entriesAt(deps.rpc, Use.Datacenter, Token), Use.Service, Allow);
+      return made;
+    }),
     serveWrite(deps, HOST_REVOKE, (deps, { Use }) => oneAtATime(() => revoke(deps, Use))),
     serve(HOST_TOKEN, (request) => ownToken(deps, request)),
   ];
@@ -139,6 +151,8 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
     await applyIntention(deps, IntentionRequest.of({ Op: 'upsert', Intention: allowing }));
   }
   await allowPeerCallers(storedEntries(deps), Use.Service, Allow);
+  if (Use.Datacenter === deps.datacenter)
+    await exportToPeerCallers(storedEntries(deps), Use.Service, Allow);
   if (own[0] !== undefined) return shown(Use, own[0]);
   const links = [
     policy ?? (await writePolicy(deps, policyOf(Use))),

@@ -1,41 +1,78 @@
 /**
  * Lets callers of an untrusted site or a cluster peer, written `till@shop`, call a local service. Each
- * needs two things: the service in the config entry `exported-services`, and an intention with `Peer`.
+ * needs two things: an intention with `Peer`, which is written in the primary datacenter, and the
+ * service in the config entry `exported-services` of the datacenter that has the service.
  */
 
 import { otherIntentionText, peerCallerOf } from '../../model/acl/host-access.ts';
 import {
+  ConfigEntryRequest,
   type ConfigEntryRow,
   configEntryRow,
   EXPORTED_SERVICES,
 } from '../../model/config-entry/config-entry.ts';
 import { EXPORTS_NAME, ExportedServicesEntry } from '../../model/config-entry/exported-services.ts';
+import { ConfigEntryQuery } from '../../model/config-entry/rpc.ts';
 import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
-import { RpcError } from '../../rpc/method.ts';
-import { decodeKeeping, encode } from '../../wire/msgpack/schema.ts';
+import { type RpcCaller, RpcError } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/config-entry.ts';
+import { any, decodeKeeping, encode } from '../../wire/msgpack/schema.ts';
 
 const INTENTIONS = 'service-intentions';
 /** Many hosts may export at the same moment, and all write the one entry. */
 const TRIES_MAX = 20;
 
-/** Reads and writes config entries in the primary datacenter. */
+/** Reads and writes config entries. */
 export interface Entries {
-  read(kind: string, name: string): Promise<ConfigEntryRow | null>;
+  /** A `copy` needs only the right to read, but in a secondary it has an index of its own. */
+  read(kind: string, name: string, which: 'copy' | 'original'): Promise<ConfigEntryRow | null>;
   /** Resolves with `false` if the stored entry no longer has the `ModifyIndex` of the row. */
   write(row: ConfigEntryRow): Promise<boolean>;
 }
 
 type Callers = readonly { readonly Name: string; readonly Peer: string }[];
 
-/** Writes what is missing for those of `callers` that name a peer. An intention is never replaced. */
+/** The config entries of a datacenter, with the rights of a token. */
+export function entriesAt(rpc: RpcCaller, Datacenter: string, Token: string): Entries {
+  const requestOf = (Op: string, Entry: ConfigEntryRow) => ({
+    ...ConfigEntryRequest.zero(),
+    ...{ Datacenter, Kind: Entry.Kind, Op, Entry, Token },
+  });
+  return {
+    async read(Kind, Name, which) {
+      const query = ConfigEntryQuery.of({ Datacenter, Kind, Name, Token });
+      if (which === 'copy') return (await rpc.call(method.CONFIG_ENTRY_GET, query)).Entry;
+      // A dry run goes where a write would go, and answers with the entry that is stored there.
+      const tried = requestOf('upsert', configEntryRow(encode(any, { Kind, Name })));
+      return (await rpc.call(method.CONFIG_ENTRY_DRY_RUN, tried)).Current.Entry;
+    },
+    write: (row) => rpc.call(method.CONFIG_ENTRY_APPLY, requestOf('upsert-cas', row)),
+  };
+}
+
+function ofPeersIn(callers: readonly string[]): Callers {
+  return [...new Set(callers)].flatMap((one) => peerCallerOf(one) ?? []);
+}
+
+/** Writes the missing intentions for those of `callers` that name a peer. None is ever replaced. */
 export async function allowPeerCallers(
   entries: Entries,
   service: string,
   callers: readonly string[],
 ) {
-  const ofPeers = [...new Set(callers)].flatMap((one) => peerCallerOf(one) ?? []);
+  const ofPeers = ofPeersIn(callers);
   if (ofPeers.length === 0) return;
   await change(entries, INTENTIONS, service, (row) => withSources(row, service, ofPeers));
+}
+
+/** Exports the service to the peers that `callers` name. `entries` are those of its datacenter. */
+export async function exportToPeerCallers(
+  entries: Entries,
+  service: string,
+  callers: readonly string[],
+) {
+  const ofPeers = ofPeersIn(callers);
+  if (ofPeers.length === 0) return;
   await change(entries, EXPORTED_SERVICES, EXPORTS_NAME, (row) =>
     withExport(row, service, ofPeers),
   );
@@ -48,7 +85,7 @@ async function change(
   changed: (row: ConfigEntryRow | null) => Uint8Array | undefined,
 ): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-    const stored = await entries.read(kind, name);
+    const stored = await entries.read(kind, name, tries === 0 ? 'copy' : 'original');
     const body = changed(stored);
     const ModifyIndex = stored?.ModifyIndex ?? 0;
     if (body === undefined || (await entries.write({ ...configEntryRow(body), ModifyIndex })))
