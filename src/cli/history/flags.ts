@@ -3,6 +3,7 @@
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { isDate, momentOf } from '../../model/history/times.ts';
 import { UsageError } from '../command.ts';
+import { peerCallerIn } from '../peer-intentions.ts';
 
 const LOCAL_TIME =
   /^(?:(\d{4})-(\d\d)-(\d\d))?[T ]?(?:([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?)?$/i;
@@ -47,7 +48,11 @@ export function objectOf(
   if (names.length !== 2 || names.includes('')) {
     throw new UsageError('-intention is SOURCE,DESTINATION, as in web,db');
   }
-  return { kind: 'intention', name: names.join(' -> ') };
+  // The history has one name for each, and the `intention` commands take several.
+  const [source = '', destination] = names.map((one) => one.replace(/^default\//, ''));
+  const caller = peerCallerIn(source);
+  const recorded = caller === undefined ? source : `peer:${caller.Peer}/${caller.Name}`;
+  return { kind: 'intention', name: `${recorded} -> ${destination}` };
 }
 
 /** The `kv` commands drop a leading slash too. */

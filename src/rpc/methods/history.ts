@@ -37,7 +37,14 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
   request: UndoRequest,
   reply: UndoPlan,
   needs: {
-    rights: ({ Kind, Name, Prefix }) => (Kind === 'key' ? [['key:write', Name || Prefix]] : []),
+    // An object that the token may not see would seem never to have changed.
+    rights({ Kind, Name, Prefix }) {
+      if (Kind === 'key') return [['key:write', Name || Prefix]];
+      if (Name === '') return [];
+      if (Kind === 'intention') return [['intention:write', Name.split(' -> ').at(-1) ?? '']];
+      const slash = Name.indexOf('/');
+      return entryReadRights(Name.slice(0, slash).toLowerCase(), Name.slice(slash + 1));
+    },
   },
   feature: 'status',
 };

@@ -2,6 +2,7 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
+import { isReadableKind } from '../../../model/config-entry/config-entry.ts';
 import { HISTORY_KINDS, HistoryQuery, isHistoryKind } from '../../../model/history/change.ts';
 import { History } from '../../../model/history/entry.ts';
 import { momentOf } from '../../../model/history/times.ts';
@@ -201,6 +202,10 @@ function objectsOf({ query }: HttpRequest, kinds: readonly string[]) {
   }
   if (Kind === 'config' && !/^[^/]+\/./.test(Name)) {
     throw prefixedBadRequest('the name of a config entry is KIND/NAME, as in service-defaults/web');
+  }
+  const [entryKind = ''] = Name.split('/');
+  if (Kind === 'config' && !isReadableKind(entryKind.toLowerCase())) {
+    throw prefixedBadRequest(`${JSON.stringify(entryKind)} is no kind of config entry`);
   }
   return { Kind, Name, Prefix: query.get('prefix') };
 }
