@@ -3,7 +3,7 @@
  * command, since every node, also the leader and the agent that the command asks, goes away in its
  * course.
  *
- *     preparing → restarting (ordering → returning) → preparing → … → done
+ *     preparing → restarting (ordering ⇄ holding → returning) → preparing → … → done
  *
  * A node is ordered to restart only while all servers are healthy, and the leader only when no other
  * node is left. When a phase takes too long, the machine stops and touches no further node.
@@ -65,6 +65,12 @@ export function unhealthyServers(nodes: readonly RestartNode[]): readonly string
   return nodes.filter(({ Role, Healthy }) => Role !== 'client' && !Healthy).map(({ Node }) => Node);
 }
 
+/** Another server that the datacenter cannot count on now, as a clause; '' if there is none. */
+function otherLossOf({ nodes }: Look, { pending }: Context): string {
+  const other = unhealthyServers(nodes).find((name) => name !== pending[0]);
+  return other === undefined ? '' : `the server ${other} is not healthy, or does not vote`;
+}
+
 /** Why the first pending node must not be restarted now; '' if it may. */
 function obstacleOf(look: Look, context: Context): string {
   const node = currentIn(look, context);
@@ -108,6 +114,7 @@ const s = setup({
     leadsTooEarly: ({ context, event }) =>
       context.pending.length > 1 && currentIn(lookOf(event), context)?.Role === 'leader',
     mayRestart: ({ context, event }) => obstacleOf(lookOf(event), context) === '',
+    lacksOtherServer: ({ context, event }) => otherLossOf(lookOf(event), context) !== '',
     hasStopped: ({ context, event }) => {
       const node = currentIn(lookOf(event), context);
       return node?.Status !== 'alive' || node.Run !== context.run;
@@ -127,6 +134,10 @@ const noteError = s.assign(({ event }) => ({
 const noteObstacle = s.assign(({ context, event }) => ({
   waiting: obstacleOf(lookOf(event), context),
 }));
+const noteOtherLoss = s.assign(({ context, event }) => ({
+  waiting: otherLossOf(lookOf(event), context),
+}));
+const noteOrder = s.assign({ waiting: 'gossip shows no new start of it' });
 const postpone = s.assign(({ context: { pending } }) => ({
   pending: [...pending.slice(1), ...pending.slice(0, 1)],
 }));
@@ -191,9 +202,23 @@ export const rollingRestartMachine = s.createMachine({
           },
           after: { repeat: { target: 'ordering', reenter: true } },
           on: {
-            'look.succeeded': { guard: 'hasStopped', target: 'returning', actions: noteHealth },
+            'look.succeeded': [
+              { guard: 'hasStopped', target: 'returning', actions: noteHealth },
+              { guard: 'lacksOtherServer', target: 'holding', actions: noteOtherLoss },
+            ],
             'order.failed': { actions: noteError },
             'order.refused': { target: '#rolling-restart.notBegun', actions: noteError },
+          },
+        },
+        holding: {
+          description:
+            'Does not repeat the order while another server is away, as under a second such command.',
+          on: {
+            'look.succeeded': [
+              { guard: 'hasStopped', target: 'returning', actions: noteHealth },
+              { guard: 'lacksOtherServer', actions: noteOtherLoss },
+              { target: 'ordering', actions: noteOrder },
+            ],
           },
         },
         returning: {

@@ -50,6 +50,9 @@ test('a node restarts only beside healthy servers, the leader last, and counts o
         expect(node?.Run).toBeTruthy();
         if (node?.Role === 'leader') expect(is?.pending).toHaveLength(1);
       }
+      if (seen !== undefined && snapshot.matches({ restarting: 'ordering' })) {
+        expect(seen.nodes.filter((one) => one !== node && !one.Healthy)).toEqual([]);
+      }
       if (is?.pending.length !== was?.pending.length) {
         expect(node).toMatchObject({
           Healthy: true,
