@@ -1,5 +1,6 @@
 /** `federation set-address`: tells this datacenter where another one has moved to. */
 
+import { textOf } from '../../base/errors/text.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { pause } from '../../world/pause.ts';
@@ -10,6 +11,7 @@ import type { ShownStatus } from '../federation-status-text.ts';
 import { FORMAT, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
 
 const WAIT_SECONDS = 60;
+const ANSWER_MS = 5 * SECOND_MS;
 
 const RESULT = jsonForm('One object, once the address is stored.', {
   From: 'The datacenter that has stored the address.',
@@ -40,9 +42,7 @@ The token needs operator = "write".`,
       }
       const name = given.toLowerCase();
       return withAgentApi(disk, async (api) => {
-        await attempt('Error setting the address', () =>
-          api.send('PUT /v1/operator/federation/address', { name, address }),
-        );
+        await attempt('Error setting the address', () => store(api, clock, name, address));
         const from = await attempt('Error reading the status', () => untilUp(api, clock, name));
         const result = { From: from.name, To: name, Address: address, Reaches: from.reaches };
         if (wantsJson(flags)) printJson(terminal, RESULT, result);
@@ -59,6 +59,28 @@ The token needs operator = "write".`,
   };
 }
 
+/** The servers refuse while the link counts as up, which it does for some seconds after a move. */
+async function store(api: AgentApi, clock: Clock, name: string, address: string) {
+  const endMs = clock.monotonic() + WAIT_SECONDS * SECOND_MS;
+  for (;;) {
+    try {
+      return await api.send('PUT /v1/operator/federation/address', { name, address });
+    } catch (error) {
+      const mayPass = textOf(error).includes(`reaches ${name} already`);
+      if (!mayPass || clock.monotonic() > endMs || (await answers(api, name))) throw error;
+    }
+    await pause(clock, SECOND_MS);
+  }
+}
+
+function answers(api: AgentApi, dc: string): Promise<boolean> {
+  const asked = { path: '/v1/status/leader', query: { dc }, timeoutMs: ANSWER_MS };
+  return api.ask({ method: 'GET', ...asked }).then(
+    ({ status }) => status === 200,
+    () => false,
+  );
+}
+
 async function untilUp(api: AgentApi, clock: Clock, to: string) {
   const endMs = clock.monotonic() + WAIT_SECONDS * SECOND_MS;
   for (;;) {
@@ -68,7 +90,9 @@ async function untilUp(api: AgentApi, clock: Clock, to: string) {
     // An agent of an earlier release lists no sites, and is none.
     const sites = link ? [] : await api.read('GET /v1/operator/federation/sites').catch(() => []);
     const isLinked = sites.some(({ Hub, State }) => Hub === to && State === 'online');
-    const reaches = isLinked || link?.State === 'up' || link?.State === 'degraded';
+    // A link is also degraded on its way down.
+    const reaches =
+      isLinked || link?.State === 'up' || (link?.State === 'degraded' && (await answers(api, to)));
     if (reaches || clock.monotonic() > endMs) return { name, reaches };
     await pause(clock, SECOND_MS);
   }
