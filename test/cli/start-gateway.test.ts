@@ -6,7 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { startCommand } from '../../src/cli/commands/start.ts';
-import { type AddressOptions, placeGateway } from '../../src/cli/federated/gateway-place.ts';
+import {
+  type AddressOptions,
+  awaitAddress,
+  placeGateway,
+} from '../../src/cli/federated/gateway-place.ts';
 import { quietAtFirst } from '../../src/cli/federated/readiness.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -206,6 +210,25 @@ describe('a node of a federation', () => {
     expect(await ended).toBe(1);
     expect(terminal.stderr().trim()).toMatch(text);
   });
+});
+
+it.each([
+  [0, 0],
+  [3_000, 3_000],
+  [Number.POSITIVE_INFINITY, 20_000],
+])('an address that comes after %d ms is awaited for %d ms', async (comesMs, waitMs) => {
+  const simulation = createSimulation({ seed: 1 });
+  const { clock, network: own } = simulation.host({ name: 'host', addresses: ['10.0.0.5'] }).world;
+  const beganMs = clock.monotonic();
+  const listenTcp: Network['listenTcp'] = async (...args) => {
+    if (clock.monotonic() - beganMs < comesMs) throw systemError('EADDRNOTAVAIL', 'listen');
+    return own.listenTcp(...args);
+  };
+  const terminal = createMemoryTerminal();
+  const world = { clock, network: { ...own, listenTcp } };
+  await simulation.settle(awaitAddress(world, '10.0.0.5', terminal), 60_000);
+  expect(clock.monotonic() - beganMs).toBeCloseTo(waitMs, -3);
+  expect(terminal.stderr().includes('lacks the address 10.0.0.5')).toBe(comesMs > 0);
 });
 
 it.each(['the node is ready', 'the start takes too long'])(

@@ -13,12 +13,15 @@ import { isUnspecified } from '../../world/addresses.ts';
 import { codeOf } from '../../world/errors.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import { dialedLocally } from '../../world/local-dials.ts';
+import { pause } from '../../world/pause.ts';
 import type { Network, World } from '../../world/world.ts';
-import { CommandError } from '../command.ts';
+import { CommandError, type Terminal } from '../command.ts';
 import { GATEWAY_PORT } from './flags.ts';
 
 /** A start does not wait longer for the addresses of its own public name. */
 const LOOKUP_MS = 3 * SECOND_MS;
+/** At a boot, DHCP or a VPN may give the host its address a little later. */
+const ADDRESS_WAIT = { limitMs: 20 * SECOND_MS, pauseMs: SECOND_MS / 2 };
 
 export type AddressOptions = Pick<
   NodeRecord,
@@ -58,6 +61,27 @@ export async function checkAddresses(network: Network, options: AddressOptions):
   const { host, port } = hasGateway(options) ? desiredListener(options) : { host: '', port: 0 };
   if (address !== '') await checkListener(network, { host: address, port }, 'address');
   if (host !== '') await checkListener(network, { host, port }, 'gateway-address');
+}
+
+/** Waits a while for an address that this host has had before. `checkAddresses` reports its lack. */
+export async function awaitAddress(
+  { network, clock }: Pick<World, 'network' | 'clock'>,
+  address: string,
+  terminal: Pick<Terminal, 'err'>,
+): Promise<void> {
+  const isMissing = () =>
+    checkFreePort(network, { address, port: 0 }).then(
+      () => false,
+      (error) => codeOf(error) === 'EADDRNOTAVAIL',
+    );
+  if (address === '' || !(await isMissing())) return;
+  const { limitMs, pauseMs } = ADDRESS_WAIT;
+  terminal.err(
+    `This host lacks the address ${address}. Waiting ${limitMs / SECOND_MS} s for it.\n`,
+  );
+  const endMs = clock.monotonic() + limitMs;
+  do await pause(clock, pauseMs);
+  while (clock.monotonic() < endMs && (await isMissing()));
 }
 
 async function checkListener(network: Network, { host, port }: Address, flag: string) {

@@ -31,7 +31,7 @@ import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError, type Terminal } from '../command.ts';
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
-import { type AddressOptions, checkAddresses } from './gateway-place.ts';
+import { type AddressOptions, awaitAddress, checkAddresses } from './gateway-place.ts';
 
 const GATEWAY_FLAGS = ['wan-address', 'dial-out', 'gateway-address', PROXY_SENDERS_FLAG.name];
 
@@ -63,6 +63,9 @@ export async function prepareNode(
     const kept = await ManagedNode.open(files);
     const opened = kept ?? (await newNode(surroundings, flags, files, invitation));
     if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
+    const { address } = opened.record;
+    if (kept !== undefined && (addressOf(flags) ?? address) === address)
+      await awaitAddress(surroundings.world, address, order.terminal);
     const flagged = await applyFlags(surroundings.world, files, opened, flags);
     const node = await foundAgainIfEmpty(surroundings.world, files, flagged);
     return { node, data: kept === undefined ? 'new' : 'continued' };
