@@ -15,6 +15,7 @@ import { type Finding, failed, note, ok, skipped } from './findings.ts';
 import {
   gatewayPodRemedy,
   isKubernetesNode,
+  LOST_MAJORITY,
   startGatewayRemedy,
   troubleFault,
 } from './path-faults.ts';
@@ -138,7 +139,7 @@ export function leaderFindings({ Self, To, Probes }: Survey): readonly Finding[]
       hop: 'leader',
       datacenter,
       cause: `${datacenter} has no leader.`,
-      remedy: advice`Start a majority of its servers. ${runAt({ datacenter }, mobius('operator raft list-peers', { stale: true }))} in ${datacenter} lists them.`,
+      remedy: advice`Start a majority of its servers. ${runAt({ datacenter }, mobius('operator raft list-peers', { stale: true }))} in ${datacenter} lists them. ${LOST_MAJORITY}`,
     });
   if (!Self.HasLeader) return [missing(Self.Datacenter)];
   const answered = Probes.filter(isAnswered);

@@ -52,6 +52,10 @@ export function gatewayPodRemedy(datacenter: string): Remedy {
   return advice`In the cluster of ${datacenter}, ${pods} says why its pod is not ready. The controller deregisters a pod that is gone.`;
 }
 
+/** The way out for a datacenter without a leader, if starting its servers is none. */
+export const LOST_MAJORITY =
+  'Only if most are lost for ever: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
+
 export function setAddressCommand({ from, to }: Pick<Dialed, 'from' | 'to'>): ShellCommand {
   return runAt({ datacenter: from }, mobius('federation set-address', {}, to, blank('HOST:PORT')));
 }

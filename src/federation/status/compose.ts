@@ -17,6 +17,7 @@ import {
 } from '../../model/federation/federation-status.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
+import { LOST_MAJORITY } from '../diagnosis/path-faults.ts';
 import { explainRemedy, timeText } from '../links/faults.ts';
 import type { Link } from '../links/view.ts';
 import { hubIn, sitesIn } from '../sites/records.ts';
@@ -94,7 +95,7 @@ function noLeader(datacenter: string): Finding {
     hop: 'leader',
     datacenter,
     cause: `${datacenter} has no leader.`,
-    remedy: advice`Start its servers until most of them run; ${runAt({ datacenter }, mobius('members'))} there lists them.`,
+    remedy: advice`Start its servers until most of them run; ${runAt({ datacenter }, mobius('members'))} there lists them. ${LOST_MAJORITY}`,
   });
 }
 

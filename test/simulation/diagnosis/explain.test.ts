@@ -163,6 +163,7 @@ describe.each(seeds([2]))(
       for (const site of ['east', 'west'] as const) {
         const found = await lab.explain(site, 'east', 'west', TOKENS.recovery);
         expect(found).toMatchObject({ id: 'leader.none', datacenter: 'west' });
+        expect(found.remedy).toContain('raft/peers.json');
       }
       for (const number of [2, 3]) await lab.startServer('west', number);
       await lab.healed();
