@@ -156,6 +156,14 @@ export interface SigningMaterial {
   readonly chain: readonly string[];
 }
 
+/** The text begins with Consul's, by which other servers know it. */
+export function notReady(missing: 'provider' | 'root'): Error {
+  return new Error(
+    `internal error: CA ${missing} is nil: the leader has not set up the certificate authority of ` +
+      'the mesh yet. Try again in a few seconds; if this lasts, the log of the leader has the cause',
+  );
+}
+
 /** Throws if there is no authority or no intermediate yet. */
 export function signingMaterial(
   { store, clock }: AuthorityDeps,
@@ -166,8 +174,8 @@ export function signingMaterial(
   const state = config === null ? undefined : stateInUse(store, config, primary);
   const root = activeRoot(caRoots(view).result);
   if (primary && root !== undefined && state === undefined) throw new Error(NO_ROOT_KEY);
-  if (config === null || state === undefined) throw new Error('internal error: CA provider is nil');
-  if (root === undefined) throw new Error('internal error: CA root is nil');
+  if (config === null || state === undefined) throw notReady('provider');
+  if (root === undefined) throw notReady('root');
   const byRoot = primary && hasRootKey(state);
   const certPem = byRoot ? state.RootCert : state.IntermediateCert;
   if (primary && !byRoot && (certPem === '' || periodOf(certPem).untilMs <= clock.now())) {

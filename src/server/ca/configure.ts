@@ -10,7 +10,7 @@ import {
 import { checkSettings, isVault, providerViolation } from '../../model/ca/provider-config.ts';
 import { storedNames } from '../../model/ca/settings.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
-import { lacksRootKey, refuseOutdated } from './authority.ts';
+import { lacksRootKey, notReady, refuseOutdated } from './authority.ts';
 import { changePrimary } from './primary.ts';
 import { changeSecondary, type SecondaryDeps } from './secondary.ts';
 
@@ -29,7 +29,7 @@ export async function configureAuthority(
   request: CAConfiguration,
 ): Promise<ConfigurationChange> {
   const stored = caConfiguration(deps.store.view()).result;
-  if (stored === null) throw new Error('internal error: CA provider is nil');
+  if (stored === null) throw notReady('provider');
   const ownState = Object.keys(request.State ?? {}).length > 0;
   if (ownState && !sameValue(request.State, stored.State)) throw new Error(STATE_READ_ONLY);
   const wanted = checked(stored, request);

@@ -24,6 +24,7 @@ import {
   lacksRootKey,
   NO_ROOT_KEY,
   nextSerial,
+  notReady,
   providerIds,
   replaceConfig,
   StateChangedError,
@@ -97,7 +98,7 @@ export async function signForSecondary(deps: AuthorityDeps, requestPem: string):
   const state = config && stateInUse(deps.store, config, true);
   if (lacksRootKey(deps.store)) throw new Error(NO_ROOT_KEY);
   if (config === null || !state || state.RootCert === '') {
-    throw new Error('internal error: CA provider is nil');
+    throw notReady('provider');
   }
   checkRequest(requestPem, config);
   return signIntermediate({

@@ -106,7 +106,7 @@ it('serves its own datacenter only, by the leader', async () => {
 });
 
 it.each([
-  [true, 'internal error: CA provider is nil'],
+  [true, expect.stringMatching(/^internal error: CA provider is nil: .* Try again in a few/)],
   [false, 'Connect must be enabled in order to use this endpoint'],
 ])('creates no token without a certificate (Connect: %s)', async (enabled, text) => {
   let writes = 0;
@@ -119,6 +119,6 @@ it.each([
       writes += 1;
     },
   };
-  expect(await answerTo({ CSR: requestFor('two') }, LEADING, more)).toBe(text);
+  expect(await answerTo({ CSR: requestFor('two') }, LEADING, more)).toEqual(text);
   expect(writes).toBe(0);
 });
