@@ -78,25 +78,28 @@ export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeReques
   const site = siteNamed(deps.store.view(), Name);
   if (site === undefined) throw new RpcError(`there is no site ${JSON.stringify(Name)}`);
   const { name, hub, key } = site;
-  const exported = exportedNames(deps.store.view(), name).result;
+  const isHub = hub === deps.datacenter;
+  const exported = isHub ? exportedNames(deps.store.view(), name).result : [];
   const deletion = inSentence(mobius('intention delete', {}, `CALLER@${name}`, 'SERVICE'));
   const stays = `The exports and intentions for ${name} stay, and would apply to a new site of that name: ${exported.join(', ')}. ${deletion} takes a permission away.`;
-  const prefixes = hub === deps.datacenter ? sharesFor(deps.store.view(), name) : [];
+  const prefixes = isHub ? sharesFor(deps.store.view(), name) : [];
   const shared = `${name} keeps the keys that it has got, and a new site of that name would get them too: ${prefixes.map(({ prefix }) => prefix).join(', ')}. If one of them holds a password or the like, change that. "mobius kv unshare" ends a share.`;
+  // Only the hub has its exports and shares, and the plan must not depend on its answer.
+  const atHub = `${name} keeps the keys that it has got: if one holds a password or the like, change that. Its shares, exports and intentions stay, and would apply to a new site of that name. In ${hub}, "mobius kv shares", "mobius services exported-services" and "mobius intention list" show them.`;
   const plan = ChangePlan.of({
     ...{ Primary: deps.datacenter, RunsIn: deps.datacenter, IsSite: true },
     Steps: [
       `${hub} closes the link of the untrusted site ${name}, and refuses its key from then on.`,
       `${hub} forgets the services and the certificate authority of ${name}.`,
     ],
-    Warnings: [exported.length > 0 && stays, prefixes.length > 0 && shared].filter(
+    Warnings: [exported.length > 0 && stays, prefixes.length > 0 && shared, !isHub && atHub].filter(
       (one) => one !== false,
     ),
   });
   if (Plan) return plan;
   await deps.changeSecrets('set-site', { name, hub, key, removed: true });
   deps.log.info('a site was removed', { site: name });
-  if (hub === deps.datacenter) return plan;
+  if (isHub) return plan;
   const Progress = ChangeProgress.of({ Name: name, Phase: 'spreading', Unanswered: [hub] });
   return deps.tell(hub).then(
     () => plan,
