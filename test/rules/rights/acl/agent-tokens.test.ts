@@ -131,6 +131,12 @@ describe('a token that is set through the API', () => {
     expect(seen.changes).toBe(1);
   });
 
+  it('is replaced by a rotation also if nothing can be saved', async () => {
+    const tokens = new AgentTokens('n1', 'deny', null, mapOf({ agent: 'kept' }));
+    await tokens.replace('agent', 'rotated');
+    expect(tokens.own()).toBe('rotated');
+  });
+
   it('is removed from the file when a rotation replaces it', async () => {
     const { tokens, seen } = persistent({ agent: 'kept', dns: 'n' });
     await tokens.replace('agent', 'rotated');

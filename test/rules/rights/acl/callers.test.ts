@@ -2,7 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 import type { Authorizer, Right } from '../../../../src/acl/authorizer.ts';
-import { isRefusal } from '../../../../src/acl/errors.ts';
+import {
+  ACL_DISABLED,
+  ACL_NOT_FOUND,
+  isRefusal,
+  PERMISSION_DENIED,
+  ROOT_ACL,
+} from '../../../../src/acl/errors.ts';
 import { expires, isExpired } from '../../../../src/acl/expiry.ts';
 import { tokenStripper } from '../../../../src/acl/local-token.ts';
 import { lackedRight, refusalText } from '../../../../src/acl/refusal.ts';
@@ -49,6 +55,16 @@ describe('a refusal', () => {
   it('repeats the check with the same default policy', () => {
     const check = (may: Authorizer) => may.allowsByDefault && may.allows('acl:read');
     expect(lackedRight(withRules('', 'allow'), check)).toEqual(['acl:read', '']);
+  });
+
+  it("has one of Consul's texts, which clients compare", () => {
+    const texts = [PERMISSION_DENIED, ACL_NOT_FOUND, ROOT_ACL, ACL_DISABLED];
+    expect(texts.map((text) => [text, isRefusal(text)])).toEqual([
+      ['Permission denied', true],
+      ['ACL not found', true],
+      ['Cannot resolve root ACL', false],
+      ['ACL support disabled', false],
+    ]);
   });
 
   it.each([

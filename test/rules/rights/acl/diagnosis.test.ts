@@ -1,7 +1,7 @@
 /** Goal: a diagnosis token reads little, writes nothing, and ends with the token behind it. */
 
 import { createHash } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Authorizer, Right } from '../../../../src/acl/authorizer.ts';
 import { diagnosisToken, isDiagnosisOf } from '../../../../src/acl/diagnosis.ts';
 import {
@@ -74,4 +74,13 @@ it('is not the token itself, and begins and ends with it', async () => {
   state.deleteToken(1);
   await clock.advance(1000);
   expect([of('s1'), of('s2')]).toEqual([undefined, undefined]);
+});
+
+it('is looked for among the stored tokens only after one of them has changed', () => {
+  const { state, tokens, of } = server();
+  const scans = vi.spyOn(state.token(1).view, 'rows');
+  tokens.resolve('s1');
+  expect(scans).not.toHaveBeenCalled();
+  for (const secret of ['s1', 's2']) of(secret);
+  expect(scans).toHaveBeenCalledOnce();
 });

@@ -100,6 +100,14 @@ it('proposes a rule alone if it overrides the one that refuses', () => {
   });
 });
 
+it.each<[string, Right, string]>([
+  [rule('service_prefix ""', 'read'), 'intention:write', '*'],
+  [rule('service_prefix ""', 'read'), 'intention:write', 'web'],
+  [rule('key_prefix ""', 'read'), 'key:write-prefix', 'a/'],
+])('does not ask to remove %s for %s on %j', (weaker, right, name) => {
+  expect(explainer([weaker]).reasonFor(right, name).remedy).not.toContain('once');
+});
+
 it('says which rule must go first if no further rule can help', () => {
   expect(explainer(['operator = "deny"']).reasonFor('operator:read', '').remedy).toBe(
     'operator = "read", once p0 says no more: operator = "deny"',

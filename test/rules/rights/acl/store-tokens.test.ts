@@ -1,6 +1,6 @@
 /** Goal: a server gives each token the rights that the store has for it now. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { accessorIn, StoreTokens } from '../../../../src/acl/store-tokens.ts';
 import { tokenParts } from '../../../../src/acl/token-rules.ts';
 import { ACLPolicy, ACLRole, ACLToken } from '../../../../src/model/acl/acl.ts';
@@ -105,6 +105,16 @@ describe('the rights of a token', () => {
     state.policy(9, '').token(3, { Policies: links(1) });
     expect(tokens.resolve('s2')).toBe(before);
     expect(tokens.resolve('s3')).toBe(before);
+  });
+
+  it('are not looked up again until an ACL object changes', () => {
+    const { state, tokens } = server();
+    state.token(1);
+    tokens.resolve('s1');
+    state.kv('set', 'k');
+    const lookups = vi.spyOn(state.view, 'first');
+    tokens.resolve('s1');
+    expect([tokens.has('s1'), lookups.mock.calls]).toEqual([true, []]);
   });
 
   it('are not shared between tokens that differ in any part', () => {

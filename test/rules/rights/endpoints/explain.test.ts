@@ -162,6 +162,16 @@ describe('a read', () => {
     expect([plain.handled, filtered.handled]).toMatchObject([[], [{ MinQueryIndex: 0 }]]);
   });
 
+  it.each([null, 'text', {}])('may be filtered without steps, to %j', async (reply) => {
+    expect(await server({ shown: () => reply as Reply }).summary(READ)).toBe('allowed 0');
+  });
+
+  it('without a body keeps the zero of numbers and flags', async () => {
+    const { explain, handled } = server(filtering());
+    await explain({ ...READ, Name: 'x' });
+    expect(handled).toMatchObject([{ Key: 'x', AllowStale: false, MinQueryIndex: 0 }]);
+  });
+
   it('names hidden rows only to a caller that may read them', async () => {
     const { summary } = server(filtering(), ['a', 'secret', 'hidden']);
     expect(await summary(READ)).toBe('allowed +a 2');

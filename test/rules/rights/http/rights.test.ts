@@ -86,12 +86,12 @@ it.each<[string, () => Rights, string[], string]>([
   });
 });
 
-it('the manual says what the local operations need', () => {
-  expect([NO_RIGHTS, SEES_LOCAL, WRITES_LOCAL].map(({ says }) => says)).toEqual([
-    'none',
-    'service:read, or node:read for a check of the node',
-    'service:write, or node:write for a check of the node',
-  ]);
+it.each<[string, () => Rights]>([
+  ['none', () => NO_RIGHTS],
+  ['service:read, or node:read for a check of the node', () => SEES_LOCAL],
+  ['service:write, or node:write for a check of the node', () => WRITES_LOCAL],
+])('every caller reaches the handler of an operation that needs %s', async (says, needs) => {
+  expect([needs().says, (await agent([]).ask(needs())).status]).toEqual([says, 200]);
 });
 
 it('no right is needed without ACLs, for an open operation, or for an unknown service', async () => {

@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { jwtHeader, openJwtMethod, readJwtSettings } from '../../../../src/acl/login/jwt.ts';
+import { compileFilter } from '../../../../src/model/filter/filter.ts';
 import type { MsgpackAny } from '../../../../src/wire/msgpack/reader.ts';
 import { errorOf, START_S } from '../builders.ts';
 import { loginRefusal, Provider, Signer } from './provider.ts';
@@ -111,6 +112,18 @@ describe('with configured keys', () => {
       verify({ ...OWN_KEY, ...setting }, signer.jwt(claims)),
     );
     expect(refusal).toContain(text);
+  });
+
+  it.each([
+    ['value.who == Ann and ops in list.teams', true],
+    ['nn in value.who and who in value and teams in list', true],
+    ['value.who matches "^A" and list.teams is not empty', true],
+    ['value.who == Bob or op in list.teams or other in value or other in list', false],
+  ])('gives an identity for which the selector %s is %s', async (selector, holds) => {
+    const mappings = { ClaimMappings: { sub: 'who' }, ListClaimMappings: { g: 'teams' } };
+    const method = await openJwtMethod({ ...OWN_KEY, ...mappings }, new Provider().deps);
+    const { selectable } = await method.verify(signer.jwt({ ...NOW, sub: 'Ann', g: ['ops'] }));
+    expect(compileFilter(selector, method.selectable)(selectable)).toBe(holds);
   });
 
   it('reads the ID of the key from the header, if it is a text', () => {
