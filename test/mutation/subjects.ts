@@ -76,8 +76,6 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
       'test/machines/server/backup-mirror.',
       'test/machines/server/restore.',
       'test/rules/backups/',
-      'test/simulation/backups/',
-      'test/simulation/sites/old-backups.',
     ],
   },
   tunnels: {

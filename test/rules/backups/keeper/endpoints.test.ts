@@ -377,6 +377,18 @@ describe('a host with a ticket', () => {
     expect(asText((await ask(scene, A, 'c', { Here: true })).Data)).toBe('on a');
   });
 
+  test('makes no other server ask further', async () => {
+    const scene = east(['a', 'b']);
+    const asked: unknown[] = [];
+    const call = async (_server: unknown, _method: unknown, request: unknown) => {
+      asked.push(request);
+      return KeeperReply.zero() as never;
+    };
+    Object.assign(scene.on('a').deps.pool, { call });
+    for (const name of ['', A]) await ask(scene, name, 'b');
+    expect(asked).toMatchObject([{ Here: true }, { Here: true }]);
+  });
+
   test('gets nothing for another ticket', async () => {
     const scene = east(['a']);
     await scene.on('a').put(A, 'copy', { Tickets });

@@ -182,6 +182,18 @@ describe('a copy that has just arrived', () => {
     expect(await scene.on('b').names(`${KEPT}/arriving`)).toEqual([]);
   });
 
+  test('leaves the copy alone that its owner has sent during the fetch', async () => {
+    const scene = east(['a', 'b']);
+    await scene.on('a').put(A);
+    await scene.clock.advance(HOUR);
+    scene.faults.set('a read', async () => {
+      await scene.on('b').put(A);
+      return { Tickets: [], Data: Buffer.from('copy') };
+    });
+    expect(await take(scene)).toBe('no error');
+    expect(await scene.on('b').kept().list()).toMatchObject([{ ReceivedMs: NOW + HOUR }]);
+  });
+
   test('is not taken by a server without room', async () => {
     const { on } = east(['a', 'b']);
     await on('a').put(A);

@@ -29,6 +29,7 @@ import {
   NOW,
   never,
   plainName,
+  routerOf,
   SECOND,
   SETTINGS,
   sealedName,
@@ -178,6 +179,26 @@ describe('the duty', () => {
     await change(duty);
     await duty.clock.advance(51 * SECOND);
     expect(duty.lines()).toHaveLength(isMade ? 2 : 1);
+  });
+
+  test('makes a backup after a member has changed under the same name', async () => {
+    const duty = started();
+    await row('members-node-a')(duty);
+    await duty.clock.advance(20 * SECOND);
+    await writeRecord(duty.raftApply, 'members-node-a', { changed: true });
+    await duty.clock.advance(51 * SECOND);
+    expect(duty.lines()).toHaveLength(2);
+  });
+
+  test('gives up a silent keeper when an operator orders the next backup', async () => {
+    const router = () => routerOf({ east: ['east-1'], west: ['west-1'] });
+    const duty = started({ router, pool: { call: never } });
+    const orders = { recipients: [(await recoveryKey()).recipient], keepers: ['west'] };
+    for (const ordered of [1, 2]) {
+      await writeOrders(duty.raftApply, { ...orders, ordered });
+      await duty.clock.advance(20_500);
+    }
+    expect(duty.result()?.stores[1]?.Error).toBe('the store has not answered for 21 s');
   });
 
   test('makes a backup after the gossip key has changed', async () => {

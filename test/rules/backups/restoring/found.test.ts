@@ -174,6 +174,13 @@ describe('the newest backup', () => {
     expect(read).toEqual(names.slice(0, 49));
   });
 
+  test('is not an unsigned one, however many of those lie before a proven one', async () => {
+    const unsigned = await sealed(A, { label: 'none' });
+    const forged = upTo(49).map((at) => file(sealedName(4 * HOUR + at * 1000), unsigned));
+    const refusal = await errorOf(backupAmong([...forged, await good(B)], SEARCH));
+    expect(refusal).toContain(`known to be genuine is s/${B}`);
+  });
+
   test('is not a plain file that lies beside encrypted ones', async () => {
     const [twin, newer] = [plainName(2 * HOUR, 20), plainName(3 * HOUR)];
     expect((await backupAmong([file(twin), await good(B)], SEARCH)).notes).toEqual([]);

@@ -283,6 +283,19 @@ describe('a datacenter that only dials out', () => {
     expect([(await ask()).answers, seconds()]).toEqual([[answerOf()], 6]);
   });
 
+  test('is not waited for once another datacenter has answered', async () => {
+    const { ask, answering, draft, seconds } = await withSpoke();
+    for (const [name, port] of [
+      ['north', NORTH],
+      ['south', 9103],
+    ] as const)
+      await setGateways(draft, name, gateway(port));
+    await answering(NORTH, 'north', answerOf());
+    await answering(9103, 'south', 'denied');
+    await ask({}, { caPem: [...trusted(), authorityOf('south').certPem] });
+    expect(seconds()).toBe(4);
+  });
+
   test('is not asked through a tunnel that has closed', async () => {
     const { ask, dial } = await withSpoke();
     void dial('west').then((tunnel) => typeof tunnel !== 'string' && tunnel.close('gone'));

@@ -21,7 +21,7 @@ import { type RestoreDeps, restoreEndpoint } from '../../../../src/server/endpoi
 import { allTokens } from '../../../../src/server/joining/access-writes.ts';
 import { takePresent } from '../../../../src/server/restoring/present.ts';
 import { COMMAND_TYPES } from '../../../../src/state/fsm/command-types.ts';
-import { policies } from '../../../../src/state/store/read/acl.ts';
+import { policies, policyById } from '../../../../src/state/store/read/acl.ts';
 import { federationStates } from '../../../../src/state/store/read/small-tables.ts';
 import { errorOf, never, routerOf, SECOND } from '../builders.ts';
 import { from, isServerOf } from '../keeper/servers.ts';
@@ -247,8 +247,10 @@ describe('the restored state', () => {
     const stay = [policyOf('own', 1), policyOf('permit', 2, PERMIT)];
     await addPolicy(draft, ...stay, policyOf('again', 3), policyOf('revoked', 4, PERMIT));
     const Policies = [policyOf('permit', 2, PERMIT), policyOf('again', 5)];
+    const before = policyById(draft.view(), idOf(2)).result?.CreateIndex;
     await takePresent(draft, 'east', [answerOf({ Policies, Tokens: [tokenOf(1, '')] })]);
     expect(policies(draft.view()).result.map(({ ID }) => ID)).toEqual([1, 2, 5].map(idOf));
+    expect(policyById(draft.view(), idOf(2)).result?.CreateIndex).toBe(before);
   });
 
   test('drops the managed tokens that have ended, and retires their secrets', async () => {

@@ -82,6 +82,16 @@ describe('a loaded backup', () => {
     },
   );
 
+  test('is refused if it does not fit into the memory of this host', async () => {
+    const limits = { heapBytes: 1000, totalBytes: 1000 };
+    const memory = async () => ({ limits, isNearlyExhausted: () => true });
+    const draft = emptyDraft();
+    await addNode(draft, 'old');
+    const world = { ...hostInMemory().world, memory };
+    const opening = openDraft(world, chunksOf(await archiveOf(draft)), '/spool');
+    expect(await errorOf(opening)).toContain('its data do not fit into');
+  });
+
   test('is refused in an unknown version, and leaves no file', async () => {
     const { world, names } = hostInMemory();
     const archive = await packed({ meta: emptyDraft({ Version: 2 }).meta, state: Buffer.of() });
@@ -202,13 +212,14 @@ describe('a restore without a federation', () => {
     });
     const servers = [{ id: (await read('/data/node-id')).trim(), address: `${bound}:8300` }];
     expect(await snapshots.newest()).toMatchObject({ term: 62, configuration: { servers } });
-    expect(JSON.stringify(await sidecar())).toContain(`"${bound}"`);
+    expect((await sidecar())?.service.Proxy).toMatchObject({ Config: { bind_address: bound } });
     const { services, checks } = await local();
     expect([services.size, checks.size > 0, await read('/data/serf/local.snapshot')]).toEqual([
       2,
       true,
       '',
     ]);
+    for (const { check } of checks.values()) expect(check.Status).toBe('critical');
     expect(await names('/data')).toContain('restored');
     expect(await restore(backup)).toBeUndefined();
   });

@@ -96,6 +96,12 @@ describe('on a disk,', () => {
     expect(await errorOf((await host()).find(text, options))).toBe(refusal);
   });
 
+  test('an encrypted file is opened with the recovery key', async () => {
+    const { find, write } = await host();
+    await write('/copy.age', await sealed(sealedName()));
+    expect(`${await loadBackup(await find('/copy.age'), bytesOf)}`).toBe('state');
+  });
+
   test('a device is no backup', async () => {
     const { world } = hostInMemory();
     const inspect = async (realPath: string) => ({ realPath, kind: 'other', bytes: 0 }) as const;
