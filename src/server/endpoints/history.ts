@@ -31,13 +31,13 @@ export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMeth
     serve(method.HISTORY_READ, async (query, origin) => {
       const all = depsOf(method.HISTORY_READ);
       const caller = await readerOf(all, query, origin);
-      return searches.run(caller, () => readHistory(all, query, origin));
+      return searches.run(caller, query.Token, () => readHistory(all, query, origin));
     }),
 
     serve(method.HISTORY_UNDO, async (request, origin) => {
       const all = depsOf(method.HISTORY_UNDO);
       const caller = await readerOf(all, request, origin);
-      return undos.run(caller, () => undo({ ...all, storeLimit }, request, origin));
+      return undos.run(caller, request.Token, () => undo({ ...all, storeLimit }, request, origin));
     }),
 
     serve(method.HISTORY_COPY, (request, origin) => {

@@ -15,21 +15,21 @@ test.each([SEARCH_SLOTS, UNDO_SLOTS])('slots of %o are left for others', async (
   const slots = new Slots(limits);
   const ends: (() => void)[] = [];
   const running: Promise<void>[] = [];
-  /** How many of twenty requests begin. */
+  /** How many of thirty requests begin. */
   const begun = (accessor: string, isAllowed = false): number => {
     const before = ends.length;
-    for (let at = 0; at < 20; at++) {
+    for (let at = 0; at < 30; at++) {
       const work = () => new Promise<void>((resolve) => ends.push(resolve));
-      const run = slots.run(callerOf(accessor, isAllowed), work);
+      const run = slots.run(callerOf(accessor, isAllowed), 'secret', work);
       running.push(run.catch((error) => expect(error.message).toMatch(/busy.*try again later/)));
     }
     return ends.length - before;
   };
   // With `default_policy = "allow"`, a caller without a token has `operator:read`.
-  expect(begun(ANONYMOUS_ACCESSOR, true)).toBe(limits.each);
-  expect(begun('till')).toBe(limits.others - limits.each);
+  expect(begun(ANONYMOUS_ACCESSOR, true)).toBe(limits.others.each);
+  expect(begun('till')).toBe(limits.others.together - limits.others.each);
   expect(begun('stock')).toBe(0);
-  expect(begun('operator', true)).toBe(limits.all - limits.others);
+  expect(begun('operator', true)).toBe(limits.all - limits.others.together);
   for (const end of ends) end();
   await Promise.all(running);
   expect(begun('operator', true)).toBe(limits.all);
