@@ -16,7 +16,7 @@ import {
   type Version,
 } from '../../model/history/change.ts';
 import type { UndoRequest } from '../../model/history/undo.ts';
-import { SourceIntention } from '../../model/intention/intention.ts';
+import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import { entryWriteRights } from '../../rpc/permits/config-entry.ts';
 import { configEntry, serviceIntentions } from '../../state/store/index.ts';
@@ -121,10 +121,9 @@ function isAsked({ Kind, Name }: UndoRequest, change: StoredChange): boolean {
 }
 
 /** An entry of intentions that is put back as a whole, as it was before, brings its sources along. */
-function isInWholeEntry({ kind, service, first }: Past, all: ReadonlyMap<string, Past>): boolean {
-  const whole =
-    kind === 'intention' && all.get(`config service-intentions/${service.toLowerCase()}`);
-  return whole ? whole.first.Index <= first.Index : false;
+function isInWholeEntry(past: Past, all: ReadonlyMap<string, Past>): boolean {
+  const whole = past.kind === 'intention' && all.get(`config ${entryNameOf(past)}`);
+  return whole ? whole.first.Index <= past.first.Index : false;
 }
 
 function lackOf({ Index, AtMs }: UndoRequest, spans: readonly Span[]): string | undefined {
@@ -146,7 +145,8 @@ interface Present {
   readonly isHeld: boolean;
 }
 
-function presentOf({ kind, name, service }: Past, stored: StoreReader): Present {
+function presentOf(past: Past, stored: StoreReader): Present {
+  const { kind, name, service } = past;
   if (kind === 'key') {
     const row = stored.first(kvsTable, name);
     const version = row && {
@@ -161,11 +161,14 @@ function presentOf({ kind, name, service }: Past, stored: StoreReader): Present 
     const { Kind, Name } = entryNamed(name);
     return { version: entryVersion(configEntry(stored, Kind, Name).result), isHeld: false };
   }
-  const entry = serviceIntentions(stored, service).result;
+  return { version: intentionIn(serviceIntentions(stored, service).result, past), isHeld: false };
+}
+
+function intentionIn(entry: ServiceIntentions | null, { name, service }: Past): Version | null {
   const source = entry?.Sources?.find((one) => intentionName(one, service) === name);
-  if (!entry || !source) return { version: null, isHeld: false };
+  if (!entry || !source) return null;
   const Bytes = encode(SourceIntention, source);
-  return { version: { Bytes, Flags: 0n, Index: entry.ModifyIndex, Withheld: '' }, isHeld: false };
+  return { Bytes, Flags: 0n, Index: entry.ModifyIndex, Withheld: '' };
 }
 
 const EMPTY = new Uint8Array(0);
@@ -225,6 +228,36 @@ export function stepFor(
     : conflictOf(past, request, version, isAsLeft);
   if (conflict !== '' && !request.Force) return step('keep', conflict, true);
   return step(Old === null ? 'delete' : 'restore');
+}
+
+/**
+ * The earlier version of an entry of intentions has the intentions that were changed before it as that
+ * change has left them. So the entry is put back only if each of those is put back afterwards.
+ */
+export function withEntriesHeldBack(steps: readonly Step[]): readonly Step[] {
+  const left = steps.filter((step) => step.kind === 'intention' && !isDue(step));
+  const byEntry = new Map(left.map((step) => [entryNameOf(step), step]));
+  return steps.map((step) => {
+    const single = step.kind === 'config' && isDue(step) && byEntry.get(step.name.toLowerCase());
+    if (!single) return step;
+    const reason = `that would change the intention ${single.name}`;
+    return { ...step, action: 'keep', reason, isForcible: single.isForcible };
+  });
+}
+
+export function isDue({ action }: Step): boolean {
+  return action === 'restore' || action === 'delete';
+}
+
+/** `KIND/NAME` of the entry that has an intention, in lower case. */
+export function entryNameOf({ service }: Past): string {
+  return `service-intentions/${service.toLowerCase()}`;
+}
+
+/** Whether an intention is now as the earlier version of its entry has it. */
+export function isAsInEntry(past: Past, { first }: Past, stored: StoreReader): boolean {
+  const entry = first.Old?.Bytes ? decode(ServiceIntentions, first.Old.Bytes) : null;
+  return isSame(past.kind, intentionIn(entry, past), presentOf(past, stored).version);
 }
 
 /**

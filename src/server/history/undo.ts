@@ -31,7 +31,18 @@ import { authorOf } from './authors.ts';
 import { intentionName } from './describe.ts';
 import { type HistoryReadDeps, readHistory } from './read.ts';
 import { type Rule, rulesIn } from './rules.ts';
-import { earlierEntry, pastOf, rightsFor, type Step, stepFor, UNDONE_KINDS } from './undo-plan.ts';
+import {
+  earlierEntry,
+  entryNameOf,
+  isAsInEntry,
+  isDue,
+  pastOf,
+  rightsFor,
+  type Step,
+  stepFor,
+  UNDONE_KINDS,
+  withEntriesHeldBack,
+} from './undo-plan.ts';
 
 const LISTED_STEPS_MAX = 100;
 /** Of one transaction: well below the size from which Raft's entries should be split. */
@@ -46,6 +57,8 @@ interface Writing {
   readonly deps: UndoDeps;
   readonly caller: { readonly Datacenter: string; readonly Token: string };
   readonly signal: AbortSignal;
+  /** The config entries that are put back. */
+  readonly entries: readonly Step[];
 }
 
 export async function undo(
@@ -82,19 +95,22 @@ export async function undo(
   const may = await deps.acls?.resolve(request.Token);
   const turns = new Turns(deps.clock);
   const primary = deps.replication()?.primary;
-  const steps: Step[] = [];
+  const each: Step[] = [];
   for (const one of past) {
     const lacked = may && rightsFor(one).find(([right, name]) => !may.allows(right, name));
     if (lacked)
       throw new RpcError(refusalText((await authorOf(deps, request, origin)).Token, ...lacked));
-    steps.push(stepFor(one, request, stored, primary));
+    each.push(stepFor(one, request, stored, primary));
     if (turns.over) await turns.next();
   }
+  const steps = withEntriesHeldBack(each);
   const seesAll = may === undefined || may.readsKeysUnder?.(request.Prefix) === true;
   const about = { Index, Warnings: warningsOf(deps, request, seesAll) };
   const planned = planOf(steps, about);
   if (request.DryRun || planned.Refusal !== '') return planned;
-  const writing = { deps, caller: { Datacenter, Token: request.Token }, signal: origin.signal };
+  const entries = steps.filter((step) => step.kind === 'config' && isDue(step));
+  const caller = { Datacenter, Token: request.Token };
+  const writing = { deps, caller, signal: origin.signal, entries };
   const done = planOf(await carriedOut(writing, steps), about);
   return { ...done, Applied: done.Refusal === '' };
 }
@@ -147,7 +163,7 @@ function planOf(steps: readonly Step[], about: Pick<UndoPlan, 'Index' | 'Warning
 
 /** The steps as they have turned out. */
 async function carriedOut(writing: Writing, steps: readonly Step[]): Promise<readonly Step[]> {
-  const due = steps.filter(({ action }) => action === 'restore' || action === 'delete');
+  const due = steps.filter(isDue);
   const overtaken = new Set<Step>();
   let done = 0;
   try {
@@ -246,10 +262,17 @@ async function writeEntry(
 /** Changes only these sources of the destination's entry. */
 async function writeIntentions(writing: Writing, batch: Batch): Promise<readonly Step[]> {
   const [{ service }] = batch;
-  const entry = serviceIntentions(writing.deps.store.view(), service).result;
+  const stored = writing.deps.store.view();
+  const entry = serviceIntentions(stored, service).result;
   const sources = new Map((entry?.Sources ?? []).map((one) => [intentionName(one, service), one]));
   const index = entry?.ModifyIndex ?? 0;
-  if (batch.some((step) => step.index !== (sources.has(step.name) ? index : 0))) return batch;
+  // If the undo itself has just written the entry, the indexes of the plan no longer apply.
+  const whole = writing.entries.find(({ name }) => name.toLowerCase() === entryNameOf(batch[0]));
+  const isAsPlanned = (step: Step): boolean =>
+    whole ? isAsInEntry(step, whole, stored) : step.index === (sources.has(step.name) ? index : 0);
+  if (!batch.every(isAsPlanned)) return batch;
+  // It has also deleted those that were created, deleted, and created again with the entry.
+  if (batch.every(({ name, first }) => first.Old === null && !sources.has(name))) return [];
   const olds = batch.map(({ first: { Old } }) => Old?.Bytes && decode(SourceIntention, Old.Bytes));
   if ([...sources.values(), ...olds].every((source) => source?.LegacyID !== '')) {
     for (const [at, { name }] of batch.entries()) {
