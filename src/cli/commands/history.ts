@@ -38,7 +38,7 @@ const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
 const ENTRIES = jsonForm('A list with one object for each change or event, the oldest first.', {
   ID: 'The ID for an undo, within its datacenter. Events have none.',
   Time: 'When it happened, in RFC 3339.',
-  TimeIsApproximate: 'True if the leader did not record the time.',
+  TimeIsApproximate: 'True if the leader did not record the time, or its clock was wrong.',
   Datacenter: 'The datacenter that has recorded it.',
   Kind: 'What it is about, such as `key`, `intention` or `link`; `gap` where changes may be missing.',
   Name: 'The name of the object.',

@@ -92,7 +92,7 @@ export function comparePositions(a: Position, b: Position): number {
 
 export const StoredChange = struct({
   ...Position.fields,
-  /** The leader did not record the time, so this is when a server applied the write. */
+  /** The leader did not record the time, or its clock was wrong. */
   TimeIsApproximate: bool,
   /** The write belongs to a Raft log that has since been replaced, so its index is reused. */
   IsOfFormerLog: bool,

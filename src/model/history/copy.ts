@@ -16,6 +16,8 @@ const ListedFile = struct({
   NewestMs: u64,
   IndexMin: u64,
   IndexMax: u64,
+  /** For how long the server has kept it. A copy is removed when the original would be. */
+  AgeMs: u64,
 });
 export type ListedFile = TypeOf<typeof ListedFile>;
 
@@ -26,6 +28,8 @@ export const CopyReply = struct({
   Files: list(ListedFile),
   /** For each lane, the newest record that was removed for its age or for lack of room. */
   Removed: list(struct({ Lane: str, Index: u64, TimeMs: u64 })),
+  /** The writes that were made under a wrong clock. A copy has them at the times that are listed. */
+  Corrections: list(struct({ IsAhead: bool, After: u64, Through: u64, TimeMs: u64 })),
   /** The content of the file that was asked for. */
   Content: bytes,
 });

@@ -249,6 +249,7 @@ export class BlockReader implements Position {
   readonly #authors: number[] = [];
   #place: number;
   #at = 0;
+  #isRedated = false;
 
   constructor(block: Buffer) {
     this.#bytes = block;
@@ -271,7 +272,14 @@ export class BlockReader implements Position {
     this.Index = bytes.readUIntLE(start + 10, 6);
     this.Part = bytes.readUInt32LE(start + 16);
     this.Kind = HISTORY_KINDS[bytes[start + 20] as number] ?? '';
+    this.#isRedated = false;
     return true;
+  }
+
+  /** Reads the current record as if it had this time. The block is not changed. */
+  redate(timeMs: number): void {
+    this.#isRedated = timeMs !== this.TimeMs;
+    this.TimeMs = timeMs;
   }
 
   name(): string {
@@ -291,7 +299,8 @@ export class BlockReader implements Position {
   }
 
   get isApproximate(): boolean {
-    return ((this.#bytes[this.#start + 21] as number) & TIME_IS_APPROXIMATE) !== 0;
+    const flags = this.#bytes[this.#start + 21] as number;
+    return this.#isRedated || (flags & TIME_IS_APPROXIMATE) !== 0;
   }
 
   /** Its values are parts of the block. */

@@ -31,6 +31,7 @@ import { DESCRIBERS, type Draft, keyDraft } from './describe.ts';
 import { type Lane, laneOf } from './lanes.ts';
 import { erasedThrough, isExcluded, type Rule, rulesIn, unlessErased } from './rules.ts';
 import { covers, joined, overlapOf } from './spans.ts';
+import { NO_TIMES, timesAfter, type WriteTimes } from './write-times.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** What may wait for the disk. */
@@ -72,6 +73,7 @@ export interface Progress {
   readonly newestMs: number;
   /** Counts the Raft logs whose changes this directory has recorded. */
   readonly log: number;
+  readonly times: WriteTimes;
 }
 
 /** A temporary file with records of another server. */
@@ -80,6 +82,8 @@ export interface CopiedFile extends Extent {
   readonly lane: Lane;
   readonly bytes: number;
   readonly isFormer: boolean;
+  /** For how long the other server has kept it. */
+  readonly ageMs: number;
 }
 
 /** What was copied from one server. */
@@ -119,7 +123,7 @@ export class Capture implements FsmObserver {
   readonly #open = new Map<Lane, BlockWriter>();
   readonly #busy = new Set<Lane>();
   #bytes = 0;
-  #progress: Progress = { covered: [], newestMs: 0, log: 0 };
+  #progress: Progress = { covered: [], newestMs: 0, log: 0, times: NO_TIMES };
   /** What has happened before `begin`; `undefined` afterwards. */
   #early: (() => void)[] | undefined = [];
   #earlyBytes = 0;
@@ -201,11 +205,11 @@ export class Capture implements FsmObserver {
 
   /** Adds the spans of a copy. False if the log has brought some of its writes in the meantime. */
   include({ spans, ...copy }: Copy): boolean {
-    const { covered, newestMs, log } = this.#progress;
+    const { covered, newestMs, log, times } = this.#progress;
     const isKnown = spans.some((span) => covered.some((own) => overlapOf(own, span)));
     if (isKnown || copy.log !== log) return false;
     const all = joined([...covered, ...spans]).slice(-SPANS_MAX);
-    this.#progress = { covered: all, newestMs: Math.max(newestMs, copy.newestMs), log };
+    this.#progress = { covered: all, newestMs: Math.max(newestMs, copy.newestMs), log, times };
     return true;
   }
 
@@ -273,7 +277,7 @@ export class Capture implements FsmObserver {
     const { covered, newestMs, log } = this.#progress;
     if (!covers(covered, index)) return false;
     if (newestMs === 0 || Math.floor(appendedAtMs) <= newestMs) return true;
-    this.#progress = { covered: [], newestMs: 0, log: log + 1 };
+    this.#progress = { covered: [], newestMs: 0, log: log + 1, times: NO_TIMES };
     return false;
   }
 
@@ -284,6 +288,8 @@ export class Capture implements FsmObserver {
     this.#isBatchLost = false;
     if (last !== undefined) this.#isKnown(last);
     const { covered, newestMs, log } = this.#progress;
+    const times = timesAfter(this.#progress.times, entries);
+    this.#progress = { covered, newestMs, log, times };
     const tail = covered.at(-1);
     if (covered.some((span) => span.After <= After && span.Through >= Through)) return;
     const ToMs = Math.floor(last?.appendedAtMs ?? this.#deps.clock.now());
@@ -291,7 +297,7 @@ export class Capture implements FsmObserver {
     // The clocks of two leaders may differ, so the last command need not have the latest time.
     for (const { appendedAtMs = 0 } of entries) newest = Math.max(newest, Math.floor(appendedAtMs));
     if (isLost) {
-      this.#progress = { covered, newestMs: newest, log };
+      this.#progress = { covered, newestMs: newest, log, times };
       return;
     }
     const FromMs = Math.floor(first?.appendedAtMs ?? ToMs);
@@ -300,7 +306,7 @@ export class Capture implements FsmObserver {
       tail?.Through === After && tail.After < After
         ? covered.with(-1, { After: tail.After, Through, FromMs: tail.FromMs, ToMs })
         : joined([...covered, { After, Through, FromMs, ToMs }]).slice(-SPANS_MAX);
-    this.#progress = { covered: spans, newestMs: newest, log };
+    this.#progress = { covered: spans, newestMs: newest, log, times };
   }
 
   #record(command: AppliedCommand, outcome: Written, rules: readonly Rule[]): void {

@@ -23,9 +23,11 @@ import {
   joinedExtent,
 } from './blocks.ts';
 import type { CopiedFile, Copy } from './capture.ts';
+import { asListed } from './files.ts';
 import type { ServerHistory } from './history.ts';
 import { LANES, type Lane, SHARES } from './lanes.ts';
 import { covers, lacksIn, overlapOf } from './spans.ts';
+import { type Correction, listedSpan, listedTime } from './write-times.ts';
 
 /** The lanes with events and commands, which no span covers. */
 const NOTE_LANES: readonly string[] = ['settings', 'events'];
@@ -54,12 +56,17 @@ export async function serveCopy(history: ServerHistory, asked: CopyRequest): Pro
   // The stored spans of an idle server are behind, although its files have everything.
   const { covered, newestMs, log } = capture.hasPending ? files.index : capture.progress;
   if (log !== capture.progress.log) throw new RpcError('the history has just begun a new log');
+  const { corrections } = capture.progress.times;
   return CopyReply.of({
-    Covered: covered,
+    Covered: covered.map((span) => listedSpan(corrections, span)),
     NewestMs: newestMs,
     Files: segments.map((one) => ({
       ...{ Lane: one.lane, Number: one.number, Bytes: one.bytes, IsOfFormerLog: one.log < log },
-      ...{ NewestMs: one.newest.TimeMs, IndexMin: one.indexMin, IndexMax: one.indexMax },
+      ...{ IndexMin: one.indexMin, IndexMax: one.indexMax, AgeMs: files.ageOf(one) },
+      NewestMs: asListed(one, capture.progress).newest.TimeMs,
+    })),
+    Corrections: corrections.map(({ clock, after, through, timeMs }) => ({
+      ...{ IsAhead: clock === 'ahead', After: after, Through: through, TimeMs: timeMs },
     })),
     Removed: Object.entries(removed).map(([Lane, point]) => ({
       ...{ Lane, Index: point.log === log ? point.index : 0, TimeMs: point.timeMs },
@@ -79,6 +86,7 @@ export async function copyFrom(
   if (spans.length === 0 && !history.lacksEarlierEvents) return undefined;
   const sieve = new Sieve(history, spans, source.node, signal);
   await sieve.readOwnNotes();
+  const corrections = correctionsIn(listing);
   const { directory, disks } = history.deps;
   const [files, paths, removed]: [CopiedFile[], string[], Removal[]] = [[], [], []];
   let bytes = 0;
@@ -89,7 +97,7 @@ export async function copyFrom(
         removed.push({ Lane: file.Lane, Index, TimeMs: file.NewestMs });
         continue;
       }
-      const blocks = await sieve.sift(file, await contentOf(source, file));
+      const blocks = await sieve.sift(file, await contentOf(source, file), corrections);
       if (blocks.length === 0) continue;
       const path = `${directory}/copied-${files.length}.log.tmp`;
       const content = Buffer.concat(blocks.map((block) => block.bytes));
@@ -100,7 +108,7 @@ export async function copyFrom(
         blocks[0] as Block,
       );
       const about = { lane: file.Lane, bytes: content.length, isFormer: file.IsOfFormerLog };
-      files.push({ path, oldest, newest, indexMin, indexMax, ...about });
+      files.push({ path, oldest, newest, indexMin, indexMax, ageMs: file.AgeMs, ...about });
       bytes += content.length;
     }
   } catch (error) {
@@ -110,6 +118,13 @@ export async function copyFrom(
   }
   const points = [...listing.Removed, ...removed].flatMap((point) => withinSpans(point, spans));
   return { log, files, spans, newestMs: listing.NewestMs, removed: points, isLast: false };
+}
+
+function correctionsIn({ Corrections }: CopyReply): readonly Correction[] {
+  return Corrections.map(({ IsAhead, After: after, Through: through, TimeMs: timeMs }) => ({
+    clock: IsAhead ? 'ahead' : 'behind',
+    ...{ after, through, timeMs },
+  }));
 }
 
 /** A hole is taken only if the source still has all its keys and settings. */
@@ -190,13 +205,19 @@ class Sieve {
     return this.#spans.some((span) => span.After < file.IndexMax && span.Through >= file.IndexMin);
   }
 
-  async sift(file: KnownFile, blocks: readonly Buffer[]): Promise<readonly Block[]> {
+  async sift(
+    file: KnownFile,
+    blocks: readonly Buffer[],
+    corrections: readonly Correction[],
+  ): Promise<readonly Block[]> {
     const isMissing = this.#ruleFor(file);
     const sifted: Block[] = [];
     for (const block of blocks) {
       const records = [];
       let author = { place: -1, trailer: new Uint8Array(0) as Uint8Array };
       for (const record = new BlockReader(block); record.next(); ) {
+        if (!file.IsOfFormerLog)
+          record.redate(listedTime(corrections, record.Index, record.TimeMs));
         if (!isMissing(record)) continue;
         if (author.place !== record.authorPlace)
           author = { place: record.authorPlace, trailer: this.#trailerOf(record) };

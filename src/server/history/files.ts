@@ -2,16 +2,21 @@
  * The directory of the history: for each lane a series of files that only grow, and `index.json`,
  * which lists them with their lengths. The index is replaced after the records are durable, so it is
  * the commit point: bytes beyond a listed length, and files that are not listed, do not count.
+ *
+ * The age of a file is the time for which the server has run since it last wrote to that file. No date
+ * has a part in it, so a wrong clock neither removes a file early nor keeps it for ever.
  */
 
 import * as z from 'zod/mini';
 import { checkedJson, hasChecksum, readCheckedJson } from '../../agent/data/checked-json.ts';
+import { HOUR_MS } from '../../base/time.ts';
 import { codeOf } from '../../world/errors.ts';
-import type { Disk } from '../../world/world.ts';
+import type { Clock, Disk } from '../../world/world.ts';
 import { BlockReader, blocksIn, type Extent, joinedExtent } from './blocks.ts';
 import type { CopiedFile, Copy, PendingBlock, Progress } from './capture.ts';
 import { LANES, type Lane, SHARES } from './lanes.ts';
 import { erasedThrough, type Rule } from './rules.ts';
+import { listedExtent, NO_TIMES, WriteTimes } from './write-times.ts';
 
 export const INDEX_FILE = 'index.json';
 const FILE_NAME = new RegExp(`^(${LANES.join('|')})-(\\d{1,15})\\.log$`);
@@ -20,6 +25,8 @@ const FILES = 128;
 const FILE_BYTES = { min: 16 * 1024, max: 8 * 1024 * 1024 };
 /** A file is removed when its newest record is too old, so it spans only this part of the age limit. */
 const FILE_AGE_SHARE = 1 / 16;
+/** An idle server stores its running time this often. A crash loses what has passed since. */
+const IDLE_COMMIT_MS = HOUR_MS;
 /** Raft needs the same disk: the history takes at most this share of what would be free without it. */
 const DISK_SHARE = 1 / 4;
 
@@ -37,6 +44,8 @@ const SegmentRecord = z.object({
   newest: Place,
   indexMin: z.number(),
   indexMax: z.number(),
+  /** `ranMs` when it was last written to. */
+  writtenAtMs: z._default(z.number(), 0),
 });
 const IndexRecord = z.object({
   covered: z.readonly(
@@ -46,6 +55,9 @@ const IndexRecord = z.object({
   ),
   newestMs: z.number(),
   log: z.number(),
+  times: z._default(WriteTimes, NO_TIMES),
+  /** For how long servers have run with this directory. */
+  ranMs: z._default(z.number(), 0),
   segments: z.readonly(z.array(SegmentRecord)),
   /** For each lane, the newest record that was removed. */
   removed: z.record(
@@ -62,7 +74,10 @@ const IndexRecord = z.object({
 export type Segment = Readonly<z.infer<typeof SegmentRecord>>;
 type Index = Readonly<z.infer<typeof IndexRecord>>;
 
-const EMPTY: Index = { covered: [], newestMs: 0, log: 0, segments: [], removed: {}, erased: '' };
+const EMPTY: Index = {
+  ...{ covered: [], newestMs: 0, log: 0, times: NO_TIMES },
+  ...{ ranMs: 0, segments: [], removed: {}, erased: '' },
+};
 
 export interface HistoryLimits {
   readonly bytesMax: number;
@@ -71,6 +86,7 @@ export interface HistoryLimits {
 
 export class HistoryFiles {
   readonly #disk: Disk;
+  readonly #clock: Clock;
   readonly #directory: string;
   readonly #limits: HistoryLimits;
   /** For each lane, the file that this run has written to. */
@@ -81,9 +97,12 @@ export class HistoryFiles {
   #next = 1;
   #roomBytes = Infinity;
   #saved = '';
+  /** The monotonic time at which `ranMs` would have been 0. */
+  #originMs = 0;
 
-  constructor(disk: Disk, directory: string, limits: HistoryLimits) {
+  constructor(disk: Disk, clock: Clock, directory: string, limits: HistoryLimits) {
     this.#disk = disk;
+    this.#clock = clock;
     this.#directory = directory;
     this.#limits = limits;
   }
@@ -98,7 +117,7 @@ export class HistoryFiles {
   }
 
   /** Resolves with `rebuilt` if the index was damaged or missing: it then covers nothing. */
-  async load(nowMs: number): Promise<'read' | 'rebuilt'> {
+  async load(): Promise<'read' | 'rebuilt'> {
     const names: readonly string[] = await this.#disk
       .list(this.#directory)
       .catch((error: unknown) => {
@@ -111,8 +130,10 @@ export class HistoryFiles {
     });
     this.#next = Math.max(0, ...files.map(({ number }) => number)) + 1;
     const stored = names.includes(INDEX_FILE) ? await this.#storedIndex() : undefined;
+    this.#originMs = this.#clock.monotonic() - (stored?.ranMs ?? 0);
     if (stored === undefined) {
-      this.#index = { ...EMPTY, segments: await this.#surveyed(files), createdMs: nowMs };
+      const createdMs = this.#clock.now();
+      this.#index = { ...EMPTY, segments: await this.#surveyed(files), createdMs };
       return files.length > 0 || names.includes(INDEX_FILE) ? 'rebuilt' : 'read';
     }
     this.#next = Math.max(this.#next, ...stored.segments.map(({ number }) => number + 1));
@@ -162,7 +183,8 @@ export class HistoryFiles {
       open ?? first,
     );
     const number = open?.number ?? this.#next;
-    const segment = { lane: first.lane, number, bytes, log, oldest, newest, indexMin, indexMax };
+    const about = { lane: first.lane, number, bytes, log, writtenAtMs: this.#ranMs };
+    const segment = { ...about, oldest, newest, indexMin, indexMax };
     const file = await this.#disk.open(this.#pathOf(segment), 'create');
     try {
       await file.write(
@@ -184,9 +206,10 @@ export class HistoryFiles {
   async named({ files, log }: Copy): Promise<readonly Segment[]> {
     const segments: Segment[] = [];
     for (const file of files) {
-      const { path, isFormer, ...about } = file;
+      const { path, isFormer, ageMs, ...about } = file;
       const number = this.#renamed.get(file) ?? this.#next++;
-      const segment = { number, log: isFormer ? FORMER_LOG : log, ...about };
+      const writtenAtMs = this.#ranMs - ageMs;
+      const segment = { number, log: isFormer ? FORMER_LOG : log, writtenAtMs, ...about };
       this.#renamed.set(file, number);
       // A file that is in neither place is a gap, as any other listed file that is missing.
       if (await this.#disk.exists(path)) await this.#disk.rename(path, this.#pathOf(segment));
@@ -211,17 +234,28 @@ export class HistoryFiles {
     for (const segment of segments) await this.#disk.remove(this.#pathOf(segment));
   }
 
-  hasExpired(nowMs: number): boolean {
-    return this.#index.segments.some((one) => this.#isExpired(one, nowMs));
+  ageOf({ writtenAtMs }: Segment): number {
+    return this.#ranMs - writtenAtMs;
+  }
+
+  /** Whether a file is too old, or the index lacks much of the age that the files have. */
+  hasAged(): boolean {
+    const { segments, ranMs } = this.#index;
+    if (segments.some((one) => this.#isExpired(one))) return true;
+    return segments.length > 0 && this.#ranMs - ranMs >= IDLE_COMMIT_MS;
   }
 
   /** Removes the files that are too old, and then the oldest until the rest is within the limit. */
-  async trim(nowMs: number): Promise<void> {
+  async trim(progress: Progress): Promise<void> {
     const gone: Segment[] = [];
-    for (let next = this.#surplus(nowMs); next !== undefined; next = this.#surplus(nowMs)) {
-      const { lane, log, indexMax, newest } = next;
+    const nowMs = Math.max(Math.floor(this.#clock.now()), progress.times.lastMs);
+    for (let next = this.#surplus(progress); next !== undefined; next = this.#surplus(progress)) {
+      const { lane, log, indexMax, newest } = asListed(next, progress);
       const last = { log, index: indexMax, timeMs: newest.TimeMs };
-      const point = later(this.#index.removed[lane], last);
+      const latest = later(this.#index.removed[lane], last);
+      // With a time in the future, the history would seem to begin then.
+      const timeMs = latest.timeMs > nowMs ? nowMs - this.ageOf(next) : latest.timeMs;
+      const point = { ...latest, timeMs: Math.max(0, timeMs) };
       const segments = this.#index.segments.filter((one) => one !== next);
       this.#index = {
         ...this.#index,
@@ -257,7 +291,7 @@ export class HistoryFiles {
 
   /** All records up to `progress` must be in the files. */
   async commit(progress: Progress): Promise<void> {
-    this.#index = { ...this.#index, ...progress };
+    this.#index = { ...this.#index, ...progress, ranMs: this.#ranMs };
     const text = checkedJson(this.#index);
     if (text === this.#saved) return;
     if (this.#saved === '') await this.#disk.makeDirectory(this.#directory);
@@ -269,13 +303,17 @@ export class HistoryFiles {
     return Math.min(this.#limits.bytesMax, this.#roomBytes);
   }
 
+  get #ranMs(): number {
+    return Math.floor(this.#clock.monotonic() - this.#originMs);
+  }
+
   get #fileBytes(): number {
     return Math.min(FILE_BYTES.max, Math.max(FILE_BYTES.min, this.bytesMax / FILES));
   }
 
   #hasRoom(segment: Segment, block: PendingBlock, log: number): boolean {
-    const spanMs = block.newest.TimeMs - segment.oldest.TimeMs;
-    const isYoung = spanMs < this.#limits.ageMaxMs * FILE_AGE_SHARE;
+    const { oldest, newest } = joinedExtent(segment, block);
+    const isYoung = newest.TimeMs - oldest.TimeMs < this.#limits.ageMaxMs * FILE_AGE_SHARE;
     return segment.log === log && segment.bytes < this.#fileBytes && isYoung;
   }
 
@@ -301,20 +339,21 @@ export class HistoryFiles {
     this.#roomBytes = totalBytes === 0 ? Infinity : roomBytes;
   }
 
-  #isExpired({ newest }: Segment, nowMs: number): boolean {
-    return newest.TimeMs < nowMs - this.#limits.ageMaxMs;
+  #isExpired(segment: Segment): boolean {
+    return this.ageOf(segment) > this.#limits.ageMaxMs;
   }
 
   /** The next file to remove. Room is left for one more file and for the index. */
-  #surplus(nowMs: number): Segment | undefined {
+  #surplus(progress: Progress): Segment | undefined {
     const { segments } = this.#index;
-    const expired = segments.find((one) => this.#isExpired(one, nowMs));
+    const expired = segments.find((one) => this.#isExpired(one));
     if (expired !== undefined || this.bytes <= this.bytesMax * (1 - 4 / FILES)) return expired;
     const loadOf = (lane: Lane): number =>
       segments.reduce((sum, one) => sum + (one.lane === lane ? one.bytes : 0), 0) / SHARES[lane];
     const [fullest] = LANES.toSorted((a, b) => loadOf(b) - loadOf(a));
     const ofLane = segments.filter(({ lane }) => lane === fullest);
-    return ofLane.sort((a, b) => a.log - b.log || a.newest.TimeMs - b.newest.TimeMs)[0];
+    const endOf = (one: Segment): number => asListed(one, progress).newest.TimeMs;
+    return ofLane.sort((a, b) => a.log - b.log || endOf(a) - endOf(b))[0];
   }
 
   #pathOf(file: Pick<Segment, 'lane' | 'number'>): string {
@@ -333,11 +372,17 @@ export class HistoryFiles {
     for (const file of files.toSorted((a, b) => a.number - b.number)) {
       const { blocks } = blocksIn(await this.read({ ...file, bytes: Infinity }));
       const bytes = blocks.reduce((sum, block) => sum + block.length, 0);
+      const about = { ...file, bytes, log: 0, writtenAtMs: 0 };
       if (bytes === 0) await this.#disk.remove(this.#pathOf(file));
-      else segments.push({ ...file, bytes, log: 0, ...blocks.map(extentOf).reduce(joinedExtent) });
+      else segments.push({ ...about, ...blocks.map(extentOf).reduce(joinedExtent) });
     }
     return segments;
   }
+}
+
+/** The file with the times at which its records are listed. Only the present log has corrections. */
+export function asListed(segment: Segment, { log, times }: Progress): Segment {
+  return segment.log < log ? segment : listedExtent(times.corrections, segment);
 }
 
 type Point = Index['removed'][string];

@@ -41,7 +41,7 @@ export class ServerHistory {
 
   constructor(deps: HistoryDeps) {
     this.deps = deps;
-    this.files = new HistoryFiles(deps.disks.writing, deps.directory, deps);
+    this.files = new HistoryFiles(deps.disks.writing, deps.clock, deps.directory, deps);
     this.capture = new Capture({
       clock: deps.clock,
       node: deps.node,
@@ -72,22 +72,22 @@ export class ServerHistory {
 
   async load(): Promise<void> {
     if (this.#isLoaded) return;
-    if ((await this.files.load(this.deps.clock.now())) === 'rebuilt') {
+    if ((await this.files.load()) === 'rebuilt') {
       this.deps.log.warn(
         'the index of the history was missing or damaged, and is rebuilt from its files',
         { file: `${this.deps.directory}/${INDEX_FILE}` },
       );
     }
-    const { covered, newestMs, log } = this.files.index;
-    this.capture.begin({ covered, newestMs, log });
+    const { covered, newestMs, log, times } = this.files.index;
+    this.capture.begin({ covered, newestMs, log, times });
     this.#isLoaded = true;
   }
 
   /** An idle server has nothing to write: its spans grow, but a restart would apply the log again. */
   hasWork(): boolean {
-    const { capture, files, deps } = this;
+    const { capture, files } = this;
     if (capture.hasPending || capture.copies.length > 0) return true;
-    return this.#mustErase() || files.hasExpired(deps.clock.now());
+    return this.#mustErase() || files.hasAged();
   }
 
   /** Stores all that has been captured so far. After a failure it can be called again. */
@@ -109,7 +109,7 @@ export class ServerHistory {
       capture.large.shift();
     }
     await this.#storeBlocks();
-    await files.trim(this.deps.clock.now());
+    await files.trim(capture.progress);
     if (mustErase) await files.erase(rules, digest, progress.log);
     await files.commit(progress);
   }
@@ -148,11 +148,11 @@ export class ServerHistory {
         // If the disk is full, the history gives up its own oldest files first.
         await files
           .measureRoom()
-          .then(() => files.trim(this.deps.clock.now()))
+          .then(() => files.trim(capture.progress))
           .catch(() => {});
         throw error;
       }
-      await files.trim(this.deps.clock.now());
+      await files.trim(capture.progress);
     }
   }
 

@@ -8,34 +8,38 @@ import {
 } from '../../model/history/change.ts';
 import { Turns } from '../../world/turns.ts';
 import { blocksIn } from './blocks.ts';
-import type { Segment } from './files.ts';
+import { asListed, type Segment } from './files.ts';
 import type { ServerHistory } from './history.ts';
 import { type Lane, laneOf } from './lanes.ts';
 import { rulesIn } from './rules.ts';
 import { kindsOf, Selection } from './selection.ts';
 import { from, without } from './spans.ts';
 import type { Reader } from './visible.ts';
+import { listedExtent, listedSpan } from './write-times.ts';
 
 export async function ownPage(
   history: ServerHistory,
-  asked: HistoryQuery,
+  query: HistoryQuery,
   reader: Reader,
   signal: AbortSignal,
 ): Promise<HistoryPage> {
   await history.settled();
   const { capture, files, deps } = history;
-  const oldestMs = Math.max(0, Math.floor(deps.clock.now() - deps.ageMaxMs));
-  const query = { ...asked, SinceMs: Math.max(asked.SinceMs, oldestMs) };
   const lanes = new Set([...kindsOf(query)].map(laneOf));
   const selection = new Selection(query, reader, rulesIn(deps.stored()), deps.node);
   // All of this is taken in one step, so that a write in between neither hides nor doubles a record.
   capture.finishBlocks();
-  const { covered, log } = capture.progress;
+  const { progress } = capture;
+  const { covered, log } = progress;
+  const { corrections } = progress.times;
   const lost: Span[] = capture.large.map(({ stamp: { index, timeMs } }) => ({
     ...{ After: index - 1, Through: index, FromMs: timeMs, ToMs: timeMs },
   }));
   const isHidden = (lane: Lane) => lane === 'keys' && reader.may?.readsNoKeyUnder?.('') === true;
-  const sources = [...capture.blocks, ...files.index.segments]
+  const sources = [
+    ...capture.blocks.map((block) => listedExtent(corrections, block)),
+    ...files.index.segments.map((segment) => asListed(segment, progress)),
+  ]
     .filter(({ lane }) => lanes.has(lane) && !isHidden(lane))
     .sort((a, b) => comparePositions(b.newest, a.newest));
   const turns = new Turns(deps.clock);
@@ -51,15 +55,16 @@ export async function ownPage(
       lost.push({ After, Through, FromMs: source.oldest.TimeMs, ToMs: source.newest.TimeMs });
     }
     for (const block of blocks.reverse()) {
-      selection.search(block, isFormer);
+      selection.search(block, isFormer, corrections);
       if (turns.over) await turns.next();
       signal.throwIfAborted();
     }
   }
   const removed = decidingLanes(lanes).flatMap((lane) => files.index.removed[lane] ?? []);
   const index = Math.max(0, ...removed.map((point) => (point.log === log ? point.index : 0)));
-  const timeMs = Math.max(oldestMs, ...removed.map((point) => point.timeMs));
-  const Covered = from(lost.reduce(without, covered), index, timeMs);
+  const timeMs = Math.max(0, ...removed.map((point) => point.timeMs));
+  const spans = lost.reduce(without, covered).map((span) => listedSpan(corrections, span));
+  const Covered = from(spans, index, timeMs);
   const Unanswered = history.isLoaded ? [] : [`${deps.node}: its history cannot be read`];
   return { ...selection.page(), Covered, Unanswered };
 }

@@ -231,23 +231,29 @@ function markOf(gap: Span, { SinceMs, Before, Index }: HistoryQuery): readonly S
 function distinct(changes: readonly StoredChange[]): readonly StoredChange[] {
   const kept = new Map<string, StoredChange>();
   const states = new Map<string, string>();
+  const idOf = ({ Index, Part, Kind }: StoredChange): string => `${Index} ${Part} ${Kind}`;
+  // Servers give a write different times if its leader gave it none, or if only some know it to be wrong.
+  const undated = new Set(changes.filter((one) => one.TimeIsApproximate).map(idOf));
   for (const change of changes.toReversed()) {
-    const { TimeMs, Index, Part, Kind, Name, Node, Action } = change;
+    const { TimeMs, Kind, Name, Node, Action } = change;
     if (change.SeenBy !== '') {
       const subject = Kind === 'leader' ? Kind : `${Kind} ${Node} ${Name}`;
       if (states.get(subject) === Action) continue;
       states.set(subject, Action);
     }
-    // Servers give a write different times if its leader gave it none.
-    const key = `${change.TimeIsApproximate ? '' : TimeMs} ${Index} ${Part} ${Kind}`;
+    const isUndated = change.IsOfFormerLog ? change.TimeIsApproximate : undated.has(idOf(change));
+    const key = `${isUndated ? '' : TimeMs} ${idOf(change)}`;
     const known = kept.get(key);
     if (known === undefined || worthOf(change) > worthOf(known)) kept.set(key, change);
   }
   return [...kept.values()].sort((a, b) => comparePositions(b, a));
 }
 
-/** An erasure outweighs a value, which outweighs one that a busy server has skipped. */
-function worthOf({ Old, New, Count }: StoredChange): number {
+/**
+ * An erasure outweighs a value, which outweighs one that a busy server has skipped. Among equals, a
+ * corrected time outweighs the recorded one.
+ */
+function worthOf({ Old, New, Count, TimeIsApproximate }: StoredChange): number {
   const worth = (withheld = '') => (withheld === 'skipped' ? 0 : withheld === '' ? 1 : 4);
-  return Count + worth(Old?.Withheld) + worth(New?.Withheld);
+  return Count + worth(Old?.Withheld) + worth(New?.Withheld) + (TimeIsApproximate ? 0.5 : 0);
 }

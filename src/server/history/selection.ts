@@ -18,6 +18,7 @@ import { BlockReader, type Extent } from './blocks.ts';
 import type { Draft } from './describe.ts';
 import { erasedThrough, type Rule, unlessErased } from './rules.ts';
 import { type Reader, seesChange, seesKey, shownAuthor } from './visible.ts';
+import { type Correction, listedTime } from './write-times.ts';
 
 /** They come and go all day, and are listed only when they are asked for. */
 const ROUTINE: ReadonlySet<string> = new Set(['lock', 'session', 'login']);
@@ -87,12 +88,13 @@ export class Selection {
   }
 
   /** Blocks should come newest first: then few records are decoded. */
-  search(block: Buffer, isFormer: boolean): void {
+  search(block: Buffer, isFormer: boolean, corrections: readonly Correction[] = []): void {
     const { Index, By, Limit } = this.#query;
     if (isFormer && Index > 0) return;
     const record = new BlockReader(block);
     let known: Origin | undefined;
     while (record.next()) {
+      if (!isFormer) record.redate(listedTime(corrections, record.Index, record.TimeMs));
       if (!this.#isWithin(record) || !this.#mayBeNamed(record)) continue;
       if (known?.place !== record.authorPlace) known = this.#originOf(record);
       if (By !== '' && !isBy(known.author, this.#lower.by)) continue;

@@ -135,9 +135,9 @@ it('stays within its limit, says from when on it is complete, and lets locks pus
   });
   const locks = await server.read({ Kinds: ['lock'] });
   expect(locks.Changes.at(-1)?.Index).toBe((locks.Covered[0]?.After ?? 0) + 1);
-  host.clockSkewMs += 31 * DAY_MS;
-  expect((await server.read()).Changes).toEqual([]);
+  await simulation.run(31 * DAY_MS);
   await server.write();
+  expect((await server.read()).Changes).toEqual([]);
   await simulation.run(1);
   expect(host.disk.files).toEqual(['/history/index.json']);
 });
