@@ -114,7 +114,7 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
   },
   history: {
     sources: ['src/server/endpoints/history.ts', 'src/server/history/'],
-    tests: ['test/server/history/', 'test/simulation/changes/'],
+    tests: ['test/rules/history/', 'test/server/history/'],
   },
 };
 
