@@ -7,7 +7,7 @@ import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
 import type { InvitationKind } from '../../model/federation/invitation.ts';
-import { isFor } from '../../server/shares/records.ts';
+import { isFor } from '../../server/shares/patterns.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import {

@@ -5,12 +5,14 @@ import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import type { KeyReplicaStatus, KeySharing } from '../../model/kv/key-share.ts';
+import { isFor } from '../../server/shares/patterns.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, type Terminal, UsageError } from '../command.ts';
 import { agrees } from '../federation-change/session.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
 
 /** How long `kv share` waits for the first report of a replica, and for a transfer that has begun. */
@@ -116,11 +118,10 @@ async function settledReplicas(
   { prefix, to, agreed }: ReturnType<typeof argumentsOf> & { readonly agreed: readonly string[] },
 ): Promise<readonly Replica[]> {
   const beganMs = clock.monotonic();
-  const named = patternOf(to);
   for (;;) {
     const { Shared } = await list(api);
     const all = Shared.find(({ Prefix }) => Prefix === prefix)?.Replicas ?? [];
-    const replicas = all.filter(({ Replica: name }) => named.test(name));
+    const replicas = all.filter(({ Replica: name }) => isFor({ to }, name));
     const waitedMs = clock.monotonic() - beganMs;
     const isAwaited = ({ State, Problem }: Replica): boolean =>
       State === 'behind'
@@ -132,17 +133,14 @@ async function settledReplicas(
   }
 }
 
-function patternOf(names: readonly string[]): RegExp {
-  return new RegExp(`^(${names.join('|').replace(/\*+/g, '.*')})$`);
-}
-
 function sharesCommand({ disk }: Needs): Command {
   return {
     path: ['kv', 'shares'],
     synopsis: 'Lists the shared prefixes, and how far each replica is behind',
     explanation: `
 It lists what this datacenter shares with others, and what it gets from them.
-The token needs operator = "read".`,
+The token needs operator = "read", and sees only the prefixes under which it
+may read a key.`,
     examples: ['', '-datacenter=shop'],
     parameters: '',
     flags: [...FLAGS, FORMAT],
@@ -151,13 +149,15 @@ The token needs operator = "read".`,
       if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
       const sharing = await list(api);
       const { Datacenter, Shared, Received } = sharing;
+      const isEmpty = Shared.length + Received.length === 0;
+      const isHidden = isEmpty && (await warnIfHidden(api, terminal, ['key']));
       if (wantsJson(flags)) {
         printJson(terminal, SHARING, sharing);
         return 0;
       }
       const rows = [...Shared.flatMap((one) => one.Replicas), ...Received];
       if (rows.length > 0) terminal.out(table(rows));
-      else if (Shared.length === 0) terminal.out(`${Datacenter} shares no keys, and gets none.\n`);
+      else if (isEmpty && !isHidden) terminal.out(`${Datacenter} shares no keys, and gets none.\n`);
       for (const { Prefix, To } of Shared) {
         const patterns = To.filter((name) => name.includes('*')).join(', ');
         if (patterns !== '')
@@ -210,10 +210,9 @@ async function unshare(api: AgentApi, { prefix, to }: ReturnType<typeof argument
   await attempt(NOT_ENDED, () =>
     api.send('DELETE /v1/operator/kv-shares', { prefix, to: to.join() }),
   );
-  const named = patternOf(to.length === 0 ? ['*'] : to);
   const former = new Set(before.flatMap((one) => (one.Prefix === prefix ? one.Replica : [])));
   const remaining = before
-    .filter(({ Replica: name }) => former.has(name) && named.test(name))
+    .filter(({ Replica: name }) => former.has(name) && (to.length === 0 || isFor({ to }, name)))
     .filter(({ Prefix }) => Prefix !== prefix)
     .filter(({ Prefix }) => Prefix.startsWith(prefix) || prefix.startsWith(Prefix))
     .map(({ Prefix, Replica: name }) => `  ${printable(Prefix)} with ${printable(name)}\n`);

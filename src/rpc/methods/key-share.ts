@@ -1,5 +1,6 @@
 /** `KeyShare.…`: how a prefix of keys is shared with other datacenters. */
 
+import type { Authorizer } from '../../acl/authorizer.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import {
   AnnounceRequest,
@@ -38,9 +39,21 @@ export const KEY_SHARE_LIST: RpcMethod<DCSpecificRequest, KeySharing> = {
   name: 'KeyShare.List',
   request: DCSpecificRequest,
   reply: KeySharing,
-  needs: { rights: () => [['operator:read']] },
+  needs: { rights: () => [['operator:read']], shown: readablePrefixes },
   routing: { to: 'leader', access: 'read', staleness: 'refused' },
 };
+
+/**
+ * A prefix is the beginning of the names of keys, so it is shown to whoever may read one of those.
+ * Whoever writes ACLs could get that right, and must see all that an invited site will receive.
+ */
+function readablePrefixes(sharing: KeySharing, may: Authorizer): KeySharing {
+  const isShown = ({ Prefix }: { readonly Prefix: string }): boolean =>
+    may.allows('key:read', Prefix) || may.readsNoKeyUnder?.(Prefix) === false;
+  const { Shared, Received } = sharing;
+  if (may.allows('acl:write') || [...Shared, ...Received].every(isShown)) return sharing;
+  return { ...sharing, Shared: Shared.filter(isShown), Received: Received.filter(isShown) };
+}
 
 /** It needs no right, because the receiver believes nothing of it: it asks the source itself. */
 export const KEY_SHARE_ANNOUNCE: RpcMethod<AnnounceRequest, boolean> = {

@@ -8,12 +8,11 @@ import { type WriteCommand, writeRecord } from '../../federation/replication/ide
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { isFor, matches } from './patterns.ts';
 import {
   type Claim,
   findClaim,
   hasSource,
-  isFor,
-  matches,
   overlaps,
   SHARES_ROW,
   type Share,

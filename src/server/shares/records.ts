@@ -9,6 +9,7 @@ import { checkedRecordIn, checkedRecordsIn, TEXTS } from '../../state/store/read
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import { type StoreReader, StoreView } from '../../state/store/view.ts';
+import { isFor } from './patterns.ts';
 
 export const SHARES_ROW = 'key-shares';
 const REPLICA_ROWS = 'key-replicas/';
@@ -92,23 +93,6 @@ export function sourceIn(reader: StoreReader, source: string): SourceRecord | nu
 
 export function overlaps(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
-}
-
-/** Whether a name fits a pattern, in which each `*` stands for any text. */
-export function matches(pattern: string, name: string): boolean {
-  const [first = '', ...others] = pattern.split('*');
-  const last = others.pop();
-  if (last === undefined) return name === first;
-  let at = name.startsWith(first) ? first.length : -1;
-  for (const part of others) {
-    const found = at < 0 ? -1 : name.indexOf(part, at);
-    at = found < 0 ? -1 : found + part.length;
-  }
-  return at >= 0 && name.length - last.length >= at && name.endsWith(last);
-}
-
-export function isFor({ to }: Pick<Share, 'to'>, datacenter: string): boolean {
-  return to.some((pattern) => matches(pattern, datacenter));
 }
 
 const GRANTS = new WeakMap<readonly Share[], Map<string, readonly Share[]>>();

@@ -9,7 +9,8 @@ import type { ACLToken } from '../../model/acl/acl.ts';
 import { nameKey } from '../../state/store/table.ts';
 import { aclPoliciesTable, aclRolesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { isFor, type Share } from './records.ts';
+import { isFor } from './patterns.ts';
+import type { Share } from './records.ts';
 
 /** Stands for a datacenter that joins later. No policy that is limited to datacenters names it. */
 const LATER = '(later)';

@@ -27,7 +27,8 @@ import { pauseUnless } from '../../world/pause.ts';
 import type { RequestChange } from '../record-change.ts';
 import { Feed, type FeedDeps } from './feed.ts';
 import type { ShareChanges } from './owner.ts';
-import { isFor, readableShares, SHARES_ROW, type Share, sharesFor, sharesIn } from './records.ts';
+import { isFor } from './patterns.ts';
+import { readableShares, SHARES_ROW, type Share, sharesFor, sharesIn } from './records.ts';
 
 /** The longest that a replica waits for news. Both sides then know that the other is still there. */
 const PULL_WAIT_MS = 60 * SECOND_MS;

@@ -1,0 +1,18 @@
+/** Tells which datacenters a share is for. It imports nothing, because every `kv` command loads it. */
+
+/** Whether a name fits a pattern, in which each `*` stands for any text. */
+export function matches(pattern: string, name: string): boolean {
+  const [first = '', ...others] = pattern.split('*');
+  const last = others.pop();
+  if (last === undefined) return name === first;
+  let at = name.startsWith(first) ? first.length : -1;
+  for (const part of others) {
+    const found = at < 0 ? -1 : name.indexOf(part, at);
+    at = found < 0 ? -1 : found + part.length;
+  }
+  return at >= 0 && name.length - last.length >= at && name.endsWith(last);
+}
+
+export function isFor({ to }: { readonly to: readonly string[] }, datacenter: string): boolean {
+  return to.some((pattern) => matches(pattern, datacenter));
+}
