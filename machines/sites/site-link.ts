@@ -213,7 +213,11 @@ export const siteLinkMachine = s.createMachine({
           description: 'Nothing has arrived for some seconds, so a new link may replace this one.',
           entry: publish('offline'),
           on: {
-            'link.heard': { target: 'heard', actions: s.assign({ fault: null, failures: 0 }) },
+            // The timer that forgets the rivals has ended with `contested`.
+            'link.heard': {
+              target: 'heard',
+              actions: s.assign({ fault: null, failures: 0, rivals: 0 }),
+            },
             'link.offered': { target: '#site-link.linked', reenter: true, actions: note },
           },
           initial: 'waiting',
