@@ -14,7 +14,6 @@ import { SECOND_MS } from '../../src/base/time.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { dialFault } from '../../src/federation/sites/faults.ts';
 import { SiteLink } from '../../src/federation/sites/link.ts';
-import { siteNamed } from '../../src/federation/sites/records.ts';
 import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
 import type { SiteReport } from '../../src/model/federation/site.ts';
 import { dialRound, type HubDialDeps } from '../../src/server/sites/dial.ts';
@@ -98,11 +97,6 @@ function sessionActor(deps: SessionDeps) {
     if (end instanceof SiteEnd) void keepUp(deps, end, link, stopped.signal);
     return () => {
       stopped.abort();
-      // While the link is still open, the other end learns that they are over.
-      const site = siteNamed(deps.store.view(), row.name);
-      if (!row.dials && (site?.removed !== false || site.key !== row.key)) {
-        deps.resumable.abort('the site was removed', (_, peer) => peer === peerOf(row));
-      }
       link.close('this end has closed the link');
       if (deps.links().get(row.name)?.link === link) setLink(deps, row.name, undefined);
     };

@@ -52,6 +52,7 @@ export function createSitesActor(deps: SiteLinkDeps) {
     },
     actions: {
       forget: (_, { name }) => {
+        // XState stops the link only after this action, so the site learns that its connections are over.
         resumable.abort('the site was removed', (_, peer) => peer.startsWith(`${name} `));
         publish(new Map([...links()].filter(([one]) => one !== name)));
       },
