@@ -100,7 +100,7 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
   },
   sites: {
     sources: ['actors/sites/', 'machines/sites/', 'src/federation/sites/', 'src/server/sites/'],
-    tests: ['test/machines/sites.', 'test/simulation/shares/sites.', 'test/simulation/sites/'],
+    tests: ['test/machines/sites.', 'test/rules/sites/'],
   },
   shares: {
     sources: [
@@ -110,7 +110,7 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
       'src/server/endpoints/key-shares.ts',
       'src/server/shares/',
     ],
-    tests: ['test/machines/leader/key-', 'test/simulation/shares/'],
+    tests: ['test/machines/leader/key-', 'test/rules/shares/'],
   },
   history: {
     sources: ['src/server/endpoints/history.ts', 'src/server/history/'],

@@ -1,0 +1,212 @@
+/** The pages that a source makes of one prefix, and what it remembers of the states that it has sent. */
+
+import { describe, expect, test } from 'vitest';
+import { PageRequest, ShareCursor, type SharePage } from '../../../src/model/kv/key-share.ts';
+import { Feed } from '../../../src/server/shares/feed.ts';
+import { ALL_BUCKETS, EMPTY_DIGEST } from '../../../src/server/shares/tally.ts';
+import { Datacenter, type Keys, NEVER, tallyOf } from './datacenter.ts';
+
+const KIB = 1024;
+/** The value with which a key of three characters takes half a page, with its 32 bytes of overhead. */
+const HALF_PAGE = 'x'.repeat(128 * KIB - 35);
+
+async function feeding(keys: Keys = { 'p/a': '1', 'p/b': '1' }, review = (_: Feed) => {}) {
+  const hub = new Datacenter().put({ a: 'secret', z: 'secret', ...keys });
+  await hub.clock.advance(5000);
+  const events: string[] = [];
+  const feed: Feed = new Feed(hub, 'p/', {
+    written: () => events.push('written'),
+    review: () => {
+      events.push('review');
+      review(feed);
+    },
+  });
+  const { digest: Digest } = await feed.current();
+  const page = (request: Partial<PageRequest>) => feed.page(PageRequest.of(request), NEVER);
+  const next = ({ Cursor }: SharePage) => page({ Cursor });
+  return { hub, feed, events, Digest, page, next };
+}
+
+const told = ({ Kind, Set: set, Deleted }: SharePage) =>
+  [Kind, ...set.map(({ Key }) => Key), ...Deleted.map((key) => `-${key.slice(0, 3)}`)].join(' ');
+
+describe('a replica with a digest that was sent', () => {
+  test('gets each changed key once, with its present value', async () => {
+    const { hub, feed, Digest, page } = await feeding();
+    hub.put({ 'p/c': '1', 'p/d': '1' });
+    await feed.current();
+    hub.put({ 'p/c': '2', 'p/b': '1', z: '2' }).state.kv('delete', 'p/a');
+    const last = await page({ Digest });
+    expect(told(last)).toBe('last p/d p/c -p/a');
+    expect(`${last.Set[1]?.Value}`).toBe('2');
+    expect(last).toMatchObject({ Digest: hub.tally().digest, Keys: 3, Replaced: null });
+    expect(told(await page({ Digest: last.Digest }))).toBe('last');
+  });
+
+  test('gets nothing if the prefix has changed back to it', async () => {
+    const { hub, feed, Digest, page } = await feeding();
+    hub.put({ 'p/a': '2' });
+    await feed.current();
+    hub.put({ 'p/a': '1' });
+    expect(told(await page({ Digest }))).toBe('last');
+  });
+
+  test('gets pages of 256 KiB', async () => {
+    const { hub, Digest, page, next } = await feeding();
+    hub.put({ 'p/c': HALF_PAGE, 'p/d': HALF_PAGE, 'p/e': HALF_PAGE.slice(1) });
+    hub.put({ 'p/f': HALF_PAGE, 'p/g': '', 'p/h': '' });
+    const first = await page({ Digest });
+    const second = await next(first);
+    expect([first, second, await next(second)].map(told)).toEqual([
+      'part p/c p/d',
+      'part p/e p/f p/g',
+      'last p/h',
+    ]);
+  });
+
+  test('gets such pages of deleted keys too', async () => {
+    const names = ['p/a', 'p/b', 'p/c'].map((name) => name + HALF_PAGE);
+    const { hub, Digest, page } = await feeding(Object.fromEntries(names.map((key) => [key, ''])));
+    hub.state.kv('delete-tree', 'p/');
+    expect(told(await page({ Digest }))).toBe('part -p/a -p/b');
+  });
+});
+
+describe('a replica with another digest', () => {
+  test('gets all keys, and then those that have changed meanwhile', async () => {
+    const keys = { 'p/a': HALF_PAGE, 'p/b': HALF_PAGE, 'p/c': '1' };
+    const { hub, page, next } = await feeding(keys);
+    const first = await page({ Digest: EMPTY_DIGEST });
+    hub.put({ 'p/a': '2' });
+    const second = await next(first);
+    expect([first, second, await next(second)].map(told)).toEqual([
+      'part p/a p/b',
+      'part p/c',
+      'last p/a',
+    ]);
+    expect([first.Replaced, second.Replaced]).toEqual([ALL_BUCKETS, null]);
+    expect(first.Cursor).toMatchObject({ Buckets: ALL_BUCKETS, From: 'p/c' });
+    expect(second.Cursor).toMatchObject({ Buckets: null, From: '' });
+  });
+
+  test.each([
+    [8 * KIB, 'part p/a'],
+    [8 * KIB + 1, 'compare'],
+  ])('of a prefix of %i bytes gets: %s', async (bytes, expected) => {
+    const { page } = await feeding({ 'p/a': 'x'.repeat(bytes - 3) });
+    expect(told(await page({ Digest: 'other' }))).toBe(expected);
+  });
+
+  test('gets only the buckets that differ from its sums', async () => {
+    const { page } = await feeding({ 'p/a': HALF_PAGE, 'p/b': '2' });
+    const { digest, sums } = tallyOf({ 'p/a': HALF_PAGE, 'p/b': '1' });
+    expect(told(await page({ Digest: digest, Sums: sums }))).toBe('part p/b');
+  });
+});
+
+describe('a cursor', () => {
+  test.each(['', 'a', 'q', 'z'])(
+    'that points at %j shows no key outside the prefix',
+    async (From) => {
+      const { page } = await feeding();
+      const { Cursor } = await page({ Digest: EMPTY_DIGEST });
+      const forged = ShareCursor.of({ ...Cursor, Buckets: ALL_BUCKETS, From });
+      expect(told(await page({ Cursor: forged }))).toBe(From < 'p/' ? 'part p/a p/b' : 'part');
+    },
+  );
+
+  test.each([{ Journal: 'other' }, { Journal: 'other', Buckets: ALL_BUCKETS }, { Position: 1 }])(
+    'that the journal does not have is expired (%#)',
+    async (wrong) => {
+      const { Digest, page } = await feeding();
+      const { Cursor } = await page({ Digest });
+      expect(told(await page({ Cursor: ShareCursor.of({ ...Cursor, ...wrong }) }))).toBe('expired');
+    },
+  );
+
+  test('expires with a restore, and the digests from before are forgotten', async () => {
+    const { hub, Digest, page, next } = await feeding();
+    const before = await page({ Digest });
+    await hub.restore(new Datacenter().put({ 'p/c': '1' }));
+    expect(told(await next(before))).toBe('expired');
+    expect(told(await page({ Digest }))).toBe('part p/c');
+  });
+});
+
+test('beyond 4 MiB the older half of the journal is dropped, again and again', async () => {
+  const { hub, feed, Digest, page, next } = await feeding({});
+  let written = 0;
+  /** Each write takes 1 MiB of the journal. Resolves with the last page of a current replica. */
+  const write = async (name: string) => {
+    hub.put({ [`p/${name}`.padEnd(KIB * KIB - 32, '.')]: `${++written}` });
+    return page({ Digest: (await feed.current()).digest });
+  };
+  const start = await page({ Digest });
+  const pages = [start, await write('a'), await write('b'), await write('c'), await write('a')];
+  const kinds = async () => (await Promise.all(pages.map(next))).map(({ Kind }) => Kind).join();
+  expect(await kinds()).toBe('part,part,part,last,last');
+  pages.push(await write('d'));
+  expect(await kinds()).toBe('expired,expired,expired,part,last,last');
+  expect((await page({ Digest: pages[2]?.Digest ?? '' })).Kind).toBe('compare');
+  const kept = await page({ Digest: pages[3]?.Digest ?? '' });
+  expect(kept.Set.map(({ Key }) => Key.slice(0, 3))).toEqual(['p/a']);
+  pages.push(await write('e'), await write('f'));
+  expect(await kinds()).toBe('expired,expired,expired,part,part,part,last,last');
+  pages.push(await write('g'));
+  expect(await kinds()).toBe('expired,expired,expired,expired,expired,expired,part,last,last');
+});
+
+describe('the lag of a replica', () => {
+  test('counts from the first change after its state', async () => {
+    const { hub, feed, Digest } = await feeding();
+    hub.put({ 'p/a': '1' });
+    await feed.current();
+    await hub.clock.advance(300);
+    expect(feed.lagMs(Digest)).toBe(0);
+    hub.put({ 'p/a': '2' });
+    await feed.current();
+    expect(feed.lagMs(Digest)).toBe(1);
+    await hub.clock.advance(200);
+    hub.put({ 'p/a': '3' });
+    await feed.current();
+    expect(feed.lagMs(Digest)).toBe(200);
+  });
+
+  test('goes on while nobody asks for the states in between', async () => {
+    const { hub, feed, Digest } = await feeding();
+    for (const text of ['2', '3']) await hub.put({ 'p/a': text }).clock.advance(1000);
+    expect([feed.lagMs(Digest), (await feed.current()).digest]).toEqual([1000, hub.tally().digest]);
+  });
+
+  test('with an unknown digest is the age of the journal', async () => {
+    const { hub, feed } = await feeding();
+    await hub.clock.advance(700);
+    expect(feed.lagMs('other')).toBe(700);
+  });
+});
+
+describe('a second after a write', () => {
+  test('the owner reviews the feed once, which then sums up by itself', async () => {
+    const { hub, feed, events, Digest } = await feeding();
+    hub.put({ 'p/a': '2', 'p/b': '2' });
+    await hub.clock.advance(999);
+    expect([feed.lagMs(Digest), ...events]).toEqual([0, 'written', 'written']);
+    await hub.clock.advance(51);
+    expect([feed.lagMs(Digest), ...events.slice(2)]).toEqual([50, 'review']);
+    expect(hub.clock.armed).toBe(0);
+    expect(hub.put({ 'p/a': '3' }).clock.armed).toBe(1);
+  });
+
+  test('a feed that the review has stopped does no more work', async () => {
+    const { hub, feed, Digest } = await feeding(undefined, (one) => one.stop());
+    await hub.put({ 'p/a': '2' }).clock.advance(2000);
+    expect(feed.lagMs(Digest)).toBe(0);
+  });
+
+  test('a feed that was stopped before has no timer, and does not follow the store', async () => {
+    const { hub, feed } = await feeding();
+    hub.put({ 'p/a': '2' });
+    feed.stop();
+    expect([hub.clock.armed, hub.followers]).toEqual([0, 0]);
+  });
+});
