@@ -142,7 +142,7 @@ describe('the removal of a site', () => {
   test('is only planned if the operator asks for that', async () => {
     const { plan, done } = await removing(hubOfSites(), { Name: 'far', Plan: true });
     expect(plan).toMatchObject({
-      ...{ Primary: 'hub', RunsIn: 'hub', IsSite: true, Warnings: [] },
+      ...{ Primary: 'hub', RunsIn: 'hub', IsSite: true },
       Steps: [
         'west closes the link of the untrusted site far, and refuses its key from then on.',
         'west forgets the services and the certificate authority of far.',
@@ -158,7 +158,14 @@ describe('the removal of a site', () => {
       'The exports and intentions for shop stay, and would apply to a new site of that name: api, web. "mobius intention delete CALLER@shop SERVICE" takes a permission away.',
       'shop keeps the keys that it has got, and a new site of that name would get them too: p/, q/. If one of them holds a password or the like, change that. "mobius kv unshare" ends a share.',
     ]);
-    expect((await removing(hub, { Name: 'far' })).plan.Warnings).toEqual([]);
+    expect((await removing(hubOfSites(), { Name: 'shop' })).plan.Warnings).toEqual([]);
+  });
+
+  test('of another hub says where to look for what stays, and lists nothing of its own', async () => {
+    const primary = hubOfSites().exports({ web: 'far' }).shares(share('p/', '*'));
+    expect((await removing(primary, { Name: 'far' })).plan.Warnings).toEqual([
+      'far keeps the keys that it has got: if one holds a password or the like, change that. Its shares, exports and intentions stay, and would apply to a new site of that name. In west, "mobius kv shares", "mobius services exported-services" and "mobius intention list" show them.',
+    ]);
   });
 
   test('stores its key as removed, and logs that', async () => {
