@@ -11,10 +11,11 @@ function contested(conflicts: number) {
   let entry = { Words: ['first'], ModifyIndex: 1 };
   const read = async (key: string, { cas }: { readonly cas?: number }, body = '') => {
     const before = entry;
-    if (key.startsWith('GET')) {
+    const isDryRun = key === 'POST /v1/config-dry-run';
+    if (isDryRun || key.startsWith('GET')) {
       const theirs = { Words: [...entry.Words, 'theirs'], ModifyIndex: entry.ModifyIndex + 1 };
       if (conflicts-- > 0) entry = theirs;
-      return before;
+      return isDryRun ? { Current: before } : before;
     }
     if (cas === entry.ModifyIndex) entry = JSON.parse(body);
     return entry !== before;
