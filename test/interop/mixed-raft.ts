@@ -1,7 +1,7 @@
 // A real Consul and two of our servers in one raft cluster.
 
 import { until } from './program.ts';
-import { COMPACTING, holds, leaderOf, leads, numbered, writeAll } from './raft-group.ts';
+import { COMPACTING, leaderOf, numbered, writeAll } from './raft-group.ts';
 import { consulServer, type HttpServer, ourServer, type ServerName } from './raft-server.ts';
 
 /** Consul can wait 10 s on a silent connection, and pause as long before it tries the next. */
@@ -11,6 +11,9 @@ export const WRITE_LIMIT_MS = 2_000;
 /** A member that was declared dead may be found alive only at the next exchange of state, in 30 s. */
 const GOSSIP_LIMIT_MS = 70_000;
 const ALIVE = 1;
+const HANDOVERS_MAX = 3;
+/** Lines to print of each server that has failed to elect a leader. */
+const LAST_LINES = 10;
 /** Responses that must be equal on all servers to the byte, including indexes. */
 const VIEWS = [
   '/v1/kv/?recurse&stale',
@@ -105,23 +108,66 @@ export class MixedGroup {
     });
   }
 
-  /** Makes Consul the leader: it is the only running server with the newest entries. */
+  /**
+   * Makes Consul the leader. On a busy machine it can lose its lease, and the next election, before
+   * anybody has seen it lead. The handover is then repeated.
+   */
   async letConsulLead(): Promise<void> {
-    const { all, ours, real } = this;
-    await this.allAlive();
-    const leader = await leaderOf(all);
-    if (leader === real) return;
+    for (let handovers = 0; ; handovers += 1) {
+      await this.allAlive();
+      const leader = (await leaderOf(this.all)) as HttpServer;
+      if (leader === this.real) return;
+      if (handovers === HANDOVERS_MAX) {
+        throw new Error(`Consul does not lead after ${handovers} handovers`);
+      }
+      await this.#handOverToConsul(leader);
+    }
+  }
+
+  /** Causes an election in which Consul is the only running server with the newest entries. */
+  async #handOverToConsul(leader: HttpServer): Promise<void> {
+    const { ours, real } = this;
     const other = ours.find((server) => server !== leader) as HttpServer;
+    await this.#allCanVote();
     await other.kill();
     const newest = numbered('newest', 5);
-    await writeAll(leader as HttpServer, newest);
-    await holds(real, 'newest', newest);
-    await (leader as HttpServer).kill();
+    await writeAll(leader, newest);
+    const { lastIndex } = await leader.standing();
+    await until('Consul has the newest entries', SETTLE_LIMIT_MS, async () => {
+      return (await real.standing()).lastIndex >= lastIndex;
+    });
+    await leader.kill();
     other.up();
-    await leads(real);
-    (leader as HttpServer).up();
-    await this.allAlive();
-    await leaderOf(all);
+    await this.#elect([real, other], leader);
+  }
+
+  /**
+   * Waits until any two servers could elect a leader. They must know that they are voters, and one
+   * of ours that missed the first election has no vote until it has caught up. Autopilot counts it
+   * as unhealthy for that long.
+   */
+  async #allCanVote(): Promise<void> {
+    const { all } = this;
+    await until('three voters everywhere', SETTLE_LIMIT_MS, async () => {
+      const seen = (await Promise.all(all.map((server) => server.servers()))).flat();
+      return seen.filter(({ Suffrage }) => Suffrage === 'Voter').length === all.length ** 2;
+    });
+    await until('three healthy servers', SETTLE_LIMIT_MS, async () => {
+      const { text } = await this.ours[0].ask('/v1/operator/autopilot/health');
+      return /"FailureTolerance": ?1/.test(text);
+    });
+  }
+
+  /** Waits for a leader among `running`, and restarts `killed` in any case, for the next test. */
+  async #elect(running: readonly HttpServer[], killed: HttpServer): Promise<void> {
+    try {
+      await leaderOf(running);
+    } catch (cause) {
+      const logs = running.flatMap(({ lines }) => lines.slice(-LAST_LINES));
+      throw new Error([(cause as Error).message, ...logs].join('\n'), { cause });
+    } finally {
+      killed.up();
+    }
   }
 
   /**
@@ -132,14 +178,9 @@ export class MixedGroup {
     const { all, ours, real } = this;
     await this.allAlive();
     if ((await leaderOf(all)) !== real) return;
-    // Two servers elect no leader unless both know that they are voters.
-    await until('three voters everywhere', SETTLE_LIMIT_MS, async () => {
-      const seen = (await Promise.all(all.map((server) => server.servers()))).flat();
-      return seen.filter(({ Suffrage }) => Suffrage === 'Voter').length === all.length ** 2;
-    });
+    await this.#allCanVote();
     await real.kill();
-    await leaderOf(ours);
-    real.up();
+    await this.#elect(ours, real);
     await this.allAlive();
     await leaderOf(all);
     await this.agree();
