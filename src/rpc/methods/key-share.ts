@@ -44,8 +44,8 @@ export const KEY_SHARE_LIST: RpcMethod<DCSpecificRequest, KeySharing> = {
 };
 
 /**
- * A prefix is the beginning of the names of keys, so it is shown to whoever may read one of those.
- * Whoever writes ACLs could get that right, and must see all that an invited site will receive.
+ * A prefix is the beginning of the names of keys, so it is shown to a token that may read one of those.
+ * A token that writes ACLs could get that right, and must see all that an invited site will receive.
  */
 function readablePrefixes(sharing: KeySharing, may: Authorizer): KeySharing {
   const isShown = ({ Prefix }: { readonly Prefix: string }): boolean =>

@@ -105,7 +105,7 @@ function* rulesIn(reader: StoreReader): Steps<Rules> {
 
 /**
  * Keeps the routes into the link of an untrusted site, which lead to the servers, for local callers. A
- * gateway sees no certificate, and a stranger's connections would take the link's streams and bandwidth.
+ * gateway sees no certificate, and connections from outside would take the link's streams and bandwidth.
  */
 export function* withLocalCallers(
   reader: StoreReader,
