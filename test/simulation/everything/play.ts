@@ -42,9 +42,11 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
     const count = scene.pick([1, 2, 2, 3]) ?? 1;
     const operated =
       act === 0 && upgrade ? carryOut(scene, [['upgrade', upgrade]]) : operate(scene, act);
+    // As the manual says, a copy is not found out while its original or a hub has the earlier release.
+    const ofAct = possible.filter(([name]) => act > 0 || name !== 'clone');
     const faults = Array.from({ length: count }, async (_, turn) => {
       await untilOnset(scene, operated);
-      await suffer(scene, callers, drawn(possible, scene.seed, act, turn));
+      await suffer(scene, callers, drawn(ofAct, scene.seed, act, turn));
     });
     await Promise.all([...faults, operated]);
     await untilHealed(scene);
