@@ -125,5 +125,6 @@ describe('a recovery key', () => {
     expect(await siteKeyRefusal(alone, ['age-shop'])).toBeUndefined();
     expect(await siteKeyRefusal(withSite, [])).toBeUndefined();
     await refuseForeignKey(withSite, SiteCall.of({ Method: 'KVS.Get', Body: Buffer.of(0xc0) }));
+    await refuseForeignKey(withSite, SiteCall.of({ Method: 'Backup.Order', Body: null }));
   });
 });

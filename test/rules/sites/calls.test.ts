@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { AnsweredError, type SiteLink } from '../../../src/federation/sites/link.ts';
 import { SiteCall } from '../../../src/model/federation/site.ts';
 import { type RpcOrigin, serve } from '../../../src/rpc/method.ts';
+import { STATUS_PING } from '../../../src/rpc/methods/status.ts';
 import { callSite, type SiteCallDeps, siteRouting } from '../../../src/server/sites/calls.ts';
 import { decode, encode, str } from '../../../src/wire/msgpack/schema.ts';
 import type { TlsHandshake } from '../../../src/world/world.ts';
@@ -44,7 +45,7 @@ function routing(leader: Leader, more: object = {}) {
     }
     return route(to, method, Question.of(request), { remote: null, signal: NEVER, ...origin });
   };
-  return { sent, call };
+  return { sent, call, route };
 }
 
 describe('a call for a site', () => {
@@ -67,6 +68,14 @@ describe('a call for a site', () => {
       Text: 'key',
       ...WAITS,
     });
+  });
+
+  test('is anonymous at the hub if its request has no field for a token', async () => {
+    const hub = new Leader().sites({ shop: {} });
+    hub.registry.add(serve(STATUS_PING, (request) => request));
+    const { sent, route } = routing(hub);
+    await outcomeOf(route('shop', STATUS_PING, {}, { remote: null, signal: NEVER }));
+    expect(sent[0]?.[1]).toMatchObject({ Method: 'Status.Ping', Token: '' });
   });
 
   test('is left to the forwarder if no site has the name', () => {

@@ -110,6 +110,14 @@ describe('the link at a hub', () => {
     expect(shown()).toBe('online');
   });
 
+  test('is shown as contested only until no rival has dialed for two minutes', async () => {
+    const { clock, actor, offer } = await linkedHub();
+    offer(2);
+    expect(actor.getSnapshot().value).toEqual({ linked: { heard: 'contested' } });
+    await clock.advance(120_000);
+    expect(actor.getSnapshot().value).toEqual({ linked: { heard: 'alone' } });
+  });
+
   test('does not report a rival for ever because the link was silent meanwhile', async () => {
     const { clock, actor, offer, shown } = await linkedHub();
     for (let rivals = 0; rivals < 7; rivals++) offer(2);

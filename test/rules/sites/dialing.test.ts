@@ -1,7 +1,7 @@
 /** How a site finds its hub, and how each end proves who it is. TLS itself is left out. */
 
-import { createHash, hkdfSync, sign, X509Certificate } from 'node:crypto';
-import { describe, expect, test } from 'vitest';
+import { createHash, ECDH, hkdfSync, sign, X509Certificate } from 'node:crypto';
+import { describe, expect, test, vi } from 'vitest';
 import { receiveMessage, sendMessage } from '../../../src/federation/joining/channel.ts';
 import {
   AcceptedOffer,
@@ -55,6 +55,20 @@ test('the key of a site is derived from that of its first authority, always in t
   expect(d).toBe(
     Buffer.from(hkdfSync('sha256', 'authority', '', 'mobius site key 0', 32)).toString('base64url'),
   );
+});
+
+// About one derivation in four billion gives a number that is too large for the curve.
+test('the key of a site is that of the next round if the curve refuses the first', () => {
+  const setting = vi.spyOn(ECDH.prototype, 'setPrivateKey').mockImplementationOnce(() => {
+    throw new RangeError('Private key is not valid for specified curve');
+  });
+  try {
+    const { d } = parseSigningKey(siteKeyFrom('authority')).key.export({ format: 'jwk' });
+    const next = hkdfSync('sha256', 'authority', '', 'mobius site key 1', 32);
+    expect(d).toBe(Buffer.from(next).toString('base64url'));
+  } finally {
+    setting.mockRestore();
+  }
 });
 
 describe('a site that dials', () => {

@@ -4,10 +4,18 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { type AnyActorRef, createActor } from 'xstate';
 import { handleOf } from '../../../actors/handles.ts';
 import { createSitesActor } from '../../../actors/sites/sites.ts';
+import { ROUTINE } from '../../../machines/routes/routine.ts';
+import { ROUTES } from '../../../machines/routes.ts';
+import { Reader } from '../../../src/api/inspector/reader.ts';
+import { Recorder } from '../../../src/api/inspector/recorder.ts';
 import type { LinkOffer } from '../../../src/federation/sites/handshake.ts';
+import { SiteCall } from '../../../src/model/federation/site.ts';
+import { callSite } from '../../../src/server/sites/calls.ts';
+import { TunnelSession } from '../../../src/wire/tunnel/session.ts';
 import type { ByteStream } from '../../../src/world/world.ts';
-import { collect, type TestStream } from '../../support/world/stream-pair.ts';
-import { NOON_MS } from '../shares/datacenter.ts';
+import { ManualClock } from '../../support/world/manual-clock.ts';
+import { collect, streamPair, type TestStream } from '../../support/world/stream-pair.ts';
+import { NEVER, NOON_MS } from '../shares/datacenter.ts';
 import { exportTo, HUB_CA, helloFor, Leader, SHOP_KEY } from './leader.ts';
 
 const running: AnyActorRef[] = [];
@@ -106,6 +114,29 @@ describe('a link', () => {
     expect(reportsAtMs).toEqual([200, 4200]);
   });
 
+  test('carries one when the places change while another hub has sites too', async () => {
+    const { hub, clock, reportsAtMs } = await linked();
+    hub.trusts('hub', HUB_CA.certPem);
+    await clock.advance(3000);
+    expect(reportsAtMs).toEqual([200, 1200]);
+  });
+
+  test('stays online if the site only answers, because the hub sends pings too', async () => {
+    const hub = new Leader().sites({ shop: { key: SHOP_KEY } });
+    const [actor, [near, far]] = [start(hub), streamPair()];
+    await hub.clock.advance(200);
+    const ignore = () => {};
+    // Its clock stands still, so this end sends no ping after its first one.
+    new TunnelSession({
+      ...{ connection: near, side: 'dialer', clock: new ManualClock() },
+      listener: { opened: ignore, message: ignore, silenceChanged: ignore, closed: ignore },
+    });
+    const offer = handleOf<LinkOffer>({ address: '', take: () => far, refuse: ignore });
+    actor.send({ type: 'site.proven', name: 'shop', key: SHOP_KEY, offer, address: '' });
+    await hub.clock.advance(10_000);
+    expect(hub.ends.get('shop')).toMatchObject({ isOnline: true, sinceMs: NOON_MS + 200 });
+  });
+
   test('stays open when a report fails, which is tried again', async () => {
     const { shop, clock, reportsAtMs } = await linked();
     const { call } = shop.forwarder;
@@ -200,6 +231,29 @@ describe('a link', () => {
     ]);
   });
 
+  test('of a removed site ends a call in progress, whose error has the cause', async () => {
+    const { hub, connections } = await linked();
+    connections[0]?.pause();
+    const call = SiteCall.of({ Site: 'shop', Method: 'KVS.Get' });
+    const outcome = callSite(hub.ends, call, NEVER).catch((error: unknown) => error);
+    await hub.sites({}).clock.advance(0);
+    expect(await outcome).toMatchObject({
+      message: expect.stringContaining('the site shop has not answered (EOF)'),
+      cause: { cause: { message: 'this end has closed the link' } },
+    });
+  });
+
+  test('of a removed site ends without a failed actor in the flight recorder', async () => {
+    const { hub, atHub } = await linked();
+    const failures: string[] = [];
+    atHub.system.inspect((seen) => {
+      if (seen.type === '@xstate.event' && seen.event.type.startsWith('xstate.error.'))
+        failures.push(seen.event.type);
+    });
+    await hub.sites({}).clock.advance(0);
+    expect([hub.ends.size, failures]).toEqual([0, []]);
+  });
+
   test('ends with the leadership, and leaves nothing behind', async () => {
     const { hub, shop, clock, atHub, atShop, connect } = await linked();
     const { near } = await connect();
@@ -213,6 +267,21 @@ describe('a link', () => {
     ]);
     expect([clock.armed, hub.state.store.waiting]).toEqual([0, 0]);
   });
+});
+
+test('the inspector names the duty, the link of each site and its session', async () => {
+  const hub = new Leader().sites({ shop: { key: SHOP_KEY } });
+  const { clock } = hub;
+  const recorder = new Recorder({ now: () => clock.now(), routes: ROUTES, routine: ROUTINE });
+  const actor = createActor(createSitesActor(hub), { clock, inspect: recorder.inspect }).start();
+  running.push(actor);
+  await clock.advance(200);
+  const offer = handleOf<LinkOffer>({ address: '', take: () => streamPair()[0], refuse: () => {} });
+  actor.send({ type: 'site.proven', name: 'shop', key: SHOP_KEY, offer, address: '' });
+  const news = new Reader(recorder).take();
+  expect(news.flatMap((one) => (one.type === '@xstate.actor' ? one.name : []))).toEqual(
+    expect.arrayContaining(['sites', 'site-link.shop', 'session']),
+  );
 });
 
 describe('a connection', () => {

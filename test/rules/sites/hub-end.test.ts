@@ -13,6 +13,7 @@ import { SITE_REPORT } from '../../../src/rpc/methods/sites.ts';
 import { HubEnd } from '../../../src/server/sites/hub-end.ts';
 import { markOf } from '../../../src/server/sites/peerings.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { encode } from '../../../src/wire/msgpack/schema.ts';
 import { encodeRequest } from '../../../src/wire/rpc/headers.ts';
 import { collect, settle, type TestStream } from '../../support/world/stream-pair.ts';
 import { callAt, methodNamed, opening, type Question } from './calling.ts';
@@ -129,6 +130,26 @@ describe('the calls of a site', () => {
       await settle();
     }
     expect(streams.flatMap(({ far }, at) => (far.destroyed ? at : []))).toEqual([2]);
+  });
+
+  test('are not reset for a request that is finished while another exceeds the 8 MiB', async () => {
+    const { end } = hubEnd();
+    const header = { ServiceMethod: ASK.name, Seq: 1 };
+    const request = encodeRequest(header, encode(ASK.request, ASK.request.zero()));
+    const small = opening(end, 'calls');
+    const answer = collect(small.near);
+    small.near.write(request.subarray(0, -1));
+    await settle();
+    const unfinished = Buffer.concat([
+      Buffer.from([0xc6, 0, 0x1f, 0, 0]),
+      Buffer.alloc(1.75 * MIB),
+    ]);
+    const large = Array.from({ length: 5 }, () => opening(end, 'calls'));
+    for (const { near } of large) near.write(encodeRequest(header, unfinished));
+    small.near.write(request.subarray(-1));
+    await settle();
+    expect([...large, small].flatMap(({ far }, at) => (far.destroyed ? at : []))).toEqual([4]);
+    expect(answer.bytes().includes('for shop')).toBe(true);
   });
 });
 

@@ -19,7 +19,8 @@ const NIL = Uint8Array.of(0xc0);
 
 function linked(kind: 'plain' | 'resuming' = 'plain') {
   const clock = new ManualClock();
-  const streamsOf = () => new ResumableStreams({ clock, random: createSeededRandom(1) });
+  const streamsOf = () =>
+    new ResumableStreams({ clock, random: createSeededRandom(1) }, LINK_RESUMPTION);
   const [near, far] = streamPair();
   const [events, opened]: [unknown[], string[]] = [[], []];
   const streams: ByteStream[] = [];
@@ -111,6 +112,16 @@ describe('a stream of this end', () => {
     link.open('peering', 'plant');
     await settle();
     expect(opened).toEqual(expected);
+  });
+
+  test('for a sidecar sends a whole window without waiting for an acknowledgement', async () => {
+    const { link, streams } = linked('resuming');
+    const stream = link.open('mesh') as ByteStream;
+    stream.write(Buffer.alloc(MIB / 4));
+    await settle();
+    const arrived = collect(streams[0] as ByteStream);
+    await settle();
+    expect(arrived.bytes().length).toBeGreaterThanOrEqual(MIB / 4);
   });
 
   test('for a sidecar leaves the last 128 places to calls and peerings', async () => {

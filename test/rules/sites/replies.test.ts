@@ -36,8 +36,14 @@ describe('the memory of a reply', () => {
     [{ Value: Buffer.from('<<') }, 0],
     [{ body: Buffer.from('a<'), Bytes: [Buffer.from('\n')] }, 2],
     [{ body: { Value: Buffer.from('<') }, Bytes: 1 }, 0],
+    [{ Absent: undefined, Text: '<' }, 1],
   ])('has five bytes for each character that JSON escapes (%#)', (reply, escapes) => {
     expect(taken('KVS.Get', reply).chargedBytes).toBe(5 * escapes);
+  });
+
+  test('does not count a text without escapes again among its 600,000 values', () => {
+    const keys = Array(600_000).fill('a');
+    expect(taken('KVS.ListKeys', keys).shown === keys).toBe(true);
   });
 
   const history = (Kind: string, Bytes: Uint8Array | null) =>

@@ -75,6 +75,22 @@ test('a site opens the missing streams to its hub, and to partners with later na
   ]);
 });
 
+test('a site opens no stream to itself, even if its hub has named it as a partner', async () => {
+  const shop = new Leader('shop').isSite({ partners: [{ name: 'shop', key: 'own' }] });
+  await shop.peering('shop', 'own');
+  const { link, opened } = notingLink();
+  new SiteEnd(shop, 'hub', '').openPeerings(link);
+  expect(opened).toEqual([]);
+});
+
+test('a site opens no stream after a restore has taken the record of its hub', async () => {
+  const { shop, end } = await siteEnd();
+  await shop.restore(new Leader('shop'));
+  const { link, opened } = notingLink();
+  end.openPeerings(link);
+  expect(opened).toEqual([]);
+});
+
 describe('the token for the operators of the hub', () => {
   const WHOSE = methodNamed('Test.Whose');
 
@@ -197,6 +213,14 @@ describe('a report', () => {
     const { shop, report } = await reporting({ Places: [WEST] });
     await report();
     expect(hubIn(shop.view)?.places).toEqual([HUB_PLACE]);
+  });
+
+  test('knows no partners and stores nothing after a restore has taken the record of the hub', async () => {
+    const { shop, calls, report } = await reporting({ Places: [HUB] });
+    await shop.restore(new Leader('shop'));
+    await report();
+    expect(calls).toMatchObject([['Site.Report', 15_000, { Known: [] }]]);
+    expect(hubIn(shop.view)).toBeNull();
   });
 
   test('stores nothing if the site has another hub by then, or the link has ended', async () => {

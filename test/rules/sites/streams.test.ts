@@ -14,6 +14,7 @@ import {
 } from '../../../src/server/sites/peerings.ts';
 import { peerings } from '../../../src/state/store/read/peering.ts';
 import { framed } from '../../../src/wire/grpc/frames.ts';
+import type { StreamListener } from '../../../src/world/world.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 import { collect, settle, streamPair, type TestStream } from '../../support/world/stream-pair.ts';
 import { DOMAIN, exportTo, helloFor, Leader } from './leader.ts';
@@ -154,6 +155,22 @@ describe('the stream of a peering', () => {
       ['Unavailable: its stream has closed', 'over'],
       ['over'],
     ]);
+  });
+
+  test('does not blame the peer for an error of this side', () => {
+    const [, far] = streamPair();
+    const listeners: StreamListener[] = [];
+    far.listen = (listener) => void listeners.push(listener);
+    const [fault, endings] = [new TypeError('of this side'), [] as Error[]];
+    peerLinkOver(far, { address: '', clock: new ManualClock() }, () => {}).listen({
+      message: () => {
+        throw fault;
+      },
+      ...{ heard: () => {}, drained: () => {} },
+      ended: (error) => endings.push(error),
+    });
+    expect(() => listeners[0]?.data(framed(Buffer.from('abc')))).toThrow(fault);
+    expect(endings).toEqual([]);
   });
 
   test('is closed by a message beyond the limit', async () => {
