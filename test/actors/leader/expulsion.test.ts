@@ -24,7 +24,8 @@ async function askedOfGossip(phase: ExpelPhase, fields: Partial<Expulsion>, refu
     leader.answer = () => new Promise(() => resolve(undefined));
   });
   await writeExpelling(leader.raftApply, { expulsion: expulsion('east-2', fields), phase });
-  const duty = expulsionDuty(leader.members(), { ask } as Post<'expulsion'>, () => {});
+  const post = { ask, send: () => {} } as Post<'expulsion'>;
+  const duty = expulsionDuty(leader.members(), post, () => {});
   const actor = createActor(duty.logic, { clock: leader.clock }).start();
   await advanced;
   actor.stop();
