@@ -64,7 +64,7 @@ const contexts: Readonly<Record<string, readonly string[]>> = {
   'retry-join': ['attempt', 'joinedOnce', 'pathBroken', 'error'],
   rotation: PHASES,
   'rpc-router': ['view.leader.node', 'view.leading', 'down.*'],
-  'secrets-keeper': ['failures'],
+  'secrets-keeper': ['failures', 'callers'],
   'secrets-upkeep': ['attempts', 'failure'],
   'server-certificate': ['renewAtMs', 'failures'],
   supervisor: [
@@ -90,6 +90,7 @@ const messages: { readonly [Type in MessageType]?: readonly PathIn<Messages[Type
   'gateways.ready': under('choices', CHOICES),
   'keys.change': ['operation'],
   'lan-members.changed': MEMBER_CHANGES,
+  'lan-stream.undecryptable': ['address'],
   'leader.reported': ['node'],
   'leadership.gained': ['term'],
   'leadership.lost': ['term'],

@@ -59,8 +59,10 @@ export function secretsKeeperSpec(base: AgentBase, node: ManagedNode, rpc: RpcCa
           takePart: servers.every(takesPart),
         };
       }),
-      follow: fromPromise(({ input, signal }) => round(input).run('follow', signal)),
-      recover: fromPromise(({ input, signal }) => round(input).run('recover', signal)),
+      follow: fromPromise(({ input, signal }) => round(input).follow(signal)),
+      recover: fromPromise(({ input, signal }) =>
+        round(input.progress).recover(input.callers, signal),
+      ),
     },
     actions: {
       announceFailure: (_, { error }) =>
@@ -92,8 +94,15 @@ class FetchRound {
     this.#ownRing = progress.ownRing;
   }
 
-  async run(how: 'follow' | 'recover', signal: AbortSignal): Promise<Round> {
-    const fetching = how === 'follow' ? this.#follow(signal) : this.#recover(signal);
+  follow(signal: AbortSignal): Promise<Round> {
+    return this.#outcomeOf(this.#follow(signal));
+  }
+
+  recover(callers: readonly string[], signal: AbortSignal): Promise<Round> {
+    return this.#outcomeOf(this.#recover(this.#serversWith(callers), signal));
+  }
+
+  async #outcomeOf(fetching: Promise<void>): Promise<Round> {
     const error = await fetching.then(() => null, toError);
     return { progress: { stamp: this.#stamp, ownRing: this.#ownRing }, error };
   }
@@ -108,15 +117,25 @@ class FetchRound {
     await this.#adopt(await this.#rpc.call(SECRETS_FETCH, request, signal));
   }
 
+  /** The RPC addresses of the servers that the node has known, and then those of the `callers`. */
+  #serversWith(callers: readonly string[]): readonly string[] {
+    const { servers, serverPorts } = this.#node.record;
+    const usualPort = this.#base.plan.ports.server;
+    const known =
+      serverPorts ?? servers.map((at) => joinHostPort(splitHostPort(at).host, usualPort));
+    // Gossip would tell the port of a new server. It is probably that of the former ones.
+    const ports = new Set([usualPort, ...known.map((at) => splitHostPort(at).port)]);
+    const guessed = callers.flatMap((host) => [...ports].map((port) => joinHostPort(host, port)));
+    return [...new Set([...known, ...guessed])];
+  }
+
   /**
-   * Asks all known servers at once, since those that are gone take long to fail. Their answers are
+   * Asks all servers at once, since those that are gone take long to fail. Their answers are
    * adopted one at a time as they arrive, until one of them comes from a leader.
    */
-  async #recover(signal: AbortSignal): Promise<void> {
-    const { clusterWorld, tls, plan } = this.#base;
-    const { datacenter, node, servers, serverPorts } = this.#node.record;
-    const known =
-      serverPorts ?? servers.map((at) => joinHostPort(splitHostPort(at).host, plan.ports.server));
+  async #recover(known: readonly string[], signal: AbortSignal): Promise<void> {
+    const { clusterWorld, tls } = this.#base;
+    const { datacenter, node } = this.#node.record;
     const ask = async (server: string): Promise<FetchReply> => {
       const { host: address, port } = splitHostPort(server);
       const deps = { ...clusterWorld, tls, datacenter };
@@ -128,7 +147,7 @@ class FetchRound {
       );
     };
     const open = new Map(
-      [...new Set(known)].map((server) => {
+      known.map((server) => {
         const reply = ask(server);
         const ended = () => ({ server, reply });
         return [server, reply.then(ended, ended)] as const;

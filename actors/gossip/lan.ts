@@ -65,6 +65,9 @@ export function createLanGossipActor(deps: LanGossipDeps): typeof poolMachine {
       deps.keysChanged?.(ring);
       for (const to of KEY_LISTENERS) post.send(to, { type: 'lan-keys.changed' });
     },
+    streamUndecryptable: (address) => {
+      post.send('secrets-keeper', { type: 'lan-stream.undecryptable', address });
+    },
     outputs: {
       sendPackets: (packets) => post.send(transport, { type: 'packets.send', packets }),
       openStream: (id, to, timeoutMs) =>

@@ -11,7 +11,7 @@ import type { GossipPeer, OutgoingPacket } from '../../machines/routes/gossip.ts
 import type { CoordinatesView, MembersView, UserEvent } from '../../src/model/cluster/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import { labelHeader } from '../../src/wire/gossip/packet.ts';
-import { NONCE_BYTES, seal } from '../../src/wire/gossip/seal.ts';
+import { NO_KEY_FITS, NONCE_BYTES, seal } from '../../src/wire/gossip/seal.ts';
 import {
   EMPTY_SNAPSHOT,
   type SnapshotLine,
@@ -51,6 +51,11 @@ export interface PoolDeps {
   readonly files: PoolFiles;
   /** Called with each new key ring. */
   readonly keysChanged?: (ring: KeyRing) => void;
+  /**
+   * Called with the address of a peer whose stream no key decrypts. Datagrams are not reported, since
+   * their source can be forged.
+   */
+  readonly streamUndecryptable?: (address: string) => void;
 }
 
 export interface PoolSource {
@@ -168,7 +173,10 @@ class PoolRuntime {
         failed: (id, error) => this.#send({ type: 'exchange.failed', id, error }),
         requested: (id, from, message) =>
           this.#send({ type: 'exchange.requested', id, from, message }),
-        refused: (from, error) => this.#send({ type: 'exchange.refused', from, error }),
+        refused: (from, error) => {
+          if (error === NO_KEY_FITS) deps.streamUndecryptable?.(from.address);
+          this.#send({ type: 'exchange.refused', from, error });
+        },
         crashed: (error) => deps.log.error('an exchange of gossip state failed', { error }),
         open: (id, to, timeoutMs) => deps.outputs.openStream(id, to, timeoutMs),
       },

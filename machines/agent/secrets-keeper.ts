@@ -2,6 +2,9 @@
  * Keeps the secrets of a node that `start` has set up current: its gossip keys, its tokens and the CA
  * of its certificate. It waits at the leader for new ones. If it cannot, it may have missed some: it
  * then asks the servers that it has known, without gossip and without showing a certificate.
+ *
+ * If all of those were replaced meanwhile, a new server calls this node with the new gossip key. So it
+ * also asks the hosts whose gossip it cannot decrypt. They must prove to be servers, like the others.
  */
 
 import { fromPromise, setup } from 'xstate';
@@ -14,6 +17,8 @@ const PAUSE_FIRST_MS = 250;
 const PAUSE_MOST_MS = 5 * SECOND_MS;
 /** Beside older servers, a node notices only after this time that it has lost its leader. */
 const UNSUPPORTED_MS = 15 * SECOND_MS;
+/** As many as a datacenter has servers at most. Beyond that, the earliest caller is dropped. */
+export const CALLERS_MAX = 7;
 
 export interface Servers {
   /** A server knows a leader, or a client agent sees a server in gossip. */
@@ -36,8 +41,14 @@ export interface Round {
   readonly error: Error | null;
 }
 
-export interface KeeperContext {
+/** What a round needs that does without a leader. */
+export interface Recovery {
   readonly progress: Progress;
+  /** The addresses of hosts that have used an unknown gossip key since this node has lost its servers. */
+  readonly callers: readonly string[];
+}
+
+export interface KeeperContext extends Recovery {
   /** Rounds since the leader has last answered in the usual way. */
   readonly failures: number;
   /** The text of the failure that was logged last. */
@@ -45,12 +56,15 @@ export interface KeeperContext {
 }
 
 const s = setup({
-  types: { context: {} as KeeperContext, events: {} as Message<'lan-members.changed'> },
+  types: {
+    context: {} as KeeperContext,
+    events: {} as Message<'lan-members.changed' | 'lan-stream.undecryptable'>,
+  },
   actors: {
     readServers: fromPromise<Servers>(async () => ({ areKnown: true, takePart: true })),
     /** Each resolves when what it has got is in use. */
     follow: fromPromise<Round, Progress>(async ({ input }) => ({ progress: input, error: null })),
-    recover: fromPromise<Round, Progress>(async ({ input }) => ({ progress: input, error: null })),
+    recover: fromPromise<Round, Recovery>(async ({ input }) => ({ ...input, error: null })),
   },
   guards: {
     knowsNoServer: ({ event }) => !outputOf<Servers>(event).areKnown,
@@ -74,6 +88,13 @@ const noteRound = s.enqueueActions(({ context, event, enqueue }) => {
   }
 });
 
+const noteCaller = s.assign(({ context, event }) => {
+  if (event.type !== 'lan-stream.undecryptable') return {};
+  const others = context.callers.filter((address) => address !== event.address);
+  return { callers: [...others, event.address].slice(-CALLERS_MAX) };
+});
+
+const forgetCallers = s.assign({ callers: [] });
 const resetFailures = s.assign({ failures: 0 });
 const countFailure = s.assign(({ context }) => ({ failures: context.failures + 1 }));
 
@@ -81,7 +102,7 @@ export const secretsKeeperMachine = s.createMachine({
   id: 'secrets-keeper',
   description: "Fetches this node's gossip keys, tokens and certificate when they are rotated.",
   options: { maxIterations: 1000 },
-  context: { progress: { stamp: null, ownRing: null }, failures: 0, lastLogged: '' },
+  context: { progress: { stamp: null, ownRing: null }, callers: [], failures: 0, lastLogged: '' },
   initial: 'choosing',
   states: {
     choosing: {
@@ -92,8 +113,8 @@ export const secretsKeeperMachine = s.createMachine({
         src: 'readServers',
         onDone: [
           { guard: 'knowsNoServer', target: 'recovering' },
-          { guard: 'allTakePart', target: 'following' },
-          { target: 'unsupported', actions: resetFailures },
+          { guard: 'allTakePart', target: 'following', actions: forgetCallers },
+          { target: 'unsupported', actions: [forgetCallers, resetFailures] },
         ],
       },
     },
@@ -117,17 +138,19 @@ export const secretsKeeperMachine = s.createMachine({
       },
     },
     recovering: {
-      description: 'The node may have missed a rotation, and asks every server that it has known.',
+      description: 'The node may have missed a rotation, and asks every host that may be a server.',
+      on: { 'lan-stream.undecryptable': { actions: noteCaller } },
       invoke: {
         id: 'recover',
         src: 'recover',
-        input: ({ context }) => context.progress,
+        input: ({ context: { progress, callers } }) => ({ progress, callers }),
         onDone: { target: 'pausing', actions: noteRound },
       },
     },
     pausing: {
       description: 'The node pauses before it tries to reach the leader again.',
       entry: countFailure,
+      on: { 'lan-stream.undecryptable': { actions: noteCaller } },
       after: { backoff: 'choosing' },
     },
   },

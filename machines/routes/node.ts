@@ -57,6 +57,8 @@ export interface NodeMessages {
   'certificates.changed': object;
   /** The keys of the LAN pool have changed. The view `lanKeys` has the new ones. */
   'lan-keys.changed': object;
+  /** A host has opened a stream to the LAN pool, and has used a gossip key that this node lacks. */
+  'lan-stream.undecryptable': { readonly address: string };
   /** A node is cut off while it is a server that knows no leader, or a client agent that reaches no server. */
   'contact.changed': { readonly isCutOff: boolean };
 }
@@ -116,6 +118,12 @@ export const NODE_ROUTES = [
     type: 'lan-members.changed',
     why: 'which servers the local datacenter has',
   }),
+  {
+    from: 'gossip.lan',
+    type: 'lan-stream.undecryptable',
+    to: 'secrets-keeper',
+    why: 'the host may be a new server, which has the secrets that this node has missed',
+  },
   ...toEach(['directory-upkeep', 'membership'], {
     from: 'gossip.lan',
     type: 'lan-keys.changed',

@@ -12,6 +12,9 @@ const BLOCK_BYTES = 16;
 /** Bytes that version 1 adds to a plaintext. */
 export const SEAL_OVERHEAD = 1 + NONCE_BYTES + TAG_BYTES;
 
+/** The error for a message that was encrypted with another key, in the words of memberlist. */
+export const NO_KEY_FITS = 'No installed keys could decrypt the message';
+
 const NO_DATA = Buffer.alloc(0);
 
 function cipherName(key: Uint8Array): 'aes-128-gcm' | 'aes-192-gcm' | 'aes-256-gcm' {
@@ -63,7 +66,7 @@ export function open(
     if (plain === null) continue;
     return version === 0 ? unpad(plain) : { ok: true, value: plain };
   }
-  return refused('No installed keys could decrypt the message');
+  return refused(NO_KEY_FITS);
 }
 
 function tryKey(key: Uint8Array, sealed: Uint8Array, associated: Uint8Array): Buffer | null {

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { secretsKeeperMachine } from '../../../machines/agent/secrets-keeper.ts';
+import { createActor, fromPromise, waitFor } from 'xstate';
+import {
+  CALLERS_MAX,
+  type Recovery,
+  type Round,
+  type Servers,
+  secretsKeeperMachine,
+} from '../../../machines/agent/secrets-keeper.ts';
 import { resultsOf } from '../../support/invoked-events.ts';
 import { modelTest } from '../../support/model-test.ts';
 
@@ -17,12 +24,19 @@ const RESULTS = {
 
 test('only an answer of the leader ends the pauses, and older servers are not asked', () => {
   modelTest(secretsKeeperMachine, {
-    key: ({ failures, lastLogged }) => [Math.min(failures, 3), lastLogged],
+    key: ({ failures, lastLogged, callers }) => [Math.min(failures, 3), lastLogged, callers],
     events: (snapshot) => [
       ...(snapshot.matches('unsupported') ? [{ type: 'lan-members.changed' }] : []),
+      { type: 'lan-stream.undecryptable', address: '127.0.0.2' },
       ...resultsOf(snapshot, RESULTS),
     ],
     invariant: ({ before, snapshot, event, effects }) => {
+      // An expelled server has another gossip key too, so a node that has servers notes no caller.
+      if (snapshot.matches('following')) expect(snapshot.context.callers).toEqual([]);
+      if (event.type === 'lan-stream.undecryptable') {
+        expect(snapshot.value).toBe(before.value);
+        return;
+      }
       if (before.matches('recovering')) expect(snapshot.value).toBe('pausing');
       if (snapshot.matches('following'))
         expect(event).toMatchObject({ output: { takePart: true } });
@@ -33,4 +47,23 @@ test('only an answer of the leader ends the pauses, and older servers are not as
       }
     },
   });
+});
+
+test('a node without servers keeps the latest callers, each once', async () => {
+  const actors = {
+    readServers: fromPromise<Servers>(async () => ({ areKnown: false, takePart: true })),
+    recover: fromPromise<Round, Recovery>(() => new Promise(() => {})),
+  };
+  const actor = createActor(secretsKeeperMachine.provide({ actors })).start();
+  await waitFor(actor, (snapshot) => snapshot.matches('recovering'));
+  const hosts = Array.from({ length: CALLERS_MAX + 1 }, (_, at) => `127.0.0.${at + 2}`);
+  for (const address of [...hosts, '127.0.0.4']) {
+    actor.send({ type: 'lan-stream.undecryptable', address });
+  }
+  expect(actor.getSnapshot().context.callers).toEqual([
+    '127.0.0.3',
+    ...hosts.slice(3),
+    '127.0.0.4',
+  ]);
+  actor.stop();
 });

@@ -319,6 +319,27 @@ describe('what has happened since the backup', { timeout: 600_000 }, () => {
     expect(await scene.statusWith(replaced)).toBe(403);
   });
 
+  test('a client agent that was off during a rotation finds the restored server', async () => {
+    const scene = await pair('east');
+    const { simulation, first } = scene;
+    const app = hostsOf(simulation)('app', '10.1.0.20', 'none');
+    await app.join(await first.invite(scene.token(), 'kind=client&name=app'));
+    await simulation.run(15 * SECOND_MS);
+    app.crash();
+    await simulation.run(15 * SECOND_MS);
+    await scene.rotate('gossip-key,agent-ca');
+    const archive = await scene.backUp();
+    first.crash();
+    await scene.restore(archive);
+    await scene.expectWhole();
+    await app.start();
+    await simulation.run(RETURN_MS);
+    expect(await app.ask(scene.token(), 'GET', '/v1/kv/kept?raw')).toMatchObject({
+      status: 200,
+      text: 'in the backup',
+    });
+  });
+
   test('a restored primary revives no permit that was taken back', async () => {
     const scene = await pair('east');
     const { first, other, bare } = scene;
