@@ -1,5 +1,6 @@
 /** `KeyShare.*` on a server: what operators ask about shared keys, and what datacenters ask each other. */
 
+import { ACL_NOT_FOUND } from '../../acl/errors.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
 import { PullRequest, type ShareRequest } from '../../model/kv/key-share.ts';
@@ -136,8 +137,10 @@ async function shareRefusal(
     if (site !== undefined) return `the site ${unknown} gets keys only from its hub ${site.hub}`;
     return `${datacenter} knows no datacenter ${unknown}. A pattern such as '${unknown}*' also covers those that join later`;
   }
-  const token = await acls?.tokenOf(Token);
-  if (acls && token) {
+  if (acls !== null) {
+    const token = await acls.tokenOf(Token);
+    // It may have expired or been deleted since its rights in this datacenter were checked.
+    if (token === null) throw new RpcError(ACL_NOT_FOUND);
     const source = { datacenter, reader: store.view(), defaultPolicy: acls.defaultPolicy, others };
     const refusal = tokenRefusal(source, token, { prefix: Prefix, to: To });
     if (refusal !== '') return refusal;

@@ -212,6 +212,12 @@ describe('the token of a new share', () => {
     expect(await set({})).toContain('these servers do not know shared keys');
   });
 
+  test('must still exist when it is checked for the replicas', async () => {
+    const { hub, set } = server({ acls: aclsOf(null) });
+    await expect(set({})).rejects.toThrow('ACL not found');
+    expect(hub.requested).toEqual([]);
+  });
+
   test('must be global', async () => {
     expect(await server({ acls: aclsOf(ACLToken.of({ Local: true })) }).set({})).toBe(
       `${WHY}, so it needs a global token, and this one is local`,
