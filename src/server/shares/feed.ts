@@ -66,13 +66,14 @@ export class Feed {
   readonly #latest = new Map<string, number>();
   /** The position of the journal's first key. */
   #first = 0;
-  #beganAtMs = 0;
+  #beganAtMs: number;
   #upkeep: TimerId | undefined;
   #isStopped = false;
 
   constructor(deps: FeedDeps, prefix: string, owner: FeedOwner) {
     this.#deps = deps;
     this.#prefix = prefix;
+    this.#beganAtMs = deps.clock.monotonic();
     this.#tracker = new PrefixTracker(deps, prefix, {
       advanced: (tally, changed) => this.#record(tally, changed),
       written: () => {

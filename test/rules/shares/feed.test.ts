@@ -9,6 +9,7 @@ import { Datacenter, type Keys, NEVER, tallyOf } from './datacenter.ts';
 const KIB = 1024;
 /** The value with which a key of three characters takes half a page, with its 32 bytes of overhead. */
 const HALF_PAGE = 'x'.repeat(128 * KIB - 35);
+const IDLE_OWNER = { written: () => {}, review: () => {} };
 
 async function feeding(keys: Keys = { 'p/a': '1', 'p/b': '1' }, review = (_: Feed) => {}) {
   const hub = new Datacenter().put({ a: 'secret', z: 'secret', ...keys });
@@ -176,6 +177,14 @@ describe('the lag of a replica', () => {
     const { hub, feed, Digest } = await feeding();
     for (const text of ['2', '3']) await hub.put({ 'p/a': text }).clock.advance(1000);
     expect([feed.lagMs(Digest), (await feed.current()).digest]).toEqual([1000, hub.tally().digest]);
+  });
+
+  test('is the age of the feed until the prefix was summed up for the first time', async () => {
+    const hub = new Datacenter();
+    await hub.clock.advance(86_400_000);
+    const feed = new Feed(hub, 'p/', IDLE_OWNER);
+    await hub.clock.advance(30);
+    expect(feed.lagMs('other')).toBe(30);
   });
 
   test('with an unknown digest is the age of the journal', async () => {
