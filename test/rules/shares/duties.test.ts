@@ -2,7 +2,12 @@
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { type AnyActorRef, createActor } from 'xstate';
+import { createKeyReplicatorActor } from '../../../actors/leader/key-replicator.ts';
 import { createKeySharingActor, type KeySharingDeps } from '../../../actors/leader/key-sharing.ts';
+import { ROUTINE } from '../../../machines/routes/routine.ts';
+import { ROUTES } from '../../../machines/routes.ts';
+import { Reader } from '../../../src/api/inspector/reader.ts';
+import { Recorder } from '../../../src/api/inspector/recorder.ts';
 import type { PullRequest } from '../../../src/model/kv/key-share.ts';
 import { NO_QUOTA } from '../../../src/server/quota/limit.ts';
 import type { Share } from '../../../src/server/shares/records.ts';
@@ -28,26 +33,27 @@ function federation(...shares: readonly Share[]) {
   const log = createMemoryLog();
   const now = { view: NO_SHARING, before: (_: PullRequest): unknown => undefined };
   const watches: (PullRequest & { atMs: number })[] = [];
+  const deps: KeySharingDeps = {
+    ...{ ...shop, log },
+    pull: async (_, request, signal) => {
+      if (request.Page === null) watches.push({ ...request, atMs: clock.monotonic() });
+      await now.before(request);
+      return source.pull('shop', request, signal);
+    },
+    room: () => NO_QUOTA.limit,
+    requireRoom: () => {},
+    barrier: async () => {},
+    isRestoring: () => false,
+    olderServers: () => [],
+    sharing: () => now.view,
+    publish: (view) => Object.assign(now, { view }),
+    silent: () => [],
+    announce: async () => {},
+  };
+  const recorder = new Recorder({ now: () => clock.now(), routes: ROUTES, routine: ROUTINE });
   const start = async (more: Partial<KeySharingDeps> = {}) => {
-    const logic = createKeySharingActor({
-      ...{ ...shop, log },
-      pull: async (_, request, signal) => {
-        if (request.Page === null) watches.push({ ...request, atMs: clock.monotonic() });
-        await now.before(request);
-        return source.pull('shop', request, signal);
-      },
-      room: () => NO_QUOTA.limit,
-      requireRoom: () => {},
-      barrier: async () => {},
-      isRestoring: () => false,
-      olderServers: () => [],
-      sharing: () => now.view,
-      publish: (view) => Object.assign(now, { view }),
-      silent: () => [],
-      announce: async () => {},
-      ...more,
-    });
-    const actor = createActor(logic, { input: { datacenter: 'shop' }, clock }).start();
+    const options = { input: { datacenter: 'shop' }, clock, inspect: recorder.inspect };
+    const actor = createActor(createKeySharingActor({ ...deps, ...more }), options).start();
     running.push(actor);
     await clock.advance(0);
     return actor;
@@ -55,7 +61,9 @@ function federation(...shares: readonly Share[]) {
   const following = () => now.view.sources.get('hub');
   const lines = () => log.lines.map(({ level, text, fields }) => [level, text, fields]);
   const claims = () => (shop.row('key-replicas/hub') as { claims: unknown } | null)?.claims;
-  return { hub, shop, clock, now, watches, start, following, lines, claims };
+  /** What the inspector tells a viewer that connects now. */
+  const inspected = () => new Reader(recorder).take();
+  return { hub, shop, clock, now, watches, deps, start, following, lines, claims, inspected };
 }
 
 const fail = (text: string) => Promise.reject(new Error(text));
@@ -206,10 +214,44 @@ describe('a replicator', () => {
   });
 
   test('forgets a source that offers nothing, even without a claim', async () => {
-    const { shop, start, claims } = federation();
+    const { shop, now, start, claims } = federation();
     shop.follows('hub');
     await start();
-    expect(claims()).toBeUndefined();
+    expect([claims(), now.view.sources.size]).toEqual([undefined, 0]);
+  });
+});
+
+describe('of two replicators of one source', () => {
+  async function overlapping() {
+    const scene = federation(share('p/'));
+    const { shop, clock, deps } = scene;
+    shop.follows('hub');
+    const logic = createKeyReplicatorActor(deps);
+    const errors: unknown[] = [];
+    const begin = async () => {
+      const actor = createActor(logic, { input: { source: 'hub', replica: 'shop' }, clock });
+      actor.subscribe({ error: (error) => errors.push(error) });
+      running.push(actor.start());
+      await clock.advance(100);
+      return actor;
+    };
+    return { ...scene, errors, older: await begin(), newer: await begin() };
+  }
+
+  test('the newer one goes on when the older one is stopped late', async () => {
+    const { hub, shop, following, errors, older } = await overlapping();
+    older.stop();
+    expect(following()).toMatchObject({ outcomes: [{ hold: '' }] });
+    await hub.put({ 'p/a': '2' }).clock.advance(100);
+    expect([shop.keys(), errors]).toEqual([{ 'p/a': '2' }, []]);
+  });
+
+  test('the older one fails, and writes nothing, after the newer one was stopped', async () => {
+    const { hub, shop, errors, newer } = await overlapping();
+    newer.stop();
+    await hub.put({ 'p/a': '2' }).clock.advance(100);
+    expect(shop.keys()).toEqual({ 'p/a': '1' });
+    expect(errors).toEqual([new Error('the replicator of hub has stopped')]);
   });
 });
 
@@ -356,6 +398,17 @@ describe('the duty', () => {
     expect([now.view.unreached.size, shop.state.store.waiting]).toEqual([0, 0]);
   });
 
+  test('keeps showing why a replica was not told, in the same view, between two attempts', async () => {
+    const { shop, clock, now, start } = federation();
+    shop.shares(share('own/', '*'));
+    await start({ silent: () => ['cut'], announce: () => fail('no path') });
+    await clock.advance(3000);
+    const { view } = now;
+    await clock.advance(2000);
+    expect([...now.view.unreached]).toEqual([['cut', 'no path']]);
+    expect(now.view).toBe(view);
+  });
+
   test('shows no failure of an announcement that it has ended itself', async () => {
     const { shop, clock, now, start } = federation();
     shop.shares(share('own/', '*'));
@@ -367,5 +420,58 @@ describe('the duty', () => {
     actor.stop();
     await clock.advance(0);
     expect(now.view.unreached.size).toBe(0);
+  });
+});
+
+describe('the inspector', () => {
+  type Scene = ReturnType<typeof federation>;
+  const actorsIn = ({ inspected }: Scene) =>
+    inspected().flatMap((one) => (one.type === '@xstate.actor' ? one : []));
+  const contextOf = (scene: Scene, actor: string) =>
+    actorsIn(scene).find(({ name }) => name === actor)?.snapshot.context;
+
+  test('names the duty, its announcer and the replicator of each source', async () => {
+    const scene = federation(share('p/'));
+    scene.shop.follows('hub').shares(share('own/'));
+    await scene.start();
+    expect(actorsIn(scene).map(({ name }) => name)).toEqual(
+      expect.arrayContaining(['key-sharing', 'share-announcer', 'key-replicator.hub']),
+    );
+  });
+
+  test('lists the steps of a transfer, and no round in which nothing has changed', async () => {
+    const { shop, clock, watches, start, inspected } = federation(share('p/'));
+    shop.follows('hub', settled('p/'));
+    await start();
+    await clock.advance(61_000);
+    const states = inspected().flatMap((one) => (one.type === '@mobius.state' ? one.state : []));
+    expect([states, watches.length]).toEqual([['fetching', 'applying'], 3]);
+  });
+
+  test('shows no work and no error of a replicator that waits for its first answer', async () => {
+    const scene = federation(share('p/'));
+    scene.now.before = () => new Promise(() => {});
+    scene.shop.follows('hub');
+    await scene.start();
+    const idle = { offered: [], queue: [], hasStaleClaims: false, error: '' };
+    expect(contextOf(scene, 'key-replicator.hub')).toMatchObject(idle);
+  });
+
+  test('shows the error of a replicator until its source answers again', async () => {
+    const scene = federation(share('p/'));
+    scene.now.before = () => fail('broken');
+    scene.shop.follows('hub');
+    await scene.start();
+    expect(contextOf(scene, 'key-replicator.hub')).toMatchObject({ error: 'broken' });
+    scene.now.before = () => {};
+    await scene.clock.advance(1000);
+    expect(contextOf(scene, 'key-replicator.hub')).toMatchObject({ error: '' });
+  });
+
+  test('shows no shares while their record cannot be read', async () => {
+    const scene = federation();
+    scene.shop.setRow('key-shares', '{');
+    await scene.start();
+    expect(contextOf(scene, 'key-sharing')).toMatchObject({ sources: [], shared: '' });
   });
 });

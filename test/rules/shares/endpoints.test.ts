@@ -196,6 +196,7 @@ describe('the token of a new share', () => {
     ],
     [[[WRITES], [DENIES, 'shop-2']], ['shop*'], 'shop-2'],
     [[[WRITES, 'hub', 'shop', 'plant']], ['shop', 'pl*'], LATER],
+    [[[WRITES, 'hub', 'plant', '']], ['pl*'], LATER],
   ])('with the policies %j, for %j, lacks the right in %j', async (policies, to, where) => {
     expect(await sharing(policies, to)).toBe(
       where &&

@@ -52,6 +52,26 @@ describe('a replica with a digest that was sent', () => {
     expect(told(await page({ Digest }))).toBe('last');
   });
 
+  test('gets the changes that were summed up while no replica asked', async () => {
+    const { hub, Digest, page } = await feeding();
+    for (const key of ['p/c', 'p/d']) await hub.put({ [key]: '1' }).clock.advance(1000);
+    expect(told(await page({ Digest }))).toBe('last p/c p/d');
+  });
+
+  test('gets all keys once 10,000 later digests were sent', async () => {
+    const { hub, feed, Digest, page } = await feeding();
+    const write = async (text: string) => {
+      hub.put({ 'p/a': text });
+      return (await feed.current()).digest;
+    };
+    const second = await write('second');
+    for (let sent = 2; sent < 10_000; sent++) await write(`${sent}`);
+    expect(told(await page({ Digest }))).toBe('last p/a');
+    await write('further');
+    expect(told(await page({ Digest }))).toBe('part p/a p/b');
+    expect(told(await page({ Digest: second }))).toBe('last p/a');
+  });
+
   test('gets pages of 256 KiB', async () => {
     const { hub, Digest, page, next } = await feeding();
     hub.put({ 'p/c': HALF_PAGE, 'p/d': HALF_PAGE, 'p/e': HALF_PAGE.slice(1) });
@@ -73,6 +93,37 @@ describe('a replica with a digest that was sent', () => {
   });
 });
 
+describe('while keys are written between all steps of the calls', () => {
+  const WRITES = 12;
+
+  /** Begins a call after each new key, without waiting for the calls before it. */
+  async function amidWrites<Answer>(hub: Datacenter, call: () => Promise<Answer>) {
+    const calls: Promise<Answer>[] = [];
+    for (let at = 0; at < WRITES; at++) {
+      hub.put({ [`p/${at}`]: '1' });
+      calls.push(call());
+      await Promise.resolve();
+    }
+    return Promise.all(calls);
+  }
+
+  test('a replica with any offered state later gets all keys that it lacks', async () => {
+    const { hub, feed, page } = await feeding({});
+    for (const { digest, keys } of await amidWrites(hub, () => feed.current())) {
+      const { Kind, Set: set } = await page({ Digest: digest });
+      expect([Kind, keys + set.length]).toEqual(['last', WRITES]);
+    }
+  });
+
+  test('each transfer ends with a state that the prefix has had', async () => {
+    const { hub, Digest, page } = await feeding({});
+    for (const last of await amidWrites(hub, () => page({ Digest }))) {
+      const { digest } = tallyOf(Object.fromEntries(last.Set.map(({ Key }) => [Key, '1'])));
+      expect([last.Kind, last.Digest]).toEqual(['last', digest]);
+    }
+  });
+});
+
 describe('a replica with another digest', () => {
   test('gets all keys, and then those that have changed meanwhile', async () => {
     const keys = { 'p/a': HALF_PAGE, 'p/b': HALF_PAGE, 'p/c': '1' };
@@ -88,6 +139,12 @@ describe('a replica with another digest', () => {
     expect([first.Replaced, second.Replaced]).toEqual([ALL_BUCKETS, null]);
     expect(first.Cursor).toMatchObject({ Buckets: ALL_BUCKETS, From: 'p/c' });
     expect(second.Cursor).toMatchObject({ Buckets: null, From: '' });
+  });
+
+  test('gets the keys of a prefix that is early in the order of keys', async () => {
+    const feed = new Feed(new Datacenter().put({ '0/a': '1' }), '0/', IDLE_OWNER);
+    const first = await feed.page(PageRequest.of({ Digest: EMPTY_DIGEST }), NEVER);
+    expect(told(first)).toBe('part 0/a');
   });
 
   test.each([

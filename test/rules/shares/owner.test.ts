@@ -23,6 +23,12 @@ describe('sharing', () => {
     expect(sharesOf(hub)).toEqual({ shares: [share('a/'), share('b/'), share('c/')] });
   });
 
+  test('a share that is changed keeps its place', async () => {
+    const hub = new Datacenter().shares(share('a/'), share('b/'), share('c/'));
+    await hub.change('share', share('b/', 'west'));
+    expect(sharesOf(hub)).toEqual({ shares: [share('a/'), share('b/', 'shop west'), share('c/')] });
+  });
+
   test('sharing again adds datacenters and consents, and takes none away', async () => {
     const hub = new Datacenter().shares(share('p/', 'b c', { overwrite: ['c'], mayEmpty: true }));
     await hub.change('share', share('p/', 'b a', { overwrite: ['a'] }));

@@ -1,5 +1,6 @@
 /** What the leader of a source answers to its replicas, and what it shows of them. */
 
+import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import {
   PageRequest,
@@ -151,6 +152,14 @@ describe('a call that has seen the offers', () => {
     expect([call.outcome, hub.clock.armed]).toEqual([new Error('left'), 0]);
   });
 
+  test('leaves no listener on the signal of its caller', async () => {
+    const { hub, wait } = serving(share('p/'));
+    const { signal } = new AbortController();
+    const call = await wait({}, signal);
+    await hub.clock.advance(30_000);
+    expect([call.outcome !== undefined, getEventListeners(signal, 'abort')]).toEqual([true, []]);
+  });
+
   test('fails within five seconds after the server has stopped leading', async () => {
     const { hub, now, wait } = serving(share('p/'));
     const call = await wait();
@@ -211,6 +220,17 @@ describe('a page', () => {
     expect(isAnswered).toBe(false);
     await hub.clock.advance(1);
     expect(isAnswered).toBe(true);
+  });
+
+  test('waits even for the last millisecond of that pause', async () => {
+    const { hub, pull } = await afterPageOf(100);
+    await hub.clock.advance(299);
+    const answered: PullReply[] = [];
+    void pull(pageOf('p/')).then((reply) => answered.push(reply));
+    await hub.clock.advance(0);
+    expect(answered).toHaveLength(0);
+    await hub.clock.advance(1);
+    expect(answered).toHaveLength(1);
   });
 
   test('is not made for a caller that has left meanwhile', async () => {
@@ -290,6 +310,17 @@ describe('the list of shares', () => {
 
   test('is unknown for the metrics until a replica has asked', () => {
     expect(serving(share('p/')).source.replicasOf(share('p/'))).toEqual([row('shop')]);
+  });
+
+  test('shows a replica as unknown if its share ends while the keys are counted', async () => {
+    const { hub, pull, report, shown } = serving(share('p/'), share('q/', 'plant'));
+    await pull({ Reports: [report()] });
+    const { follow } = hub.store;
+    hub.store.follow = (follower) => {
+      hub.shares();
+      return follow(follower);
+    };
+    expect(await shown()).toEqual(row('shop'));
   });
 
   test('shows a prefix within another one by the report of the outer one', async () => {

@@ -2,15 +2,19 @@
 
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { DirEntry, KVSRequest, TombstoneRequest } from '../../../src/model/kv/kv.ts';
 import {
   ALL_BUCKETS,
   differingBuckets,
   isInBuckets,
   isSameKey,
+  type KeyRows,
   nextTally,
   sizeOfKey,
 } from '../../../src/server/shares/tally.ts';
 import { PrefixTracker } from '../../../src/server/shares/tracker.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { encodeCommand } from '../../../src/state/fsm/raft-apply.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
 import { atOnce } from '../../../src/world/turns.ts';
@@ -146,6 +150,52 @@ describe('a tracker', () => {
     hub.state.kv('delete-tree', tree);
     expect((await tracker.current()).keys).toBe(3 - changed.length);
     expect(events).toEqual(['written', changed]);
+  });
+
+  test.each([
+    ['', 3],
+    ['p/q/', 2],
+  ])(
+    'reads only its own deleted keys while the store publishes the deletion of %j',
+    async (tree, keys) => {
+      const hub = new Datacenter();
+      let read = 0;
+      const counting = (rows: KeyRows) => {
+        const range: KeyRows['range'] = (prefix) => {
+          read += rows.range(prefix).length;
+          return rows.range(prefix);
+        };
+        return { range } as KeyRows;
+      };
+      const follow: StoreSource['follow'] = (follower) =>
+        hub.store.follow((touched, deletions) =>
+          follower(
+            touched,
+            deletions.map((one) => ({ ...one, before: counting(one.before as KeyRows) })),
+          ),
+        );
+      await tracked(hub, { ...hub.store, follow });
+      hub.state.kv('delete-tree', tree);
+      expect(read).toBe(keys);
+    },
+  );
+
+  test('ignores tombstones that are removed together with a write of another key', async () => {
+    const { hub, tracker, events } = await tracked();
+    hub.state.kv('delete', 'p/a');
+    await tracker.current();
+    events.length = 0;
+    const { fsm, index } = hub.state;
+    const write = KVSRequest.of({ Op: 'set', DirEnt: DirEntry.of({ Key: 'q/b' }) });
+    const reap = TombstoneRequest.of({ Op: 'reap', ReapIndex: index });
+    const commands = [
+      encodeCommand(COMMAND_TYPES.KVS, KVSRequest, write),
+      encodeCommand(COMMAND_TYPES.Tombstone, TombstoneRequest, reap),
+    ];
+    fsm.apply(
+      commands.map((data, at) => ({ index: index + 1 + at, term: 1, data, extensions: null })),
+    );
+    expect([hub.keys()['q/b'], events]).toEqual(['', []]);
   });
 
   test('reads all keys again after a restore', async () => {
