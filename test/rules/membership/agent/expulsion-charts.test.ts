@@ -1,11 +1,16 @@
 /** The charts by which a leader expels and clears up, and by which an expelled node learns of it. */
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { createActor } from 'xstate';
+import { memberUpkeepDuty } from '../../../../actors/leader/member-upkeep.ts';
 import { membershipMachine } from '../../../../machines/agent/membership.ts';
 import { ownExpulsionMachine } from '../../../../machines/agent/own-expulsion.ts';
 import { expulsionMachine } from '../../../../machines/leader/expulsion.ts';
 import { memberUpkeepMachine, NO_FINDINGS } from '../../../../machines/leader/member-upkeep.ts';
+import { chartOf } from '../../../../src/api/inspector/chart.ts';
 import { stored } from '../../../support/phase-model.ts';
+import { Leader } from '../leader.ts';
+import { expulsion } from '../things.ts';
 import { Walk } from './walk.ts';
 
 const FAILURE = new Error('connection refused');
@@ -15,12 +20,10 @@ test.each([
   ['own-expulsion', ownExpulsionMachine],
   ['member-upkeep', memberUpkeepMachine],
   ['expulsion', expulsionMachine],
-])(
-  'the chart %s has that name in recordings, and no step of it can be endless',
-  (id, { config }) => {
-    expect(config).toMatchObject({ id, options: { maxIterations: 1000 } });
-  },
-);
+])('the chart %s has that name in recordings, and no step of it can be endless', (id, machine) => {
+  const { config } = new Walk(machine, { role: 'server' }).chart;
+  expect(config).toMatchObject({ id, options: { maxIterations: 1000 } });
+});
 
 describe('a node that is cut off', () => {
   const contact = (isCutOff: boolean) => ({ type: 'contact.changed', isCutOff });
@@ -38,6 +41,12 @@ describe('a node that is cut off', () => {
     walk.finish('ask', '').finish('readServers', ['a', 'b', 'c']);
     expect([walk.state, walk.isRoutine]).toEqual(['waiting', true]);
     expect(walk.wait(5_000).finish('readServers', ['a', 'b']).started('ask')).toEqual(['a']);
+  });
+
+  test('shows in the inspector only the servers that it has asked in this round', () => {
+    const walk = asking().finish('ask', '');
+    expect(walk.context).toMatchObject({ asked: ['a'] });
+    expect(walk.finish('readServers', ['a']).context).toMatchObject({ asked: [] });
   });
 
   test('logs a verdict, and asks again after ten minutes', () => {
@@ -70,6 +79,24 @@ describe('the upkeep of members', () => {
     expect([walk.wait(2_000).state, walk.isRoutine]).toEqual(['inspecting', true]);
   });
 
+  test.each([
+    ['clears an expelled member', true, [['clear-expelled', {}]]],
+    ['leaves a datacenter alone that has not stored its CA', false, []],
+  ])('%s, and then shows each finding as absent', async (_, isFounded, asked) => {
+    const east = new Leader().member('web').expelled(expulsion('web'));
+    if (isFounded) east.founded();
+    const deps = { ...east.members(), kept: () => [], announceLeader: async () => {} };
+    const { logic } = memberUpkeepDuty(deps);
+    const actor = createActor(logic, { clock: east.clock }).start();
+    onTestFinished(() => void actor.stop());
+    await east.clock.advance(0);
+    expect(east.asked).toEqual(asked);
+    expect(actor.getSnapshot()).toMatchObject({
+      value: 'waiting',
+      context: { lacksExpulsions: false, hasRemains: false, hasFormerHosts: false },
+    });
+  });
+
   test('reports a failure, and waits for the next inspection', () => {
     const walk = new Walk(memberUpkeepMachine).finish('inspect', FAILURE);
     expect([walk.did('announceFailure'), walk.delays]).toEqual([[{ error: FAILURE }], [2_000]]);
@@ -95,6 +122,12 @@ describe('an expulsion', () => {
   ])('goes from %s with %j to %s', (phase, traits, next) => {
     const walk = new Walk(expulsionMachine).send(stored(phase, traits));
     expect(walk.started('step')).toMatchObject([{ phase, next }]);
+  });
+
+  test.each(['done', 'failed'])('is drawn with an arrow from %s to its first phase', (phase) => {
+    const { transitions } = chartOf(expulsionMachine);
+    const arrows = transitions.filter(({ source }) => source === `expulsion.${phase}`);
+    expect(arrows.map(({ target }) => target)).toEqual(['expulsion.unseating']);
   });
 
   test.each(['done', 'failed'])('can follow one that is %s', (phase) => {

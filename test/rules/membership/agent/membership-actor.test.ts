@@ -1,6 +1,6 @@
 /** What the actor `membership` reads, stores and tells gossip, with stand-ins for the rest of an agent. */
 
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type AnyActorLogic, createActor } from 'xstate';
 import { membershipSpec } from '../../../../actors/agent/membership.ts';
 import {
@@ -284,6 +284,15 @@ describe('a server', () => {
     agent.raft = { leader: {}, appliedIndex: 5, snapshotIndex: 5 };
     await agent.east.member('new').clock.advance(100);
     expect(agent.barred).toEqual([bar(ids, ['web', 'old']), bar(ids, ['new', 'web', 'old'])]);
+  });
+
+  test('that has listed the known names does not read its store again while nothing changes', async () => {
+    const agent = afterTheft();
+    await agent.start('server');
+    await agent.east.clock.advance(100);
+    const reads = vi.spyOn(agent.east.store, 'view');
+    await agent.east.clock.advance(10_000);
+    expect(reads).not.toHaveBeenCalled();
   });
 
   test.each([

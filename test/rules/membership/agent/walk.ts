@@ -22,6 +22,16 @@ export class Walk {
     return this.#step.snapshot.value;
   }
 
+  /** The values that the inspector shows beside the state. */
+  get context(): unknown {
+    return this.#step.snapshot.context;
+  }
+
+  /** The chart that is running. */
+  get chart(): AnyStateMachine {
+    return this.#step.snapshot.machine;
+  }
+
   /** Whether the inspector leaves the present state out of its history. */
   get isRoutine(): boolean {
     return this.#step.snapshot.hasTag('routine');

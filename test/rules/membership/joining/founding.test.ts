@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { siteKeyFrom } from '../../../../src/federation/sites/handshake.ts';
 import {
   allTokens,
+  usualRights,
   writeDatacenterAccess,
   writeNodeToken,
   writePolicy,
@@ -62,6 +63,12 @@ test('a shared policy that an operator has adapted is linked, and not overwritte
   const east = new Leader().policies(adapted);
   await writeDatacenterAccess(east.joining(), WEST);
   expect(east.allPolicies).toContainEqual(adapted);
+});
+
+test('a token links its policy by the ID alone, because the policy may be renamed', async () => {
+  const shared = policy('federation-replication');
+  const rights = await usualRights(new Leader().policies(shared).joining(), 'west', 'replication');
+  expect(rights).toEqual({ Policies: [{ ID: shared.ID, Name: '' }] });
 });
 
 test('a policy that is written again keeps its ID, and gets another hash', async () => {

@@ -393,6 +393,23 @@ describe('the maker of an invitation', () => {
     expect((await judged(deps, invitation('a', { maker: maker('admin') }))).revoked).toBe(WEAKENED);
   });
 
+  test('ends it in a secondary that no longer has ACLs, although the primary has the token', async () => {
+    const east = leader();
+    east.answer = () => ({ Token: token('global') });
+    const deps = east.joining({ acls: null, ...secondaryOf('west') });
+    const { revoked } = await judged(deps, invitation('a', { maker: maker('global') }));
+    expect(revoked).toBe(WEAKENED);
+  });
+
+  test('is looked up in the primary without a token by a server that was set up by hand', async () => {
+    const east = leader();
+    east.answer = () => ({ Token: token('global') });
+    const acls = east.acls({ usesStoredTokens: () => false });
+    const deps = east.joining({ acls, inviting: undefined, ...secondaryOf('west') });
+    await judged(deps, invitation('a', { maker: maker('global') }));
+    expect(east.asked).toMatchObject([['ACL.TokenRead', { TokenID: 'global', Token: '' }]]);
+  });
+
   test('is looked up in the primary only by a secondary that neither replicates nor has it', async () => {
     const east = leader();
     east.answer = () => ({ Token: token('global') });

@@ -142,6 +142,12 @@ describe('the plan', () => {
     ]);
   });
 
+  test('does not count a policy as changed whose hash is absent here and empty in the snapshot', async () => {
+    const east = new Leader().policies(policy('a', '', { Hash: null }));
+    const snapshot = new Stored().policies(policy('a', '', { Hash: Buffer.alloc(0) }));
+    expect((await plan(east, snapshot))?.Changes).toEqual([]);
+  });
+
   test('names a session by its node unless it has a name', async () => {
     const sessions = [
       Session.of({ ID: 'a', Name: 'lock', Node: 'db' }),

@@ -199,6 +199,11 @@ test('the present gateways of a datacenter win over those of the snapshot', () =
   expect(names.sort()).toEqual(['north', 'south', 'west']);
 });
 
+test('datacenters that the store tells apart both keep their gateways', () => {
+  const both = store().gateways('gießen').gateways('giessen');
+  expect(restored(both, store()).federationStates).toHaveLength(2);
+});
+
 describe('tokens', () => {
   const first = token('first', 'Master Token', ALL_RIGHTS);
   const admin = token('admin', '', ALL_RIGHTS);

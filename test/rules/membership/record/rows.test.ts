@@ -223,6 +223,14 @@ describe('secrets that an expelled host knows', () => {
     expect(found).toEqual(isReported ? [one] : []);
   });
 
+  test('a damaged CA does not fail the status of a datacenter that has expelled no node', () => {
+    const { view } = new Stored()
+      .record('agent-ca', { certPem: 'damaged', keyPem: '' })
+      .expelled(expulsion('a', { Datacenter: 'west' }));
+    expect(exposure.exposures(view, 'east', [])).toEqual([]);
+    expect(() => exposure.exposures(view, 'west', [])).toThrow();
+  });
+
   test.each([
     ['client', 'mobius federation rotate -gossip-key'],
     ['server', 'mobius federation rotate'],
