@@ -33,6 +33,16 @@ export const PATIENT = {
   go: { ProbeIntervalMs: LAN_TIMING.probeIntervalMs, ProbeTimeoutMs: LAN_TIMING.probeTimeoutMs },
 };
 
+/**
+ * For tests that demand many rounds without a failed probe. An answer must arrive within the interval,
+ * which `FAST` makes shorter than a pause of a busy machine.
+ */
+export const LONG_ROUNDS = { probeIntervalMs: 600, probeTimeoutMs: 100 };
+export const LONG_PROBES = {
+  ours: { timing: { ...OUR_TIMING, ...LONG_ROUNDS } },
+  go: { ProbeIntervalMs: LONG_ROUNDS.probeIntervalMs, ProbeTimeoutMs: LONG_ROUNDS.probeTimeoutMs },
+};
+
 /** `options` of `peers/gossip/member.go`. */
 export interface GoOptions {
   readonly Bind?: string;

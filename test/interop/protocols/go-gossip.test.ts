@@ -17,6 +17,8 @@ import {
   FAST,
   type GoMember,
   join,
+  LONG_PROBES,
+  LONG_ROUNDS,
   logged,
   MixedPool,
   OTHER_ADDRESS,
@@ -267,9 +269,10 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
   });
 
   test('memberlist protocol 1, which pads encrypted messages, is supported', async () => {
-    const x = await pool.ours('ours-x', {}, { encrypt: KEY });
+    const x = await pool.ours('ours-x', LONG_PROBES.ours, { encrypt: KEY });
     // With this protocol all members had the same port, so that their addresses must differ.
     const old = await pool.go('go-old', {
+      ...LONG_PROBES.go,
       Bare: true,
       Protocol: 1,
       Keys: [KEY],
@@ -281,7 +284,7 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
       const names = (await old.nodes()).map(({ Name }) => Name);
       return names.includes('ours-x') && x.status('go-old') === 'alive';
     });
-    await pause(10 * FAST.probeIntervalMs); // No probe may fail in these rounds.
+    await pause(10 * LONG_ROUNDS.probeIntervalMs); // No probe may fail in these rounds.
     expect(x.status('go-old')).toBe('alive');
     expect(old.logged('Suspect ours-x')).toBe(false);
     expect(poolOf(x).counts).toMatchObject({ packetsUnreadable: 0, probesFailed: 0 });
@@ -351,14 +354,14 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
   });
 
   test('a peer whose datagrams are lost stays alive by pings over streams, on both sides', async () => {
-    const { go, ours } = await standing(['go-a'], ['ours-x']);
+    const { go, ours } = await standing(['go-a'], ['ours-x'], LONG_PROBES);
     const [a] = go as [GoMember];
     const [x] = ours as [GossipMember];
     await a.gate({ DropPacketsIn: true });
     await until('both have fallen back', LIMIT_MS, () => {
       return logged(x, 'Was able to connect to go-a') && a.logged('Was able to connect to ours-x');
     });
-    await pause(10 * FAST.probeIntervalMs); // Both must stay alive in these rounds.
+    await pause(10 * LONG_ROUNDS.probeIntervalMs); // Both must stay alive in these rounds.
     expect(x.status('go-a')).toBe('alive');
     expect(await a.status('ours-x')).toBe('alive');
     expect(x.changes.filter((change) => change.kind === 'failed')).toEqual([]);
@@ -367,12 +370,12 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
   });
 
   test('members send indirect pings for each other, and nacks when there is no answer', async () => {
-    const { go, ours } = await standing(['go-a', 'go-b'], ['ours-x', 'ours-y']);
+    const { go, ours } = await standing(['go-a', 'go-b'], ['ours-x', 'ours-y'], LONG_PROBES);
     const [a, b] = go as [GoMember, GoMember];
     const [x, y] = ours as [GossipMember, GossipMember];
     // Nothing passes between a and x; both stay alive by the indirect pings of b and y.
     await a.gate({ DropPacketsIn: true, From: addressOf(x), DropStreams: true });
-    await pause(20 * FAST.probeIntervalMs); // The member must not be suspected in these rounds.
+    await pause(20 * LONG_ROUNDS.probeIntervalMs); // The member must not be suspected in these rounds.
     expect(logged(x, 'Suspect go-a')).toBe(false);
     expect(x.status('go-a')).toBe('alive');
     // a is unreachable. The nacks show its probers that the fault is not their own.
