@@ -26,6 +26,7 @@ it.each([
   ['a prefix rule', KEY, KEY],
   ['plain rules', 'acl="read"\nkeyring="deny"', 'acl = "read"\n\nkeyring = "deny"'],
   ['commas', 'acl = "read", key "a" { policy = "read", },', `acl = "read"\n\n${KEY}`],
+  ['colons for equals signs', 'acl: "read" key "a" { policy:"read" }', `acl = "read"\n\n${KEY}`],
   ['an empty block', 'key "a" {\n}', 'key_prefix "a" {}'],
   ['a name with signs', 'key "#{\\"=" {}', 'key_prefix "#{\\"=" {}'],
   ['values of other types', 'x = 12 y = ["a","b",] z = []', 'x = 12\n\ny = ["a", "b"]\n\nz = []'],
