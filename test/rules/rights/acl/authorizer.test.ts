@@ -223,22 +223,42 @@ describe('large policies, which are compiled once for all tokens', () => {
   });
 
   it.each([
-    [63, true],
-    [64, false],
-  ])('begin at 64 rules: one with %i is read again for the next token: %s', (size, isRead) => {
-    let reads = 0;
-    const counted = {
-      get resource() {
-        reads += 1;
-        return 'key' as const;
-      },
-      ...({ match: 'exact', name: 'a', level: 'read' } as const),
-    };
-    const policy = { plain: [], named: Array.from({ length: size }, () => counted) };
-    const others = Array.from({ length: 9 }, () => small('key b read'));
-    new PolicyAuthorizer([policy], 'deny');
-    reads = 0;
-    expect(new PolicyAuthorizer([...others, policy], 'deny').allows('key:read', 'a')).toBe(true);
-    expect(reads > 0).toBe(isRead);
-  });
+    [63, 0, true],
+    [64, 0, false],
+    [64, 7, false],
+    [64, 8, true],
+  ])(
+    'one with %i rules, beside %i larger ones, is read again for the next token: %s',
+    (size, larger, isRead) => {
+      let reads = 0;
+      const counted = {
+        get resource() {
+          reads += 1;
+          return 'key' as const;
+        },
+        ...({ match: 'exact', name: 'a', level: 'read' } as const),
+      };
+      const policy = { plain: [], named: Array.from({ length: size }, () => counted) };
+      const others = Array.from({ length: 9 }, () => small('key b read'));
+      const shared = [...Array.from({ length: larger }, () => large('key c read')), policy];
+      new PolicyAuthorizer(shared, 'deny');
+      reads = 0;
+      expect(new PolicyAuthorizer([...others, ...shared], 'deny').allows('key:read', 'a')).toBe(
+        true,
+      );
+      expect(reads > 0).toBe(isRead);
+    },
+  );
+});
+
+it('lets a token that may write a key list it too', () => {
+  expect(withRules('key "a" { policy = "write" }').allows('key:list', 'a')).toBe(true);
+});
+
+it('leaves writing some service to the default policy unless a rule covers all names', () => {
+  const writesAny = (prefix: string) =>
+    withRules(`service_prefix "${prefix}" { policy = "read" }`, 'allow').allows(
+      'service:write-any',
+    );
+  expect(['', 's', 'S'].map(writesAny)).toEqual([false, true, true]);
 });

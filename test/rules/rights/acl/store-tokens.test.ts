@@ -184,3 +184,21 @@ it('collects from a token and its roles what is valid in the datacenter, each pa
     });
   }
 });
+
+it('keeps the rights of 10,240 tokens from another datacenter, and then begins again', () => {
+  const { state, tokens } = server();
+  state.policy(1, reads('a'));
+  const first = ACLToken.of({ SecretID: 'first', Policies: links(1) });
+  const other = ACLToken.zero();
+  tokens.rightsOf(first);
+  for (let at = 1; at < 10_240; at += 1) tokens.rightsOf({ ...other, SecretID: `s${at}` });
+  const lookups = vi.spyOn(state.view, 'first');
+  const isLookedUp = () => {
+    lookups.mockClear();
+    expect(tokens.rightsOf(first).allows('key:read', 'a')).toBe(true);
+    return lookups.mock.calls.some(([, key]) => key === uuid(1));
+  };
+  expect(isLookedUp()).toBe(false);
+  tokens.rightsOf({ ...other, SecretID: 'one more' });
+  expect(isLookedUp()).toBe(true);
+});

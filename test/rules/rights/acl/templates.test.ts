@@ -1,6 +1,7 @@
 /** Goal: identities and templated policies grant what Consul documents, under valid names only. */
 
 import { describe, expect, it } from 'vitest';
+import { PolicyAuthorizer } from '../../../../src/acl/authorizer.ts';
 import { identityPolicy } from '../../../../src/acl/identities.ts';
 import {
   isAuthMethodName,
@@ -8,6 +9,7 @@ import {
   isPolicyName,
   isRoleName,
 } from '../../../../src/acl/names.ts';
+import { parseRules } from '../../../../src/acl/parse.ts';
 import { withEmptyVariables, withoutEmptyVariables } from '../../../../src/acl/template-copies.ts';
 import {
   POLICY_TEMPLATES,
@@ -126,4 +128,11 @@ it.each([
 ])('the name of %s has a limited length and few signs', (_, isValid, max, valid, invalid) => {
   expect([...valid, 'a'.repeat(max)].filter((name) => !isValid(name))).toEqual([]);
   expect([...invalid, '', ' a', 'a ', 'a'.repeat(max + 1)].filter(isValid)).toEqual([]);
+});
+
+it('a template of a later version grants nothing, and is shown without rules', () => {
+  const use = { TemplateName: 'builtin/later', TemplateVariables: null };
+  const may = new PolicyAuthorizer([templateRules(use), parseRules('acl = "read"')], 'deny');
+  expect([may.allows('acl:read'), may.allows('node:read', 'n1')]).toEqual([true, false]);
+  expect(templatePolicy(use, null).Rules).toBe('');
 });

@@ -93,3 +93,8 @@ it('without ACLs, the server that is asked answers each ACL method of Consul wit
     expect(error.message).toBe('ACL support disabled');
   }
 });
+
+it('reports no token that is gone again', async () => {
+  const { bootstrap, refusal } = server({ raftApply: async () => null });
+  expect(await refusal(bootstrap)).toBe('Failed to retrieve the token after insertion');
+});

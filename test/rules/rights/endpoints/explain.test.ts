@@ -1,6 +1,7 @@
 /** Goal: `ACL.Explain` judges a call as the guard would, writes nothing, and tells nothing hidden. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { MANAGE_ALL } from '../../../../src/acl/authorizer.ts';
 import { type ACLExplainRequest, ACLExplanation } from '../../../../src/model/acl/rpc.ts';
 import { ServiceSpecificRequest } from '../../../../src/model/catalog/catalog.ts';
 import { type RpcCaller, type RpcMethod, serve } from '../../../../src/rpc/method.ts';
@@ -208,4 +209,33 @@ describe('a read', () => {
     expect(await summary(asked)).toBe('allowed 1');
     expect(await summary({ ...asked, Token: 's3', AccessorID: uuid(1) })).toBe('allowed 0');
   });
+});
+
+it('a right without a name is listed also if the call has no empty text', async () => {
+  const { summary } = server({ rights: () => [['mesh:read']] });
+  const Body = encode(Read, Read.of({ Key: 'k', Inner: { Name: 'n' } }));
+  expect(await summary({ Method: 'Test.Read', Body })).toBe('refused - 0');
+});
+
+it.each(['node_prefix', 'service_prefix'])(
+  'a caller that reads everything only by %s cannot select rows',
+  async (resource) => {
+    const { state, explain, handled } = server(filtering());
+    state.policy(4, `${resource} "" { policy = "read" }`).token(4, { Policies: links(2, 4) });
+    await explain({ Method: 'Test.Read', Name: 'x', Token: 's4', AccessorID: uuid(1) });
+    expect(handled).toMatchObject([{ Filter: '', ServiceAddress: '' }]);
+  },
+);
+
+it('the token of another caller is read from any server, so that no leader is needed', async () => {
+  const { deps, explain } = server();
+  const calls = vi.spyOn(deps.rpc, 'call');
+  await explain({ Token: 's2', AccessorID: uuid(1) });
+  expect(calls.mock.calls.map(([, request]) => request)).toMatchObject([{ AllowStale: true }]);
+});
+
+it('a caller that asks about itself is shown names by the rules that are explained', async () => {
+  const { deps, summary } = server(filtering(), ['a', 'secret']);
+  if (deps.acls !== null) vi.spyOn(deps.acls, 'resolve').mockReturnValue(MANAGE_ALL);
+  expect(await summary({ Method: 'Test.Read' })).toBe('allowed +a 1');
 });

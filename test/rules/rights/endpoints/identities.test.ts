@@ -86,3 +86,8 @@ it('a local token names no datacenters for a service', async () => {
     write('local token', { ServiceIdentities: [service('web', 'dc1')] }),
   ).rejects.toThrow('Service identity "web" cannot specify a list of datacenters on a local token');
 });
+
+it('a role without templated policies has nil for them, as in Consul', async () => {
+  const Role = ACLRole.of({ Name: 'bare', TemplatedPolicies: [] });
+  expect((await aclServer().call(method.ACL_ROLE_SET, { Role })).TemplatedPolicies).toBeNull();
+});

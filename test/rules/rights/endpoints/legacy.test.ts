@@ -11,7 +11,7 @@ import { purposeOf } from '../../../../src/model/acl/token-purpose.ts';
 import { ACL_APPLY, ACL_GET, ACL_LIST } from '../../../../src/rpc/methods/acl-legacy.ts';
 import { COMMAND_TYPES } from '../../../../src/state/fsm/command-types.ts';
 import { tokenBySecret } from '../../../../src/state/store/read/acl.ts';
-import { links, MANAGEMENT_ID, template, timeAt, uuid } from '../builders.ts';
+import { errorOf, links, MANAGEMENT_ID, template, timeAt, uuid } from '../builders.ts';
 import { aclServer, countingRandom, drawnId } from './acl-server.ts';
 
 const Rules = 'key "a" { policy = "read" }';
@@ -105,4 +105,9 @@ it('shows the unexpired tokens of its own types, and lists the global ones', asy
   expect(await call(ACL_LIST)).toMatchObject({ ACLs: [first, { ID: 's2' }], Index: 8 });
   const get = async (ACL: string) => (await call(ACL_GET, { ACL })).ACLs;
   expect(await Promise.all(['s1', 's3', 's4', 's9'].map(get))).toEqual([[first], [], [], []]);
+});
+
+it('the refusal of rules keeps its cause', async () => {
+  const error = await errorOf(() => server().apply('set', { Rules: 'key {' }));
+  expect(error.cause).toMatchObject({ name: 'RulesError' });
 });

@@ -279,3 +279,16 @@ describe('a logout', () => {
     expect(await refusal(() => call(method.ACL_LOGOUT, { Token }))).toBe(text);
   });
 });
+
+it('a format of names is tried with a sample for each claim', async () => {
+  const { setMethod, refusal } = server();
+  const TokenNameFormat = variable('value.who + 1');
+  expect(await refusal(() => setMethod({ TokenNameFormat }))).toContain('parsing "sample"');
+});
+
+it('the refusal of a binding rule or of a login keeps its cause', async () => {
+  const { bind, login } = server();
+  for (const work of [() => bind({ BindName: '' }), () => login({ BearerToken: '' })]) {
+    expect((await errorOf(work)).cause).toMatchObject({ name: 'LoginError' });
+  }
+});

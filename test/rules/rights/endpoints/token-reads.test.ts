@@ -1,8 +1,10 @@
 /** Goal: reads of tokens show what is in effect, and an agent gets only what its token links to. */
 
 import { describe, expect, it } from 'vitest';
+import { ACLToken } from '../../../../src/model/acl/acl.ts';
 import type { ACLTokenListRequest } from '../../../../src/model/acl/rpc.ts';
 import * as method from '../../../../src/rpc/methods/acl.ts';
+import { expandedToken } from '../../../../src/server/endpoints/acl/expanded.ts';
 import { links, template, timeAt, uuid } from '../builders.ts';
 import { aclServer } from './acl-server.ts';
 
@@ -172,5 +174,23 @@ describe('a question about rights', () => {
 
   it('may be empty', async () => {
     expect(await ask()).toEqual([]);
+  });
+});
+
+it('an expanded read leaves nothing behind in the next plain one', async () => {
+  const { call } = server();
+  await call(method.ACL_TOKEN_READ, { TokenID: 's1', Expanded: true });
+  expect(await call(method.ACL_TOKEN_READ, { TokenID: 's1' })).toMatchObject({
+    ...{ ExpandedPolicies: null, ExpandedRoles: null },
+    ...{ AgentACLDefaultPolicy: '', AgentACLDownPolicy: '', ResolvedByAgent: '' },
+  });
+});
+
+it('the expansion of a token skips links to deleted objects', () => {
+  const { deps, state } = server();
+  const token = ACLToken.of({ Policies: links(9, 1), Roles: links(9, 6) });
+  expect(expandedToken(deps, state.view, token)).toMatchObject({
+    ExpandedPolicies: [{ Name: 'p1' }],
+    ExpandedRoles: [{ Name: 'r6' }],
   });
 });

@@ -142,3 +142,9 @@ describe('the name of a token', () => {
     });
   });
 });
+
+it('two dollar signs stand for one only in a text that has a variable', () => {
+  const nameBy = (TokenNameFormat: string) =>
+    tokenName(ACLAuthMethod.of({ TokenNameFormat }), [['value.who', 'web']]);
+  expect(['a$$b', `a$$b-${WHO}`].map(nameBy)).toEqual(['a$$b', 'a$b-web']);
+});

@@ -1,7 +1,9 @@
 /** Goal: requests to an identity provider are verified and limited, and carry credentials nowhere else. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { askProvider, type ProviderRequest } from '../../../../src/acl/login/fetch.ts';
+import { readSystemRoots } from '../../../../src/wire/tls/system-roots.ts';
+import { guardedDisk } from '../../../../src/world/guarded-disk.ts';
 import { errorOf } from '../builders.ts';
 import { loginRefusal, Provider } from './provider.ts';
 
@@ -126,4 +128,36 @@ describe('a busy provider', () => {
       expect((await answer).statusText).toBe(response.status);
     },
   );
+});
+
+it('gives up after ten seconds if the connection is never made', async () => {
+  const provider = new Provider();
+  vi.spyOn(provider.deps.world.network, 'connectTcp').mockReturnValue(new Promise(() => {}));
+  const refusal = loginRefusal(() => ask(provider));
+  await provider.clock.advance(10_000);
+  expect(await refusal).toBe('Get "https://id.test/a": no answer in 10 s');
+});
+
+it('takes the proxy of the environment', async () => {
+  const { deps, dials, requests } = new Provider();
+  const proxies = { http: 'http://127.0.0.1:3128', https: '', except: '' };
+  const world = { ...deps.world, proxies };
+  await askProvider({ ...deps, world }, { url: 'http://id.test/a', caPem: '' });
+  expect(dials).toMatchObject([{ host: '127.0.0.1', port: 3128 }]);
+  expect(requests[0]).toContain('GET http://id.test/a ');
+});
+
+it('starts no second read of the roots of this host while that of a watch hangs', async () => {
+  const provider = new Provider();
+  const { disk } = provider.deps.world;
+  const { clock } = provider;
+  const reads = vi.spyOn(disk, 'exists').mockReturnValue(new Promise(() => {}));
+  const ofWatch = errorOf(() =>
+    readSystemRoots(guardedDisk({ disk, clock }, 'roots of this host', 'brief')),
+  );
+  const refusal = loginRefusal(() => ask(provider, { caPem: '' }));
+  await clock.advance(10_000);
+  await ofWatch;
+  expect(await refusal).toContain('the file system has not answered');
+  expect(reads).toHaveBeenCalledOnce();
 });

@@ -223,3 +223,7 @@ describe('with OpenID Connect', () => {
     );
   });
 });
+
+it.each([' ', '\n', '\u202f'])('ignores the white space %j around a token', async (space) => {
+  await expect(verify(OWN_KEY, `${space}${signer.jwt(NOW)}${space}`)).resolves.toBeDefined();
+});

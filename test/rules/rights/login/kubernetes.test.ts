@@ -132,3 +132,9 @@ it('names the types of auth methods to a caller that gives another one', async (
     'Type should be one of: [jwt kubernetes]',
   );
 });
+
+it('keeps the reason why a CA cannot be read', async () => {
+  expect((await errorOf(cluster(WEB, {}, { CACert: 'x' }).open)).cause).toMatchObject({
+    code: expect.stringContaining('ERR_OSSL'),
+  });
+});

@@ -37,7 +37,10 @@ it.each<[string, string | null, string[]]>([
   ['create', null, []],
 ])('to %s the intention %j, said to be to web, needs those of %j', (Op, ID, names) => {
   const store = new AclStore();
-  const Sources = [{ Name: 'a', Action: 'allow', LegacyID: uuid(1) }];
+  const Sources = [
+    { Name: 'a', Action: 'allow', LegacyID: uuid(1) },
+    { Name: 'b', Action: 'allow', LegacyID: 'no UUID' },
+  ];
   const Entry = configEntryRow(encode(any, { Kind: 'service-intentions', Name: 'db', Sources }));
   const stored = { Kind: Entry.Kind, Datacenter: 'dc1', Op: 'upsert', Token: '', Entry };
   store.apply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, stored);

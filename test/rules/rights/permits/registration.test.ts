@@ -139,8 +139,23 @@ describe('a mesh gateway', () => {
     [{ Address: '10.0.0.9' }, true],
     [{ Port: 1 }, true],
     [{ TaggedAddresses: null }, true],
+    [{ TaggedAddresses: { wan: { ...wan.wan, Port: 8443 } } }, true],
     [{ Meta: { 'consul-wan-federation': '1' } }, true],
   ])('that is stored needs the right for the change %j: %s', (change, lacks) => {
     expect(lacksGatewayRight(gateway(change), gateway(), granted())).toBe(lacks);
   });
+});
+
+it('an ID that is no UUID is left to the endpoint to refuse, also if a stored node has it', () => {
+  const store = catalog();
+  store.node('old', { ID: 'x' });
+  const request = requestOf({ Node: 'n2', ID: 'x' });
+  expectNeeds(['node:write n2'], (may) => mayRegister(request, may, store.view));
+});
+
+it('the check of a renamed instance belongs to the new name', () => {
+  const store = catalog();
+  store.service('n1', { ID: 'db-1', Service: 'cache' });
+  const request = requestOf({ Service: service('web'), Check: check('db-up', 'web') });
+  expectNeeds([WEB, 'service:write cache'], (may) => mayRegister(request, may, store.view));
 });

@@ -262,3 +262,20 @@ describe('a blocking query', () => {
     expect(await Promise.race([failure, settle()])).toBe(gone);
   });
 });
+
+describe('a call with another proof than a token', () => {
+  it('gets no list of refusals', () => {
+    const needs = { refused: () => ({ Keys: ['refused'] }) };
+    const { now, call } = method(needs, [], { isProven: () => true });
+    expect(call()).toBe(now.reply);
+  });
+
+  it('is not filtered if the proof has become valid during its wait', async () => {
+    let isProven = false;
+    const { now, call } = method(filtering(), [A], { isProven: () => isProven });
+    const reply = call({ MinQueryIndex: 2 });
+    isProven = true;
+    now.wake();
+    expect(await reply).toBe(now.reply);
+  });
+});

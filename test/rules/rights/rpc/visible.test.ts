@@ -1,7 +1,8 @@
 /** Goal: each kind of row is shown only with the rights to all names in it. */
 
 import { describe, expect, it } from 'vitest';
-import type { Authorizer } from '../../../../src/acl/authorizer.ts';
+import { type Authorizer, MANAGE_ALL } from '../../../../src/acl/authorizer.ts';
+import { managementToken } from '../../../../src/acl/builtin.ts';
 import {
   CheckServiceNode,
   GatewayService,
@@ -144,3 +145,18 @@ it.each<[string, string, string, 'shown' | 'hidden', string | undefined]>([
     expect(shown).toEqual(seen === undefined ? null : PreparedQuery.of({ Name, Token: seen }));
   },
 );
+
+it('services without a node need the right to the empty name', () => {
+  const services = { Node: null, Services: { web } };
+  expectNeeds(['node:read'], (may) => visible.shownByIds(services, may) !== null);
+});
+
+it('a dump of nil is empty also for a token that may read everything', () => {
+  expect(atOnce(visible.shownDump(IndexedNodeDump.zero(), MANAGE_ALL)).Dump).toEqual([]);
+});
+
+it("the secret in a query is replaced by Consul's word for a hidden one", () => {
+  const { SecretID } = managementToken({ accessor: 'a', secret: 's', description: '' });
+  const query = PreparedQuery.of({ Token: SecretID });
+  expect(visible.shownQuery(granted(), query, 'shown')?.Token).toBe('<hidden>');
+});

@@ -94,3 +94,8 @@ it('a silent leader is given a second, for at most 64 tokens at a time', async (
   expect(outcomes).toEqual([`${UNKNOWN} at 0`, ...Array(64).fill(`${UNKNOWN} at 1000`)]);
   expect(rpc.questions[0]?.signal).toMatchObject({ reason: { message: 'no answer from dc1' } });
 });
+
+it('a server that no other is ahead of refuses an unknown token without a promise', () => {
+  const { resolve } = behind([]);
+  expect(() => void Promise.resolve(resolve('s1')).catch(() => {})).toThrow(UNKNOWN);
+});

@@ -1,12 +1,13 @@
 /** Goal: a client agent gives a token the rights that the servers have for it, and asks seldom. */
 
 import { describe, expect, it } from 'vitest';
+import { ACLPolicy, ACLToken } from '../../../../src/model/acl/acl.ts';
 import {
   RemoteTokens,
   type RemoteTokensOptions,
 } from '../../../../src/rpc/tokens/remote-tokens.ts';
 import { ManualClock } from '../../../support/world/manual-clock.ts';
-import { links, refusalOf, START_MS, timeAt, uuid } from '../builders.ts';
+import { errorOf, links, refusalOf, START_MS, timeAt, uuid } from '../builders.ts';
 import { TokenServer } from './token-server.ts';
 
 const reads = (key: string) => `key "${key}" { policy = "read" }`;
@@ -204,5 +205,59 @@ describe('when a question fails', () => {
     const [agent, secondary] = [client(), client({ primaryDatacenter: 'dc0' })];
     for (const { rpc } of [agent, secondary]) rpc.fail('ACL support disabled');
     expect([await agent.keysOf(), await secondary.refusal()]).toEqual(['abc', 'Permission denied']);
+  });
+});
+
+it('a token with a single role has the rights of that role', async () => {
+  const { state, keysOf } = client();
+  state.token(2, { Roles: links(5) });
+  expect(await keysOf('s2')).toBe('b');
+});
+
+it('unchanged rights are renewed without the help of the down policy', async () => {
+  const { clock, keysOf } = client({ downPolicy: 'deny' });
+  await keysOf();
+  await clock.advance(1000);
+  expect(await keysOf()).toBe('ab');
+});
+
+it('the refusal for a policy that cannot be read keeps its cause', async () => {
+  const { state, keysOf } = client();
+  state.policy(1, 'key "a" { policy = "never" }');
+  expect((await errorOf(keysOf)).cause).toMatchObject({ name: 'RulesError' });
+});
+
+describe('the memory of an agent', () => {
+  it('has room for 1024 tokens, and drops the one that was read first', async () => {
+    const { rpc, tokens } = client();
+    const Token = ACLToken.zero();
+    rpc.intercept = () => ({ Token });
+    for (let at = 0; at < 1024; at += 1) await tokens.resolve(`s${at}`);
+    rpc.asked();
+    for (const secret of ['s0', 'one more', 's1', 's0']) await tokens.resolve(secret);
+    expect(rpc.questions.map(({ TokenID }) => TokenID)).toEqual(['one more', 's0']);
+  });
+
+  it('has room for the parsed rules of 1024 policies, which tokens share', async () => {
+    const { rpc, tokens } = client();
+    const parsed: string[] = [];
+    // The syntax of a policy is read only when its rules are parsed.
+    const policyOf = (ID: string) => ({
+      ...ACLPolicy.of({ ID }),
+      get Syntax() {
+        parsed.push(ID);
+        return 2;
+      },
+    });
+    let [Policies, secrets] = [links(), 0];
+    rpc.intercept = ({ PolicyIDs }) =>
+      PolicyIDs ? { Policies: PolicyIDs.map(policyOf) } : { Token: ACLToken.of({ Policies }) };
+    const parsedFor = async (...numbers: number[]) => {
+      Policies = links(...numbers);
+      await tokens.resolve(`s${++secrets}`);
+      return parsed.splice(0).length;
+    };
+    expect(await parsedFor(...Array(1024).keys())).toBe(1024);
+    expect([await parsedFor(0), await parsedFor(1024), await parsedFor(0)]).toEqual([0, 1, 1]);
   });
 });
