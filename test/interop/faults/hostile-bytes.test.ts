@@ -33,6 +33,7 @@ const LOG_LINES_MAX_PER_SECOND = 33;
 const DATAGRAM_LINES_MAX_PER_SECOND = 100;
 /** Memory is measured after this idle time, in which the handshake timeout ends silent streams. */
 const IDLE_MS = 6_000;
+const RELEASE_MS = 120_000;
 const POLL_MS = 1;
 const ADDRESS = `${NETWORK}.9.1`;
 /** Number of client addresses, so that not only the limit of connections per client is tested. */
@@ -94,6 +95,16 @@ async function healthy(): Promise<boolean> {
 function residentMiB(): number {
   const status = readFileSync(`/proc/${server.child.pid}/status`, 'utf8');
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) / 1024;
+}
+
+/**
+ * The resident memory once it is within the allowed growth, or else after `RELEASE_MS`. V8 frees
+ * garbage only after some idle time, and later on a busy machine. What the server keeps never goes.
+ */
+async function settledMiB(before: number): Promise<number> {
+  const isWithin = () => residentMiB() - before < GROWTH_MIB_MAX;
+  await until('memory is released', RELEASE_MS, isWithin).catch(() => {});
+  return residentMiB();
 }
 
 /** For the server's UDP sockets: bytes that wait to be read, and datagrams that found no room. */
@@ -242,7 +253,7 @@ test(`${STREAMS} hostile streams against the server port`, { timeout: 400_000 },
   const tookMs = performance.now() - began;
   expect(await healthy()).toBe(true);
   await pause(IDLE_MS);
-  const after = residentMiB();
+  const after = await settledMiB(before);
   const seconds = (performance.now() - began) / 1000;
   figure(
     `${sent} of ${STREAMS} streams in ${Math.round(tookMs)} ms; resident ${Math.round(before)} → ` +
@@ -282,7 +293,7 @@ test(`${STREAMS} hostile datagrams against the gossip ports`, { timeout: 400_000
   await send(STREAMS, 4);
   const tookMs = performance.now() - began;
   expect(await healthy()).toBe(true);
-  const after = residentMiB();
+  const after = await settledMiB(before);
   figure(
     `${STREAMS} datagrams in ${Math.round(tookMs)} ms, ${dropped() - droppedBefore} lost on the ` +
       `way; resident ${Math.round(before)} → ${Math.round(after)} MiB; ` +
