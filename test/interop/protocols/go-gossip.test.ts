@@ -6,13 +6,11 @@ import { join as joinPath } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LAN_TIMING } from '../../../machines/gossip/config.ts';
 import { distance } from '../../../machines/gossip/vivaldi.ts';
-import { ipToBytes } from '../../../src/wire/gossip/address.ts';
-import { encodeAlive, encodeDead, encodeSuspect } from '../../../src/wire/gossip/messages.ts';
+import { encodeDead, encodeSuspect } from '../../../src/wire/gossip/messages.ts';
 import { encodeSerf } from '../../../src/wire/gossip/serf.ts';
 import type { GossipMember } from '../../support/gossip/gossip-member.ts';
 import { goPeer, pathOr } from '../peers/find.ts';
 import {
-  ADDRESS,
   addressOf,
   FAST,
   type GoMember,
@@ -26,6 +24,7 @@ import {
   poolOf,
   untilTogether,
 } from '../peers/gossip-peer.ts';
+import { rumours } from '../peers/rumours.ts';
 import { figure, pause, skipLoudly, until } from '../program.ts';
 
 const LIMIT_MS = 15_000;
@@ -56,20 +55,6 @@ function keyRingFile(name: string, keys: readonly string[]): string {
 function ask<T>(member: GossipMember, message: object): Promise<T> {
   const options = { timeoutMs: LIMIT_MS };
   return member.post.ask('gossip.lan', message as never, options) as Promise<T>;
-}
-
-/** Alive messages of `count` members that do not exist, with unused ports. */
-function* rumours(count: number, metaBytes: number): Generator<Buffer> {
-  for (let at = 0; at < count; at++) {
-    yield encodeAlive({
-      Incarnation: 1,
-      Node: `rumour-${at}`,
-      Addr: ipToBytes(ADDRESS),
-      Port: 50_000 + at,
-      Meta: Buffer.alloc(metaBytes, 0x61),
-      Vsn: Buffer.of(1, 5, 2, 2, 5, 4),
-    });
-  }
 }
 
 describe.each(VERSIONS)('with $libraries', ({ variant }) => {
