@@ -17,7 +17,7 @@ const PAUSE_FIRST_MS = 250;
 const PAUSE_MOST_MS = 5 * SECOND_MS;
 /** Beside older servers, a node notices only after this time that it has lost its leader. */
 const UNSUPPORTED_MS = 15 * SECOND_MS;
-/** As many as a datacenter has servers at most. Beyond that, the earliest caller is dropped. */
+/** Enough for the servers of a large datacenter. Beyond that, the earliest caller is dropped. */
 export const CALLERS_MAX = 7;
 
 export interface Servers {

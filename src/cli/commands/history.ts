@@ -241,7 +241,7 @@ The token needs operator:write, and the right to write the keys.`,
       );
       const asked = { dc: flags.string('datacenter'), prefix, ...object };
       await attempt('Error erasing', () => api.send('PUT /v1/history/erase', asked));
-      // The servers overwrite their files after the answer, so only the order is certain here.
+      // The servers overwrite their files after the answer, so that cannot be reported yet.
       terminal.out(
         `The erasure of ${what} is stored. Each server now overwrites the values in its history.\n` +
           'One that is off, or warns with history.failing, does so when it can write again.\n',
