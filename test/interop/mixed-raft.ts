@@ -132,6 +132,7 @@ export class MixedGroup {
     await other.kill();
     const newest = numbered('newest', 5);
     await writeAll(leader, newest);
+    // An earlier handover has written the same keys, so only the index shows that Consul has these.
     const { lastIndex } = await leader.standing();
     await until('Consul has the newest entries', SETTLE_LIMIT_MS, async () => {
       return (await real.standing()).lastIndex >= lastIndex;

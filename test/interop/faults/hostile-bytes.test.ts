@@ -99,7 +99,8 @@ function residentMiB(): number {
 
 /**
  * The resident memory once it is within the allowed growth, or else after `RELEASE_MS`. V8 frees
- * garbage only after some idle time, and later on a busy machine. What the server keeps never goes.
+ * garbage only after some idle time, and later on a busy machine. The baseline `before` holds garbage
+ * too, so this finds only a leak that is larger than that garbage and the allowed growth together.
  */
 async function settledMiB(before: number): Promise<number> {
   const isWithin = () => residentMiB() - before < GROWTH_MIB_MAX;
@@ -293,7 +294,7 @@ test(`${STREAMS} hostile datagrams against the gossip ports`, { timeout: 400_000
   await send(STREAMS, 4);
   const tookMs = performance.now() - began;
   expect(await healthy()).toBe(true);
-  const after = await settledMiB(before);
+  const after = residentMiB();
   figure(
     `${STREAMS} datagrams in ${Math.round(tookMs)} ms, ${dropped() - droppedBefore} lost on the ` +
       `way; resident ${Math.round(before)} → ${Math.round(after)} MiB; ` +
