@@ -1,5 +1,5 @@
 // Goal: no side job that hangs or floods stops a server. Beside each trouble a client writes; no write
-// may fail, and no election may happen. test/README.md lists the troubles that CI plays.
+// may fail, and no election may happen. test/README.md lists the other troubles.
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
