@@ -25,11 +25,17 @@ interface Item {
   readonly line: number;
 }
 
-const TOKEN =
-  /(#[^\n]*|\/\/[^\n]*|\/\*[\s\S]*?\*\/)|("(?:[^"\\]|\\.)*"|[^\s={}[\],:"#]+)|([={}[\],:])/g;
+const COMMENT = /#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//u;
+const HEREDOC = /<<-?(?<mark>\S+)\r?\n(?:[^\n]*\n)*?[^\S\n]*\k<mark>[^\S\n]*(?=\n|$)/u;
+const WORD = /"(?:[^"\\]|\\.)*"|[^\s={}[\],:"#/]+/u;
+const SYMBOL = /[={}[\],:]/u;
+const TOKEN = new RegExp(
+  `(?<comment>${COMMENT.source})|(?<heredoc>${HEREDOC.source})|(?<word>${WORD.source})|${SYMBOL.source}`,
+  'gu',
+);
 const STEP = '  ';
 
-/** Throws a RulesError for a text that is not HCL. */
+/** Throws a RulesError for a text that is not HCL, or that would not keep its meaning. */
 export function translateRules(text: string): string {
   let rules: HclObject;
   try {
@@ -40,7 +46,21 @@ export function translateRules(text: string): string {
   }
   const isJson = text.trimStart().startsWith('{');
   const items = isJson ? itemsOf(rules) : new Reader(text).items();
+  if (!isJson && !means(printed(items, 'apart'), rules)) {
+    throw new RulesError(
+      'Failed to translate rules: they would change their meaning. Remove lists of lists or of blocks, and quotes inside an interpolation, or add _prefix to each rule by hand',
+    );
+  }
   return printed(items.map(renamed), 'apart');
+}
+
+/** The `Reader` knows only the HCL that rules use, so the parser checks what it has made of a text. */
+function means(text: string, rules: HclObject): boolean {
+  try {
+    return JSON.stringify(parseHcl(text)) === JSON.stringify(rules);
+  } catch {
+    return false;
+  }
 }
 
 function renamed(item: Item): Item {
@@ -77,6 +97,15 @@ function objectsIn(value: unknown): readonly HclObject[] {
   return [value].flat() as readonly HclObject[];
 }
 
+/** A heredoc becomes a quoted text, since indenting its lines would change it. */
+function tokenOf({ 0: text, groups = {} }: RegExpMatchArray, line: number): Token {
+  if (groups['heredoc'] !== undefined) {
+    return { kind: 'word', text: JSON.stringify(parseHcl(`value = ${text}`)['value']), line };
+  }
+  if (groups['comment'] !== undefined) return { kind: 'comment', text: text.trimEnd(), line };
+  return { kind: groups['word'] === undefined ? 'symbol' : 'word', text, line };
+}
+
 class Reader {
   readonly #tokens: readonly Token[];
   #at = 0;
@@ -86,9 +115,7 @@ class Reader {
     this.#tokens = [...text.matchAll(TOKEN)].map((match) => {
       line += text.slice(from, match.index).split('\n').length - 1;
       from = match.index;
-      const kind =
-        match[1] === undefined ? (match[2] === undefined ? 'symbol' : 'word') : 'comment';
-      return { kind, text: match[0].trimEnd(), line };
+      return tokenOf(match, line);
     });
   }
 
@@ -108,13 +135,13 @@ class Reader {
     }
   }
 
-  #item(comments: readonly Token[], line: number): Item {
-    const names = this.#while(({ kind }) => kind === 'word').map(({ text }) => text);
-    const sign = this.#tokens[this.#at];
+  #item(above: readonly Token[], line: number): Item {
+    const comments = [...above];
+    const names = this.#texts(({ kind }) => kind === 'word', comments);
+    this.#texts(({ text }) => text === '=' || text === ':', comments);
+    const first = this.#tokens[this.#at]?.text ?? '';
     this.#at += 1;
-    const isBlock = sign?.text === '{' || this.#tokens[this.#at]?.text === '{';
-    if (isBlock && sign?.text !== '{') this.#at += 1;
-    const value = isBlock ? this.items() : this.#value();
+    const value = first === '{' ? this.items() : first === '[' ? this.#list(comments) : first;
     const last = this.#tokens[this.#at - 1];
     const behind = this.#tokens[this.#at];
     const hasRemark = behind?.kind === 'comment' && behind.line === last?.line;
@@ -122,14 +149,21 @@ class Reader {
     return { comments, names, value, remark: hasRemark ? behind.text : '', line };
   }
 
-  /** Reads a text, a number, or a list of them. */
-  #value(): string {
-    const first = this.#tokens[this.#at];
+  /** Reads the rest of a list of texts or numbers. */
+  #list(comments: Token[]): string {
+    const inside = this.#texts(({ text }) => text !== ']', comments);
     this.#at += 1;
-    if (first?.text !== '[') return first?.text ?? '';
-    const inside = this.#while(({ text }) => text !== ']').filter(({ text }) => text !== ',');
-    this.#at += 1;
-    return `[${inside.map(({ text }) => text).join(', ')}]`;
+    return `[${inside.filter((text) => text !== ',').join(', ')}]`;
+  }
+
+  /** Reads tokens while they pass. Comments between them are moved to `comments`, above the item. */
+  #texts(passes: (token: Token) => boolean, comments: Token[]): readonly string[] {
+    const texts: string[] = [];
+    for (const token of this.#while((one) => one.kind === 'comment' || passes(one))) {
+      if (token.kind === 'comment') comments.push(token);
+      else texts.push(token.text);
+    }
+    return texts;
   }
 
   #while(passes: (token: Token) => boolean): readonly Token[] {

@@ -63,6 +63,17 @@ it.each([
     'key "a" {\n# first\npolicy = "read"\n\n# last\n}',
     block('key_prefix "a"', '# first', READ, '', '# last'),
   ],
+  ['a comment between names', 'key/* why */"a" # and\n{policy="read"}', `/* why */\n# and\n${KEY}`],
+  ['comments around a sign', 'acl /* a */ = // b\n"read"', '/* a */\n// b\nacl = "read"'],
+  ['a comment in a list', 'x = [1, # one\n2]', '# one\nx = [1, 2]'],
+  ['a comment that ends with a carriage return', '# why\racl = "read"', '# why\nacl = "read"'],
+  [
+    'a heredoc, whatever it holds',
+    'key "a" {\ncode = <<EOF\n# "key" {\nEOFX\n EOF \nrule = 1\n}',
+    block('key_prefix "a"', 'code = "# \\"key\\" {\\nEOFX\\n"', '', 'rule = 1'),
+  ],
+  ['an indented heredoc with CRLF', 'x = <<-END\r\n  a\r\n  END\r\n', 'x = "a\\n"'],
+  ['an empty heredoc at the end', 'x = <<A\nA', 'x = ""'],
   ['JSON', ' \n{"key": {"a": {"policy": "read"}}, "acl": "read"}', `${KEY}\n\nacl = "read"`],
   ['null in JSON', '{"acl": null}', 'acl = null'],
   [
@@ -82,6 +93,16 @@ it.each([
 ])('keeps the meaning of %s', (legacy) => {
   expect(parseRules(translateRules(legacy))).toEqual(parseRules(legacy, 'legacy'));
 });
+
+it.each(['x = [[1], [2]]', 'x = [{ a = 1 }]', `key "$${'{'}"a"}" { policy = "deny" }`])(
+  'refuses %s instead of changing its meaning',
+  async (legacy) => {
+    expect(await errorOf(() => translateRules(legacy))).toMatchObject({
+      name: 'RulesError',
+      message: expect.stringMatching(/would change their meaning.* by hand$/),
+    });
+  },
+);
 
 it('refuses a text that is not HCL', async () => {
   expect(await errorOf(() => translateRules('key "a" {'))).toMatchObject({
