@@ -26,6 +26,7 @@ import { aclTokensTable, kvsTable } from '../../state/store/tables.ts';
 import type { RowChange, TreeDeletion, Written } from '../../state/store/transaction.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Clock } from '../../world/world.ts';
+import { type AppliedRange, appliedAfter, isOfOtherLog } from './applied.ts';
 import { type Block, BlockWriter, type Extent, type Stamp } from './blocks.ts';
 import { DESCRIBERS, type Draft, keyDraft } from './describe.ts';
 import { type Lane, laneOf } from './lanes.ts';
@@ -74,7 +75,17 @@ export interface Progress {
   /** Counts the Raft logs whose changes this directory has recorded. */
   readonly log: number;
   readonly times: WriteTimes;
+  /** The times of the commands of this log that were applied here, by which it is recognized. */
+  readonly applied: readonly AppliedRange[];
 }
+
+export const NO_PROGRESS: Progress = {
+  covered: [],
+  newestMs: 0,
+  log: 0,
+  times: NO_TIMES,
+  applied: [],
+};
 
 /** A temporary file with records of another server. */
 export interface CopiedFile extends Extent {
@@ -108,6 +119,8 @@ interface CaptureDeps {
   readonly node: string;
   /** A command could not be described. It is a gap. */
   readonly failed: (error: unknown) => void;
+  /** The command with this index is taken for one of a new log. */
+  readonly beganLog: (index: number) => void;
 }
 
 export class Capture implements FsmObserver {
@@ -123,7 +136,7 @@ export class Capture implements FsmObserver {
   readonly #open = new Map<Lane, BlockWriter>();
   readonly #busy = new Set<Lane>();
   #bytes = 0;
-  #progress: Progress = { covered: [], newestMs: 0, log: 0, times: NO_TIMES };
+  #progress = NO_PROGRESS;
   /** What has happened before `begin`; `undefined` afterwards. */
   #early: (() => void)[] | undefined = [];
   #earlyBytes = 0;
@@ -131,6 +144,8 @@ export class Capture implements FsmObserver {
   /** Whether a change of the running batch was lost, and whether nothing is recorded for now. */
   #isBatchLost = false;
   #isFull = false;
+  /** Whether a command of the running batch was taken for a recorded one. */
+  #hasSkipped = false;
   readonly #allowance = { bytes: LARGE.burstBytes, atMs: 0 };
   #notes: number;
   #wake: (() => void) | undefined;
@@ -205,11 +220,15 @@ export class Capture implements FsmObserver {
 
   /** Adds the spans of a copy. False if the log has brought some of its writes in the meantime. */
   include({ spans, ...copy }: Copy): boolean {
-    const { covered, newestMs, log, times } = this.#progress;
+    const { covered, newestMs, log } = this.#progress;
     const isKnown = spans.some((span) => covered.some((own) => overlapOf(own, span)));
     if (isKnown || copy.log !== log) return false;
     const all = joined([...covered, ...spans]).slice(-SPANS_MAX);
-    this.#progress = { covered: all, newestMs: Math.max(newestMs, copy.newestMs), log, times };
+    this.#progress = {
+      ...this.#progress,
+      covered: all,
+      newestMs: Math.max(newestMs, copy.newestMs),
+    };
     return true;
   }
 
@@ -270,26 +289,31 @@ export class Capture implements FsmObserver {
   }
 
   /**
-   * Whether the command has been recorded before. One with a recorded index and a later time than all
-   * recorded ones is another command: the server was rebuilt from a backup, or has joined new servers.
+   * Whether the command has been recorded before. One with a recorded index and a time that does not
+   * fit is another command: the server was rebuilt from a backup, or has joined new servers.
    */
-  #isKnown({ index, appendedAtMs = 0 }: LogCommand): boolean {
-    const { covered, newestMs, log } = this.#progress;
-    if (!covers(covered, index)) return false;
-    if (newestMs === 0 || Math.floor(appendedAtMs) <= newestMs) return true;
-    this.#progress = { covered: [], newestMs: 0, log: log + 1, times: NO_TIMES };
+  #isKnown(entry: LogCommand): boolean {
+    const { covered, newestMs, log, applied } = this.#progress;
+    const isCovered = covers(covered, entry.index);
+    const isLater = isCovered && newestMs > 0 && Math.floor(entry.appendedAtMs ?? 0) > newestMs;
+    if (!isLater && !isOfOtherLog(applied, entry, isCovered)) return isCovered;
+    this.#progress = { ...NO_PROGRESS, log: log + 1 };
+    if (this.#hasSkipped) this.#isBatchLost = true;
+    this.#deps.beganLog(entry.index);
     return false;
   }
 
   #cover(After: number, Through: number, entries: readonly LogCommand[]): void {
     const first = entries[0];
     const last = entries.at(-1);
+    for (const entry of entries) this.#isKnown(entry);
     const isLost = this.#isBatchLost;
     this.#isBatchLost = false;
-    if (last !== undefined) this.#isKnown(last);
+    this.#hasSkipped = false;
     const { covered, newestMs, log } = this.#progress;
     const times = timesAfter(this.#progress.times, entries);
-    this.#progress = { covered, newestMs, log, times };
+    const applied = appliedAfter(this.#progress.applied, entries);
+    this.#progress = { covered, newestMs, log, times, applied };
     const tail = covered.at(-1);
     if (covered.some((span) => span.After <= After && span.Through >= Through)) return;
     const ToMs = Math.floor(last?.appendedAtMs ?? this.#deps.clock.now());
@@ -297,7 +321,7 @@ export class Capture implements FsmObserver {
     // The clocks of two leaders may differ, so the last command need not have the latest time.
     for (const { appendedAtMs = 0 } of entries) newest = Math.max(newest, Math.floor(appendedAtMs));
     if (isLost) {
-      this.#progress = { covered, newestMs: newest, log, times };
+      this.#progress = { covered, newestMs: newest, log, times, applied };
       return;
     }
     const FromMs = Math.floor(first?.appendedAtMs ?? ToMs);
@@ -306,11 +330,14 @@ export class Capture implements FsmObserver {
       tail?.Through === After && tail.After < After
         ? covered.with(-1, { After: tail.After, Through, FromMs: tail.FromMs, ToMs })
         : joined([...covered, { After, Through, FromMs, ToMs }]).slice(-SPANS_MAX);
-    this.#progress = { covered: spans, newestMs: newest, log, times };
+    this.#progress = { covered: spans, newestMs: newest, log, times, applied };
   }
 
   #record(command: AppliedCommand, outcome: Written, rules: readonly Rule[]): void {
-    if (this.#isKnown(command.entry)) return;
+    if (this.#isKnown(command.entry)) {
+      this.#hasSkipped = true;
+      return;
+    }
     if (command.entry.index < (this.#progress.covered.at(-1)?.Through ?? 0))
       this.hasFilledGap = true;
     try {

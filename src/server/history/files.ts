@@ -12,8 +12,15 @@ import { checkedJson, hasChecksum, readCheckedJson } from '../../agent/data/chec
 import { HOUR_MS } from '../../base/time.ts';
 import { codeOf } from '../../world/errors.ts';
 import type { Clock, Disk } from '../../world/world.ts';
+import { AppliedRange } from './applied.ts';
 import { BlockReader, blocksIn, type Extent, joinedExtent } from './blocks.ts';
-import type { CopiedFile, Copy, PendingBlock, Progress } from './capture.ts';
+import {
+  type CopiedFile,
+  type Copy,
+  NO_PROGRESS,
+  type PendingBlock,
+  type Progress,
+} from './capture.ts';
 import { LANES, type Lane, SHARES } from './lanes.ts';
 import { erasedThrough, type Rule } from './rules.ts';
 import { listedExtent, NO_TIMES, WriteTimes } from './write-times.ts';
@@ -56,6 +63,7 @@ const IndexRecord = z.object({
   newestMs: z.number(),
   log: z.number(),
   times: z._default(WriteTimes, NO_TIMES),
+  applied: z._default(z.readonly(z.array(AppliedRange)), []),
   /** For how long servers have run with this directory. */
   ranMs: z._default(z.number(), 0),
   segments: z.readonly(z.array(SegmentRecord)),
@@ -74,10 +82,7 @@ const IndexRecord = z.object({
 export type Segment = Readonly<z.infer<typeof SegmentRecord>>;
 type Index = Readonly<z.infer<typeof IndexRecord>>;
 
-const EMPTY: Index = {
-  ...{ covered: [], newestMs: 0, log: 0, times: NO_TIMES },
-  ...{ ranMs: 0, segments: [], removed: {}, erased: '' },
-};
+const EMPTY: Index = { ...NO_PROGRESS, ranMs: 0, segments: [], removed: {}, erased: '' };
 
 export interface HistoryLimits {
   readonly bytesMax: number;

@@ -50,6 +50,11 @@ export class ServerHistory {
           deps.log.error('a change could not be recorded, and is a gap', { error });
         this.#hasFailed = true;
       },
+      beganLog: (index) =>
+        deps.log.warn(
+          'the history does not recognize the Raft log, and begins again; earlier changes stay, without IDs',
+          { index },
+        ),
     });
   }
 
@@ -78,8 +83,8 @@ export class ServerHistory {
         { file: `${this.deps.directory}/${INDEX_FILE}` },
       );
     }
-    const { covered, newestMs, log, times } = this.files.index;
-    this.capture.begin({ covered, newestMs, log, times });
+    const { covered, newestMs, log, times, applied } = this.files.index;
+    this.capture.begin({ covered, newestMs, log, times, applied });
     this.#isLoaded = true;
   }
 

@@ -251,9 +251,10 @@ function distinct(changes: readonly StoredChange[]): readonly StoredChange[] {
 
 /**
  * An erasure outweighs a value, which outweighs one that a busy server has skipped. Among equals, a
- * corrected time outweighs the recorded one.
+ * corrected time outweighs the recorded one, and then a record with an ID one without.
  */
-function worthOf({ Old, New, Count, TimeIsApproximate }: StoredChange): number {
+function worthOf({ Old, New, Count, TimeIsApproximate, IsOfFormerLog }: StoredChange): number {
   const worth = (withheld = '') => (withheld === 'skipped' ? 0 : withheld === '' ? 1 : 4);
-  return Count + worth(Old?.Withheld) + worth(New?.Withheld) + (TimeIsApproximate ? 0.5 : 0);
+  const amongEquals = (TimeIsApproximate ? 0.5 : 0) + (IsOfFormerLog ? 0 : 0.25);
+  return Count + worth(Old?.Withheld) + worth(New?.Withheld) + amongEquals;
 }

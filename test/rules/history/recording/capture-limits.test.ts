@@ -1,7 +1,7 @@
 /** The capture runs within the state machine, so it limits its memory and its time for each command. */
 
 import { describe, expect, it } from 'vitest';
-import { NO_TIMES } from '../../../../src/server/history/write-times.ts';
+import { NO_PROGRESS } from '../../../../src/server/history/capture.ts';
 import { trailerOf } from '../../../../src/state/fsm/trailer.ts';
 import { DEPLOY, draft, KIB, MIB, numbered, T0, version } from '../builders.ts';
 import { started, TestServer } from '../server.ts';
@@ -72,7 +72,7 @@ describe('memory', () => {
       const { capture } = new TestServer();
       const entry = { index: 0, term: 1, extensions: null, data: new Uint8Array(bytes) };
       for (let at = 0; at < count; at++) capture.advanced(at, at + 1, bytes > 0 ? [entry] : []);
-      capture.begin({ covered: [], newestMs: 0, log: 0, times: NO_TIMES });
+      capture.begin(NO_PROGRESS);
       expect(capture.progress.covered).toMatchObject([{ After: 0, Through: held }]);
     },
   );
