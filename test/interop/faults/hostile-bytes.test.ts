@@ -24,8 +24,16 @@ import { LONE_SERVER, realAgent } from '../real-agent.ts';
 const STREAMS = Number(process.env['MOBIUS_INTEROP_STREAMS'] ?? 100_000);
 const WARM_UP = Math.floor(STREAMS / 5);
 const AT_ONCE = 64;
-/** If the server kept data of each stream, it would grow by much more; V8's free memory varies. */
+/** Of the resident memory, which also holds native objects and V8's free memory. */
 const GROWTH_MIB_MAX = 48;
+/** Of the objects and buffers that are in use: about 80 bytes for each stream or datagram. */
+const LIVE_GROWTH_MIB_MAX = 8;
+/** Loaded into the server: at a signal, it collects the garbage and prints what is left. */
+const PROBE = `process.on('SIGUSR2', () => {
+  for (let round = 0; round < 3; round += 1) gc();
+  const { heapUsed, external } = process.memoryUsage();
+  console.log('live bytes: ' + (heapUsed + external));
+});`;
 const LOG_LINES_MAX = 2_000;
 /** Three places log invalid input, at most ten lines a second each; a slow run has more seconds. */
 const LOG_LINES_MAX_PER_SECOND = 33;
@@ -75,7 +83,9 @@ beforeAll(async () => {
     performance: { raft_multiplier: 1 },
   };
   const dataDir = join(temporary.path, 'data');
-  server = realAgent({ node: 'n1', address: ADDRESS, dataDir, settings });
+  const NODE_OPTIONS = `--expose-gc --require=${file('probe.cjs', PROBE)}`;
+  const setup = { node: 'n1', address: ADDRESS, dataDir, settings };
+  server = realAgent(setup, [], { ...process.env, NODE_OPTIONS });
   await until('the server leads', 20_000, healthy);
 });
 
@@ -97,10 +107,18 @@ function residentMiB(): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) / 1024;
 }
 
+async function liveMiB(): Promise<number> {
+  const from = server.lines.length;
+  const answer = () => /live bytes: (\d+)/.exec(server.lines.slice(from).join('\n'))?.[1];
+  server.child.kill('SIGUSR2');
+  await until('the probe answers', 30_000, () => answer() !== undefined);
+  return Number(answer()) / 2 ** 20;
+}
+
 /**
  * The resident memory once it is within the allowed growth, or else after `RELEASE_MS`. V8 frees
- * garbage only after some idle time, and later on a busy machine. The baseline `before` holds garbage
- * too, so this finds only a leak that is larger than that garbage and the allowed growth together.
+ * garbage only after some idle time, and later on a busy machine. The baseline `before` holds free
+ * memory too, so this finds only large leaks of native objects. `liveMiB` finds the small ones.
  */
 async function settledMiB(before: number): Promise<number> {
   const isWithin = () => residentMiB() - before < GROWTH_MIB_MAX;
@@ -248,20 +266,24 @@ test(`${STREAMS} hostile streams against the server port`, { timeout: 400_000 },
   await sendStreams(WARM_UP, 1, starts);
   await pause(IDLE_MS);
   const before = residentMiB();
+  const liveBefore = await liveMiB();
   const linesBefore = server.lines.length;
   const began = performance.now();
   const sent = await sendStreams(STREAMS, 2, starts);
   const tookMs = performance.now() - began;
   expect(await healthy()).toBe(true);
   await pause(IDLE_MS);
+  const liveGrowth = (await liveMiB()) - liveBefore;
   const after = await settledMiB(before);
   const seconds = (performance.now() - began) / 1000;
   figure(
     `${sent} of ${STREAMS} streams in ${Math.round(tookMs)} ms; resident ${Math.round(before)} → ` +
-      `${Math.round(after)} MiB; ${server.lines.length - linesBefore} log lines`,
+      `${Math.round(after)} MiB, ${liveGrowth.toFixed(1)} more in use; ` +
+      `${server.lines.length - linesBefore} log lines`,
   );
   for (const line of loudest(server.lines.slice(linesBefore))) figure(`  ${line}`);
   expect(sent).toBeGreaterThan(STREAMS * 0.99);
+  expect(liveGrowth).toBeLessThan(LIVE_GROWTH_MIB_MAX);
   expect(after - before).toBeLessThan(GROWTH_MIB_MAX);
   expect(server.lines.length - linesBefore).toBeLessThan(seconds * LOG_LINES_MAX_PER_SECOND);
   expect(await healthy()).toBe(true);
@@ -288,6 +310,7 @@ test(`${STREAMS} hostile datagrams against the gossip ports`, { timeout: 400_000
   };
   await send(WARM_UP, 3);
   const before = residentMiB();
+  const liveBefore = await liveMiB();
   const linesBefore = server.lines.length;
   const droppedBefore = dropped();
   const began = performance.now();
@@ -295,11 +318,13 @@ test(`${STREAMS} hostile datagrams against the gossip ports`, { timeout: 400_000
   const tookMs = performance.now() - began;
   expect(await healthy()).toBe(true);
   const after = residentMiB();
+  const liveGrowth = (await liveMiB()) - liveBefore;
   figure(
     `${STREAMS} datagrams in ${Math.round(tookMs)} ms, ${dropped() - droppedBefore} lost on the ` +
-      `way; resident ${Math.round(before)} → ${Math.round(after)} MiB; ` +
-      `${server.lines.length - linesBefore} log lines`,
+      `way; resident ${Math.round(before)} → ${Math.round(after)} MiB, ` +
+      `${liveGrowth.toFixed(1)} more in use; ${server.lines.length - linesBefore} log lines`,
   );
+  expect(liveGrowth).toBeLessThan(LIVE_GROWTH_MIB_MAX);
   expect(dropped() - droppedBefore).toBeLessThan(STREAMS / 10);
   expect(after - before).toBeLessThan(GROWTH_MIB_MAX);
   expect(server.lines.length - linesBefore).toBeLessThan(
