@@ -205,12 +205,28 @@ function unfilteredFor(caller: Authorizer, call: object): object {
   return { ...call, ...UNFILTERED };
 }
 
+/**
+ * Records no check of a key that the caller has not named and may not read. The right to list does
+ * not suffice as a guard: a transaction reads a tree without it, and another token may have it.
+ */
+function withSecretKeys({ call, questions: { plain, truthful }, caller }: Trial): Authorizer {
+  const known = textsIn(call);
+  return {
+    allowsByDefault: plain.allowsByDefault,
+    allows: (right, name = '') => {
+      const isSecret = right === 'key:read' && !known.has(name) && !caller.allows(right, name);
+      return (isSecret ? plain : truthful).allows(right, name);
+    },
+  };
+}
+
 async function isRefused(
   deps: ExplainDeps,
   { settings }: ServerAcls,
   { method: { needs }, handle }: ServedMethod,
-  { call, questions, origin, caller }: Trial,
+  trial: Trial,
 ): Promise<boolean> {
+  const { call, questions, origin, caller } = trial;
   const demands = needs.rights === undefined ? [] : needs.rights(call, settings);
   if (demands === null) return false;
   const stored = deps.store.view();
@@ -224,7 +240,8 @@ async function isRefused(
   const isRead = 'AllowStale' in call;
   if (!isRead || needs.shown === undefined) return false;
   const read = { ...unfilteredFor(caller, call), MinQueryIndex: 0 };
-  const shown = needs.shown(await handle(read, origin), truthful, read);
+  const may = settings.keyListPolicy ? withSecretKeys(trial) : truthful;
+  const shown = needs.shown(await handle(read, origin), may, read);
   if (typeof shown === 'object' && shown !== null && 'next' in shown) {
     await inTurns(shown as Steps<unknown>, deps.clock);
   }

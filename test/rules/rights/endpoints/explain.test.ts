@@ -4,11 +4,15 @@ import { describe, expect, it, vi } from 'vitest';
 import { MANAGE_ALL } from '../../../../src/acl/authorizer.ts';
 import { type ACLExplainRequest, ACLExplanation } from '../../../../src/model/acl/rpc.ts';
 import { ServiceSpecificRequest } from '../../../../src/model/catalog/catalog.ts';
+import { DirEntry, KeyListRequest, KeyRequest } from '../../../../src/model/kv/kv.ts';
+import { TxnOp, TxnReadRequest } from '../../../../src/model/kv/txn.ts';
 import { type RpcCaller, type RpcMethod, serve } from '../../../../src/rpc/method.ts';
 import { ACL_EXPLAIN } from '../../../../src/rpc/methods/acl.ts';
 import { type Needs, NOTHING, rowsOf } from '../../../../src/rpc/needs.ts';
 import { explainEndpoints } from '../../../../src/server/endpoints/acl/explain.ts';
 import { healthEndpoints } from '../../../../src/server/endpoints/health.ts';
+import { kvsEndpoints } from '../../../../src/server/endpoints/kvs.ts';
+import { txnEndpoints } from '../../../../src/server/endpoints/txn.ts';
 import {
   bool,
   bytes,
@@ -45,9 +49,13 @@ const filtering = (): Needs<Call, Reply> => ({
 });
 
 /** Serves `Test.Read` and `Test.Write` with these needs. The token `s1` has `RULES`, by a role. */
-function server(needs: Needs<Call, Reply> = {}, Keys: readonly string[] = []) {
+function server(
+  needs: Needs<Call, Reply> = {},
+  Keys: readonly string[] = [],
+  keyListPolicy = false,
+) {
   const rpc: RpcCaller = { call: (method, request) => made.call(method, request) };
-  const made = aclServer({ rpc });
+  const made = aclServer({ rpc, acls: { settings: { keyListPolicy } } });
   const { state, deps, methods } = made;
   state.policy(1, RULES).role(1, { Policies: links(1) });
   state.token(1, { Description: 'shop', Roles: links(1, 9), Policies: links(9) });
@@ -61,7 +69,8 @@ function server(needs: Needs<Call, Reply> = {}, Keys: readonly string[] = []) {
       return { Keys };
     });
   });
-  methods.push(...explainEndpoints(deps, [...tried, ...healthEndpoints(deps)]));
+  const real = [...healthEndpoints(deps), ...kvsEndpoints(deps), ...txnEndpoints(deps)];
+  methods.push(...explainEndpoints(deps, [...tried, ...real]));
   const explain = (request: Partial<ACLExplainRequest>) =>
     made.call(ACL_EXPLAIN, { Token: 's1', ...request });
   /** The verdict, each reason, and the number of the refusals that are not listed. */
@@ -208,6 +217,50 @@ describe('a read', () => {
     const asked = { Method: 'Health.ServiceNodes', Body: encode(ServiceSpecificRequest, request) };
     expect(await summary(asked)).toBe('allowed 1');
     expect(await summary({ ...asked, Token: 's3', AccessorID: uuid(1) })).toBe('allowed 0');
+  });
+});
+
+describe('`acl.enable_key_list_policy`', () => {
+  type Asked = Partial<ACLExplainRequest>;
+  const list = (Key: string): Asked => ({
+    Method: 'KVS.List',
+    Body: encode(KeyRequest, KeyRequest.of({ Key })),
+  });
+  const keys = (Prefix: string): Asked => ({
+    Method: 'KVS.ListKeys',
+    Body: encode(KeyListRequest, KeyListRequest.of({ Prefix })),
+  });
+  const transaction = (Verb: string, Key: string): Asked => {
+    const Ops = [TxnOp.of({ KV: { Verb, DirEnt: DirEntry.of({ Key }) } })];
+    return { Method: 'Txn.Read', Body: encode(TxnReadRequest, TxnReadRequest.of({ Ops })) };
+  };
+  /** The token `s4` may list all keys. */
+  const ask = (asked: Asked, keyListPolicy: boolean, stored: readonly string[]) => {
+    const { state, summary } = server({}, [], keyListPolicy);
+    state.policy(4, 'key_prefix "" { policy = "list" }').token(4, { Policies: links(4) });
+    for (const key of stored) state.kv('set', key);
+    return summary(asked);
+  };
+  const OF_ANOTHER = { Token: 's2', AccessorID: uuid(4) };
+
+  it.each<[string, Asked, string]>([
+    ['a list', list('sec'), 'refused -sec 0'],
+    ['a list of names', keys('sec'), 'refused -sec 0'],
+    ['a tree in a transaction', transaction('get-tree', 'sec'), 'allowed 0'],
+    ['a list of another token', { ...keys('sec'), ...OF_ANOTHER }, 'allowed +sec 0'],
+  ])('keeps %s from telling whether there are hidden keys', async (_, asked, answer) => {
+    expect(await ask(asked, false, ['secret'])).not.toBe(await ask(asked, false, []));
+    expect([await ask(asked, true, ['secret']), await ask(asked, true, [])]).toEqual([
+      answer,
+      answer,
+    ]);
+  });
+
+  it('leaves the keys that the caller has named or may read', async () => {
+    expect(await ask(transaction('get', 'secret'), true, ['secret'])).toBe('allowed -secret 0');
+    expect(await ask({ ...list(''), ...OF_ANOTHER }, true, ['hidden', 'secret'])).toBe(
+      'allowed + +hidden 0',
+    );
   });
 });
 
