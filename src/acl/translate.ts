@@ -5,7 +5,7 @@
  */
 
 import { toError } from '../base/errors/text.ts';
-import { type HclObject, parseHcl } from '../base/text/hcl.ts';
+import { type HclObject, hclTextAt, isHclObject, parseHcl } from '../base/text/hcl.ts';
 import { RulesError } from './parse.ts';
 import { NAMED_RESOURCES } from './rules.ts';
 
@@ -25,39 +25,41 @@ interface Item {
   readonly line: number;
 }
 
-const COMMENT = /#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//u;
-const HEREDOC = /<<-?(?<mark>\S+)\r?\n(?:[^\n]*\n)*?[^\S\n]*\k<mark>[^\S\n]*(?=\n|$)/u;
-const WORD = /"(?:[^"\\]|\\.)*"|[^\s={}[\],:"#/]+/u;
-const SYMBOL = /[={}[\],:]/u;
-const TOKEN = new RegExp(
-  `(?<comment>${COMMENT.source})|(?<heredoc>${HEREDOC.source})|(?<word>${WORD.source})|${SYMBOL.source}`,
-  'gu',
-);
+/** Of a quoted text or a heredoc it finds only the beginning. The parser says where they end. */
+const TOKEN =
+  /(?<comment>#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)|["<]|(?<word>[^\s={}[\],:"#/]+)|[={}[\],:]/gu;
 const STEP = '  ';
+
+// Whatever is repeated on each line has a limit. Otherwise a small text would become gigabytes.
+const INDENT_MAX = 8 * STEP.length;
+const ALIGNED_MAX = 32;
+/** The names on the blocks that are made of a JSON value may be so many times as long as that. */
+const GROWTH_MAX = 8;
 
 /** Throws a RulesError for a text that is not HCL, or that would not keep its meaning. */
 export function translateRules(text: string): string {
   let rules: HclObject;
   try {
-    rules = parseHcl(text);
+    rules = parseHcl(text, 'listed');
   } catch (error) {
     const cause = toError(error);
     throw new RulesError(`Failed to parse rules: ${cause.message}`, { cause });
   }
-  const isJson = text.trimStart().startsWith('{');
-  const items = isJson ? itemsOf(rules) : new Reader(text).items();
-  if (!isJson && !means(printed(items, 'apart'), rules)) {
+  const tokens = tokensOf(text.trimStart());
+  const isJson = tokens.find(({ kind }) => kind !== 'comment')?.text === '{';
+  const items = isJson ? itemsOf(rules) : new Reader(tokens).items();
+  if (!isJson && !means(printed(items), rules)) {
     throw new RulesError(
-      'Failed to translate rules: they would change their meaning. Remove lists of lists or of blocks, and quotes inside an interpolation, or add _prefix to each rule by hand',
+      'Failed to translate rules: they would change their meaning. Remove lists of lists or of blocks, or add _prefix to each rule by hand',
     );
   }
-  return printed(items.map(renamed), 'apart');
+  return printed(items.map(renamed));
 }
 
 /** The `Reader` knows only the HCL that rules use, so the parser checks what it has made of a text. */
 function means(text: string, rules: HclObject): boolean {
   try {
-    return JSON.stringify(parseHcl(text)) === JSON.stringify(rules);
+    return JSON.stringify(parseHcl(text, 'listed')) === JSON.stringify(rules);
   } catch {
     return false;
   }
@@ -70,53 +72,74 @@ function renamed(item: Item): Item {
   return isNamed ? { ...item, names: [`${resource}_prefix`, ...labels] } : item;
 }
 
-/** Converts rules in JSON to one block for each name. */
+/** Converts rules in JSON to one block for each name. What has another form stays a value. */
 function itemsOf(rules: HclObject): readonly Item[] {
   const item = (names: readonly string[], value: Item['value'], line: number): Item => {
     return { comments: [], names, value, remark: '', line };
   };
   return Object.entries(rules).flatMap(([resource, given]) => {
-    if (typeof given !== 'object' || given === null) {
-      return [item([resource], JSON.stringify(given), 0)];
-    }
-    return objectsIn(given)
-      .flatMap(Object.entries)
-      .flatMap(([name, bodies]) =>
-        objectsIn(bodies).map((body) => {
-          const settings = Object.entries(body).map(([key, value], line) =>
-            item([key], JSON.stringify(value), line),
-          );
-          return item([resource, JSON.stringify(name)], settings, 0);
-        }),
+    const [key, whole, blocks] = [keyText(resource), valueText(given), blocksIn(given)];
+    const size = blocks?.reduce((sum, [name]) => sum + key.length + name.length, 0) ?? 0;
+    if (blocks === undefined || size > GROWTH_MAX * whole.length) return [item([key], whole, 0)];
+    return blocks.map(([name, body]) => {
+      const settings = Object.entries(body).map(([setting, value], line) =>
+        item([keyText(setting)], valueText(value), line),
       );
+      return item([key, valueText(name)], settings, 0);
+    });
   });
 }
 
-/** Wherever JSON has a block, it may have a list of blocks. */
-function objectsIn(value: unknown): readonly HclObject[] {
-  return [value].flat() as readonly HclObject[];
+type Block = readonly [name: string, body: HclObject];
+
+/** Wherever JSON has a block, it may have a list of blocks. `undefined` if it has anything else. */
+function blocksIn(given: unknown): readonly Block[] | undefined {
+  const groups = [given].flat();
+  if (!groups.every(isHclObject)) return undefined;
+  const named = groups
+    .flatMap((group) => Object.entries(group))
+    .flatMap(([name, bodies]) => [bodies].flat().map((body) => [name, body] as const));
+  return named.every((one): one is Block => isHclObject(one[1])) ? named : undefined;
 }
 
-/** A heredoc becomes a quoted text, since indenting its lines would change it. */
-function tokenOf({ 0: text, groups = {} }: RegExpMatchArray, line: number): Token {
-  if (groups['heredoc'] !== undefined) {
-    return { kind: 'word', text: JSON.stringify(parseHcl(`value = ${text}`)['value']), line };
+function keyText(key: string): string {
+  return /^[a-z_]\w*$/i.test(key) ? key : valueText(key);
+}
+
+/** HCL reads no escapes inside an interpolation, so only a plain one may begin as such. */
+function valueText(value: unknown): string {
+  return JSON.stringify(value).replace(/\$(?=\{(?![\w.-]*\}))/g, '\\u0024');
+}
+
+function tokensOf(source: string): readonly Token[] {
+  const pattern = new RegExp(TOKEN);
+  const tokens: Token[] = [];
+  let [line, from] = [1, 0];
+  for (let match = pattern.exec(source); match !== null; match = pattern.exec(source)) {
+    const { 0: text, index, groups = {} } = match;
+    line += source.slice(from, index).split('\n').length - 1;
+    from = index;
+    if (text === '"' || text === '<') {
+      const { value, end } = hclTextAt(source, index);
+      pattern.lastIndex = end;
+      // A heredoc becomes a quoted text, since it could not be indented or have a remark.
+      const quoted = text === '<' ? valueText(value) : source.slice(index, end);
+      tokens.push({ kind: 'word', text: quoted, line });
+    } else if (groups['comment'] === undefined) {
+      tokens.push({ kind: groups['word'] === undefined ? 'symbol' : 'word', text, line });
+    } else {
+      tokens.push({ kind: 'comment', text: text.trimEnd(), line });
+    }
   }
-  if (groups['comment'] !== undefined) return { kind: 'comment', text: text.trimEnd(), line };
-  return { kind: groups['word'] === undefined ? 'symbol' : 'word', text, line };
+  return tokens;
 }
 
 class Reader {
   readonly #tokens: readonly Token[];
   #at = 0;
 
-  constructor(text: string) {
-    let [line, from] = [1, 0];
-    this.#tokens = [...text.matchAll(TOKEN)].map((match) => {
-      line += text.slice(from, match.index).split('\n').length - 1;
-      from = match.index;
-      return tokenOf(match, line);
-    });
+  constructor(tokens: readonly Token[]) {
+    this.#tokens = tokens;
   }
 
   /** Reads up to the end of the block or the text. */
@@ -174,35 +197,38 @@ class Reader {
 }
 
 /**
- * `apart`: an empty line between all items. Otherwise empty lines stay as they were, and values are
- * aligned.
+ * Outside of blocks, an empty line is between all items. Inside, empty lines stay as they were, and
+ * values are aligned.
  */
-function printed(items: readonly Item[], how: 'apart' | 'as they were'): string {
-  const widths = how === 'apart' ? [] : items.map(({ names, value }) => widthOf(names, value));
-  const width = Math.max(0, ...widths);
+function printed(items: readonly Item[], indent = ''): string {
+  const isInside = indent !== '';
+  const width = isInside ? items.reduce((most, item) => Math.max(most, widthOf(item)), 0) : 0;
   return items
     .map((item, place) => {
       const before = items[place - 1];
-      const isNext = how === 'as they were' && item.line - (before?.line ?? 0) <= 1;
+      const isNext = isInside && item.line - (before?.line ?? 0) <= 1;
       const gap = before === undefined ? '' : isNext ? '\n' : '\n\n';
-      return `${gap}${oneItem(item, width)}`;
+      return `${gap}${oneItem(item, width, indent)}`;
     })
     .join('');
 }
 
-function widthOf(names: readonly string[], value: Item['value']): number {
-  return typeof value === 'string' ? names.join(' ').length : 0;
+function widthOf({ names, value }: Item): number {
+  const { length } = names.join(' ');
+  return typeof value === 'string' && length <= ALIGNED_MAX ? length : 0;
 }
 
-function oneItem({ comments, names, value, remark, line }: Item, width: number): string {
-  const above = comments.map(({ text }) => text);
+function oneItem(item: Item, width: number, indent: string): string {
+  const { comments, names, value, remark, line } = item;
+  const above = comments.map(({ text }) => indent + text);
   const isClose = (comments.at(-1)?.line ?? line) >= line - 1;
   const lead = above.length === 0 ? '' : `${above.join('\n')}\n${isClose ? '' : '\n'}`;
   if (names.length === 0) return lead.trimEnd();
   const behind = remark === '' ? '' : ` ${remark}`;
   if (typeof value === 'string') {
-    return `${lead}${names.join(' ').padEnd(width)} = ${value}${behind}`;
+    return `${lead}${indent}${names.join(' ').padEnd(width)} = ${value}${behind}`;
   }
-  const inside = printed(value, 'as they were').replace(/^(?=.)/gm, STEP);
-  return `${lead}${names.join(' ')} {${inside === '' ? '' : `\n${inside}\n`}}${behind}`;
+  const inside = printed(value, (indent + STEP).slice(0, INDENT_MAX));
+  const body = inside === '' ? '' : `\n${inside}\n${indent}`;
+  return `${lead}${indent}${names.join(' ')} {${body}}${behind}`;
 }

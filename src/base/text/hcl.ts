@@ -36,6 +36,11 @@ export function parseHcl(
   return new Parser(text, repeats, valuesMax).file();
 }
 
+/** Reads the quoted text or heredoc that begins at `start`, in a text without a byte order mark. */
+export function hclTextAt(text: string, start: number): { value: unknown; end: number } {
+  return new Parser(text, 'last', Number.POSITIVE_INFINITY).valueAt(start);
+}
+
 const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
 const NUMBER = /-?(?:0[xX][0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)/y;
 const BLANK = /\s+|#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//y;
@@ -77,6 +82,11 @@ class Parser {
     return object;
   }
 
+  valueAt(start: number): { value: unknown; end: number } {
+    this.#at = start;
+    return { value: this.#value(), end: this.#at };
+  }
+
   /** Parses items up to `close`, which is not consumed, or to the end. */
   #items(close: '}' | undefined): HclObject {
     const object: Record<string, unknown> = Object.create(null) as Record<string, unknown>;
@@ -99,7 +109,7 @@ class Parser {
         if (labels.length > 0) throw this.#error('a block with labels takes no value');
         this.#at += 1;
         const value = this.#value();
-        if (isObject(value)) addBlock(object, name, value);
+        if (isHclObject(value)) addBlock(object, name, value);
         else if (this.#repeats === 'last' || !(name in object)) object[name] = value;
         else for (const one of [value].flat()) append(object, name, one);
         return;
@@ -272,7 +282,7 @@ class Parser {
 
 function addBlock(object: Record<string, unknown>, name: string, block: HclObject): void {
   const before = object[name];
-  if (Array.isArray(before) || isObject(before)) append(object, name, block);
+  if (Array.isArray(before) || isHclObject(before)) append(object, name, block);
   else object[name] = block;
 }
 
@@ -287,10 +297,10 @@ function unindented(lines: readonly string[]): readonly string[] {
   const indents = lines
     .filter((line) => line.trim() !== '')
     .map((line) => line.length - line.trimStart().length);
-  const indent = indents.length === 0 ? 0 : Math.min(...indents);
+  const indent = indents.length === 0 ? 0 : indents.reduce((a, b) => Math.min(a, b));
   return lines.map((line) => line.slice(indent));
 }
 
-function isObject(value: unknown): value is HclObject {
+export function isHclObject(value: unknown): value is HclObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -7,6 +7,8 @@ import { errorOf } from '../builders.ts';
 
 const block = (head: string, ...lines: string[]) =>
   [`${head} {`, ...lines.map((line) => line && `  ${line}`), '}'].join('\n');
+/** Begins an interpolation. */
+const OPEN = '${';
 const READ = 'policy = "read"';
 const KEY = block('key_prefix "a"', READ);
 
@@ -75,6 +77,12 @@ it.each([
   ['an indented heredoc with CRLF', 'x = <<-END\r\n  a\r\n  END\r\n', 'x = "a\\n"'],
   ['an empty heredoc at the end', 'x = <<A\nA', 'x = ""'],
   ['JSON', ' \n{"key": {"a": {"policy": "read"}}, "acl": "read"}', `${KEY}\n\nacl = "read"`],
+  ['JSON below a comment', '# why\n{"key": {"a": {"policy": "read"}}}', KEY],
+  ['a byte order mark', '\ufeffkey "a" {policy="read"}', KEY],
+  ['JSON with a text for a block', '{"key": {"a": "read"}}', 'key_prefix = {"a":"read"}'],
+  ['JSON with null for a block', '{"key": [null]}', 'key_prefix = [null]'],
+  ['a heredoc with an open interpolation', `x = <<A\n${OPEN}\nA`, 'x = "\\u0024{\\n"'],
+  ['a plain interpolation in JSON', `{"key": {"${OPEN}a}": {}}}`, `key_prefix "${OPEN}a}" {}`],
   ['null in JSON', '{"acl": null}', 'acl = null'],
   [
     'JSON with several names and settings',
@@ -90,11 +98,19 @@ it.each([
   'key "" { policy = "read" } key "a/" { policy = "deny" } operator = "read"',
   'service { "a" { policy = "write" intentions = "read" } }',
   '{"key": {"a": [{"policy": "deny"}, {"policy": "read"}]}}',
+  '{"operator": "deny", "operator": "write"}',
+  '{"operator": ["deny", "write"]}',
+  '{"key": {"a": {"policy": "deny", "policy": "write"}}}',
+  '{"operator = \\"write\\" x": 1}',
+  '{"key": {"a": {"policy": "read", "} acl = \\"write\\" x { y": 1}}}',
+  `{"key": {"${OPEN}\\\\}": {"policy": "deny"}}}`,
+  `key "${OPEN}"a"}" { policy = "deny" }`,
+  'key { "a\u2028b" { policy = "deny" } }',
 ])('keeps the meaning of %s', (legacy) => {
   expect(parseRules(translateRules(legacy))).toEqual(parseRules(legacy, 'legacy'));
 });
 
-it.each(['x = [[1], [2]]', 'x = [{ a = 1 }]', `key "$${'{'}"a"}" { policy = "deny" }`])(
+it.each(['x = [[1], [2]]', 'x = [{ a = 1 }]'])(
   'refuses %s instead of changing its meaning',
   async (legacy) => {
     expect(await errorOf(() => translateRules(legacy))).toMatchObject({
@@ -103,6 +119,21 @@ it.each(['x = [[1], [2]]', 'x = [{ a = 1 }]', `key "$${'{'}"a"}" { policy = "den
     });
   },
 );
+
+const LONG = 'n'.repeat(10_000);
+
+it.each([
+  ['many settings', `key "a" {${'a=1 '.repeat(130_000)}}`],
+  ['a long setting among many', `key "a" {${LONG}=1 ${'a=1 '.repeat(1000)}}`],
+  ['deep blocks', `${'a{'.repeat(60)}${'#\n'.repeat(10_000)}${'}'.repeat(60)}`],
+  ['a long name of many blocks', `{"key": {"${LONG}": [${'{},'.repeat(1000)}{}]}}`],
+  ['a long resource of many blocks', `{"${LONG}": [${'{"a":{}},'.repeat(1000)}{}]}`],
+  ['a long indented heredoc', `x = <<-A\n${'a\n'.repeat(250_000)}A`],
+  ['braces in an interpolation', `x = "${OPEN}" ${'a{'.repeat(100_000)} }"`],
+  ['heredocs in an interpolation', `x = "${OPEN}" ${'<<A\n'.repeat(10_000)} }"`],
+])('translates %s to a text of similar size', (_, legacy) => {
+  expect(translateRules(legacy).length).toBeLessThan(12 * legacy.length);
+});
 
 it('refuses a text that is not HCL', async () => {
   expect(await errorOf(() => translateRules('key "a" {'))).toMatchObject({
