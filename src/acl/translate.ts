@@ -25,9 +25,9 @@ interface Item {
   readonly line: number;
 }
 
-/** Of a quoted text or a heredoc it finds only the beginning. The parser says where they end. */
+/** Finds only the start of a quoted text, a heredoc or a number. The parser says where they end. */
 const TOKEN =
-  /(?<comment>#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)|["<]|(?<word>[^\s={}[\],:"#/]+)|[={}[\],:]/gu;
+  /(?<comment>#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)|(?<start>["<\d-])|(?<word>[^\s={}[\],:"#/]+)|[={}[\],:]/gu;
 const STEP = '  ';
 
 // Whatever is repeated on each line has a limit. Otherwise a small text would become gigabytes.
@@ -119,12 +119,12 @@ function tokensOf(source: string): readonly Token[] {
     const { 0: text, index, groups = {} } = match;
     line += source.slice(from, index).split('\n').length - 1;
     from = index;
-    if (text === '"' || text === '<') {
+    if (groups['start'] !== undefined) {
       const { value, end } = hclTextAt(source, index);
       pattern.lastIndex = end;
       // A heredoc becomes a quoted text, since it could not be indented or have a remark.
-      const quoted = text === '<' ? valueText(value) : source.slice(index, end);
-      tokens.push({ kind: 'word', text: quoted, line });
+      const written = text === '<' ? valueText(value) : source.slice(index, end);
+      tokens.push({ kind: 'word', text: written, line });
     } else if (groups['comment'] === undefined) {
       tokens.push({ kind: groups['word'] === undefined ? 'symbol' : 'word', text, line });
     } else {

@@ -36,7 +36,7 @@ export function parseHcl(
   return new Parser(text, repeats, valuesMax).file();
 }
 
-/** Reads the quoted text or heredoc that begins at `start`, in a text without a byte order mark. */
+/** Reads the quoted text, heredoc or number at `start`, in a text without a byte order mark. */
 export function hclTextAt(text: string, start: number): { value: unknown; end: number } {
   return new Parser(text, 'last', Number.POSITIVE_INFINITY).valueAt(start);
 }

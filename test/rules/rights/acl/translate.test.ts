@@ -106,6 +106,8 @@ it.each([
   `{"key": {"${OPEN}\\\\}": {"policy": "deny"}}}`,
   `key "${OPEN}"a"}" { policy = "deny" }`,
   'key { "a\u2028b" { policy = "deny" } }',
+  'x = 1key "a" { policy = "deny" }',
+  'x = -0.5e+3key "a" { policy = "deny" }',
 ])('keeps the meaning of %s', (legacy) => {
   expect(parseRules(translateRules(legacy))).toEqual(parseRules(legacy, 'legacy'));
 });
