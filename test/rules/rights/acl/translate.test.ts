@@ -83,6 +83,14 @@ it.each([
   ['JSON with null for a block', '{"key": [null]}', 'key_prefix = [null]'],
   ['a heredoc with an open interpolation', `x = <<A\n${OPEN}\nA`, 'x = "\\u0024{\\n"'],
   ['a plain interpolation in JSON', `{"key": {"${OPEN}a}": {}}}`, `key_prefix "${OPEN}a}" {}`],
+  ['a longer interpolation', `{"key": {"${OPEN}a.b}": {}}}`, `key_prefix "${OPEN}a.b}" {}`],
+  ['escapes and numbers as they are written', '"\\x61" = 0x10', '"\\x61" = 0x10'],
+  ['JSON with a number beside a block', '{"key": [{"a": {}}, 1]}', 'key_prefix = [{"a":{}},1]'],
+  [
+    'JSON with a text beside a block',
+    '{"key": {"a": {}, "b": ""}}',
+    'key_prefix = {"a":{},"b":""}',
+  ],
   ['null in JSON', '{"acl": null}', 'acl = null'],
   [
     'JSON with several names and settings',
@@ -121,6 +129,29 @@ it.each(['x = [[1], [2]]', 'x = [{ a = 1 }]'])(
     });
   },
 );
+
+it('indents eight levels of blocks, and deeper ones no further', () => {
+  const lines = translateRules(`${'a {'.repeat(10)}${'}'.repeat(10)}`).split('\n');
+  const indents = lines.slice(0, 10).map((line) => line.indexOf('a'));
+  expect(indents).toEqual([0, 2, 4, 6, 8, 10, 12, 14, 16, 16]);
+});
+
+it.each([
+  [32, 32],
+  [33, 1],
+])('beside a setting of %i letters, pads a short one to %i', (length, width) => {
+  const long = `${'n'.repeat(length)} = 1`;
+  expect(translateRules(`a { ${long} x = 2 }`)).toBe(block('a', long, `${'x'.padEnd(width)} = 2`));
+});
+
+it('makes blocks of a JSON value until their names are eight times as long as that value', () => {
+  const value = `{"a":[${Array(8).fill('{}').join()}]}`;
+  // Eight blocks repeat the resource and the name "a".
+  const fitting = 'n'.repeat(value.length - 1);
+  const blocks = Array(8).fill(`${fitting} "a" {}`);
+  expect(translateRules(`{"${fitting}": ${value}}`)).toBe(blocks.join('\n\n'));
+  expect(translateRules(`{"${fitting}n": ${value}}`)).toBe(`${fitting}n = ${value}`);
+});
 
 const LONG = 'n'.repeat(10_000);
 

@@ -256,6 +256,17 @@ describe('`acl.enable_key_list_policy`', () => {
     ]);
   });
 
+  it('leaves the checks of other rights, with a name or without', async () => {
+    const needs: Needs<Call, Reply> = {
+      shown: rowsOf(
+        'Keys',
+        (may, name) => may.allows('node:read', name) || may.allows('mesh:read'),
+      ),
+    };
+    const { summary } = server(needs, ['secret'], true);
+    expect(await summary({ Method: 'Test.Read' })).toBe('allowed - 1');
+  });
+
   it('leaves the keys that the caller has named or may read', async () => {
     expect(await ask(transaction('get', 'secret'), true, ['secret'])).toBe('allowed -secret 0');
     expect(await ask({ ...list(''), ...OF_ANOTHER }, true, ['hidden', 'secret'])).toBe(
