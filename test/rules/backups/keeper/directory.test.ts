@@ -288,3 +288,62 @@ describe('a ticket', () => {
     expect(calls.filter((call) => call === `write ${KEPT}/tickets`)).toHaveLength(3);
   });
 });
+
+describe('a keeper', () => {
+  test('takes the first pieces of two uploads that begin at once, and finishes neither', async () => {
+    const { send, listed } = keeper();
+    await Promise.all([A, B].map((name) => send(name, 'a', { Bytes: 2 })));
+    for (const name of [A, B]) {
+      expect(await errorOf(send(name, 'b', { Bytes: 2, Offset: 1 }))).toBe(
+        'another copy of west is being sent at the same time',
+      );
+    }
+    expect(await listed()).toEqual([]);
+  });
+
+  test('reads and marks no file that is not a backup', async () => {
+    const { directory, kept, write } = keeper();
+    await write(`${KEPT}/tickets`);
+    expect(await errorOf(directory.piece({ Name: 'tickets', Bytes: 1, Node: '' }, 0))).toBe(
+      'the request names no datacenter',
+    );
+    expect(await errorOf(kept.markRemoved('tickets', 1))).toBe(
+      '"tickets.1.removed" is not the name of a receipt',
+    );
+  });
+
+  test('takes no tickets from a text that holds several', async () => {
+    const { send, directory } = keeper();
+    await send(A, 'a', { Tickets: [`${sha256('one')}\n${sha256('two')}`] });
+    expect(await directory.admits('west', 'one')).toBe(false);
+  });
+
+  test('still knows the ticket of a deleted copy after another ticket has come', async () => {
+    const { send, kept, directory } = keeper();
+    await send(A, 'a', { Tickets: [sha256('old')] });
+    await kept.delete(A);
+    await send(B, 'b', { Tickets: [sha256('new')] });
+    expect(await directory.admits('west', 'old')).toBe(true);
+  });
+
+  test('goes by the earlier of two receipts, also for the tickets of the newest copy', async () => {
+    const { write, kept, directory } = keeper();
+    for (const name of [A, B]) await write(`${KEPT}/${name}`);
+    await write(`${RECEIPTS}/${A}.30.${hashOf('a')}`, sha256('of a'));
+    for (const atMs of [20, 40]) await write(`${RECEIPTS}/${B}.${atMs}.${hashOf('b')}`);
+    expect((await kept.list()).map(({ ReceivedMs }) => ReceivedMs)).toEqual([20, 30]);
+    expect(await directory.admits('west', 'of a')).toBe(true);
+  });
+
+  test.each(['.notes', `x\n${B}.${NOW + 1}.${hashOf('b')}`])(
+    'does not take the file %j for a receipt',
+    async (name) => {
+      const { send, write, directory } = keeper();
+      await write(`${RECEIPTS}/${name}`, sha256('stray'));
+      await send(A, 'a', { Tickets: [sha256('own')] });
+      expect(await directory.admits('west', 'stray')).toBe(false);
+      await write(`${KEPT}/tickets`, 'damaged');
+      expect(await directory.admits('west', 'own')).toBe(true);
+    },
+  );
+});

@@ -328,3 +328,19 @@ describe('a server that catches up', () => {
     expect([await round(), await on('a').held()]).toEqual([CLEAN, [A, C, westName(5)]]);
   });
 });
+
+test('a removal that arrives during a comparison is not taken back by it', async () => {
+  const { on } = east(['a', 'b']);
+  const { deps, disk, kept, put } = on('a');
+  await put(A);
+  for (const name of [A, B]) await on('b').put(name);
+  let listings = 0;
+  // The first listing of the receipts is for the digest, and the second for the server's own copies.
+  const list = async (path: string) => {
+    const names = await disk.list(path);
+    if (path === `${KEPT}/receipts` && ++listings === 2) await kept().markRemoved(A, NOW);
+    return names;
+  };
+  await catchUp({ ...deps, world: { ...deps.world, disk: { ...disk, list } } }, signal);
+  expect(await kept().list()).toMatchObject([{ Name: A, RemovedMs: NOW }, { Name: B }]);
+});

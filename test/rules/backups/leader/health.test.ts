@@ -213,3 +213,12 @@ test('the age in the metrics counts from the newest backup, or else from the sta
     { name: 'backup.failing', labels: { store: 's3' }, value: 1 },
   ]);
 });
+
+test('the first datacenter is proposed as a keeper if all others are down', async () => {
+  const watch = await watched([]);
+  const down = new Map(['north', 'west'].map((name) => [name, 'cut']));
+  const router = { ...routerOf({ east: ['e'], north: ['n'], west: ['w'] }), down };
+  expect(told(noCopyWarnings(watch, watch.view(), { router, primary: 'east' }))).toEqual([
+    ['backup.no-copy', expect.any(String), expect.stringContaining('"mobius backup to north"')],
+  ]);
+});

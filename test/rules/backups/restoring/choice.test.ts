@@ -122,3 +122,16 @@ describe('among the backups a, b, c, from the newest on,', () => {
     expect(choice([signed('own'), signed('own'), UNSIGNED, UNSIGNED])).toEqual(['a', 'b']);
   });
 });
+
+test('an unsigned backup from before an upgrade is no copy of the datacenter', () => {
+  const candidate = (index: number, finding: Finding): Candidate => ({
+    Name: `b${index}`,
+    datacenter: 'east',
+    atMs: index,
+    index,
+    finding,
+  });
+  const restored = candidate(3, { kind: 'opens', label: labelOf('own', false, 'two') });
+  const choice = choose([restored, candidate(2, signed()), candidate(1, UNSIGNED)], LAX, 's/');
+  expect(choice).toMatchObject({ taken: restored, notes: [] });
+});

@@ -17,6 +17,7 @@ import {
   type BackupFile,
   beginningOf,
   inspect,
+  snapshotIn,
 } from '../../../../src/server/restoring/finding/inspection.ts';
 import { bytesOf, chunksOf, errorOf, HOUR, NOW, plainName, sealedName, upTo } from '../builders.ts';
 import { foundAs } from './drafts.ts';
@@ -242,4 +243,11 @@ describe('a loaded backup', () => {
     expect(timeOf(foundAs(plainName()), undefined)).toBe(NOW);
     expect(timeOf(foundAs('x'), undefined)).toBeUndefined();
   });
+});
+
+test('a content with the signed hash is damaged if it lacks the signed size', async () => {
+  const { label } = await namedBackup([await good(A)], SEARCH);
+  const longer = label && { ...label, bytes: label.bytes + 1 };
+  const content = snapshotIn(await good(A), (await keys()).identities, longer);
+  expect(await errorOf(bytesOf(content))).toBe('its content is not what was signed');
 });

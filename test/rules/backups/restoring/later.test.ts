@@ -305,3 +305,20 @@ describe('the untrusted sites of a backup', () => {
     );
   });
 });
+
+test('a backup without untrusted sites is not changed, and needs no later one', async () => {
+  const draft = emptyDraft();
+  const later = () => Promise.reject(new Error('a later backup was looked for'));
+  const sources = { found: foundAs('old'), answers: [], order: ORDER, later };
+  expect([await keepRemovals(draft, sources), draft.writes()]).toEqual([[], 0]);
+});
+
+test('damaged facts of a secondary vouch for no site, and the error names them', async () => {
+  const draft = emptyDraft();
+  await setSites(draft, { a: {} });
+  const answers = [answerOf({ IsPrimary: false, Facts: '{}' })];
+  const sources = { found: foundAs('old'), answers, order: ORDER, later: async () => NOTHING };
+  expect(await errorOf(keepRemovals(draft, sources))).toBe(
+    'the facts of another server: the JSON has an unexpected shape',
+  );
+});

@@ -295,3 +295,39 @@ describe('the restored state', () => {
     expect(allTokens(draft.view())).toMatchObject([linked]);
   });
 });
+
+test('a token gains no policy or role that arrives after the restore', async () => {
+  const draft = emptyDraft();
+  const links = [{ ID: idOf(1), Name: '' }];
+  const Tokens = [tokenOf(1, '', { Policies: links, Roles: links })];
+  await takePresent(draft, 'east', [answerOf({ Tokens })]);
+  await addPolicy(draft, policyOf('policy', 1));
+  const roles = ACLRoleBatchSetRequest.of({ Roles: [ACLRole.of({ ID: idOf(1), Name: 'role' })] });
+  await draft.raftApply(COMMAND_TYPES.ACLRoleSet, ACLRoleBatchSetRequest, roles);
+  const linked = allTokens(draft.view()).map((one) => [one.Policies ?? [], one.Roles ?? []]);
+  expect(linked).toEqual([[[], []]]);
+});
+
+test('a newer charter with the same only move marks no move for the first leader', async () => {
+  const draft = emptyDraft();
+  await writeCharter(draft.raftApply, { charter: charterOf(1, 'west') });
+  await takePresent(draft, 'east', [answerOf({ Charter: charterOf(2, 'west') })]);
+  expect(storedCharter(draft.view())).toEqual({ charter: charterOf(2, 'west') });
+});
+
+test('a datacenter that knows no server of the lost one pings none', async () => {
+  const { store, clock } = emptyDraft();
+  let pings = 0;
+  const call = async () => {
+    pings += 1;
+    return undefined as never;
+  };
+  const status = { servers: () => [], primaryDatacenter: 'west', clock };
+  const { handle } = restoreEndpoint({
+    ...{ datacenter: 'west', store, isServerOf, inviting: undefined, pool: { call } },
+    status: status as unknown as RestoreDeps['status'],
+    router: () => routerOf({ west: ['w'] }),
+    untilReadable: async () => {},
+  });
+  expect([await handle({ Lost: 'east' }, from('east')), pings]).toMatchObject([{ Alive: '' }, 0]);
+});

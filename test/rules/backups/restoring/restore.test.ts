@@ -46,7 +46,7 @@ import {
   setSites,
   tokenOf,
 } from './drafts.ts';
-import { at, eastDraft, ORDER, restoringHost, trusted } from './federation.ts';
+import { at, eastDraft, ORDER, OWN_PORT, restoringHost, trusted } from './federation.ts';
 
 useSynchronousZlib();
 
@@ -399,4 +399,69 @@ describe('a restore with an invitation', () => {
     expect(await join(invited('second'))).not.toBe(first);
     expect(await errorOf(join(ORDER))).toBe('there is no invitation for east');
   });
+});
+
+describe('a restore', () => {
+  test.each<[RestoreOrder | undefined, object]>([
+    [undefined, { kind: 'no federation', datacenter: 'dc1', answered: [] }],
+    [ORDER, { kind: 'key in the backup', datacenter: 'east', answered: ['west'] }],
+  ])(
+    'shows an inspector its datacenter, and which others have answered: %#',
+    async (order, facts) => {
+      const { restore, answering } = scene();
+      const draft = await eastDraft('west');
+      await setGateways(draft, 'west', gateway(9101));
+      await answering(9101, 'west', answerOf());
+      let shown: unknown;
+      const inspect: RestoreRequest['inspect'] = (event) => {
+        if (event.type !== '@xstate.snapshot') return;
+        if ('systemId' in event.actorRef && event.actorRef.systemId === 'restore')
+          shown = event.snapshot;
+      };
+      await restore(await backupOf(draft), order, { inspect });
+      expect(shown).toMatchObject({ value: 'restored', context: facts });
+    },
+  );
+
+  test('that is refused for a running server no longer listens for spokes', async () => {
+    const { restore, answering, simulation, world } = scene();
+    const draft = await eastDraft();
+    await setGateways(draft, 'west', gateway(0, 'dials out'));
+    await answering(9001, 'east');
+    expect(await errorOf(restore(await backupOf(draft), ORDER))).toMatch(/^east is not lost/);
+    await simulation.run(1000);
+    const dial = world.network.connectTcp({ host: '127.0.0.1', port: OWN_PORT, timeoutMs: 100 });
+    expect(await errorOf(simulation.settle(dial))).toContain('connection refused');
+  });
+
+  test('without ACLs brings back a sidecar of reach, and gives it no token', async () => {
+    const { restore, local } = scene();
+    const draft = emptyDraft();
+    await keepSidecars(draft, { node: 'old', sidecars: [{ ...SIDECAR, Kind: 'reach' }] });
+    await restore(await backupOf(draft));
+    const { services, checks } = await local();
+    expect([...services.values()]).toMatchObject([{ token: '', service: { Port: 8080 } }]);
+    expect(checks.size).toBe(0);
+  });
+
+  test('without sidecars leaves the files of registrations to the agent', async () => {
+    const { restore, write, read } = scene();
+    await write('/data/sidecar-ports.json', 'damaged');
+    await restore(await backupOf(emptyDraft()));
+    expect(await read('/data/sidecar-ports.json')).toBe('damaged');
+  });
+});
+
+test('a join that was cut off is repeated with the authority that it has offered', async () => {
+  const { world, disk, simulation } = scene();
+  const files = new NodeFolder(disk, '/data');
+  const invitation: RestoreOrder['invitation'] = {
+    ...{ kind: 'datacenter', name: 'east', host: 'west', addresses: [at(9100)] },
+    ...{ id: 'first', secret: '', pin: pinOf(authorityOf('west').certPem) },
+  };
+  const offered = async () => {
+    await errorOf(simulation.settle(joinAgain(world, files, { ...ORDER, invitation })));
+    return files.read('authorityKey');
+  };
+  expect(await offered()).toBe(await offered());
 });

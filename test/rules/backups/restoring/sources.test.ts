@@ -202,3 +202,11 @@ describe('at a keeper,', () => {
     expect(await errorOf(finding)).toBe(`${PLACE} cannot be listed: ${cause}`);
   });
 });
+
+test('a refusal names the datacenters of a place in the order of the alphabet', async () => {
+  const { world, write } = hostInMemory();
+  for (const name of [plainName(), plainName(HOUR, 1, 'west')]) await write(`/both/${name}`);
+  expect(await errorOf(findBackup(world, '/both', OPTIONS))).toBe(
+    '/both has backups of east, west: add -datacenter',
+  );
+});

@@ -26,6 +26,11 @@ import {
 } from '../../../../src/federation/replication/identity.ts';
 import { NodeService } from '../../../../src/model/catalog/catalog.ts';
 import { HealthCheck } from '../../../../src/model/catalog/health-check.ts';
+import {
+  ConfigEntryRequest,
+  configEntryRow,
+} from '../../../../src/model/config-entry/config-entry.ts';
+import { DirEntry, KVSRequest } from '../../../../src/model/kv/kv.ts';
 import { directoryUsesIn, writeDirectoryUses } from '../../../../src/server/backups/share.ts';
 import { allTokens } from '../../../../src/server/joining/access-writes.ts';
 import { storeAuthority, storedAuthority } from '../../../../src/server/joining/records.ts';
@@ -33,11 +38,13 @@ import { contentsOf, isPlain } from '../../../../src/server/restoring/contents.t
 import * as steps from '../../../../src/server/restoring/datacenter.ts';
 import type { Draft } from '../../../../src/server/restoring/draft.ts';
 import * as succession from '../../../../src/server/restoring/succession.ts';
+import { COMMAND_TYPES } from '../../../../src/state/fsm/command-types.ts';
 import { listNodes } from '../../../../src/state/store/index.ts';
 import {
   federationState,
   systemMetadataEntries,
 } from '../../../../src/state/store/read/small-tables.ts';
+import { any, encode } from '../../../../src/wire/msgpack/schema.ts';
 import { goTimeFromUnixMs } from '../../../../src/wire/msgpack/time.ts';
 import { DAY, errorOf, hostInMemory, NOW, upTo } from '../builders.ts';
 import { SETUP } from '../leader/leader.ts';
@@ -427,4 +434,29 @@ describe('the files of the new server', () => {
       expect(keptTokensIn(draft.view())).toEqual([token?.AccessorID]);
     },
   );
+});
+
+test('the contents of a backup are counted in the singular and the plural', async () => {
+  const draft = await eastDraft();
+  for (const Service of ['a', 'b'])
+    await addNode(draft, 'old', { ID: idOf(1), Service: NodeService.of({ ID: Service, Service }) });
+  const key = KVSRequest.of({ Op: 'set', DirEnt: DirEntry.of({ Key: 'a' }) });
+  await draft.raftApply(COMMAND_TYPES.KVS, KVSRequest, key);
+  const Entry = configEntryRow(encode(any, { Kind: 'service-defaults', Name: 'a' }));
+  const entry = { Kind: Entry.Kind, Datacenter: '', Op: 'upsert', Token: '', Entry };
+  await draft.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, entry);
+  expect(contentsOf(draft).holds).toContain('1 key, 1 node, 2 service instances, 1 config entry,');
+});
+
+test('an authority that is not limited to one datacenter names none', async () => {
+  const draft = emptyDraft();
+  const { certPem, keyPem } = serverOf('east');
+  await storeAuthority(draft.raftApply, 'agent-ca', { certPem, keyPem });
+  expect(steps.datacenterIn(draft)).toBeUndefined();
+});
+
+test('a deletion of no tokens writes nothing to raft', async () => {
+  const draft = emptyDraft();
+  await succession.deleteTokens(draft, () => true);
+  expect(draft.writes()).toBe(0);
 });

@@ -25,7 +25,8 @@ import {
   STAND_IN,
   s3Scene,
 } from '../../../support/federation/s3-store.ts';
-import { errorOf, hostInMemory, MIB, SECOND } from '../builders.ts';
+import { ManualClock } from '../../../support/world/manual-clock.ts';
+import { errorOf, hostInMemory, MIB, NOW, SECOND } from '../builders.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -406,4 +407,73 @@ describe('a bucket', () => {
     const loss = { name: 'StoreLoss', cause: { code: 'NoSuchKey' } };
     await expect(read('b', 1)).rejects.toMatchObject(loss);
   });
+});
+
+describe('a profile', () => {
+  const profile = (text: string) => ({ [CONFIG]: `[profile a]\n${text}`, '/t': 'proof' });
+  const refused: Rule = () => refusal(403, 'AccessDenied');
+
+  test('may have the region and the certificates for S3 alone', async () => {
+    const settings = { profile: 'a' };
+    const regional = await bucket({ settings, files: profile(`${key('A')}s3 =\n region = own`) });
+    await regional.list();
+    expect(regional.seen[0]?.headers['authorization']).toContain('/own/s3/');
+    const { list } = await bucket({ settings, files: profile('s3 =\n ca_bundle = /gone') });
+    await expect(list()).rejects.toMatchObject({
+      message: 'open /gone: no such file or directory',
+      cause: { code: 'ENOENT' },
+    });
+  });
+
+  test('may have the role of a web identity for STS alone', async () => {
+    const files = profile('web_identity_token_file = /t\nsts =\n role_arn = own');
+    const settings = { role: 'web-identity', profile: 'a' };
+    const { list, seen } = await bucket({ settings, files }, refused);
+    await errorOf(list());
+    expect(`${seen[0]?.body}`).toContain('RoleArn=own');
+  });
+
+  test('may forbid the role of the instance', async () => {
+    const files = profile('sts =\n ec2_metadata_disabled = true');
+    const { list, dialed } = await bucket({ settings: { role: 'instance', profile: 'a' }, files });
+    expect(await errorOf(list())).toContain('AWS_EC2_METADATA_DISABLED is set');
+    expect(dialed).toEqual([]);
+  });
+
+  test('without a session name assumes its role as mobius-backup', async () => {
+    const files = profile(`${key('A')}role_arn = r\nsource_profile = a`);
+    const { list, seen } = await bucket({ settings: { profile: 'a' }, files }, refused);
+    await errorOf(list());
+    expect(`${seen[0]?.body}`).toContain('RoleSessionName=mobius-backup');
+  });
+});
+
+test('the credentials of a role are not used again at the moment when their time ends', async () => {
+  const fields = { AccessKeyId: 'R', SecretAccessKey: 's', Expiration: '2028-01-01T00:00:00Z' };
+  const { open, seen } = await s3Scene(({ url }) =>
+    url.pathname === '/role' ? { status: 200, body: JSON.stringify(fields) } : undefined,
+  );
+  const clock = new ManualClock(NOW);
+  const { list } = open({ role: 'container' }, { clock, awsVariables: prefixed(SERVICES) });
+  await list();
+  await clock.advance(300 * SECOND);
+  await list();
+  expect(seen.filter(({ url }) => url.pathname === '/role')).toHaveLength(2);
+});
+
+test('a failure of the bucket itself is no denial, even if it speaks of retention', async () => {
+  const answer = refusal(500, 'InternalError', '<Message>retention is unknown</Message>');
+  const { remove } = await bucket({}, () => answer);
+  await expect(remove('b')).rejects.toMatchObject({ status: 500 });
+});
+
+test('a restore reads the current version of an object that it has not listed', async () => {
+  const { put, history, simulation } = await bucket({});
+  const backup = await put('b', Buffer.from('abc'));
+  expect(`${await simulation.settle(history.piece(backup, 0))}`).toBe('abc');
+});
+
+test('a name that only ends like a loopback address is no service of a container without TLS', async () => {
+  const variable = (name: string) => (name.endsWith('FULL_URI') ? 'http://test.127../' : '');
+  expect(await errorOf(() => containerUrl(variable))).toContain('needs https');
 });

@@ -125,3 +125,29 @@ test('optional work on a disk that hangs is given up, but its other errors count
   await unlessSilent(clock, failing('EHUNG'));
   expect(await errorOf(unlessSilent(clock, failing('EIO')))).toBe('open: input/output error');
 });
+
+test('an operator gets the list of a slow disk, and none of a keeper that is silent for 15 s', async () => {
+  const clock = new ManualClock();
+  const slow = new Promise<void>((resolve) => clock.setTimeout(() => resolve(), 20 * SECOND));
+  const store = { ...HUNG, list: () => slow.then(() => [BACKUP]) };
+  const ofDisk = errorOf(listedInTime(store, 'directory', clock));
+  const ofKeeper = errorOf(listedInTime(store, 'datacenter:west', clock));
+  await clock.advance(20 * SECOND);
+  expect([await ofDisk, await ofKeeper]).toEqual([
+    'no error',
+    'the store has not answered for 15 s',
+  ]);
+});
+
+test('an upload that has failed gets no more pieces, and leaves no timer', async () => {
+  const clock = new ManualClock();
+  let pieces: AsyncIterator<Uint8Array> | undefined;
+  const put: BackupStore['put'] = (_, { chunks }) => {
+    pieces = chunks[Symbol.asyncIterator]();
+    return Promise.reject(new Error('full'));
+  };
+  const upload = withTimeLimits({ ...HUNG, put }, 'local', clock).put('b', content(2));
+  expect(await errorOf(upload)).toBe('full');
+  expect(await errorOf(() => pieces?.next())).toBe('the upload was given up');
+  expect(clock.armed).toBe(0);
+});
