@@ -22,5 +22,7 @@ export function fileErrorText(
   const code = (error as { readonly code?: unknown } | null)?.code;
   const words = typeof code === 'string' ? WORDS[code] : undefined;
   const reason = words ?? textOf(error);
-  return `${operation} ${path}: ${reason}`;
+  const prefix = `${operation} ${path}: `;
+  // Errors of the world's disk may name the call already.
+  return reason.startsWith(prefix) ? reason : prefix + reason;
 }

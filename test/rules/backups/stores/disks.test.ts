@@ -64,5 +64,5 @@ test('S3 gives up a file of credentials on a mount that hangs', async () => {
   const failure = errorOf(storeNamed(deps, 's3').list());
   await deps.clock.advance(0);
   await deps.clock.advance(15 * SECOND);
-  expect(await failure).toContain('open /keys: the file system has not answered for 15 s');
+  expect(await failure).toMatch(/^[^/]*open \/keys: the file system has not answered for 15 s$/);
 });
