@@ -88,7 +88,7 @@ export async function pastOf(
     for (const change of page.Changes) {
       if (change.Kind === 'gap' || change.IsOfFormerLog || !isAsked(request, change)) continue;
       const kind = change.Kind === 'lock' ? 'key' : change.Kind;
-      const key = `${kind} ${kind === 'key' ? change.Name : change.Name.toLowerCase()}`;
+      const key = `${kind} ${identityOf(change)}`;
       const known = objects.get(key);
       const first = known === undefined || change.Index < known.first.Index ? change : known.first;
       const isLock = change.Kind === 'lock' && (known?.isLock ?? true);
@@ -107,6 +107,12 @@ export async function pastOf(
   }
   if (found.length > 0 || Index === 0) return found.sort((a, b) => (a.name < b.name ? -1 : 1));
   return 'This ID names no change of a key, a config entry or an intention that the token may read.';
+}
+
+/** The name of an entry ignores case, and so does a destination. Keys and sources do not. */
+function identityOf({ Kind, Name, Service }: StoredChange): string {
+  if (Kind === 'config') return Name.toLowerCase();
+  return Name.slice(0, Name.length - Service.length) + Service.toLowerCase();
 }
 
 function bytesOf(change: StoredChange | undefined): number {

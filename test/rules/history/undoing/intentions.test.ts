@@ -65,6 +65,14 @@ describe('intentions', () => {
     expect(sources()).toBe('a:allow');
   });
 
+  it('whose sources differ only in case are put back each by itself', async () => {
+    const { undoLast, set, sources } = await withIntentions();
+    set('b:allow web:deny');
+    set('b:allow Web:deny');
+    expect(await undoLast()).toMatchObject({ Restored: 1, Deleted: 1 });
+    expect(sources()).toBe('b:allow web:deny');
+  });
+
   it('are kept if their entry is written meanwhile', async () => {
     const { undoLast, set, sources, before } = await withIntentions();
     for (const one of ['a:allow', 'a:deny']) set(one);

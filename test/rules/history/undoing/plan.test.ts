@@ -123,6 +123,17 @@ describe('reading the past', () => {
     );
   });
 
+  it('takes a destination in any case for one, but not a source or a key', async () => {
+    const page = [intention(4, 'A -> db', 'db'), intention(3, 'a -> db', 'db')];
+    const all = [...page, intention(2, 'a -> Db')];
+    expect((await past({ AtMs: T0, Kind: 'intention' }, [all])).shown).toEqual([
+      'intention A -> db #4',
+      'intention a -> Db #2',
+    ]);
+    const keys = [change(3, { Name: 'A' }), change(2)];
+    expect((await past(BY_TIME, [keys])).shown).toEqual(['key A #3', 'key a #2']);
+  });
+
   it('lets an entry of intentions bring along those that were not changed before it', async () => {
     const page = [
       intention(4, 'c -> Db'),
