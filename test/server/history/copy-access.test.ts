@@ -45,3 +45,9 @@ test.each([
   const origin = { remote: { address, port: 50_000 }, ...(caller && { tls: caller }) };
   expect(mayCopy(guard, origin)).toBe(isAllowed);
 });
+
+test('a call without an address', () => {
+  const material = { caPem: [CA], identity: identity('server') };
+  const tls = new TlsConfigurator({ ...SETTINGS, ...OPEN }, material);
+  expect(mayCopy({ tls, datacenter: 'dc1', isMemberAt: () => true }, { remote: null })).toBe(false);
+});

@@ -1,11 +1,13 @@
 /** Which calls are operators' commands, and which of their words the history keeps. */
 
 import { describe, expect, it } from 'vitest';
+import { AutopilotSetConfigRequest } from '../../../../src/model/cluster/operator.ts';
 import { UndoRequest } from '../../../../src/model/history/undo.ts';
 import { DirEntry, KVSRequest } from '../../../../src/model/kv/kv.ts';
 import { OwnCall, type ServedMethod } from '../../../../src/rpc/method.ts';
 import { HISTORY_UNDO } from '../../../../src/rpc/methods/history.ts';
 import { KVS_APPLY } from '../../../../src/rpc/methods/kvs.ts';
+import { OPERATOR_AUTOPILOT_SET_CONFIGURATION } from '../../../../src/rpc/methods/operator.ts';
 import { RpcRegistry } from '../../../../src/rpc/server/registry.ts';
 import {
   type CommandDeps,
@@ -27,9 +29,8 @@ const served = (
 async function setUp(more: Partial<CommandDeps> = {}) {
   const server = await started();
   const registry = new RpcRegistry([
-    ...['KVS.Apply', 'KVS.Get', 'Session.Renew', 'Operator.AutopilotSetConfiguration'].map((name) =>
-      served(name),
-    ),
+    ...['KVS.Apply', 'KVS.Get', 'Session.Renew'].map((name) => served(name)),
+    served('Operator.AutopilotSetConfiguration', undefined, OPERATOR_AUTOPILOT_SET_CONFIGURATION),
     served('History.Undo', undefined, HISTORY_UNDO),
     served('Operator.FederationPromote', undefined, HISTORY_UNDO),
   ]);
@@ -216,6 +217,7 @@ describe('a command', () => {
 });
 
 const SET_A = encode(KVSRequest, KVSRequest.of({ Op: 'set', DirEnt: DirEntry.of({ Key: 'a' }) }));
+const SET_IF_SAME = encode(AutopilotSetConfigRequest, AutopilotSetConfigRequest.of({ CAS: true }));
 const undoOf = (DryRun: boolean) =>
   encode(UndoRequest, UndoRequest.of({ Index: 7, Name: 'west', DryRun }));
 it.each([
@@ -227,7 +229,7 @@ it.each([
   ['History.Undo', undoOf(false), 'history undo 7'],
   ['History.Undo', undoOf(true), undefined],
   ['Operator.FederationPromote', undoOf(false), 'federation promote west'],
-  ['Operator.AutopilotSetConfiguration', SET_A, 'operator autopilot set-config'],
+  ['Operator.AutopilotSetConfiguration', SET_IF_SAME, 'operator autopilot set-config'],
 ])(
   'a call of %s at a site, number %#, is recorded if it is a known write',
   async (Method, Body, text) => {
