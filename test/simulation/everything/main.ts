@@ -27,7 +27,7 @@ import { bundleWorker, Player } from './simulated/player.ts';
 import type { Result } from './simulated/worker.ts';
 
 /** A process is replaced after so many seeds, since ended simulations stay in its memory. */
-const SEEDS_OF_A_PROCESS = 25;
+const SEEDS_OF_A_PROCESS = 100;
 
 const { values: options, positionals: named } = parseArgs({
   allowPositionals: true,
