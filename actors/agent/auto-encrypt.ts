@@ -7,6 +7,7 @@
 import { fromCallback, fromPromise } from 'xstate';
 import {
   autoEncryptMachine,
+  EarlyCertificateError,
   PAUSE_FIRST_MS,
   PAUSE_MOST_MS,
   type PolledRoots,
@@ -27,6 +28,7 @@ import type { RpcCaller } from '../../src/rpc/method.ts';
 import { AUTO_ENCRYPT_SIGN } from '../../src/rpc/methods/auto-encrypt.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../src/rpc/methods/connect-ca.ts';
 import type { GivenMaterial } from '../../src/wire/tls/configurator.ts';
+import { isNotYetValid } from '../../src/wire/tls/pki/x509.ts';
 import { onClockSet } from '../../src/world/clock-steps.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
@@ -70,6 +72,7 @@ export function autoEncryptParts(base: Foundation, rpc: RpcCaller): readonly Chi
   const certPem = base.tls.givenIdentity()?.certPem;
   if (certPem === undefined) return [];
   const ownLog = log.child('auto-encrypt');
+  const held = (): string => base.tls.givenIdentity()?.certPem ?? certPem;
   const logic = autoEncryptMachine.provide({
     actors: {
       renew: fromPromise(({ signal }) => renew(base, rpc, ownLog, signal)),
@@ -84,9 +87,11 @@ export function autoEncryptParts(base: Foundation, rpc: RpcCaller): readonly Chi
           MinQueryIndex: input.minIndex,
           MaxQueryTime: POLL_NANOSECONDS,
         });
-        const roots = await rpc.call(CONNECT_CA_ROOTS, request, signal);
-        const held = base.tls.givenIdentity()?.certPem ?? certPem;
-        return { index: roots.Index, signer: isSuperseded(held, roots) ? 'other' : 'same' };
+        const roots = await rpc.call(CONNECT_CA_ROOTS, request, signal).catch((cause) => {
+          if (!isNotYetValid(held(), base.world.clock.now())) throw cause;
+          throw new EarlyCertificateError(textOf(cause), { cause });
+        });
+        return { index: roots.Index, signer: isSuperseded(held(), roots) ? 'other' : 'same' };
       }),
     },
     delays: { spread: () => base.world.random.float() * SPREAD_MS },
@@ -109,7 +114,10 @@ async function renew(
   const old = tls.givenIdentity()?.certPem ?? '';
   if (isExpired(old, world.clock.now())) {
     log.warn("agent's client certificate has expired");
-    await replaceExpired(base, log);
+    await replaceInvalid(base, log);
+  } else if (isNotYetValid(old, world.clock.now())) {
+    log.warn("agent's client certificate is not valid yet: check the clocks of all hosts");
+    await replaceInvalid(base, log);
   } else {
     const { requestPem, keyPem } = certificateRequest(base.plan, world.random);
     const request = signRequest(base, requestPem);
@@ -125,7 +133,7 @@ async function renew(
 }
 
 /** Gets a certificate in the same way as the first one. */
-async function replaceExpired(base: Foundation, log: Log): Promise<void> {
+async function replaceInvalid(base: Foundation, log: Log): Promise<void> {
   if (base.plan.autoConfig.enabled) {
     const question = { type: 'certificate.expired' } as const;
     await base.bus.postFor('auto-encrypt').ask('auto-config', question, AUTO_CONFIG_LIMIT);

@@ -2,7 +2,7 @@
  * The settings, token and certificate that a client agent gets from its servers (`auto_config`).
  * The agent cannot be built without them, so `starting` runs before the supervisor tree: it takes
  * the stored answer, or asks until a server answers. In the tree, it stores renewed certificates,
- * and asks for everything again when the certificate has expired.
+ * and asks for everything again when the certificate has expired or is refused as not valid yet.
  */
 
 import { fromPromise, setup } from 'xstate';
@@ -210,7 +210,7 @@ export const autoConfigMachine = s.createMachine({
       states: {
         asking: {
           description:
-            'The certificate has expired, so the servers are asked for all settings again.',
+            'The certificate is not valid now, so the servers are asked for all settings again.',
           invoke: {
             src: 'ask',
             onDone: { target: 'checking', actions: noteAnswer('server') },

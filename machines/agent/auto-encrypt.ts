@@ -7,6 +7,7 @@
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
+import { outputOf } from '../invoked.ts';
 import { REST_MS } from './certificate-renewal.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
@@ -36,7 +37,15 @@ export interface AutoEncryptContext extends AutoEncryptInput {
   readonly error: string;
 }
 
-export type AutoEncryptEvent = { readonly type: 'signer.replaced' | 'clock.advanced' };
+export type AutoEncryptEvent = {
+  readonly type: 'signer.replaced' | 'clock.advanced' | 'certificate.refused';
+};
+
+/**
+ * A poll has failed while the certificate is not valid yet, so servers probably refuse it. The date
+ * alone is no reason to renew: on a host whose clock is behind, each new certificate looks like that.
+ */
+export class EarlyCertificateError extends Error {}
 
 const pauseMs = (failures: number): number =>
   doubledPauseMs(failures, PAUSE_FIRST_MS, PAUSE_MOST_MS);
@@ -72,8 +81,8 @@ const s = setup({
 });
 
 const noteRenewed = s.assign(({ event }) => {
-  const { output } = event as unknown as { readonly output: AutoEncryptInput };
-  return { renewInMs: Math.max(output.renewInMs, REST_MS), renewFailures: 0 };
+  const { renewInMs } = outputOf<AutoEncryptInput>(event);
+  return { renewInMs: Math.max(renewInMs, REST_MS), renewFailures: 0 };
 });
 
 const noteRenewFailure = s.assign(({ context, event }) => {
@@ -119,7 +128,7 @@ export const autoEncryptMachine = s.createMachine({
         holding: {
           description: 'Uses the current certificate until its time for renewal has come.',
           invoke: { src: 'clockSteps' },
-          on: { 'clock.advanced': 'renewing' },
+          on: { 'clock.advanced': 'renewing', 'certificate.refused': 'renewing' },
           after: { renewal: 'renewing' },
         },
         spreading: {
@@ -163,7 +172,14 @@ export const autoEncryptMachine = s.createMachine({
               },
               { target: 'pacing', actions: noteRoots },
             ],
-            onError: { target: 'backingOff', actions: notePollFailure },
+            onError: [
+              {
+                guard: ({ event }) => event.error instanceof EarlyCertificateError,
+                target: 'backingOff',
+                actions: [notePollFailure, s.raise({ type: 'certificate.refused' })],
+              },
+              { target: 'backingOff', actions: notePollFailure },
+            ],
           },
         },
         pacing: {

@@ -16,7 +16,7 @@ import { sequence } from '../wire/tls/pki/der.ts';
 import { createKey } from '../wire/tls/pki/keys.ts';
 import { dnsName } from '../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
-import { attribute, extension, OID, periodOf, uriName } from '../wire/tls/pki/x509.ts';
+import { attribute, extension, isNotYetValid, OID, uriName } from '../wire/tls/pki/x509.ts';
 import { onClockSet } from '../world/clock-steps.ts';
 import type { Clock, Random, TimerId } from '../world/world.ts';
 import type { SharedReads } from './watch/shared-reads.ts';
@@ -104,7 +104,7 @@ export function whenDue(
       if (replaced !== undefined) clock.clearTimeout(replaced);
       replaced = undefined;
     };
-    const isEarly = (): boolean => periodOf(CertPEM).fromMs > clock.now();
+    const isEarly = (): boolean => isNotYetValid(CertPEM, clock.now());
     const dueInMs = isEarly() ? EARLY_RETRY_MS : renewInMs(CertPEM, clock.now(), random);
     const waitMs = Math.max(dueInMs, RENEWAL_REST_MS);
     const due = { wallMs: clock.now() + waitMs, monotonicMs: clock.monotonic() + waitMs };

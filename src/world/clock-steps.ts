@@ -12,30 +12,44 @@ const STEP_MS_MIN = 60 * SECOND_MS;
 
 type StepListener = (direction: 'back' | 'ahead') => void;
 
+interface Watch {
+  /**
+   * Each listener with the offset of the wall clock that it has last seen. A common offset would miss
+   * a jump that begins and ends between two looks, although a listener has begun under it.
+   */
+  readonly offsetsMs: Map<StepListener, number>;
+  timer: TimerId;
+}
+
 /** One timer for each clock, since there may be thousands of listeners. */
-const WATCHES = new WeakMap<Clock, { readonly listeners: Set<StepListener>; timer: TimerId }>();
+const WATCHES = new WeakMap<Clock, Watch>();
 
 /** Calls `listener` after each such step, until the returned function is called. */
 export function onClockSet(clock: Clock, listener: StepListener): () => void {
   const watch = WATCHES.get(clock) ?? startWatch(clock);
-  watch.listeners.add(listener);
+  watch.offsetsMs.set(listener, offsetOf(clock));
   return () => {
-    if (!watch.listeners.delete(listener) || watch.listeners.size > 0) return;
+    if (!watch.offsetsMs.delete(listener) || watch.offsetsMs.size > 0) return;
     clock.clearTimeout(watch.timer);
     WATCHES.delete(clock);
   };
 }
 
-function startWatch(clock: Clock) {
-  const offset = (): number => clock.now() - clock.monotonic();
-  const lookAfter = (beforeMs: number): TimerId =>
-    clock.setTimeout(() => {
-      watch.timer = lookAfter(offset());
-      const stepMs = offset() - beforeMs;
-      if (Math.abs(stepMs) < STEP_MS_MIN) return;
-      for (const tell of [...watch.listeners]) tell(stepMs < 0 ? 'back' : 'ahead');
-    }, LOOK_MS);
-  const watch = { listeners: new Set<StepListener>(), timer: lookAfter(offset()) };
+function startWatch(clock: Clock): Watch {
+  const look = (): void => {
+    watch.timer = clock.setTimeout(look, LOOK_MS);
+    const offsetMs = offsetOf(clock);
+    for (const [tell, beforeMs] of watch.offsetsMs) {
+      watch.offsetsMs.set(tell, offsetMs);
+      const stepMs = offsetMs - beforeMs;
+      if (Math.abs(stepMs) >= STEP_MS_MIN) tell(stepMs < 0 ? 'back' : 'ahead');
+    }
+  };
+  const watch: Watch = { offsetsMs: new Map(), timer: clock.setTimeout(look, LOOK_MS) };
   WATCHES.set(clock, watch);
   return watch;
+}
+
+function offsetOf(clock: Clock): number {
+  return clock.now() - clock.monotonic();
 }

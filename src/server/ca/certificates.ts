@@ -217,11 +217,6 @@ export function isFreshIntermediate(
   return names.includes(`URI:${authorityUri(clusterId)}`);
 }
 
-/** It was made while a clock was ahead, or this clock is behind. */
-export function isNotYetValid(certPem: string, nowMs: number): boolean {
-  return nowMs < periodOf(certPem).fromMs;
-}
-
 export function isPastHalf(certPem: string, nowMs: number): boolean {
   const { fromMs, untilMs } = periodOf(certPem);
   return nowMs > (fromMs + untilMs) / 2;

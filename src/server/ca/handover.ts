@@ -10,6 +10,7 @@ import { isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { caConfiguration, caProviderStates, caRoots } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { createKeyOf } from '../../wire/tls/pki/keys.ts';
+import { isNotYetValid } from '../../wire/tls/pki/x509.ts';
 import {
   type AuthorityDeps,
   activeRoot,
@@ -21,12 +22,7 @@ import {
   stateInUse,
   write,
 } from './authority.ts';
-import {
-  createIntermediateRequest,
-  isNotYetValid,
-  isPastHalf,
-  rootRecord,
-} from './certificates.ts';
+import { createIntermediateRequest, isPastHalf, rootRecord } from './certificates.ts';
 import { crossSignedBy } from './cross-signing.ts';
 import { makeRoot, settleState, signForSecondary } from './primary.ts';
 import { rotatedOut } from './roots.ts';

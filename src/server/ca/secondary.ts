@@ -15,7 +15,7 @@ import { isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { caConfiguration, caRoots } from '../../state/store/read/small-tables.ts';
 import { isZeroTime } from '../../wire/msgpack/time.ts';
 import { createKeyOf } from '../../wire/tls/pki/keys.ts';
-import { periodOf } from '../../wire/tls/pki/x509.ts';
+import { isNotYetValid, periodOf } from '../../wire/tls/pki/x509.ts';
 import {
   type AuthorityDeps,
   type AuthoritySettings,
@@ -32,7 +32,6 @@ import {
   checkIntermediate,
   createIntermediateRequest,
   isFreshIntermediate,
-  isNotYetValid,
   isPastHalf,
   signingKeyId,
 } from './certificates.ts';

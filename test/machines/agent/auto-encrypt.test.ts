@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { createActor, fromPromise, SimulatedClock } from 'xstate';
 import {
   autoEncryptMachine,
+  EarlyCertificateError,
   type PolledRoots,
   ROUND_PAUSE_MS,
   SPREAD_MS,
@@ -19,6 +20,7 @@ test('the model reaches every state and transition', () => {
     type: `xstate.error.actor.0.auto-encrypt.${place}`,
     error: new Error('No known Consul servers'),
   });
+  const refused = { ...failed('roots.polling'), error: new EarlyCertificateError('EOF') };
   const polled = (signer: string) => done('roots.polling', { index: 7, signer });
   modelTest(autoEncryptMachine, {
     inputs: [{ renewInMs: 1000 }],
@@ -30,7 +32,7 @@ test('the model reaches every state and transition', () => {
     events: (snapshot) => [
       { type: 'clock.advanced' },
       ...(snapshot.matches({ roots: 'polling' })
-        ? [polled('same'), polled('other'), failed('roots.polling')]
+        ? [polled('same'), polled('other'), failed('roots.polling'), refused]
         : []),
       ...(snapshot.matches({ certificate: 'renewing' })
         ? [done('certificate.renewing', { renewInMs: 1000 }), failed('certificate.renewing')]

@@ -6,7 +6,7 @@ import type { IndexedCARoots } from '../../../src/model/ca/connect-ca.ts';
 import type { ChangeProgress } from '../../../src/model/federation/federation-change.ts';
 import type { FederationStatus } from '../../../src/model/federation/federation-status.ts';
 import type { RotationPlan } from '../../../src/model/federation/rotation.ts';
-import { isNotYetValid } from '../../../src/server/ca/certificates.ts';
+import { isNotYetValid } from '../../../src/wire/tls/pki/x509.ts';
 import { FEDERATION, MemberScene } from '../../support/federation/member-scene.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 

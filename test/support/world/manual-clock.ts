@@ -12,7 +12,7 @@ export class ManualClock implements Clock {
   #now = 0;
   #order = 0;
   readonly #timers = new Map<number, Timer>();
-  readonly #dateMs: number;
+  #dateMs: number;
 
   /** `dateMs` is the date at which the clock begins. */
   constructor(dateMs = 0) {
@@ -25,6 +25,11 @@ export class ManualClock implements Clock {
 
   monotonic(): number {
     return this.#now;
+  }
+
+  /** Sets the wall clock ahead or back. Timers do not notice that. */
+  step(ms: number): void {
+    this.#dateMs += ms;
   }
 
   get armed(): number {

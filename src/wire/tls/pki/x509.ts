@@ -154,6 +154,11 @@ export function periodOf(certPem: string): Period {
   return { fromMs: millisecondsOf(from), untilMs: millisecondsOf(until) };
 }
 
+/** The certificate was made while a clock was ahead, or this clock is behind. */
+export function isNotYetValid(certPem: string, nowMs: number): boolean {
+  return nowMs < periodOf(certPem).fromMs;
+}
+
 export interface Issue {
   readonly serial: Uint8Array;
   readonly issuer: Der;
