@@ -29,7 +29,7 @@ export const repairLog: Operation = (scene) => {
         [damaged],
         node,
         () => !isAlone,
-        () => paste(scene, node, refusal),
+        () => paste(scene, node, refusal, isAlone),
       );
       if (isAlone) scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
     },
@@ -52,21 +52,28 @@ async function damageLog(scene: Scene, node: Node): Promise<string> {
   return node.refusal?.stderr ?? '';
 }
 
-async function paste(scene: Scene, node: Node, refusal: string): Promise<void> {
+/**
+ * A server whose fellows are all lost does not know that, and asks for an invitation. Its operator
+ * follows the last line of the remedy, and puts `-restore` in place of `-join`.
+ */
+async function paste(scene: Scene, node: Node, refusal: string, isAlone: boolean): Promise<void> {
   const { datacenter, host } = node;
   const commands = refusal.split('\n').filter((line) => line.startsWith('  '));
-  let invitation = '';
+  let inPlaceOfJoin = '';
   for (const [program, ...words] of commands.map((line) => line.trim().split(' '))) {
     const [first = '', second = '', ...rest] = words;
-    if (program === 'mv') await host.files.move(first, second);
-    else if (first === 'start') {
+    if (program === 'mv') {
+      await host.files.move(first, second);
+      if (isAlone) inPlaceOfJoin = `-restore=${second}/backups`;
+    } else if (first === 'start') {
       const flags = [second, ...rest].filter((flag) => !/^-(data-dir|config-file)=/.test(flag));
-      const filled = flags.map((flag) => flag.replace(/^-join=@.*/, `-join=${invitation}`));
+      const filled = flags.map((flag) => flag.replace(/^-join=@.*/, inPlaceOfJoin));
       const isLast = scene.members.length === 1 && datacenter === scene.primary;
-      await setUp(scene, node, isLast && invitation === '' ? [...filled, '-force'] : filled);
+      await setUp(scene, node, isLast && isAlone ? [...filled, '-force'] : filled);
       return;
-    } else {
-      invitation = (await insist(scene, datacenter, [`${first} ${second}`, ...rest])).stdout.trim();
+    } else if (!isAlone) {
+      const { stdout } = await insist(scene, datacenter, [`${first} ${second}`, ...rest]);
+      inPlaceOfJoin = `-join=${stdout.trim()}`;
     }
   }
   throw new Violation(`The refusal of ${node.name} has no command that starts it:\n${refusal}`);
