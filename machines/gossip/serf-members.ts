@@ -200,12 +200,24 @@ function refuteLeave(work: Work): void {
  */
 export function memberAnswered(work: Work, name: string): void {
   const member = work.members.get(name);
+  if (member === undefined) takeBack(work, name);
   if (member?.status !== 'leaving') return;
   const { broadcastTimeoutMs, leavePropagateDelayMs } = work.config.serf;
   // Time to broadcast the leave intent and the dead message, and for the latter to spread.
   const leaveMsMax = 2 * broadcastTimeoutMs + leavePropagateDelayMs;
   if (work.now - (work.facts.get(name)?.statusMs ?? 0) <= leaveMsMax) return;
   change(work, 'update', withStatus(member, 'alive'));
+}
+
+/**
+ * A prune erases a member that has not refuted it in time, but its node stays alive. No join would
+ * ever follow, so serf does not list that member again until it restarts.
+ */
+function takeBack(work: Work, name: string): void {
+  const node = work.nodes.get(name);
+  if (node?.state !== 'alive') return;
+  work.log('info', `${name} was pruned but still answers, so it is a member again`);
+  memberJoined(work, node);
 }
 
 function rememberIntent(work: Work, kind: 'join' | 'leave', name: string, ltime: bigint): boolean {

@@ -15,7 +15,8 @@ function three(): { pump: PoolPump; nodes: readonly PumpedNode[] } & Record<
   PumpedNode
 > {
   const pump = new PoolPump();
-  const nodes = pump.pool(3, { timing });
+  const nodes = ['a', 'b', 'c'].map((id) => pump.start(id, { timing, tags: { role: 'node', id } }));
+  for (const node of nodes.slice(1)) pump.join(node, nodes[0] as PumpedNode);
   pump.run(5_000);
   const [, victim, third] = nodes as readonly [PumpedNode, PumpedNode, PumpedNode];
   return { pump, nodes, victim, third };
@@ -39,9 +40,9 @@ test('a refutation also overrides a leave that was received by a push/pull', () 
 });
 
 /** Only `third` has received that the victim leaves, so that no refutation was sent. */
-function rumour(pump: PoolPump, third: PumpedNode, victim: PumpedNode): void {
+function rumour(pump: PoolPump, third: PumpedNode, victim: PumpedNode, Prune = false): void {
   pump.datagrams = () => false;
-  const body = { LTime: third.state.clock, Node: victim.name, Prune: false };
+  const body = { LTime: third.state.clock, Node: victim.name, Prune };
   const bytes = encodeUser(encodeSerf({ kind: 'leave', body }));
   const from = { address: '10.0.9.9', port: 8_301 };
   pump.feed(third, { type: 'packets.received', packets: [{ from, bytes }] });
@@ -65,4 +66,26 @@ test('a member that receives its own leave by a push/pull refutes it', () => {
   pump.join(third, victim);
   pump.run(1_000);
   expect(statusesOf(nodes, victim.name)).toEqual(['alive', 'alive', 'alive']);
+});
+
+/** Runs until `third` has erased the victim, which has not heard of that. */
+function prunedUnheard() {
+  const { pump, nodes, victim, third } = three();
+  rumour(pump, third, victim, true);
+  for (let ms = 0; ms < 10_000 && third.state.members.has(victim.name); ms += 10) pump.run(10);
+  expect(third.state.members.has(victim.name)).toBe(false);
+  return { pump, nodes, victim, third };
+}
+
+test('a member that was pruned while it ran is listed again when it answers a probe', () => {
+  const { pump, nodes, victim } = prunedUnheard();
+  pump.run(5_000);
+  expect(statusesOf(nodes, victim.name)).toEqual(['alive', 'alive', 'alive']);
+});
+
+test('a pruned member stays out if it is barred before its next probe', () => {
+  const { pump, victim, third } = prunedUnheard();
+  pump.feed(third, { type: 'members.bar', ids: [victim.name], admitted: null });
+  pump.run(10_000);
+  expect(third.state.members.has(victim.name)).toBe(false);
 });
