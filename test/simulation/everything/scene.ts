@@ -21,6 +21,8 @@ export interface Datacenter {
   nodes: readonly Node[];
   /** The name of its newest backup as the operator has noted it, without its ending. */
   newestBackup?: string;
+  /** Its removal has ended its shares, so their replicas have kept the keys as their own. */
+  wasReadmitted?: boolean;
   /** Set by `backup to`. */
   copies?: { readonly keeper: Datacenter; readonly recoveryKey: Buffer };
 }

@@ -17,6 +17,7 @@ const HARMLESS: Readonly<Record<string, readonly string[]>> = {
 
 /** Resolves with whether the remedy has a command to run. */
 export async function followRemedy(scene: Scene, problem: Shown): Promise<boolean> {
+  if (problem.Kind === 'copy.keys.own-keys') return shareAgain(scene, problem);
   let hasCommand = false;
   for (const { Args, Blanks, Datacenter } of problem.RemedyParts ?? []) {
     const command = Args?.slice(0, 2).join(' ') ?? '';
@@ -28,4 +29,14 @@ export async function followRemedy(scene: Scene, problem: Shown): Promise<boolea
     hasCommand = true;
   }
   return hasCommand;
+}
+
+/** This remedy overwrites keys, so the operator follows it only where a removal explains them. */
+async function shareAgain(scene: Scene, problem: Shown): Promise<boolean> {
+  const [, words, name] = /run "mobius kv share ([^"]+)" in (\w+)/.exec(problem.Cause) ?? [];
+  const source = scene.datacenters.find((one) => one.name === name);
+  if (words === undefined || !source?.wasReadmitted) return false;
+  scene.say(textOfProblems([problem]));
+  await attempt(scene, source, ['kv share', ...words.split(' ')]);
+  return true;
 }

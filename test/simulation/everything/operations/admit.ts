@@ -19,6 +19,7 @@ export const admit: Operation = (scene) => {
       await insist(scene, scene.primary, ['federation remove', '-yes', name]);
       await scene.until(`The removal of ${name}`, () => traceOf(scene, datacenter));
       await insist(scene, scene.primary, ['federation admit', name]);
+      datacenter.wasReadmitted = true;
       for (const route of parted) route.state = 'works';
     },
   };
