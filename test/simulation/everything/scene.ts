@@ -80,6 +80,8 @@ export class Scene {
   /** Whether no operation has begun since all was well, so that all datacenters know the same. */
   isAsHealed = false;
   routes: readonly Route[] = [];
+  /** The status shows their denied calls for five more minutes. */
+  readonly endedRoutes: Route[] = [];
   /** A later operation withdraws a claim by its key. */
   readonly claims = new Map<string, Claim>();
   readonly writes: Write[] = [];

@@ -35,10 +35,10 @@ async function problemsAt(scene: Scene, at: Node): Promise<readonly Shown[]> {
   return (problems.length > 0 ? problems : [unknown]).map((problem) => ({ ...problem, at }));
 }
 
-function isIntended({ routes }: Scene, { Kind, Key }: Problem): boolean {
+function isIntended({ routes, endedRoutes }: Scene, { Kind, Key }: Problem): boolean {
   // A caller in a site or a peer is named with its place, as in `till@shop`.
   const withoutPlace = Key.replace(/@[^:]*/, '');
-  const isOfDenied = routes.some(
+  const isOfDenied = [...routes, ...endedRoutes].some(
     ({ state, caller, service }) =>
       (state === 'closing' || state === 'denied') && withoutPlace.endsWith(`:${caller}:${service}`),
   );

@@ -73,6 +73,7 @@ export async function disconnect(
       !kept.includes(route) && (leaving.includes(route.from) || leaving.includes(route.to)),
   );
   scene.routes = scene.routes.filter((route) => !ending.includes(route));
+  scene.endedRoutes.push(...ending);
   for (const { from, to, service, port } of ending) {
     if (!leaving.includes(from)) await insist(scene, from, ['reach', '-remove', `${port}`], GONE);
     if (!leaving.includes(to)) await insist(scene, to, ['expose', '-remove', service], GONE);
