@@ -25,6 +25,8 @@ export class Node implements NodePlan {
   isReady = false;
   /** The last start that has failed by itself, unless one has succeeded since. */
   refusal: Outcome | undefined;
+  /** A copy that may not have been found out yet. It would take this node's place, so it is lost with it. */
+  freshCopy: Node | undefined;
   readonly #scene: Scene;
   #process: Process | undefined;
   /** The number of reasons for which it is kept off. */
@@ -118,5 +120,6 @@ export class Node implements NodePlan {
   retire(): void {
     this.#isRetired = true;
     this.host.cutPower();
+    this.freshCopy?.retire();
   }
 }

@@ -40,8 +40,11 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
   if (!(await runsUndisturbed(scene, original))) return;
   for (const route of scene.routes) if (route.to === original) serve({ ...route, to: copy });
   scene.say(`${copy.host.name} starts.`);
+  original.freshCopy = copy;
   scene.beside(copy.setUp([`-address=${copy.host.address}`]));
-  if (!(await runsUndisturbed(scene, original))) return;
+  const isFoundOut = await runsUndisturbed(scene, original);
+  original.freshCopy = undefined;
+  if (!isFoundOut) return;
   scene.say(`${original.host.name} is off for 20 s, while its copy runs.`);
   const release = original.hold();
   original.host.signal('SIGKILL');
