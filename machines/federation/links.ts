@@ -1,7 +1,7 @@
 /**
  * Keeps one link for each other datacenter, and passes on what concerns it. There is a link to each
  * datacenter in the WAN pool, and to each that ought to be there: the primary, and those with a
- * federation state that this server has not seen since its start.
+ * federation state that this server has not seen there.
  */
 
 import { fromCallback, setup } from 'xstate';
@@ -27,7 +27,12 @@ interface LinksContext extends LinksInput {
   readonly pool: ByDatacenter;
   /** Datacenters whose federation state has gateways. */
   readonly recorded: readonly string[];
-  /** Datacenters that were in the pool. The state of a removed one stays for an hour. */
+  /** Datacenters with a member in the pool, even if it has left. */
+  readonly listed: readonly string[];
+  /**
+   * Datacenters that were in the pool. The state of one that has left stays for an hour. After that
+   * or a removal, it is forgotten here too: if it writes a state again, it ought to be in the pool.
+   */
   readonly seen: ReadonlySet<string>;
   readonly paths: PathsView;
   readonly links: ByDatacenter;
@@ -55,15 +60,20 @@ function poolOf(view: MembersView): ByDatacenter {
 
 function withNews(context: LinksContext, event: LinksEvent): LinksContext {
   if (event.type === 'wan-members.changed') {
-    const names = [...event.view.members.values()].map(({ tags }) => tags['dc'] ?? '');
-    return { ...context, pool: poolOf(event.view), seen: new Set([...context.seen, ...names]) };
+    const listed = [...event.view.members.values()].map(({ tags }) => tags['dc'] ?? '');
+    return withSeen({ ...context, pool: poolOf(event.view), listed });
   }
   if (event.type === 'paths.changed') return { ...context, paths: event.paths };
   if (event.type !== 'federation-states.changed') return context;
   const withGateways = event.records.filter(({ MeshGateways }) => MeshGateways?.length);
   const recorded = withGateways.map(({ Datacenter }) => Datacenter.toLowerCase());
   const { primaryDatacenter = context.primaryDatacenter } = event;
-  return { ...context, recorded, primaryDatacenter };
+  return withSeen({ ...context, recorded, primaryDatacenter });
+}
+
+function withSeen(context: LinksContext): LinksContext {
+  const { listed, recorded, seen } = context;
+  return { ...context, seen: new Set([...listed, ...recorded.filter((name) => seen.has(name))]) };
 }
 
 function wanted(context: LinksContext): ByDatacenter {
@@ -140,6 +150,7 @@ export const linksMachine = s.createMachine({
     ...input,
     pool: new Map(),
     recorded: [],
+    listed: [],
     seen: new Set(),
     paths: NO_PATHS,
     links: new Map(),

@@ -227,4 +227,18 @@ describe('the links of a server', () => {
     actor.send(pool({ west: 'alive', south: 'left' }));
     expect(names()).toEqual(['link.east']);
   });
+
+  it('lead to a datacenter that was removed and has written its state again', () => {
+    const logic = linksMachine.provide({ actors: { storeWatch: fromCallback(() => {}) } });
+    const actor = createActor(logic, { clock: new ManualClock(), input }).start();
+    const hasLink = () => 'link.north' in actor.getSnapshot().children;
+    actor.send(pool({ west: 'alive', north: 'alive' }));
+    actor.send(recorded('north'));
+    actor.send(pool({ west: 'alive' }));
+    actor.send(recorded('north'));
+    expect(hasLink()).toBe(false);
+    actor.send(recorded());
+    actor.send(recorded('north'));
+    expect(hasLink()).toBe(true);
+  });
 });
