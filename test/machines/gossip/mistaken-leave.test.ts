@@ -15,7 +15,9 @@ function three(): { pump: PoolPump; nodes: readonly PumpedNode[] } & Record<
   PumpedNode
 > {
   const pump = new PoolPump();
-  const nodes = ['a', 'b', 'c'].map((id) => pump.start(id, { timing, tags: { role: 'node', id } }));
+  const nodes: readonly PumpedNode[] = ['a', 'b', 'c'].map((id) =>
+    pump.start(id, { timing, tags: { role: 'node', id } }),
+  );
   for (const node of nodes.slice(1)) pump.join(node, nodes[0] as PumpedNode);
   pump.run(5_000);
   const [, victim, third] = nodes as readonly [PumpedNode, PumpedNode, PumpedNode];
