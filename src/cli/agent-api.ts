@@ -3,6 +3,7 @@
  * client that they configure.
  */
 
+import { isRefusal } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import { NO_PATH_TO_DATACENTER } from '../rpc/errors.ts';
@@ -180,7 +181,7 @@ export async function usingAgent<T>(
   const connection = await connectionOf(invocation);
   const client =
     invocation.terminal.connect?.(connection) ?? (await clientOf(connection, invocation));
-  const seen: Seen = { failure: false, isForbidden: false, denyByDefault: false };
+  const seen: Seen = { failure: false, lacksToken: false, denyByDefault: false };
   try {
     return await work(apiOf(client, connection, invocation.flags, seen));
   } catch (error) {
@@ -190,7 +191,7 @@ export async function usingAgent<T>(
       throw new CommandError(text, { cause: error });
     }
     const said = connection.isStarted ? withoutWrapping(textOf(error)) : textOf(error);
-    const source = seen.isForbidden ? tokenSource(connection, invocation) : undefined;
+    const source = seen.lacksToken ? tokenSource(connection, invocation) : undefined;
     const origin = seen.failure ? connection.origin : undefined;
     const text = [said, source, origin].filter(Boolean).join('\n');
     throw text === textOf(error) ? error : new CommandError(text, { cause: error });
@@ -203,8 +204,14 @@ export async function usingAgent<T>(
 interface Seen {
   /** The last request got no answer, or was forbidden. */
   failure: boolean;
-  isForbidden: boolean;
+  /** It was forbidden because of its token. */
+  lacksToken: boolean;
   denyByDefault: boolean;
+}
+
+/** Settings of the agent and a used peering token also give status 403, and no ACL token helps then. */
+function blamesToken({ status, body }: HttpAnswer | UnexpectedStatusError): boolean {
+  return status === FORBIDDEN && (body.length === 0 || isRefusal(body.toString()));
 }
 
 function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen: Seen): AgentApi {
@@ -222,7 +229,7 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
       return await exchange(request);
     } catch (error) {
       seen.failure = !(error instanceof UnexpectedStatusError) || error.status === FORBIDDEN;
-      seen.isForbidden = seen.failure && error instanceof UnexpectedStatusError;
+      seen.lacksToken = error instanceof UnexpectedStatusError && blamesToken(error);
       if (error instanceof UnexpectedStatusError) throw error;
       const verb = `${request.method[0]}${request.method.slice(1).toLowerCase()}`;
       throw new Error(`${verb} "${url}${request.path}": ${dialText(error)}`, { cause: error });
@@ -232,7 +239,7 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
     const path = withQuery(request.path, { ...common, ...query });
     const answer = await told({ ...request, path }, (asked) => client.request(asked));
     seen.failure = answer.status === FORBIDDEN;
-    seen.isForbidden = seen.failure;
+    seen.lacksToken = blamesToken(answer);
     seen.denyByDefault = answer.headers['x-consul-default-acl-policy'] === 'deny';
     return answer;
   };

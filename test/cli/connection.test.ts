@@ -1,6 +1,9 @@
 /** Goal: commands find the node of `./mobius-data`, and say when ACLs may have emptied a list. */
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { loginCommands } from '../../src/cli/commands/acl/login.ts';
 import { catalogCommands } from '../../src/cli/commands/catalog.ts';
 import { clusterCommands } from '../../src/cli/commands/cluster.ts';
@@ -120,6 +123,20 @@ describe('beside a running node', () => {
     ['connect envoy -bootstrap -proxy-id=web -data-dir=stopped', /without a token\.$/],
   ])('%s says what it has used', async (line, text) => {
     expect(await run(line)).toEqual({ exit: 1, stdout: '', stderr: expect.stringMatching(text) });
+  });
+
+  it.each([
+    ['rpc error making call: ACL not found', true],
+    ['', true],
+    ['a new peering token must be generated', false],
+  ])('after status 403 with %j, names the management token: %s', async (body, isNamed) => {
+    const agent = createServer((_, answer) => answer.writeHead(403).end(body));
+    await once(agent.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void agent.close());
+    await keep('refusing', `http://127.0.0.1:${(agent.address() as AddressInfo).port}`);
+    const { stderr } = await run('kv put a b -data-dir=refusing');
+    expect(stderr).toContain('403');
+    expect(stderr.includes('The management token is')).toBe(isNamed);
   });
 
   it.each([
