@@ -1,5 +1,6 @@
 /** Another federation becomes a cluster peer of the primary. */
 
+import { TOKEN_SPENT } from '../../../../src/model/peering/peering.ts';
 import type { Operation } from '../operation.ts';
 import { answerOf, insist } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
@@ -15,10 +16,16 @@ export async function addPeer(scene: Scene): Promise<Datacenter> {
   const partner = scene.primary;
   const acme = await found(scene, { name: 'acme', kind: 'peer', partner, token: '', nodes: [] });
   for (const end of [acme, partner]) await allowNames(scene, end);
-  const made = await insist(scene, acme, ['peering generate-token', `-name=${partner.name}`]);
-  const token = `-peering-token=${made.stdout.trim()}`;
-  await insist(scene, partner, ['peering establish', '-name=acme', token]);
+  await establish(scene, partner, acme);
   return acme;
+}
+
+/** An attempt that a fault has ended may have used up the token. The next one then asks for another. */
+async function establish(scene: Scene, partner: Datacenter, acme: Datacenter): Promise<void> {
+  const made = await insist(scene, acme, ['peering generate-token', `-name=${partner.name}`]);
+  const line = ['peering establish', '-name=acme', `-peering-token=${made.stdout.trim()}`] as const;
+  const { exit } = await insist(scene, partner, line, new RegExp(TOKEN_SPENT));
+  if (exit !== 0) await establish(scene, partner, acme);
 }
 
 /** Gateways forward to a peer's DNS name only if it is listed. */
