@@ -114,10 +114,11 @@ function sameServers(some: readonly Candidate[], others: readonly Candidate[]): 
   return some.length === others.length && some.every(({ id }, at) => id === others[at]?.id);
 }
 
+/** Term 1 without a log does not count, as in raft's own `hasState`: a crash in a bootstrap leaves it. */
 function holdsState(event: BootstrapEvent): boolean {
   if (event.type !== 'raft.changed') return false;
   const { lastIndex, snapshotIndex, term } = event.view;
-  return lastIndex > 0 || snapshotIndex > 0 || term > 0;
+  return lastIndex > 0 || snapshotIndex > 0 || term > 1;
 }
 
 const bootstrapSetup = setup({

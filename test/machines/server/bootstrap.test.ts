@@ -221,3 +221,14 @@ test('no cluster is bootstrapped with a server that has not answered', () => {
   expect(actor.getSnapshot().value).toBe('awaitingCluster');
   actor.stop();
 });
+
+test.each([
+  [1, 'bootstrappingAlone'],
+  [2, 'settled'],
+])('a crash in the bootstrap leaves term 1; with term %i and no log: %s', (term, state) => {
+  const input = { alone: true, expect: 0, self: candidate(1), datacenter: 'dc1' };
+  const actor = createActor(bootstrapMachine, { input }).start();
+  actor.send({ type: 'raft.changed', view: { ...NO_STATE, term } });
+  expect(actor.getSnapshot().value).toBe(state);
+  actor.stop();
+});
