@@ -1,5 +1,6 @@
 /** Changes of the configuration, one at a time (Raft thesis 4.1), and transfer of leadership. */
 
+import { isPastBootstrap } from '../../src/state/consensus.ts';
 import { encodeConfiguration } from '../../src/wire/raft/configuration.ts';
 import { ENTRY_TYPE } from '../../src/wire/raft/log-entry.ts';
 import {
@@ -114,12 +115,9 @@ function changed(from: RaftConfiguration, change: MemberChange): RaftConfigurati
   }
 }
 
-/**
- * Whether the node has state, and so cannot be bootstrapped. Term 1 without a log does not count: a
- * crash during the bootstrap leaves it, and elections begin at term 2.
- */
-export function hasState(node: RaftNode): boolean {
-  return node.log.lastIndex > 0 || node.term > 1 || node.votedFor !== '';
+/** Whether the node has state, and so cannot be bootstrapped. */
+export function hasState({ log, term, votedFor }: RaftNode): boolean {
+  return isPastBootstrap({ lastIndex: log.lastIndex, term }) || votedFor !== '';
 }
 
 /** Writes the first configuration. Refused when the node already has state. */

@@ -11,6 +11,7 @@ import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
 import { type MembersView, serverMembers } from '../../src/model/cluster/member.ts';
+import { isPastBootstrap } from '../../src/state/consensus.ts';
 import type { Message } from '../messages.ts';
 
 /** Attempts to query the other servers before the failure is logged; the pause doubles from 1 s. */
@@ -114,11 +115,8 @@ function sameServers(some: readonly Candidate[], others: readonly Candidate[]): 
   return some.length === others.length && some.every(({ id }, at) => id === others[at]?.id);
 }
 
-/** Term 1 without a log does not count, as in raft's own `hasState`: a crash in a bootstrap leaves it. */
 function holdsState(event: BootstrapEvent): boolean {
-  if (event.type !== 'raft.changed') return false;
-  const { lastIndex, snapshotIndex, term } = event.view;
-  return lastIndex > 0 || snapshotIndex > 0 || term > 1;
+  return event.type === 'raft.changed' && isPastBootstrap(event.view);
 }
 
 const bootstrapSetup = setup({

@@ -25,6 +25,14 @@ export type Obstacle =
   | 'disk-stalled'
   | 'stopped';
 
+/**
+ * Whether a node that has come this far can no longer be bootstrapped. Term 1 without a log does not
+ * count: a crash during the bootstrap leaves it, and elections begin at term 2.
+ */
+export function isPastBootstrap({ lastIndex, term }: Pick<RaftView, 'lastIndex' | 'term'>): boolean {
+  return lastIndex > 0 || term > 1;
+}
+
 /** The state of the raft node at one moment. */
 export interface RaftView {
   readonly role: RaftRole;
