@@ -135,7 +135,7 @@ async function renew(
 /** Gets a certificate in the same way as the first one. */
 async function replaceInvalid(base: Foundation, log: Log): Promise<void> {
   if (base.plan.autoConfig.enabled) {
-    const question = { type: 'certificate.expired' } as const;
+    const question = { type: 'certificate.invalid' } as const;
     await base.bus.postFor('auto-encrypt').ask('auto-config', question, AUTO_CONFIG_LIMIT);
     return;
   }

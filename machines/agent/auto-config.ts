@@ -20,7 +20,7 @@ const PAUSE_MOST_MS = 30_000;
 /** The answer of a server; it holds a token and keys. */
 export type Answer = Concealed<AutoConfigResponse> | null;
 
-export type AutoConfigEvent = Message<'certificate.expired' | 'certificate.renewed'>;
+export type AutoConfigEvent = Message<'certificate.invalid' | 'certificate.renewed'>;
 
 export interface AutoConfigInput {
   readonly agent: 'starting' | 'running';
@@ -142,7 +142,7 @@ export const autoConfigMachine = s.createMachine({
     error: null,
   }),
   on: {
-    'certificate.expired': { actions: refuseBusy },
+    'certificate.invalid': { actions: refuseBusy },
     'certificate.renewed': { actions: refuseBusy },
   },
   initial: 'choosing',
@@ -197,9 +197,9 @@ export const autoConfigMachine = s.createMachine({
     },
     configured: {
       description:
-        'The agent has its settings, and waits until its certificate is renewed or expires.',
+        'The agent has its settings, and waits until its certificate is renewed or is no longer valid.',
       on: {
-        'certificate.expired': { target: 'replacing.asking', actions: noteRequest },
+        'certificate.invalid': { target: 'replacing.asking', actions: noteRequest },
         'certificate.renewed': { target: 'replacing.amending', actions: noteRequest },
       },
     },

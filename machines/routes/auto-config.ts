@@ -6,8 +6,11 @@ import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 
 export interface AutoConfigMessages {
-  /** Answered when connections use a new certificate; refused if no server gives one. */
-  'certificate.expired': { readonly reply: Reply<null> };
+  /**
+   * It has expired, or is not valid yet. Answered when connections use a new certificate; refused if
+   * no server gives one.
+   */
+  'certificate.invalid': { readonly reply: Reply<null> };
   /** Connections use it already. Answered when it is stored, or could not be. */
   'certificate.renewed': {
     readonly certificate: Concealed<AutoConfigResponse['Certificate']>;
@@ -18,7 +21,7 @@ export interface AutoConfigMessages {
 export const AUTO_CONFIG_ROUTES = [
   {
     from: 'auto-encrypt',
-    type: 'certificate.expired',
+    type: 'certificate.invalid',
     to: 'auto-config',
     why: 'only the intro token can get a new one now',
   },

@@ -219,6 +219,18 @@ describe('a client agent with auto_config', () => {
     expect(second.Config?.ACL?.Tokens?.Agent).not.toBe(first.Config?.ACL?.Tokens?.Agent);
   });
 
+  it('requests everything again when its certificate is not valid yet', async () => {
+    const early = await stored();
+    await simulation.settle(client.root.shutdown());
+    const before = renewals();
+    for (const host of [serverHost, clientHost]) host.clockSkewMs = -30 * MINUTE_MS;
+    client = await simulation.settle(start(clientHost, CLIENT, log));
+    await until(() => renewals() > before);
+    expect(textOfLog()).toContain('certificate is not valid yet');
+    const second = await stored();
+    expect(second.Config?.ACL?.Tokens?.Agent).not.toBe(early.Config?.ACL?.Tokens?.Agent);
+  });
+
   it('logs no secret', async () => {
     const { Config, Certificate } = await stored();
     const jwt = await simulation.settle(clientHost.world.disk.readFile('/jwt'));

@@ -11,7 +11,7 @@ it('reaches every state and transition, and stores only what it has checked or a
     inputs: [{ agent: 'starting' }, { agent: 'running' }],
     key: ({ origin }: AutoConfigContext) => origin,
     events: ({ children }) => [
-      { type: 'certificate.expired', reply },
+      { type: 'certificate.invalid', reply },
       { type: 'certificate.renewed', certificate: new Concealed(null), reply },
       ...Object.keys(children).flatMap((id) => [
         { type: `xstate.done.actor.${id}`, output: new Concealed({}) },
