@@ -2,10 +2,12 @@
  * Records how far the raft log was durable. A log that was cut short or removed looks like one whose
  * last write a crash has interrupted, and only this record tells the two apart.
  *
- * It is written a second after a write and at a stop, without a sync, so it costs a write nothing.
+ * It is written a second after a write and at a stop, and no write waits for it. It is synced,
+ * because a power failure is the likeliest cause of a damaged log, and must not take the record too.
  * It may lag, also by all that an earlier release has appended, but is never ahead of the log.
  */
 
+import { posix } from 'node:path';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { decodeOwnFile, encodeOwnFile } from '../../src/wire/own-file.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -23,6 +25,7 @@ export class LogEndFile {
   readonly #log: Log;
   #timer: ReturnType<Clock['setTimeout']> | undefined;
   #hasSaved = false;
+  #isNameDurable = false;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(world: Pick<World, 'disk' | 'clock'>, log: Log, path: string) {
@@ -31,7 +34,7 @@ export class LogEndFile {
     this.path = path;
   }
 
-  /** `undefined` if the file is missing or damaged, as it may be after a power failure. */
+  /** `undefined` if the file is missing or damaged, as after a power failure during its write. */
   async load(): Promise<LogEnd | undefined> {
     const { disk } = this.#world;
     if (!(await disk.exists(this.path))) return undefined;
@@ -62,12 +65,17 @@ export class LogEndFile {
 
   async #write({ sequence, bytes }: LogEnd): Promise<void> {
     const content = encodeOwnFile([sequence, bytes]);
-    const file = await this.#world.disk.open(this.path, 'create');
+    const { disk } = this.#world;
+    const file = await disk.open(this.path, 'create');
     try {
       await file.write(0, [content]);
       await file.truncate(content.length);
+      await file.sync();
     } finally {
       await file.close();
     }
+    if (this.#isNameDurable) return;
+    await disk.syncDirectory(posix.dirname(this.path));
+    this.#isNameDurable = true;
   }
 }

@@ -29,7 +29,10 @@ export type Obstacle =
  * Whether a node that has come this far can no longer be bootstrapped. Term 1 without a log does not
  * count: a crash during the bootstrap leaves it, and elections begin at term 2.
  */
-export function isPastBootstrap({ lastIndex, term }: Pick<RaftView, 'lastIndex' | 'term'>): boolean {
+export function isPastBootstrap({
+  lastIndex,
+  term,
+}: Pick<RaftView, 'lastIndex' | 'term'>): boolean {
   return lastIndex > 0 || term > 1;
 }
 

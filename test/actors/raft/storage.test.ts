@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
+import { DamageError } from '../../../actors/raft/damage.ts';
 import { LogStore, resetRecord } from '../../../actors/raft/log-store.ts';
 import { SnapshotStore } from '../../../actors/raft/snapshot-store.ts';
 import { type OpenedStorage, RaftStorage } from '../../../actors/raft/storage.ts';
@@ -11,6 +12,7 @@ import { ENTRY_TYPE, type LogEntry } from '../../../src/wire/raft/log-entry.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import type { World } from '../../../src/world/world.ts';
 import { once } from '../../support/store/store-harness.ts';
 
 const world = createNodeWorld();
@@ -32,10 +34,10 @@ function entry(index: number, term: number): LogEntry {
   };
 }
 
-function open(directory: string): Promise<OpenedStorage> {
+function open(directory: string, on: World = world): Promise<OpenedStorage> {
   const listener = { persisted: () => {}, failed: () => {}, recovered: () => {} };
   return RaftStorage.open(
-    { world, log: silentLog, directory, listener },
+    { world: on, log: silentLog, directory, listener },
     async () => {},
     async ({ stored }) => stored,
   );
@@ -94,3 +96,25 @@ it('accepts writes again on a full disk once a snapshot releases old segments', 
   await simulation.run(10_000);
   expect(heard.slice(1)).toEqual(['recovered', 'persisted 41']);
 });
+
+it.each([1, 2, 3, 4, 5, 6])(
+  'notices a log that a power failure cut short, seed %i',
+  async (seed) => {
+    const simulation = createSimulation({ seed });
+    const host = simulation.host({ name: 'a', addresses: [] });
+    const { storage } = await simulation.settle(open('/raft', host.world));
+    const hardState = { term: 1, votedFor: '' };
+    for (let index = 1; index <= 10; index++) {
+      storage.persist({ type: 'persist', sequence: index, hardState, entries: [entry(index, 1)] });
+      await simulation.run(300);
+    }
+    await simulation.run(2000);
+    host.disk.losePower();
+
+    const { disk } = host.world;
+    const path = '/raft/wal/0000000000000001.wal';
+    const bytes = await simulation.settle(disk.readFile(path));
+    await simulation.settle(disk.writeFileAtomic(path, bytes.subarray(0, bytes.length - 1), 0o600));
+    await expect(simulation.settle(open('/raft', host.world))).rejects.toThrow(DamageError);
+  },
+);
