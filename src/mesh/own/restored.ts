@@ -7,7 +7,7 @@
 
 import type { Registration } from '../../agent/local/definitions.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { hostUseDescription } from '../../model/acl/host-access.ts';
+import { hostUseDescription, hostUseOf } from '../../model/acl/host-access.ts';
 import { placeArgument } from '../../model/catalog/own-sidecar.ts';
 import { recordedSidecars, type Sidecar } from '../../server/backups/own-sidecars.ts';
 import { policies } from '../../state/store/read/acl.ts';
@@ -71,7 +71,7 @@ export interface Successor {
 
 /**
  * Returns the registrations of those `lost` sidecars that the restored server runs again, and for
- * each lost sidecar a sentence for the operator. `restored` is the store with which it starts.
+ * each lost or missing sidecar a sentence for the operator. `restored` is the store with which it starts.
  */
 export function restoredSidecars(
   lost: readonly LostSidecar[],
@@ -92,12 +92,36 @@ export function restoredSidecars(
       : reachRegistration(one, token);
   return {
     registrations: lost.filter(returns).map(registrationOf),
-    notes: lost.map((one) =>
-      returns(one)
-        ? `As ${one.node} did, this host runs ${commandOf(one)}`
-        : `What ${one.node} had set up is not restored. On the host that takes its place, run ${commandOf(one)}`,
-    ),
+    notes: [
+      ...lost.map((one) =>
+        returns(one)
+          ? `As ${one.node} did, this host runs ${commandOf(one)}`
+          : `What ${one.node} had set up is not restored. On the host that takes its place, run ${commandOf(one)}`,
+      ),
+      ...(place === undefined ? [] : missingSidecarNotes(lost, permits, place)),
+    ],
   };
+}
+
+/**
+ * The leader takes a server that is down out of the catalog, so a backup of that time lacks its
+ * sidecars. Only its permits still show that it had some.
+ */
+function missingSidecarNotes(
+  lost: readonly LostSidecar[],
+  permits: ReadonlySet<string>,
+  place: NonNullable<Successor['place']>,
+): readonly string[] {
+  const node = place.node.toLowerCase();
+  const known = new Set(lost.filter((one) => one.node.toLowerCase() === node).map(({ As }) => As));
+  return [...permits]
+    .flatMap((description) => hostUseOf(description) ?? [])
+    .filter((use) => use.Datacenter === place.datacenter && use.Node === node)
+    .filter(({ Service }) => Service !== '' && !known.has(Service))
+    .map(
+      ({ Service }) =>
+        `${place.node} has a permit for ${Service}, but the backup has no sidecar for that name, as when the server was down. If it should run here, repeat its "mobius expose" or "mobius reach"`,
+    );
 }
 
 /**

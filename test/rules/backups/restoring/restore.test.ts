@@ -323,6 +323,25 @@ describe('a restore of a datacenter', () => {
     expect(JSON.stringify(await sidecar())).toContain('"0.0.0.0"');
   });
 
+  test('names the permits of this node for which the backup has no sidecar', async () => {
+    const { restore } = scene();
+    const draft = await eastDraft();
+    await keepSidecars(draft, { node: 'other', sidecars: [SIDECAR] });
+    const uses = [
+      { Datacenter: 'east', Node: 'new', Service: 'web' },
+      { Datacenter: 'east', Node: 'new', Service: '' },
+      { Datacenter: 'east', Node: 'other', Service: 'mail' },
+      { Datacenter: 'west', Node: 'new', Service: 'till' },
+    ];
+    for (const [at, use] of uses.entries()) {
+      await addPolicy(draft, policyOf(`permit${at}`, at + 1, hostUseDescription(use)));
+    }
+    const report = await restore(await backupOf(draft), ORDER);
+    expect(report?.notes.filter((note) => note.includes('has a permit'))).toEqual([
+      expect.stringMatching(/^new has a permit for web, but the backup has no sidecar/),
+    ]);
+  });
+
   test('is refused for a server that runs, rather than for the silence of the others', async () => {
     const { restore, answering, names } = scene();
     const draft = await eastDraft();

@@ -6,13 +6,13 @@ import { exposeEnd, reachEnd, serve } from './expose.ts';
 
 /**
  * Ends the `lost` nodes, lets `setUp` start their successor, and moves their routes to it. The
- * operator repeats `expose` and `reach` only for the nodes whose registrations `areGone`.
+ * operator repeats `expose` and `reach` only where the sidecar of a name `isGone`.
  */
 export async function replace(
   scene: Scene,
   lost: readonly Node[],
   successor: Node,
-  areGone: (lost: Node) => boolean,
+  isGone: (lost: Node, name: string) => boolean,
   setUp: () => Promise<void>,
 ): Promise<void> {
   const { datacenter } = successor;
@@ -27,8 +27,8 @@ export async function replace(
     if (lost.includes(to)) route.to = successor;
     if (lost.includes(from)) route.from = successor;
     serve(route);
-    if (lost.includes(to) && areGone(to)) await exposeEnd(scene, route);
-    if (lost.includes(from) && areGone(from)) await reachEnd(scene, route);
+    if (lost.includes(to) && isGone(to, route.service)) await exposeEnd(scene, route);
+    if (lost.includes(from) && isGone(from, route.caller)) await reachEnd(scene, route);
   }
   for (const route of working) route.state = 'works';
 }

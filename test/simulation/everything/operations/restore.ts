@@ -40,14 +40,15 @@ export async function loseAndRestore(
   const name = under === 'its name' ? first.name : host.name;
   scene.say(`Lost with their disks: ${servers.map((one) => one.host.name).join(', ')}.`);
   const node = new Node(scene, { ...first, name }, host);
-  // What a server of the same name had exposed comes back by itself.
+  // What a server of the same name had exposed comes back by itself, unless the restore names it.
+  let printed = '';
   await replace(
     scene,
     servers,
     node,
-    (lost) => lost.name !== name,
+    (lost, used) => lost.name !== name || printed.includes(`has a permit for ${used}, but`),
     async () => {
-      await setUp(scene, node, await flagsFor(scene, node, fetch));
+      printed = await setUp(scene, node, await flagsFor(scene, node, fetch));
       scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
     },
   );
