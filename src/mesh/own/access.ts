@@ -101,17 +101,23 @@ export async function fetchHostToken(host: Host, service: string, Token: string)
 
 /**
  * Waits until the local servers have a new token. If it were used earlier, a client agent would
- * remember for a while that it is unknown.
+ * remember for a while that it is unknown. Rejects if they still lack it, because the "ACL not found"
+ * of its first use would seem to be about the operator's own token.
  */
 async function untilReplicated({ rpc, clock, agent }: Host, { SecretID }: HostToken) {
   const which = { TokenID: SecretID, TokenIDType: 'secret', Token: SecretID };
   const request = ACLTokenGetRequest.of({ ...which, Datacenter: agent.own.datacenter });
-  await holdsWithin(clock, PATIENCE_MS, () =>
-    rpc.call(ACL_TOKEN_READ, request).then(
-      ({ Token }) => Token !== null,
-      // An error only ends this attempt. If the cause lasts, the sidecar logs it.
-      () => false,
-    ),
+  let isMissing = false;
+  await holdsWithin(clock, PATIENCE_MS, async () => {
+    // An error only ends this attempt. If the cause lasts, the sidecar logs it.
+    const answer = await rpc.call(ACL_TOKEN_READ, request).catch(() => undefined);
+    isMissing = answer?.Token === null;
+    return answer !== undefined && !isMissing;
+  });
+  if (!isMissing) return;
+  const status = inSentence(mobius('federation status'));
+  throw new RpcError(
+    `The token for this host was made in the primary datacenter, but has not reached ${agent.own.datacenter}. Run ${status} to see why replication is behind, and then try again.`,
   );
 }
 

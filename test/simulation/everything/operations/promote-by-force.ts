@@ -17,8 +17,13 @@ export const promoteByForce: Operation = (scene) => {
     async run() {
       await disconnect(scene, primary.nodes);
       const switchOn = switchOff(scene, primary.nodes);
-      await insist(scene, next, ['federation promote', '-yes', '-force', next.name]);
+      const line = ['federation promote', '-yes', '-force', next.name] as const;
+      const { stdout } = await insist(scene, next, line);
       recordPrimary(scene, next);
+      const ahead = scene.members.filter(({ name }) =>
+        stdout.includes(`\n${name} has writes that`),
+      );
+      for (const one of ahead) await insist(scene, one, ['operator join-primary', next.name]);
       await removeDatacenter(scene, primary);
       await switchOn();
     },
