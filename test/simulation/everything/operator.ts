@@ -64,11 +64,8 @@ export async function setUp(scene: Scene, node: Node, flags: readonly string[]) 
   let [stdout, stderr, last] = ['', '', flags];
   scene.newcomer = node;
   await scene.until(`The start of ${node.name}`, async () => {
-    const filled = withRemovedSites(
-      scene,
-      withNamedBackup(node.datacenter, last, stderr) ?? last,
-      stderr,
-    );
+    const named = withNamedBackup(node.datacenter, last, stderr) ?? last;
+    const filled = withConsent(withRemovedSites(scene, named, stderr), stderr);
     last = filled;
     const line = ['start', ...filled] as const;
     scene.commandBegins();
@@ -89,6 +86,17 @@ function withNamedBackup({ newestBackup }: Datacenter, flags: readonly string[],
   const source = new RegExp(`\\S+/${newestBackup}\\.snap(\\.age)?`).exec(refusal)?.[0];
   if (source === undefined) return undefined;
   return flags.map((flag) => (flag.startsWith('-restore=') ? `-restore=${source}` : flag));
+}
+
+/**
+ * A clock that was ahead leaves more backups that seem later than a restore reads. The operator knows
+ * that the named one is the newest, and agrees.
+ */
+function withConsent(flags: readonly string[], refusal: string) {
+  const isAsked = /\(only the newest \d+ of \d+ later backups were tried\).*add -force/.test(
+    refusal,
+  );
+  return isAsked && !flags.includes('-force') ? [...flags, '-force'] : flags;
 }
 
 /** A restore that no datacenter answers lists its sites. The operator names those that were removed. */
