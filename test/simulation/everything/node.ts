@@ -23,6 +23,8 @@ export class Node implements NodePlan {
   readonly host: Host;
   readonly dataDir: string;
   isReady = false;
+  /** When the last fault of its host began; 0 if it has had none. */
+  troubledMs = 0;
   /** The last start that has failed by itself, unless one has succeeded since. */
   refusal: Outcome | undefined;
   /** A copy that may not have been found out yet. It would take this node's place, so it is lost with it. */

@@ -20,6 +20,7 @@ export function onHost(
     const node = scene.pick(candidates.filter((one) => mayHaveIt(one) && !suffering.has(one.host)));
     if (node === undefined) return undefined;
     suffering.add(node.host);
+    node.troubledMs = scene.stage.nowMs();
     const [text, undo, inEffect] = await begin(node, scene);
     const end = (): void => {
       suffering.delete(node.host);
