@@ -23,9 +23,27 @@ export const setAddress: Operation = (scene) => {
       const start = async () => void (await setUp(scene, node, node.place));
       await replace(scene, [old], node, () => false, start);
       for (const dialer of dialers) await tellAddress(scene, dialer, node);
+      if (hub !== scene.primary) return;
+      for (const other of await unknownHubs(scene, node)) await tellAddress(scene, other, node);
     },
   };
 };
+
+/** The primary cannot tell a new hub whose gateway it had not stored yet. `federation explain` says so there. */
+async function unknownHubs(scene: Scene, primary: Node): Promise<readonly Datacenter[]> {
+  let known: Readonly<Record<string, readonly unknown[] | null>> = {};
+  await scene.until('Listing the gateways', async () => {
+    const { status, text } = await ask(
+      primary,
+      'GET',
+      '/v1/internal/federation-states/mesh-gateways',
+    );
+    if (status !== 200) return text;
+    known = JSON.parse(text);
+    return undefined;
+  });
+  return scene.members.slice(1).filter(({ kind, name }) => kind === 'hub' && !known[name]?.length);
+}
 
 /** The command refuses while the hub is reached: through another hub, or before the move is noticed. */
 function tellAddress(scene: Scene, dialer: Datacenter, { datacenter: hub, wanAddress = '' }: Node) {
