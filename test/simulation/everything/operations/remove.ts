@@ -31,7 +31,7 @@ export async function removeDatacenter(scene: Scene, removed: Datacenter): Promi
   const doubt = () => traceOf(scene, removed);
   scene.claims.set(`removed ${name}`, { text: `${name} is removed`, doubt });
   for (const owner of scene.datacenters.filter(({ copies }) => copies?.keeper === removed)) {
-    await insist(scene, owner, ['backup to', '-stop', name]);
+    await insist(scene, owner, ['backup to', '-stop', name], /keeps no backups of/);
     delete owner.copies;
   }
 }
