@@ -79,11 +79,21 @@ export function choose<One extends Candidate>(
     (obstacle && obstacleText(obstacle, taken, place)) ??
     twoLives(good, place) ??
     doubtAboutNewest(good, place);
-  if (refusal !== undefined) return { refusal };
+  if (refusal !== undefined) return { refusal: withMostWrites(refusal, good, place) };
   const [first] = newer;
   const more = newer.length > 1 ? ` and ${newer.length - 1} more are` : ' is';
   const note = `${first?.Name}${more} newer, but of another federation or another recovery key`;
   return { taken, earlier, notes: first === undefined ? [] : [note] };
+}
+
+/**
+ * A refusal offers backups by their dates. After a wrong clock, the one with the most writes is not
+ * among those, and an operator who named one of them would lose writes.
+ */
+function withMostWrites(refusal: string, good: readonly Candidate[], place: string): string {
+  const fullest = good.reduce((most, one) => (one.index > most.index ? one : most));
+  if (fullest === good[0] || refusal.includes(place + fullest.Name)) return refusal;
+  return `${refusal}. ${place}${fullest.Name} is dated earlier, but has the most writes: it may be the newest, if a clock was wrong`;
 }
 
 function labelOf({ finding }: Candidate): Label | undefined {

@@ -117,6 +117,15 @@ describe('among the backups a, b, c, from the newest on,', () => {
     expect(choice(findings, trust)).toBe(refusal);
   });
 
+  test('each refusal offers the backup with the most writes, which a wrong clock dates earlier', () => {
+    const fullest = 's/c is dated earlier, but has the most writes';
+    const lives = [proven('two'), proven('one'), proven('two')];
+    expect(choice(lives, {}, [800, 20, 900])).toContain(fullest);
+    expect(choice([BAD, proven(), proven()], {}, [850, 800, 900])).toContain(fullest);
+    expect(choice(lives, {}, [900, 20, 900])).not.toContain('dated earlier');
+    expect(choice(lives, {}, [20, 900, 10])).not.toContain('dated earlier');
+  });
+
   test('a start without data is noticed across an upgrade', () => {
     expect(choice([signed(), UNSIGNED], {}, [3, 900])).toContain('s/b has the most writes');
     expect(choice([signed('own'), signed('own'), UNSIGNED, UNSIGNED])).toEqual(['a', 'b']);
