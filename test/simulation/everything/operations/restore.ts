@@ -4,7 +4,7 @@ import { SECOND_MS } from '../../../../src/base/time.ts';
 import { checkWrites } from '../checks/writes.ts';
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { insist, nodeAt, setUp } from '../operator.ts';
+import { attempt, nodeAt, setUp } from '../operator.ts';
 import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 import { backUpNow } from './back-up.ts';
 import { replace } from './replace.ts';
@@ -64,7 +64,15 @@ async function fromKeeper(scene: Scene, { datacenter, host }: Node): Promise<str
   if (wanAddress !== undefined) return `${keeper.name}@${wanAddress}`;
   const at = nodeAt(scene, keeper);
   const file = `${at.host.home}/${scene.number()}.snap.age`;
-  await insist(scene, at, ['backup fetch', `-output=${file}`, datacenter.name]);
+  let name = datacenter.name;
+  await scene.until(`Fetching the newest backup of ${name}`, async () => {
+    scene.commandBegins();
+    const { exit, stderr } = await attempt(scene, at, ['backup fetch', `-output=${file}`, name]);
+    // A fetch that is in doubt offers backups. The operator names the one that is known to be right.
+    const known = `${datacenter.newestBackup}.snap.age`;
+    if (stderr.includes('Name one') && stderr.includes(known)) name = known;
+    return exit === 0 ? undefined : stderr;
+  });
   const source = `${host.home}/copy.snap.age`;
   await host.files.write(source, (await at.host.files.read(file)) ?? '');
   return source;
