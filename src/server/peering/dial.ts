@@ -14,6 +14,7 @@ import { RpcError } from '../../rpc/method.ts';
 import { PEER_STREAM_SERVICE, PEERING_EXCHANGE_SECRET } from '../../rpc/methods/peering.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
 import { callHeaders, unaryCall } from '../../wire/grpc/unary.ts';
+import { TlsError } from '../../world/errors.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock, Http2Client, Network } from '../../world/world.ts';
 import { quoted } from './faults.ts';
@@ -42,6 +43,14 @@ const SECRET_BYTES_MAX = 1_024;
 
 export const THROUGH_GATEWAYS =
   'Peering { PeerThroughMeshGateways = true } in the config entry "mesh"';
+
+const ADDRESS_REMEDY =
+  'The leader here must reach one of these addresses; a token can name others ' +
+  '(-server-external-addresses). A mesh gateway, other than that of "start", takes peers only with ' +
+  `${THROUGH_GATEWAYS} of its cluster: write that there, and make a new token`;
+const DATES_REMEDY =
+  'Compare the clocks of the two clusters. If both are right, the peer must replace its ' +
+  'certificate, as "mobius status" there says, and make a new token';
 
 export interface DialDeps {
   readonly network: Pick<Network, 'connectTcp' | 'tlsClient' | 'http2Client'>;
@@ -110,6 +119,7 @@ export async function exchangeSecret(
   const { clock } = deps;
   const beganMs = clock.monotonic();
   const failures = new Map<string, string>();
+  let remedy = ADDRESS_REMEDY;
   const isOver = (limitMs: number): boolean => clock.monotonic() - beganMs >= limitMs;
   do {
     for (const address of addresses) {
@@ -120,18 +130,14 @@ export async function exchangeSecret(
         if (cause instanceof GrpcError && cause.code === 'PermissionDenied') {
           throw new RpcError(`${TOKEN_SPENT}: ${text}`, { cause });
         }
+        if (cause instanceof TlsError && cause.failure === 'expired') remedy = DATES_REMEDY;
         failures.set(address, `through address ${JSON.stringify(address)}: ${text}`);
       }
       if (isOver(EXCHANGE_MAX_MS)) break;
     }
     await pause(clock, EXCHANGE_PAUSE_MS);
   } while (!isOver(EXCHANGE_MS));
-  throw new RpcError(
-    `${PEER_UNREACHED} ${[...failures.values()].join('; ')}. The leader here must reach one of ` +
-      'these addresses; a token can name others (-server-external-addresses). A mesh gateway, ' +
-      `other than that of "start", takes peers only with ${THROUGH_GATEWAYS} of its cluster: ` +
-      'write that there, and make a new token',
-  );
+  throw new RpcError(`${PEER_UNREACHED} ${[...failures.values()].join('; ')}. ${remedy}`);
 }
 
 function exchangeAt(deps: DialDeps, peering: Peering, address: string, secret: string) {

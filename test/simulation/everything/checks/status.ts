@@ -23,7 +23,7 @@ export async function problemsNow(scene: Scene, random: SeededRandom): Promise<r
   return (await Promise.all(all)).flat();
 }
 
-async function problemsAt(scene: Scene, at: Node): Promise<readonly Shown[]> {
+export async function problemsAt(scene: Scene, at: Node): Promise<readonly Shown[]> {
   const { exit, stdout, stderr } = await run(scene, at, ['status', '-format=json']);
   if (exit === 0) return [];
   const problems: readonly Problem[] = stdout === '' ? [] : JSON.parse(stdout).Problems;

@@ -1,8 +1,10 @@
 /** Another federation becomes a cluster peer of the primary. */
 
 import { TOKEN_SPENT } from '../../../../src/model/peering/peering.ts';
+import { followRemedy } from '../checks/remedies.ts';
+import { problemsAt } from '../checks/status.ts';
 import type { Operation } from '../operation.ts';
-import { answerOf, insist } from '../operator.ts';
+import { answerOf, insist, nodeAt } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
 import { found } from './join.ts';
 
@@ -20,12 +22,19 @@ export async function addPeer(scene: Scene): Promise<Datacenter> {
   return acme;
 }
 
-/** An attempt that a fault has ended may have used up the token. The next one then asks for another. */
+/**
+ * Two errors ask for another token: an attempt that a fault has ended may have used it up, and a
+ * clock that was ahead may have dated the peer's root in the future.
+ */
 async function establish(scene: Scene, partner: Datacenter, acme: Datacenter): Promise<void> {
   const made = await insist(scene, acme, ['peering generate-token', `-name=${partner.name}`]);
   const line = ['peering establish', '-name=acme', `-peering-token=${made.stdout.trim()}`] as const;
-  const { exit } = await insist(scene, partner, line, new RegExp(TOKEN_SPENT));
-  if (exit !== 0) await establish(scene, partner, acme);
+  const needsToken = new RegExp(`${TOKEN_SPENT}|Compare the clocks`);
+  if ((await insist(scene, partner, line, needsToken)).exit === 0) return;
+  for (const problem of await problemsAt(scene, nodeAt(scene, acme))) {
+    if (problem.Kind.startsWith('certificate.')) await followRemedy(scene, problem);
+  }
+  await establish(scene, partner, acme);
 }
 
 /** Gateways forward to a peer's DNS name only if it is listed. */
