@@ -1,5 +1,5 @@
 /**
- * Which test files `npm run test:long` runs in place of `npm test`, so that the latter takes under
+ * Which test files `npm run test:long` runs in place of `npm test`, so that the latter stays near
  * two minutes. A file belongs here when it takes more than about a second. Prefer to keep those short
  * that use real sockets or files, since only the short tests also run on Node 26.
  */

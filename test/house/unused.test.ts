@@ -12,12 +12,13 @@ const SCRIPTS = [
   'src/api/inspector/build-page.mjs',
   'src/api/page/build-files.mjs',
   'test/fuzz/worker.mjs',
+  'vitest.config.ts',
 ];
 const sources = [...sourcesIn('src', 'actors', 'machines', 'test')];
 
 it('another file uses each exported name', () => {
   const found = unusedExports([...sources, ...SCRIPTS.map(read)]).filter(
-    (line) => !line.includes('.mjs:'),
+    (line) => !SCRIPTS.some((path) => line.startsWith(`${path}:`)),
   );
   // As one text, so that no line of it is cut.
   if (found.length > 0) expect.fail(found.join('\n'));
