@@ -42,12 +42,22 @@ export function strangerRefusal(
   admitted: Barred['admitted'],
   { name, tags }: Candidate,
 ): string | null {
-  if (admitted === null) return null;
-  const isWan = rule.kind === 'consul-wan';
-  if (isWan && tags['dc'] !== admitted.datacenter) return null;
-  const node = isWan ? name.slice(0, -`.${admitted.datacenter}`.length) : name;
-  if (admitted.names.includes(node.toLowerCase())) return null;
+  if (!isStranger(rule, admitted, name, tags['dc'])) return null;
   return `Member '${name}' was not invited, and an expelled node still knows the gossip key`;
+}
+
+/** Whether a node of `datacenter` has a name that is not among the `admitted` ones. */
+export function isStranger(
+  rule: Admission,
+  admitted: Barred['admitted'],
+  name: string,
+  datacenter: string | undefined,
+): boolean {
+  if (admitted === null) return false;
+  const isWan = rule.kind === 'consul-wan';
+  if (isWan && datacenter !== admitted.datacenter) return false;
+  const node = isWan ? name.slice(0, -`.${admitted.datacenter}`.length) : name;
+  return !admitted.names.includes(node.toLowerCase());
 }
 
 function wanRefusal(candidates: readonly Candidate[]): string | null {

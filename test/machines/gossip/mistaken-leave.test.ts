@@ -91,3 +91,18 @@ test('a pruned member stays out if it is barred before its next probe', () => {
   pump.run(10_000);
   expect(third.state.members.has(victim.name)).toBe(false);
 });
+
+test.each([
+  ['stranger', false],
+  ['invited', true],
+])('the join intent of the unknown node %s is passed on: %s', (Node, isPassedOn) => {
+  const { pump, nodes, victim, third } = three();
+  const admitted = { datacenter: 'dc1', names: ['a', 'b', 'c', 'invited'] };
+  pump.feed(third, { type: 'members.bar', ids: [], admitted });
+  const bytes = encodeUser(encodeSerf({ kind: 'join', body: { LTime: third.state.clock, Node } }));
+  const from = { address: '10.0.9.9', port: 8_301 };
+  pump.feed(third, { type: 'packets.received', packets: [{ from, bytes }] });
+  pump.run(1_000);
+  expect(victim.state.intents.has(Node)).toBe(isPassedOn);
+  expect(statusesOf(nodes, victim.name)).toEqual(['alive', 'alive', 'alive']);
+});
