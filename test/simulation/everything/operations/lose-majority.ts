@@ -44,6 +44,13 @@ export const loseMajority: Operation = (scene) => {
       await checkWrites(scene, datacenter);
       for (const node of lost) await expelNode(scene, node);
       await switchOn();
+      // A site forgets the gateway of a server that is down, and may not have heard of its return.
+      if (left.troubledMs === 0) return;
+      const sites = scene.datacenters.filter(
+        (one) => one.kind === 'site' && one.partner === datacenter,
+      );
+      const line = ['federation set-address', datacenter.name, left.wanAddress ?? ''] as const;
+      for (const site of sites) await insist(scene, site, line, /reaches \S+ already/);
     },
   };
 };
