@@ -44,7 +44,7 @@ export interface Round {
 /** What a round needs that does without a leader. */
 export interface Recovery {
   readonly progress: Progress;
-  /** The addresses of hosts that have used an unknown gossip key since this node has lost its servers. */
+  /** The addresses of hosts that have used an unknown gossip key since this node has lost its leader. */
   readonly callers: readonly string[];
 }
 
@@ -67,6 +67,7 @@ const s = setup({
     recover: fromPromise<Round, Recovery>(async ({ input }) => ({ ...input, error: null })),
   },
   guards: {
+    hasLostLeader: ({ context }) => context.failures > 0,
     knowsNoServer: ({ event }) => !outputOf<Servers>(event).areKnown,
     allTakePart: ({ event }) => outputOf<Servers>(event).takePart,
     hasFailed: ({ event }) => outputOf<Round>(event).error !== null,
@@ -113,7 +114,7 @@ export const secretsKeeperMachine = s.createMachine({
         src: 'readServers',
         onDone: [
           { guard: 'knowsNoServer', target: 'recovering' },
-          { guard: 'allTakePart', target: 'following', actions: forgetCallers },
+          { guard: 'allTakePart', target: 'following' },
           { target: 'unsupported', actions: [forgetCallers, resetFailures] },
         ],
       },
@@ -127,13 +128,15 @@ export const secretsKeeperMachine = s.createMachine({
     following: {
       description: 'The node waits at the leader for new secrets, and adopts them.',
       tags: 'routine',
+      // The only server in gossip may be an expelled one, which never finds a leader.
+      on: { 'lan-stream.undecryptable': { guard: 'hasLostLeader', actions: noteCaller } },
       invoke: {
         id: 'follow',
         src: 'follow',
         input: ({ context }) => context.progress,
         onDone: [
           { guard: 'hasFailed', target: 'recovering', actions: noteRound },
-          { target: 'choosing', actions: [noteRound, resetFailures] },
+          { target: 'choosing', actions: [noteRound, forgetCallers, resetFailures] },
         ],
       },
     },

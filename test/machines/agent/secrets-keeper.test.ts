@@ -31,8 +31,15 @@ test('only an answer of the leader ends the pauses, and older servers are not as
       ...resultsOf(snapshot, RESULTS),
     ],
     invariant: ({ before, snapshot, event, effects }) => {
-      // An expelled server has another gossip key too, so a node that has servers notes no caller.
-      if (snapshot.matches('following')) expect(snapshot.context.callers).toEqual([]);
+      // An expelled server has another gossip key too, so a node that has a leader notes no caller.
+      const { failures, callers } = snapshot.context;
+      if (snapshot.matches('following') && failures === 0) expect(callers).toEqual([]);
+      // A server without a leader, as an expelled one is, must not make the node forget the real ones.
+      if (snapshot.matches('following') && failures > 0) {
+        expect(callers).toEqual(
+          event.type === 'lan-stream.undecryptable' ? ['127.0.0.2'] : before.context.callers,
+        );
+      }
       if (event.type === 'lan-stream.undecryptable') {
         expect(snapshot.value).toBe(before.value);
         return;
