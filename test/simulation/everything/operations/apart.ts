@@ -35,7 +35,7 @@ export const apart: Operation = (scene) => {
       }
       await insist(scene, scene.primary, ['federation shape', `-apart=${pair}`]);
       await scene.until(`Keeping ${pair} apart`, () => stillPassing(scene, route));
-      await insist(scene, scene.primary, ['federation shape', `-direct=${pair}`]);
+      await insist(scene, scene.primary, ['federation shape', `-direct=${pair}`], /has no pair/);
       for (const one of parted) one.state = 'works';
     },
   };
