@@ -3,8 +3,9 @@
  * of its certificate. It waits at the leader for new ones. If it cannot, it may have missed some: it
  * then asks the servers that it has known, without gossip and without showing a certificate.
  *
- * If all of those were replaced meanwhile, a new server calls this node with the new gossip key. So it
- * also asks the hosts whose gossip it cannot decrypt. They must prove to be servers, like the others.
+ * If all of those were replaced or expelled meanwhile, a new server calls this node with the new
+ * gossip key. So it also asks the hosts whose gossip it cannot decrypt. They must prove to be servers,
+ * like the others.
  */
 
 import { fromPromise, setup } from 'xstate';

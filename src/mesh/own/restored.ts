@@ -71,7 +71,8 @@ export interface Successor {
 
 /**
  * Returns the registrations of those `lost` sidecars that the restored server runs again, and for
- * each lost or missing sidecar a sentence for the operator. `restored` is the store with which it starts.
+ * each lost or missing sidecar a sentence for the operator. `restored` is the store with which it
+ * starts.
  */
 export function restoredSidecars(
   lost: readonly LostSidecar[],

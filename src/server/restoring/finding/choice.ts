@@ -87,8 +87,8 @@ export function choose<One extends Candidate>(
 }
 
 /**
- * A refusal offers backups by their dates. After a wrong clock, the one with the most writes is not
- * among those, and an operator who named one of them would lose writes.
+ * Adds the backup with the highest Raft index to a refusal that does not name it. Refusals offer the
+ * backups with the latest dates, but a wrong clock can give the newest backup an earlier date.
  */
 function withMostWrites(refusal: string, good: readonly Candidate[], place: string): string {
   const fullest = good.reduce((most, one) => (one.index > most.index ? one : most));
