@@ -129,7 +129,7 @@ export const secretsKeeperMachine = s.createMachine({
     following: {
       description: 'The node waits at the leader for new secrets, and adopts them.',
       tags: 'routine',
-      // The only server in gossip may be an expelled one, which never finds a leader.
+      // The only server in gossip may be an expelled one without a leader.
       on: { 'lan-stream.undecryptable': { guard: 'hasLostLeader', actions: noteCaller } },
       invoke: {
         id: 'follow',

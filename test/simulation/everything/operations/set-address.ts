@@ -2,7 +2,7 @@
 
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { ask, attempt, nodeAt, setUp } from '../operator.ts';
+import { answerOf, ask, attempt, nodeAt, setUp } from '../operator.ts';
 import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 import { replace } from './replace.ts';
 
@@ -24,24 +24,16 @@ export const setAddress: Operation = (scene) => {
       await replace(scene, [old], node, () => false, start);
       for (const dialer of dialers) await tellAddress(scene, dialer, node);
       if (hub !== scene.primary) return;
-      for (const other of await unknownHubs(scene, node)) await tellAddress(scene, other, node);
+      for (const other of await unknownHubs(scene)) await tellAddress(scene, other, node);
     },
   };
 };
 
 /** The primary cannot tell a new hub whose gateway it had not stored yet. `federation explain` says so there. */
-async function unknownHubs(scene: Scene, primary: Node): Promise<readonly Datacenter[]> {
-  let known: Readonly<Record<string, readonly unknown[] | null>> = {};
-  await scene.until('Listing the gateways', async () => {
-    const { status, text } = await ask(
-      primary,
-      'GET',
-      '/v1/internal/federation-states/mesh-gateways',
-    );
-    if (status !== 200) return text;
-    known = JSON.parse(text);
-    return undefined;
-  });
+async function unknownHubs(scene: Scene): Promise<readonly Datacenter[]> {
+  const path = '/v1/internal/federation-states/mesh-gateways';
+  const { text } = await answerOf(scene, scene.primary, { path });
+  const known: Readonly<Record<string, readonly unknown[] | null>> = JSON.parse(text);
   return scene.members.slice(1).filter(({ kind, name }) => kind === 'hub' && !known[name]?.length);
 }
 
