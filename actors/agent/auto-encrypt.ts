@@ -115,21 +115,27 @@ async function renew(
   if (isExpired(old, world.clock.now())) {
     log.warn("agent's client certificate has expired");
     await replaceInvalid(base, log);
-  } else if (isNotYetValid(old, world.clock.now())) {
-    log.warn("agent's client certificate is not valid yet: check the clocks of all hosts");
-    await replaceInvalid(base, log);
   } else {
-    const { requestPem, keyPem } = certificateRequest(base.plan, world.random);
-    const request = signRequest(base, requestPem);
-    const issued = await rpc.call(CONNECT_CA_SIGN, request, signal);
-    await use(base, { identity: { certPem: issued.CertPEM, keyPem } });
-    if (base.plan.autoConfig.enabled) {
-      const certificate = new Concealed(sentCertificate(issued, keyPem));
-      const question = { type: 'certificate.renewed', certificate } as const;
-      await base.bus.postFor('auto-encrypt').ask('auto-config', question, AUTO_CONFIG_LIMIT);
-    }
+    // The date is judged last, since it is this host's clock that may be wrong.
+    await renewOverRpc(base, rpc, signal).catch((error: unknown) => {
+      if (signal.aborted || !isNotYetValid(old, world.clock.now())) throw error;
+      log.warn("agent's client certificate is not valid yet: check the clocks of all hosts", {
+        error,
+      });
+      return replaceInvalid(base, log);
+    });
   }
   return { renewInMs: dueIn(base, tls.givenIdentity()?.certPem ?? old) };
+}
+
+async function renewOverRpc(base: Foundation, rpc: RpcCaller, signal: AbortSignal): Promise<void> {
+  const { requestPem, keyPem } = certificateRequest(base.plan, base.world.random);
+  const issued = await rpc.call(CONNECT_CA_SIGN, signRequest(base, requestPem), signal);
+  await use(base, { identity: { certPem: issued.CertPEM, keyPem } });
+  if (!base.plan.autoConfig.enabled) return;
+  const certificate = new Concealed(sentCertificate(issued, keyPem));
+  const question = { type: 'certificate.renewed', certificate } as const;
+  await base.bus.postFor('auto-encrypt').ask('auto-config', question, AUTO_CONFIG_LIMIT);
 }
 
 /** Gets a certificate in the same way as the first one. */

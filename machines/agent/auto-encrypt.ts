@@ -6,7 +6,7 @@
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
-import { doubledPauseMs } from '../../src/base/time.ts';
+import { DAY_MS, doubledPauseMs } from '../../src/base/time.ts';
 import { outputOf } from '../invoked.ts';
 import { REST_MS } from './certificate-renewal.ts';
 
@@ -17,6 +17,11 @@ export const PAUSE_MOST_MS = 30_000;
 export const SPREAD_MS = 30_000;
 /** Pause between polls of the roots. */
 export const ROUND_PAUSE_MS = 1000;
+/**
+ * How long the first replacement of a refused certificate is kept. The time doubles with each one: a
+ * leader whose clock stays ahead dates all of them ahead, and one must be kept until it is valid.
+ */
+const PATIENCE_FIRST_MS = 30_000;
 
 export interface AutoEncryptInput {
   /** Milliseconds until the current certificate should be renewed. */
@@ -34,6 +39,8 @@ export interface AutoEncryptContext extends AutoEncryptInput {
   readonly rootsIndex: number;
   readonly renewFailures: number;
   readonly pollFailures: number;
+  /** Certificates that were replaced as not valid yet since a server has last answered a poll. */
+  readonly refusals: number;
   readonly error: string;
 }
 
@@ -74,6 +81,8 @@ const s = setup({
     /** The upper limit. All agents renew after such a change, so the actor picks a random delay. */
     spread: SPREAD_MS,
     renewal: ({ context }) => context.renewInMs,
+    patience: ({ context: { refusals } }) =>
+      refusals === 0 ? 0 : doubledPauseMs(refusals, PATIENCE_FIRST_MS, DAY_MS),
     renewBackoff: ({ context }) => pauseMs(context.renewFailures),
     pollBackoff: ({ context }) => pauseMs(context.pollFailures),
     roundPause: ROUND_PAUSE_MS,
@@ -96,12 +105,15 @@ const notePollFailure = s.assign(({ context }) => ({
   pollFailures: context.pollFailures + 1,
 }));
 
+const countRefusal = s.assign(({ context }) => ({ refusals: context.refusals + 1 }));
+
 const polledOf = (event: unknown): PolledRoots =>
   (event as { readonly output: PolledRoots }).output;
 
 const noteRoots = s.assign(({ event }) => ({
   rootsIndex: polledOf(event).index,
   pollFailures: 0,
+  refusals: 0,
 }));
 
 const isReplaced = ({ event }: { event: unknown }): boolean => polledOf(event).signer === 'other';
@@ -116,6 +128,7 @@ export const autoEncryptMachine = s.createMachine({
     rootsIndex: 0,
     renewFailures: 0,
     pollFailures: 0,
+    refusals: 0,
     error: '',
   }),
   type: 'parallel',
@@ -128,8 +141,24 @@ export const autoEncryptMachine = s.createMachine({
         holding: {
           description: 'Uses the current certificate until its time for renewal has come.',
           invoke: { src: 'clockSteps' },
-          on: { 'clock.advanced': 'renewing', 'certificate.refused': 'renewing' },
+          on: { 'clock.advanced': 'renewing' },
           after: { renewal: 'renewing' },
+          initial: 'patient',
+          states: {
+            patient: {
+              description: 'Gives a certificate that is dated ahead some time to become valid.',
+              after: { patience: 'watchful' },
+            },
+            watchful: {
+              description: 'Replaces the certificate if servers refuse it as not valid yet.',
+              on: {
+                'certificate.refused': {
+                  target: '#auto-encrypt.certificate.renewing',
+                  actions: countRefusal,
+                },
+              },
+            },
+          },
         },
         spreading: {
           description:

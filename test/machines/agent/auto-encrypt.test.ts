@@ -24,7 +24,8 @@ test('the model reaches every state and transition', () => {
   const polled = (signer: string) => done('roots.polling', { index: 7, signer });
   modelTest(autoEncryptMachine, {
     inputs: [{ renewInMs: 1000 }],
-    key: ({ renewFailures, pollFailures }) => [
+    key: ({ renewFailures, pollFailures, refusals }) => [
+      Math.min(refusals, 1),
       Math.min(renewFailures, 2),
       Math.min(pollFailures, 2),
     ],

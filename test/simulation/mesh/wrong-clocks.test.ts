@@ -1,6 +1,6 @@
 /** Goal: a certificate that was signed under a clock that was ahead does not outlast that fault. */
 
-import { test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { Sites } from '../../support/sites/sites.ts';
@@ -27,4 +27,24 @@ test('a client agent replaces a certificate of auto_encrypt that servers refuse 
   sites.simulation.network.reset(client.name, server.name);
   await sites.simulation.run(SECOND_MS);
   await sites.eventually(MINUTE_MS, failedCalls);
+});
+
+test('a client agent keeps a certificate until it is valid, if the leader dates each one ahead', {
+  timeout: 600_000,
+}, async () => {
+  const sites = await Sites.start({ seed: 1, servers: 3 });
+  const client = sites.agent('client1');
+  const at = await sites.root<string>(client, 'GET /v1/status/leader');
+  const leader = sites.agents.find(({ address }) => at.startsWith(`${address}:`));
+  assert(leader !== undefined);
+  leader.host.clockSkewMs = 3 * MINUTE_MS;
+  // The leader would accept its own certificates, so the client reaches only followers.
+  sites.simulation.network.partition([client.name], [leader.name]);
+  client.end('kill');
+  client.start();
+  await sites.simulation.run(8 * MINUTE_MS);
+
+  expect((await sites.ask(client, 'GET /v1/catalog/nodes', ROOT)).status).toBe(200);
+  const renewals = client.log.lines.filter(({ text }) => text === 'agent certificate renewed');
+  expect(renewals.length).toBeLessThan(6);
 });
