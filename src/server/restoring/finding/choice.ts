@@ -93,7 +93,11 @@ export function choose<One extends Candidate>(
 function withMostWrites(refusal: string, good: readonly Candidate[], place: string): string {
   const fullest = good.reduce((most, one) => (one.index > most.index ? one : most));
   if (fullest === good[0] || refusal.includes(place + fullest.Name)) return refusal;
-  return `${refusal}. ${place}${fullest.Name} is dated earlier, but has the most writes: it may be the newest, if a clock was wrong`;
+  const offer = `${refusal}. ${place}${fullest.Name} is dated earlier, but has the most writes: it may be the newest, if a clock was wrong`;
+  // Each restore raises the index, so a trial restore has more writes than the original.
+  const [life, newestLife] = [fullest, good[0]].map((one) => one && labelOf(one)?.life);
+  if (life === newestLife) return offer;
+  return `${offer}. But other servers have made it, so it may as well be of a trial restore: check it with ${inSentence(mobius('backup verify'))}`;
 }
 
 function labelOf({ finding }: Candidate): Label | undefined {

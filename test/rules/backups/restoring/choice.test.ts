@@ -126,6 +126,14 @@ describe('among the backups a, b, c, from the newest on,', () => {
     expect(choice(lives, {}, [20, 900, 10])).not.toContain('dated earlier');
   });
 
+  test('the backup with the most writes is offered with a warning if other servers made it', () => {
+    const indexes = [5200, 5100, 1_005_000, 4000];
+    expect(choice([BAD, proven(), proven('trial'), proven()], {}, indexes)).toContain(
+      'if a clock was wrong. But other servers have made it, so it may as well be of a trial restore: check it with "mobius backup verify"',
+    );
+    expect(choice([BAD, proven(), proven(), proven()], {}, indexes)).toMatch(/a clock was wrong$/);
+  });
+
   test('a start without data is noticed across an upgrade', () => {
     expect(choice([signed(), UNSIGNED], {}, [3, 900])).toContain('s/b has the most writes');
     expect(choice([signed('own'), signed('own'), UNSIGNED, UNSIGNED])).toEqual(['a', 'b']);
