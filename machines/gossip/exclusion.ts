@@ -2,7 +2,6 @@
 
 import { decodeTags } from '../../src/wire/gossip/serf.ts';
 import type { Barred } from '../routes/gossip.ts';
-import { isStranger } from './admission.ts';
 import { markLeft } from './nodes.ts';
 import { broadcastLeave, eraseMember } from './serf-members.ts';
 import type { Work } from './work.ts';
@@ -15,17 +14,6 @@ export function exclude(work: Work, datacenters: readonly string[]): void {
 export function bar(work: Work, { ids, admitted }: Barred): void {
   work.values.barred = { ids, admitted };
   drop(work, 'id', ids);
-}
-
-/**
- * Whether `name` would be refused as a member. Its join intent must not be passed on: in other
- * datacenters it would cancel the prune of an expelled server whose ID nobody knows.
- */
-export function isKeptOut({ config, members, values }: Work, name: string): boolean {
-  const datacenter = name.slice(name.lastIndexOf('.') + 1);
-  return (
-    !members.has(name) && isStranger(config.admission, values.barred.admitted, name, datacenter)
-  );
 }
 
 /** The broadcasts are for agents of Consul, which know no removal. */

@@ -12,6 +12,7 @@ import {
   type JoinIntent,
   type LeaveIntent,
 } from '../../src/wire/gossip/serf.ts';
+import { isStranger } from './admission.ts';
 import { prune } from './broadcasts.ts';
 import { toU64, witnessed } from './lamport.ts';
 import type { Node } from './state.ts';
@@ -215,9 +216,17 @@ export function memberAnswered(work: Work, name: string): void {
  */
 function takeBack(work: Work, name: string): void {
   const node = work.nodes.get(name);
-  if (node?.state !== 'alive') return;
+  if (node?.state !== 'alive' || isKeptOut(work, name)) return;
   work.log('info', `${name} was pruned but still answers, so it is a member again`);
   memberJoined(work, node);
+}
+
+/** Whether `name` is no member, and would be refused as one because it was not invited. */
+export function isKeptOut({ config, members, values }: Work, name: string): boolean {
+  const datacenter = name.slice(name.lastIndexOf('.') + 1);
+  return (
+    !members.has(name) && isStranger(config.admission, values.barred.admitted, name, datacenter)
+  );
 }
 
 function rememberIntent(work: Work, kind: 'join' | 'leave', name: string, ltime: bigint): boolean {

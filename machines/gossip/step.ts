@@ -10,7 +10,7 @@ import type { Endpoint } from '../../src/world/world.ts';
 import type { Message } from '../messages.ts';
 import type { GossipPeer, IncomingPacket } from '../routes/gossip.ts';
 import { answering, type Effects, refusing } from './effects.ts';
-import { bar, exclude, isKeptOut } from './exclusion.ts';
+import { bar, exclude } from './exclusion.ts';
 import { aliveNode, broadcastAlive, deadNode, suspectNode } from './nodes.ts';
 import {
   ackReceived,
@@ -25,6 +25,7 @@ import {
   broadcastLeave,
   broadcastSerf,
   hasAliveOthers,
+  isKeptOut,
   joinIntent,
   leaveIntent,
   memberUpdated,
@@ -285,6 +286,7 @@ function serfReceived(work: Work, message: SerfMessage): QueueName | null {
     case 'leave':
       return leaveIntent(work, message.body) ? 'intentQueue' : null;
     case 'join':
+      // In other datacenters, it would cancel the prune of an expelled server whose ID is unknown.
       if (isKeptOut(work, message.body.Node)) return null;
       return joinIntent(work, message.body) ? 'intentQueue' : null;
     case 'userEvent':

@@ -85,9 +85,12 @@ test('a member that was pruned while it ran is listed again when it answers a pr
   expect(statusesOf(nodes, victim.name)).toEqual(['alive', 'alive', 'alive']);
 });
 
-test('a pruned member stays out if it is barred before its next probe', () => {
+test.each([
+  ['its ID is barred', { ids: ['b'], admitted: null }],
+  ['its name is not admitted', { ids: [], admitted: { datacenter: 'dc1', names: ['a', 'c'] } }],
+])('a pruned member stays out if %s before its next probe', (_, barred) => {
   const { pump, victim, third } = prunedUnheard();
-  pump.feed(third, { type: 'members.bar', ids: [victim.name], admitted: null });
+  pump.feed(third, { type: 'members.bar', ...barred });
   pump.run(10_000);
   expect(third.state.members.has(victim.name)).toBe(false);
 });
