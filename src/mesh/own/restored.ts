@@ -7,6 +7,7 @@
 
 import type { Registration } from '../../agent/local/definitions.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { membersIn } from '../../federation/members/records.ts';
 import { hostUseDescription, hostUseOf } from '../../model/acl/host-access.ts';
 import { placeArgument } from '../../model/catalog/own-sidecar.ts';
 import { recordedSidecars, type Sidecar } from '../../server/backups/own-sidecars.ts';
@@ -22,7 +23,7 @@ import {
   reachRegistration,
 } from './registrations.ts';
 
-export interface LostSidecar extends Sidecar {
+interface LostSidecar extends Sidecar {
   readonly node: string;
   /**
    * Whether the host has recorded the sidecar itself. Otherwise it is known only from the catalog.
@@ -30,15 +31,24 @@ export interface LostSidecar extends Sidecar {
   readonly isRecorded: boolean;
 }
 
-export function lostSidecars(backup: StoreReader, servers: readonly string[]): LostSidecar[] {
+/** The node names of the lost servers, and what a backup knows of their sidecars. */
+interface Lost {
+  readonly servers: readonly string[];
+  readonly sidecars: readonly LostSidecar[];
+}
+
+export function lostSidecars(backup: StoreReader, servers: readonly string[]): Lost {
   const recorded = recordedSidecars(backup);
   const others = servers.filter((node) => node !== recorded?.node);
-  return [
+  const sidecars = [
     ...(recorded?.sidecars.map((one) => ({ ...one, node: recorded.node, isRecorded: true })) ?? []),
     ...others.flatMap((node) =>
       inCatalog(backup, node).map((one) => ({ ...one, node, isRecorded: false })),
     ),
   ];
+  // A server that was down may be missing from the catalog, but it is still a member.
+  const members = membersIn(backup).flatMap(({ name, role }) => (role === 'server' ? [name] : []));
+  return { servers: [...servers, ...members], sidecars };
 }
 
 /**
@@ -75,7 +85,7 @@ export interface Successor {
  * starts.
  */
 export function restoredSidecars(
-  lost: readonly LostSidecar[],
+  lost: Lost,
   restored: StoreReader,
   { place, address, token }: Successor,
 ): { readonly registrations: readonly Registration[]; readonly notes: readonly string[] } {
@@ -92,9 +102,9 @@ export function restoredSidecars(
       ? exposedRegistration(one, { address, port: one.SidecarPort }, token)
       : reachRegistration(one, token);
   return {
-    registrations: lost.filter(returns).map(registrationOf),
+    registrations: lost.sidecars.filter(returns).map(registrationOf),
     notes: [
-      ...lost.map((one) =>
+      ...lost.sidecars.map((one) =>
         returns(one)
           ? `As ${one.node} did, this host runs ${commandOf(one)}`
           : `What ${one.node} had set up is not restored. On the host that takes its place, run ${commandOf(one)}`,
@@ -109,19 +119,19 @@ export function restoredSidecars(
  * sidecars. Only its permits still show that it had some.
  */
 function missingSidecarNotes(
-  lost: readonly LostSidecar[],
+  { servers, sidecars }: Lost,
   permits: ReadonlySet<string>,
   place: NonNullable<Successor['place']>,
 ): readonly string[] {
-  const node = place.node.toLowerCase();
-  const known = new Set(lost.filter((one) => one.node.toLowerCase() === node).map(({ As }) => As));
+  const nodes = new Set([place.node, ...servers].map((node) => node.toLowerCase()));
+  const known = new Set(sidecars.map(({ node, As }) => `${node.toLowerCase()} ${As}`));
   return [...permits]
     .flatMap((description) => hostUseOf(description) ?? [])
-    .filter((use) => use.Datacenter === place.datacenter && use.Node === node)
-    .filter(({ Service }) => Service !== '' && !known.has(Service))
+    .filter(({ Datacenter, Node }) => Datacenter === place.datacenter && nodes.has(Node))
+    .filter(({ Node, Service }) => Service !== '' && !known.has(`${Node} ${Service}`))
     .map(
-      ({ Service }) =>
-        `${place.node} has a permit for ${Service}, but the backup has no sidecar for that name, as when the server was down. If it should run here, repeat its "mobius expose" or "mobius reach"`,
+      ({ Node, Service }) =>
+        `${Node} has a permit for ${Service}, but the backup has no sidecar for that name, as when the server was down. If it should run, repeat its "mobius expose" or "mobius reach" on the host that takes its place`,
     );
 }
 

@@ -12,7 +12,11 @@ import {
   writeNodeRecord,
 } from '../../../../src/federation/joining/node-folder.ts';
 import { found } from '../../../../src/federation/joining/setup.ts';
-import { expulsionsIn, writeExpulsion } from '../../../../src/federation/members/records.ts';
+import {
+  expulsionsIn,
+  writeExpulsion,
+  writeMember,
+} from '../../../../src/federation/members/records.ts';
 import { writeRecord } from '../../../../src/federation/replication/identity.ts';
 import { hostUseDescription } from '../../../../src/model/acl/host-access.ts';
 import { Grant } from '../../../../src/model/federation/invitation.ts';
@@ -323,7 +327,7 @@ describe('a restore of a datacenter', () => {
     expect(JSON.stringify(await sidecar())).toContain('"0.0.0.0"');
   });
 
-  test('names the permits of this node for which the backup has no sidecar', async () => {
+  test('names the permits of servers for which the backup has no sidecar', async () => {
     const { restore } = scene();
     const draft = await eastDraft();
     await keepSidecars(draft, { node: 'other', sidecars: [SIDECAR] });
@@ -332,13 +336,18 @@ describe('a restore of a datacenter', () => {
       { Datacenter: 'east', Node: 'new', Service: '' },
       { Datacenter: 'east', Node: 'other', Service: 'mail' },
       { Datacenter: 'west', Node: 'new', Service: 'till' },
+      { Datacenter: 'east', Node: 'down', Service: 'stock' },
+      { Datacenter: 'east', Node: 'app', Service: 'cart' },
     ];
+    await writeMember(draft.raftApply, { name: 'Down', role: 'server', spki: '', sinceMs: 0 });
+    await writeMember(draft.raftApply, { name: 'app', role: 'client', spki: '', sinceMs: 0 });
     for (const [at, use] of uses.entries()) {
       await addPolicy(draft, policyOf(`permit${at}`, at + 1, hostUseDescription(use)));
     }
     const report = await restore(await backupOf(draft), ORDER);
     expect(report?.notes.filter((note) => note.includes('has a permit'))).toEqual([
       expect.stringMatching(/^new has a permit for web, but the backup has no sidecar/),
+      expect.stringMatching(/^down has a permit for stock, but the backup has no sidecar/),
     ]);
   });
 
