@@ -2,7 +2,7 @@
  * Records how far the raft log was durable. A log that was cut short or removed looks like one whose
  * last write a crash has interrupted, and only this record tells the two apart.
  *
- * It is written a second after a write and at a stop, and no write waits for it. It is synced,
+ * It is written a second after a write and at a stop, and no write waits for its result. It is synced,
  * because a power failure is the likeliest cause of a damaged log, and must not take the record too.
  * It may lag, also by all that an earlier release has appended, but is never ahead of the log.
  */
@@ -27,6 +27,8 @@ export class LogEndFile {
   #hasSaved = false;
   #isNameDurable = false;
   #writing: Promise<void> = Promise.resolve();
+  /** The position that waits for its turn. A newer one replaces it, so a slow disk has no backlog. */
+  #next: LogEnd | undefined;
 
   constructor(world: Pick<World, 'disk' | 'clock'>, log: Log, path: string) {
     this.#world = world;
@@ -57,8 +59,15 @@ export class LogEndFile {
     this.#timer = undefined;
     if (end === undefined) return this.#writing;
     this.#hasSaved = true;
+    const isQueued = this.#next !== undefined;
+    this.#next = end;
+    if (isQueued) return this.#writing;
     this.#writing = this.#writing
-      .then(() => this.#write(end))
+      .then(() => {
+        const newest = this.#next ?? end;
+        this.#next = undefined;
+        return this.#write(newest);
+      })
       .catch((error: unknown) => this.#log.debug('the end of the log is not recorded', { error }));
     return this.#writing;
   }

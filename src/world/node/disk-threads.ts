@@ -14,8 +14,11 @@ import type { FileCalls, OpenFile } from './disk-calls.ts';
 import { type DiskJob, DiskThread } from './disk-thread.ts';
 import { flushAtExit } from './process-end.ts';
 
-/** For the log, a snapshot that is written, and one that is read or removed. Each takes 10 MB. */
-const THREADS_MAX = 3;
+/**
+ * For the log, the record of its end, a snapshot that is written, and one that is read or removed.
+ * Each takes 10 MB.
+ */
+const THREADS_MAX = 4;
 /** About the time that a thread takes to start. */
 const PATIENCE_MS = 50;
 

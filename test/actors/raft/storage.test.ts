@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { DamageError } from '../../../actors/raft/damage.ts';
+import { LogEndFile } from '../../../actors/raft/log-end.ts';
 import { LogStore, resetRecord } from '../../../actors/raft/log-store.ts';
 import { SnapshotStore } from '../../../actors/raft/snapshot-store.ts';
 import { type OpenedStorage, RaftStorage } from '../../../actors/raft/storage.ts';
@@ -118,3 +119,18 @@ it.each([1, 2, 3, 4, 5, 6])(
     await expect(simulation.settle(open('/raft', host.world))).rejects.toThrow(DamageError);
   },
 );
+
+it('records only the newest end of the log on a disk that syncs slowly', async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const { world, disk } = simulation.host({ name: 'a', addresses: [] });
+  disk.settings = { ...disk.settings, syncMs: [2000, 2000] };
+  const file = new LogEndFile(world, silentLog, '/log-end');
+  for (let bytes = 1; bytes <= 120; bytes++) {
+    file.saveSoon({ end: { sequence: 1, bytes } });
+    await simulation.run(1000);
+  }
+  const stoppedAt = world.clock.now();
+  await simulation.settle(file.save({ sequence: 1, bytes: 121 }));
+  expect(world.clock.now() - stoppedAt).toBeLessThan(5000);
+  expect(await simulation.settle(file.load())).toEqual({ sequence: 1, bytes: 121 });
+});
