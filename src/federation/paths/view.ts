@@ -137,14 +137,14 @@ export function copyWarnings(hub: string, { copies = [] }: PathsView): readonly 
     if (!byHost.get(copy.refused)?.admitted) byHost.set(copy.refused, copy);
   }
   return [...byHost.values()].map(({ of, refused, admitted }) => {
-    const original = admitted === '' ? 'the original, which has no tunnel now' : admitted;
+    const first = admitted === '' ? 'one that has no tunnel now' : admitted;
     const takeOver = runAt({ datacenter: of }, mobius('start', { 'take-over': true }));
     return {
       kind: 'server.cloned',
       cause: printable(
-        `Two hosts run as ${of}: ${original}, and ${refused}, which was started from an image or a backup. ${hub} sends the second one nothing.`,
+        `Two hosts run as ${of}: ${first}, and ${refused}, which is taken for a copy from an image or a backup. ${hub} sends the second one nothing.`,
       ),
-      remedy: advice`Stop the second host, and delete its data directory. If it is the one to keep, stop both, and run ${takeOver} on the second, with its -data-dir and -config-file if it has any.`,
+      remedy: advice`Check which host is the copy: one that connects while the original is off is taken for the original. If it is the second, stop it, and delete its data directory. If the second is the one to keep, stop both, and run ${takeOver} on the second, with its -data-dir and -config-file if it has any.`,
     };
   });
 }

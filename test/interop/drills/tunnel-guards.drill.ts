@@ -65,7 +65,7 @@ test('the image of a spoke is refused, until it takes over', LIMIT, async () => 
 
   await Promise.all([original, ofHub].map(killProgram));
   ofHub = await hub.start('');
-  await expect.poll(status, POLL).toContain('the original, which has no tunnel now');
+  await expect.poll(status, POLL).toContain('one that has no tunnel now');
   expect(await who()).not.toBe('copy');
   original = await shop.start('');
   await expect.poll(who, POLL).toBe('original');

@@ -134,7 +134,7 @@ test.each(seeds([1]))('an image that is started twice, seed %i', LIMIT, async (s
   await spare.start();
   await simulation.run(MINUTE_MS);
   expect(await answers()).toEqual(['']);
-  expect((await copyWarnings())[0]?.Cause).toContain('the original, which has no tunnel now');
+  expect((await copyWarnings())[0]?.Cause).toContain('one that has no tunnel now');
   await shop.start();
   await lab.isWhole();
   expect(await answers()).toEqual(['original']);
@@ -156,6 +156,27 @@ test.each(seeds([1]))('an image that is started twice, seed %i', LIMIT, async (s
   await simulation.run(20 * SECOND_MS);
   expect(await copyWarnings()).toEqual([]);
 });
+
+test.each(seeds([1]))(
+  'a copy that dials while the original is off, seed %i',
+  LIMIT,
+  async (seed) => {
+    const { simulation, shop, spare, copyWarnings, ...lab } = await federation(seed);
+    await lab.image();
+    shop.crash();
+    await spare.start();
+    await simulation.run(30 * SECOND_MS);
+    await shop.start();
+    await simulation.run(30 * SECOND_MS);
+    // The hub cannot know better, so it must not simply tell the operator to delete the original.
+    expect(await copyWarnings()).toMatchObject([
+      {
+        Cause: expect.stringMatching(/, and shop-1 at 10\.2\.0\.11 .* is taken for a copy/),
+        Remedy: expect.stringMatching(/^Check which host is the copy/),
+      },
+    ]);
+  },
+);
 
 test.each(seeds([1]))('a copy that dials a restarted hub first, seed %i', LIMIT, async (seed) => {
   const { simulation, hub, spare, token, answers, ...lab } = await federation(seed);
