@@ -42,7 +42,7 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
   scene.say(`${copy.host.name} starts.`);
   original.freshCopy = copy;
   scene.beside(copy.setUp([`-address=${copy.host.address}`]));
-  const isFoundOut = await runsUndisturbed(scene, original);
+  const isFoundOut = await runsUndisturbed(scene, original, copy);
   original.freshCopy = undefined;
   if (!isFoundOut) return;
   scene.say(`${original.host.name} is off for 20 s, while its copy runs.`);
@@ -51,9 +51,12 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
   await scene.stage.pause(HEAD_START_MS).then(release);
 }
 
-/** Resolves with whether the original has run for 20 s without another fault. It may be lost first. */
-async function runsUndisturbed(scene: Scene, original: Node): Promise<boolean> {
-  const isCalm = () => original.isReady && scene.faults.open === 1;
+/**
+ * Resolves with whether the original, and its `copy` if given, have been ready for 20 s without
+ * another fault. The original may be lost first.
+ */
+async function runsUndisturbed(scene: Scene, original: Node, copy?: Node): Promise<boolean> {
+  const isCalm = () => original.isReady && (copy?.isReady ?? true) && scene.faults.open === 1;
   const endMs = scene.stage.nowMs() + 2 * MINUTE_MS;
   for (let calmMs = 0; calmMs < HEAD_START_MS; calmMs = isCalm() ? calmMs + SECOND_MS : 0) {
     if (scene.stage.nowMs() > endMs || !original.datacenter.nodes.includes(original)) return false;
