@@ -11,6 +11,9 @@ import type { Fault, Operation } from './operation.ts';
 import { OPERATIONS } from './operations/all.ts';
 import type { Scene } from './scene.ts';
 
+/** As the manual says, the earlier release finds out no copy, and has no spares of its files. */
+const AFTER_UPGRADE = ['clone', 'damagedFile', 'damagedRegistration'];
+
 const ACTS = 2;
 const OPERATIONS_OF_AN_ACT = 3;
 const FAULT_MS_MAX = 60 * SECOND_MS;
@@ -42,8 +45,7 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
     const count = scene.pick([1, 2, 2, 3]) ?? 1;
     const operated =
       act === 0 && upgrade ? carryOut(scene, [['upgrade', upgrade]]) : operate(scene, act);
-    // As the manual says, a copy is not found out while its original or a hub has the earlier release.
-    const ofAct = possible.filter(([name]) => act > 0 || name !== 'clone');
+    const ofAct = possible.filter(([name]) => act > 0 || !AFTER_UPGRADE.includes(name));
     const faults = Array.from({ length: count }, async (_, turn) => {
       await untilOnset(scene, operated);
       await suffer(scene, callers, drawn(ofAct, scene.seed, act, turn));
