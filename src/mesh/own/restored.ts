@@ -131,7 +131,7 @@ function missingSidecarNotes(
     .filter(({ Node, Service }) => Service !== '' && !known.has(`${Node} ${Service}`))
     .map(
       ({ Node, Service }) =>
-        `${Node} has a permit for ${Service}, but the backup has no sidecar for that name, as when the server was down. If it should run, repeat its "mobius expose" or "mobius reach" on the host that takes its place`,
+        `${Node} has a permit for ${Service}, but the backup has no sidecar for that name, as when the server was down. If it should run, repeat its "mobius expose" or "mobius reach" on the host that takes the place of ${Node}`,
     );
 }
 
