@@ -51,7 +51,8 @@ export function refusalFault(site: string, hub: string, why: LinkRefusal): LinkF
   }
   if (why === 'busy') {
     const cause = `${hub} has a working link to another host with the key of this site.`;
-    return fault('copy', cause, advice`If that lasts, stop one of the two hosts.`);
+    const remedy = advice`If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run ${mobius('federation remove', {}, site)} in ${hub}, and invite the site again.`;
+    return fault('copy', cause, remedy);
   }
   const status = advice`If that lasts, run ${mobius('federation status')} in ${hub}.`;
   return fault('not-taken', `${hub} answers, but takes no link of this site now.`, status);

@@ -62,6 +62,11 @@ test('the image of a spoke is refused, until it takes over', LIMIT, async () => 
   console.info(await status());
   await until('the verdict', READY_MS, () => copy.lines.join().includes('talks to no other one'));
   for (let round = 0; round < 10; round += 1) expect(await who()).toBe('original');
+  // The manual says to save the keys of the host that is given up.
+  const exported = await spare.output(
+    `kv export -data-dir=mobius-data -token=${hub.managementToken()}`,
+  );
+  expect(JSON.parse(exported)).toMatchObject([{ key: 'who', value: btoa('copy') }]);
 
   await Promise.all([original, ofHub].map(killProgram));
   ofHub = await hub.start('');

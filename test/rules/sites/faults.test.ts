@@ -53,7 +53,7 @@ test.each<[string, LinkFault, string, string]>([
     'site.copy',
     refused('busy'),
     'hub has a working link to another host with the key of this site.',
-    'If that lasts, stop one of the two hosts.',
+    'If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run "mobius federation remove shop" in hub, and invite the site again.',
   ],
   [
     'site.not-taken',
