@@ -1,7 +1,7 @@
 /** Binds the state machine to its store: the store is written only from here. */
 
 import { withFastPath } from '../machines/fast-path.ts';
-import { type FsmInternalEvent, fsmFastPath, fsmMachine } from '../machines/fsm.ts';
+import { fsmFastPath, fsmMachine } from '../machines/fsm.ts';
 import type { Message } from '../machines/messages.ts';
 import type { Post } from '../machines/routes.ts';
 import { isFatal } from '../src/base/errors/fatal.ts';
@@ -12,6 +12,7 @@ import { paced, TURN_MS } from '../src/world/turns.ts';
 import type { Clock } from '../src/world/world.ts';
 import { objectOf } from './handles.ts';
 import { answer, refuse } from './replies.ts';
+import { tell } from './tell.ts';
 
 export interface FsmDeps {
   readonly post: Post<'fsm'>;
@@ -67,12 +68,9 @@ export function createFsmActor(deps: FsmDeps): typeof fsmMachine {
       },
       refuseFreeze: (_, { reply }) => refuse(reply, new Error(RESTORING)),
       restore: ({ self }, { index, chunks }) => {
-        const tell = (event: FsmInternalEvent): void => {
-          if (self.getSnapshot().status === 'active') self.send(event);
-        };
         fsm.restore(paced(objectOf(chunks), clock), index).then(
-          () => tell({ type: 'restore.done' }),
-          (error: unknown) => tell({ type: 'restore.failed', error: toError(error) }),
+          () => tell(self, { type: 'restore.done' }),
+          (error: unknown) => tell(self, { type: 'restore.failed', error: toError(error) }),
         );
       },
       refuseRestore: (_, { reply }) => refuse(reply, new Error(RESTORING)),

@@ -25,7 +25,7 @@ interface RestoreRequest {
 }
 
 /** How a restore ended. */
-export type FsmInternalEvent =
+type FsmInternalEvent =
   | { readonly type: 'restore.done' }
   | { readonly type: 'restore.failed'; readonly error: Error };
 

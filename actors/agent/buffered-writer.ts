@@ -11,6 +11,7 @@ import { SECOND_MS } from '../../src/base/time.ts';
 import { onBeats } from '../../src/world/beats.ts';
 import type { Clock } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { tell } from '../tell.ts';
 
 /** The last write may take this long. A disk that hangs does not keep the agent from stopping. */
 const SHUTDOWN_MS = 2 * SECOND_MS;
@@ -30,12 +31,9 @@ export interface BufferedFiles {
 export function bufferedWriterSpec(id: string, clock: Clock, files: BufferedFiles): ChildSpec {
   type Self = { send(event: BufferedWriterEvent): void; getSnapshot(): { status: string } };
   const run = (self: Self, work: Promise<void>, type: 'files.opened' | 'files.written'): void => {
-    const tell = (event: BufferedWriterEvent): void => {
-      if (self.getSnapshot().status === 'active') self.send(event);
-    };
     work.then(
-      () => tell({ type }),
-      (error: unknown) => tell({ type: 'files.failed', error: toError(error) }),
+      () => tell(self, { type }),
+      (error: unknown) => tell(self, { type: 'files.failed', error: toError(error) }),
     );
   };
   const logic = bufferedWriterMachine.provide({

@@ -9,6 +9,7 @@ import { COORDINATE_UPDATE } from '../../src/rpc/methods/coordinate.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
+import { tell } from '../tell.ts';
 import { BlockedCalls, isBlocked } from './blocked-calls.ts';
 
 /** Consul's name for it in the log. */
@@ -38,12 +39,12 @@ function createCoordinateSenderActor(deps: CoordinateSenderDeps) {
         rpc.call(COORDINATE_UPDATE, request).then(
           () => {
             blocked.allowed(UPDATE, {});
-            self.send({ type: 'update.sent' });
+            tell(self, { type: 'update.sent' });
           },
           (error) => {
-            if (!isBlocked(error)) return self.send({ type: 'update.failed', error });
+            if (!isBlocked(error)) return tell(self, { type: 'update.failed', error });
             void blocked.blocked(UPDATE, {}, Token);
-            return self.send({ type: 'update.sent' });
+            return tell(self, { type: 'update.sent' });
           },
         );
       },

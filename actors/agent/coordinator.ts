@@ -15,6 +15,7 @@ import {
 } from '../../src/wire/gossip/consul-event.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { answer } from '../replies.ts';
+import { tell } from '../tell.ts';
 import { applyReloaded } from './reload.ts';
 
 export interface CoordinatorDeps {
@@ -44,20 +45,20 @@ export function createAgentActor(deps: CoordinatorDeps) {
       shareMembers: (_, { view }) => members[view.pool](view),
       shareCoordinates: (_, { view }) => coordinates[view.pool](view),
       takeEvents: ({ self }, { events }) => {
-        const announce = (): void => self.send({ type: 'restart.announced' });
+        const announce = (): void => tell(self, { type: 'restart.announced' });
         for (const event of events) takeEvent(deps, event, announce);
       },
       confirmRestart: ({ self }) => {
         void deps
           .isRestartOrdered()
-          .then((is) => self.send({ type: is ? 'restart.confirmed' : 'restart.denied' }));
+          .then((is) => tell(self, { type: is ? 'restart.confirmed' : 'restart.denied' }));
       },
       reconfigure: (_, message) => applyReloaded(message, deps.reconfigure),
       beginLeaving: ({ self }) => {
-        void deps.leave().then(() => self.send({ type: 'leave.finished' }));
+        void deps.leave().then(() => tell(self, { type: 'leave.finished' }));
       },
       handOver: ({ self }) => {
-        void deps.handOver().then(() => self.send({ type: 'handover.finished' }));
+        void deps.handOver().then(() => tell(self, { type: 'handover.finished' }));
       },
       answerLeavers: (_, { waiting }) => {
         for (const reply of waiting) answer(reply, null);

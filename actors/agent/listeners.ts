@@ -4,6 +4,7 @@ import { DRAIN_LIMIT_MS, listenersMachine } from '../../machines/agent/listeners
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { child } from '../assembly/child.ts';
+import { tell } from '../tell.ts';
 import { applyReloaded } from './reload.ts';
 
 /** Added to the drain limit, so that the actor ends before the supervisor stops it by force. */
@@ -30,7 +31,7 @@ export function listenersSpec(
       reconfigure: (_, message) => applyReloaded(message, reconfigure),
       drain: ({ self }) => {
         void Promise.all(listeners.map((listener) => listener.drain())).then(() => {
-          if (self.getSnapshot().status === 'active') self.send({ type: 'drain.finished' });
+          tell(self, { type: 'drain.finished' });
         });
       },
       close: () => {

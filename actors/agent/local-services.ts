@@ -1,6 +1,6 @@
 /** Binds the agent's services and checks to the clock, the network, the disk and the catalog. */
 
-import { type EventObject, fromCallback } from 'xstate';
+import { fromCallback } from 'xstate';
 import type { LocalServicesContext } from '../../machines/agent/local-services.steps.ts';
 import { localServicesMachine } from '../../machines/agent/local-services.ts';
 import type { Message, Reply } from '../../machines/messages.ts';
@@ -30,6 +30,7 @@ import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { Bus } from '../bus.ts';
 import { answer, refuse } from '../replies.ts';
+import { tell } from '../tell.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
 import type { LocalStore } from './local-store.ts';
@@ -54,14 +55,6 @@ export interface LocalServicesDeps {
   readonly maintains?: (checkId: string) => boolean;
   /** Receives the context that a replacement of this actor starts with if this one fails. */
   readonly remember: (context: LocalServicesContext) => void;
-}
-
-/** The answer to a call may arrive after the actor has stopped. */
-function tell<Event extends EventObject>(
-  self: { getSnapshot(): { readonly status: string }; send(event: Event): void },
-  event: NoInfer<Event>,
-): void {
-  if (self.getSnapshot().status === 'active') self.send(event);
 }
 
 export function createLocalServicesActor(given: LocalServicesDeps) {

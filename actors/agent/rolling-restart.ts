@@ -13,6 +13,7 @@ import type { RestartNode } from '../../src/model/cluster/restart.ts';
 import { UnexpectedStatusError } from '../../src/wire/http/client.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
 import type { Clock } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 const FORBIDDEN = 403;
 
@@ -39,8 +40,7 @@ export async function restartInTurn(deps: RollingRestartDeps, input: RollingRest
       order: ({ self }, { node, run }) =>
         void deps.order(node, run).catch((error: unknown) => {
           const isRefused = error instanceof UnexpectedStatusError && error.status === FORBIDDEN;
-          if (self.getSnapshot().status !== 'active') return;
-          self.send({ type: isRefused ? 'order.refused' : 'order.failed', error: textOf(error) });
+          tell(self, { type: isRefused ? 'order.refused' : 'order.failed', error: textOf(error) });
         }),
       reportBeginning: (_, { node }) => deps.reportBeginning(node),
       reportReturn: (_, { node }) => node && deps.reportReturn(node),

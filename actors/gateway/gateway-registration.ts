@@ -3,15 +3,12 @@
  * and the built-in sidecar both use it.
  */
 
-import type { AnyActorRef } from 'xstate';
-import {
-  type GatewayRegistrationEvent,
-  gatewayRegistrationMachine,
-} from '../../machines/gateway/gateway-registration.ts';
+import { gatewayRegistrationMachine } from '../../machines/gateway/gateway-registration.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import { UnexpectedStatusError } from '../../src/wire/http/client.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { tell } from '../tell.ts';
 
 /** The part of `PUT /v1/agent/service/register` that all registrations have. */
 interface Registered {
@@ -94,9 +91,4 @@ export function createGatewayRegistrationActor<Registration extends Registered>(
       },
     },
   });
-}
-
-function tell(self: AnyActorRef, event: GatewayRegistrationEvent): void {
-  // The actor may have ended in the meantime.
-  if (self.getSnapshot().status === 'active') self.send(event);
 }

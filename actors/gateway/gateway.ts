@@ -4,7 +4,7 @@
  */
 
 import type { AnyActorRef } from 'xstate';
-import { type GatewayEvent, gatewayMachine } from '../../machines/gateway/gateway.ts';
+import { gatewayMachine } from '../../machines/gateway/gateway.ts';
 import type { Post } from '../../machines/routes.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
@@ -22,6 +22,7 @@ import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 import { Paths, type TunnelSettings } from './paths.ts';
 
 /**
@@ -211,8 +212,4 @@ async function openAll(
     for (const listener of opened) void listener.close();
     return toError(error);
   }
-}
-
-function tell(self: AnyActorRef, event: GatewayEvent): void {
-  if (self.getSnapshot().status === 'active') self.send(event);
 }

@@ -34,6 +34,7 @@ import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { onBeats } from '../../src/world/beats.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
+import { tell } from '../tell.ts';
 
 /** A refusal on the local network comes at once, and is then part of the same look. */
 const DIAL_WAIT_MS = 100;
@@ -77,9 +78,7 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
     actions: {
       askServers: ({ self }, { toAsk }) => {
         for (const node of toAsk) {
-          void ask(sources, node).then((answer) => {
-            if (self.getSnapshot().status === 'active') self.send(answer);
-          });
+          void ask(sources, node).then((answer) => tell(self, answer));
         }
       },
       announceFailure: (_, { error }) => {

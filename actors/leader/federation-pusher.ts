@@ -15,6 +15,7 @@ import { FEDERATION_STATE_GET } from '../../src/rpc/methods/federation-state.ts'
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { createStoreWatch } from '../federation/store-watch.ts';
+import { tell } from '../tell.ts';
 
 export interface FederationPusherDeps {
   readonly log: Log;
@@ -40,7 +41,7 @@ export function createFederationPusherActor(
         for (const target of targets) {
           const { datacenter } = target;
           void push(deps, target, record, addresses).then((settled) =>
-            self.send({ type: 'push.finished', datacenter, addresses, settled }),
+            tell(self, { type: 'push.finished', datacenter, addresses, settled }),
           );
         }
       },

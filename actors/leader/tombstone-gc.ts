@@ -7,6 +7,7 @@ import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { newestTombstone } from '../../src/state/store/index.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { tell } from '../tell.ts';
 
 export interface TombstoneGcDeps {
   readonly log: Log;
@@ -24,7 +25,7 @@ export function createTombstoneGcActor(deps: TombstoneGcDeps) {
       reap: ({ self }, { index }) => {
         const request = { Datacenter: datacenter, Op: 'reap', ReapIndex: index };
         raftApply(COMMAND_TYPES.Tombstone, TombstoneRequest, TombstoneRequest.of(request)).catch(
-          (error: Error) => self.send({ type: 'reap.failed', error }),
+          (error: Error) => tell(self, { type: 'reap.failed', error }),
         );
       },
       announceFailure: (_, { error }) =>

@@ -1,7 +1,7 @@
 /** Binds a built-in sidecar proxy to its agent, its listeners and their connections. */
 
-import { type AnyActorRef, type AnyEventObject, fromCallback } from 'xstate';
-import { type ConnectProxyEvent, connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
+import { type AnyEventObject, fromCallback } from 'xstate';
+import { connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
 import type { Post } from '../../machines/routes.ts';
 import { reportTraffic } from '../../src/federation/gateway/traffic.ts';
 import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
@@ -14,6 +14,7 @@ import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { World } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 export interface ConnectProxyDeps {
   readonly world: Pick<World, 'network' | 'clock' | 'random'>;
@@ -114,9 +115,4 @@ function addressesOf(open: readonly OpenListener[]): Readonly<Record<string, unk
     ...(inbound !== undefined && { public: endpointText(inbound.endpoint) }),
     ...(upstreams.length > 0 && { upstreams }),
   };
-}
-
-function tell(self: AnyActorRef, event: ConnectProxyEvent): void {
-  // The actor may have ended in the meantime.
-  if (self.getSnapshot().status === 'active') self.send(event);
 }

@@ -1,11 +1,12 @@
 /** Binds the watches of proxies to their reads and to the clock. */
 
 import type { AnyActorRef } from 'xstate';
-import { type ProxyWatchEvent, proxyWatchMachine } from '../../machines/mesh/proxy-watch.ts';
+import { proxyWatchMachine } from '../../machines/mesh/proxy-watch.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { Watch, WatchListener } from '../../src/mesh/watch/gathered-reads.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, TimerId } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 export interface ProxyWatchDeps<Value> {
   readonly clock: Clock;
@@ -79,8 +80,4 @@ export function createProxyWatchActor<Value>(
       },
     },
   });
-}
-
-function tell(self: AnyActorRef, event: ProxyWatchEvent): void {
-  if (self.getSnapshot().status === 'active') self.send(event);
 }

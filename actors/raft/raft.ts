@@ -8,6 +8,7 @@ import { type RaftEvent, raftMachine } from '../../machines/raft/raft.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import { objectOf } from '../handles.ts';
+import { tell } from '../tell.ts';
 import { type RaftActorDeps, RaftBinding } from './binding.ts';
 import { createConsensus } from './consensus.ts';
 
@@ -60,10 +61,7 @@ export function createRaft(
     actions: {
       'storage.open': (scope) => bindingOf(scope).open(),
       'storage.close': (scope) => {
-        const closed = (): void => {
-          const { self } = scope;
-          if (self.getSnapshot().status === 'active') self.send({ type: 'storage.closed' });
-        };
+        const closed = (): void => tell(scope.self, { type: 'storage.closed' });
         bindingOf(scope)
           .close()
           .then(closed, (error) => {

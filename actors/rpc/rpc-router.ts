@@ -10,6 +10,7 @@ import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/r
 import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 /** A server that accepts a connection but answers no ping within this time is skipped. */
 const PING_LIMIT_MS = 10_000;
@@ -53,12 +54,12 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
     heardFromLeader: false,
   };
   // Calls may be made before the actor starts and after it ends; their reports are then ignored.
-  let tell: (event: RouterEvent) => void = () => {};
+  let toChart: (event: RouterEvent) => void = () => {};
 
   const machine = rpcRouterMachine.provide({
     actions: {
       publish: ({ self }, { view }) => {
-        tell = (event) => queueMicrotask(() => self.send(event));
+        toChart = (event) => queueMicrotask(() => tell(self, event));
         logChanges(log, latest, view, deps.role);
         const before = latest;
         latest = view;
@@ -75,7 +76,7 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
       ping: (_, { round, targets }) => {
         for (const target of targets) {
           void pingFirst(pool, world.clock, target).then((result) =>
-            tell({ type: 'pings.finished', round, results: [result] }),
+            toChart({ type: 'pings.finished', round, results: [result] }),
           );
         }
       },
@@ -95,7 +96,7 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
     leaving: deps.leaving,
     followerReads: deps.followerReads,
     report: (report) => {
-      tell(report);
+      toChart(report);
       if (report.datacenter !== deps.datacenter) deps.doubted?.(report.datacenter);
     },
     clock: world.clock,

@@ -8,6 +8,7 @@ import {
 import { textOf } from '../../src/base/errors/text.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { tell } from '../tell.ts';
 
 export interface BootstrapDeps {
   readonly log: Log;
@@ -32,8 +33,8 @@ export function createBootstrapActor(deps: BootstrapDeps) {
       },
       askCandidates: ({ self }, { candidates }) => {
         existingPeers(deps, candidates).then(
-          (existing) => self.send({ type: 'candidates.answered', existing }),
-          (error) => self.send({ type: 'candidates.unreachable', text: textOf(error) }),
+          (existing) => tell(self, { type: 'candidates.answered', existing }),
+          (error) => tell(self, { type: 'candidates.unreachable', text: textOf(error) }),
         );
       },
       announceConflict: (_, { text, member }) => log.error(text, { member }),

@@ -5,6 +5,7 @@ import { type Coordinate, Coordinates } from '../../src/model/catalog/coordinate
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { tell } from '../tell.ts';
 
 export interface CoordinateBatcherDeps {
   readonly log: Log;
@@ -16,8 +17,8 @@ export function createCoordinateBatcherActor({ log, raftApply }: CoordinateBatch
     actions: {
       writeBatches: ({ self }, { batches }) => {
         writeAll(raftApply, batches).then(
-          () => self.send({ type: 'batches.written' }),
-          (error) => self.send({ type: 'batches.failed', error }),
+          () => tell(self, { type: 'batches.written' }),
+          (error) => tell(self, { type: 'batches.failed', error }),
         );
       },
       announceDropped: (_, { dropped }) =>
