@@ -13,13 +13,9 @@ const OWN_MODULES = FILES.filter((file) => readFileSync(file, 'utf8').includes('
 const LONG = FILES.filter(isLong);
 const SHORT = FILES.filter((file) => !LONG.includes(file));
 
-/** A warning fails a short test. These files are added to the `setupFiles` of all projects. */
-const setupOf = (files: readonly string[]) =>
-  files === SHORT ? { setupFiles: ['./test/support/no-warnings.ts'] } : {};
-
 const withOwnModules = (name: string, files: readonly string[]) => ({
   extends: true as const,
-  test: { name, include: files.filter((file) => OWN_MODULES.includes(file)), ...setupOf(files) },
+  test: { name, include: files.filter((file) => OWN_MODULES.includes(file)) },
 });
 
 /** Loading the same sources for each of 500 files would cost a third of the time. */
@@ -29,7 +25,6 @@ const sharingModules = (name: string, files: readonly string[]) => ({
     name,
     include: files.filter((file) => !OWN_MODULES.includes(file)),
     isolate: false,
-    ...setupOf(files),
   },
 });
 
@@ -38,6 +33,7 @@ export default defineConfig({
     globalSetup: ['./src/mesh/xds/build-messages.mjs'],
     setupFiles: [
       './test/support/property-seed.ts',
+      './test/support/no-warnings.ts',
       ...(process.env['MOBIUS_RECORDINGS'] ? ['./test/support/recording/failing-tests.ts'] : []),
     ],
     // These limits only end what hangs: a busy machine may need ten times as long as an idle one.

@@ -1,6 +1,6 @@
 /**
- * Runs before each file of short tests, and fails a test during which a warning is printed: one of
- * Node, or one of a library such as XState. The warning is still printed.
+ * Runs before each file of short or long tests, and fails a test during which a warning is printed:
+ * one of Node, or one of a library such as XState. The warning is still printed.
  */
 
 import { format } from 'node:util';
