@@ -3,9 +3,20 @@
  * the same apt, and the Node of `npm run test:node26`.
  */
 
-import { consulPeer, debianPeer, envoyPeer, NODE_LTS, nodePeer, pathOr } from './find.ts';
+import {
+  consulPeer,
+  debianFiles,
+  debianPeer,
+  envoyPeer,
+  NODE_LTS,
+  nodePeer,
+  pathOr,
+  userPeer,
+} from './find.ts';
 
 pathOr('tests beside Consul', consulPeer());
 pathOr('tests with serf', debianPeer('serf', 'serf'));
+pathOr('tests with python3-consul', debianFiles('python3-consul', 'usr/lib/python3/dist-packages'));
+pathOr('tests with Vault', userPeer('vault'));
 pathOr('tests with Envoy', envoyPeer());
 pathOr(`tests on Node ${NODE_LTS}`, nodePeer(NODE_LTS));
