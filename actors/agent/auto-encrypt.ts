@@ -119,9 +119,12 @@ async function renew(
     // The date is judged last, since it is this host's clock that may be wrong.
     await renewOverRpc(base, rpc, signal).catch((error: unknown) => {
       if (signal.aborted || !isNotYetValid(old, world.clock.now())) throw error;
-      log.warn("agent's client certificate is not valid yet: check the clocks of all hosts", {
-        error,
-      });
+      log.warn(
+        "agent's client certificate is not valid yet: correct the clocks of all hosts, and then restart this agent",
+        {
+          error,
+        },
+      );
       return replaceInvalid(base, log);
     });
   }

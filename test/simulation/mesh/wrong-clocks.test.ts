@@ -29,22 +29,42 @@ test('a client agent replaces a certificate of auto_encrypt that servers refuse 
   await sites.eventually(MINUTE_MS, failedCalls);
 });
 
-test('a client agent keeps a certificate until it is valid, if the leader dates each one ahead', {
-  timeout: 600_000,
-}, async () => {
+/** Starts a client agent under a leader whose clock is ahead, and lets eight minutes pass. */
+async function underLeaderAhead(skewMs: number) {
   const sites = await Sites.start({ seed: 1, servers: 3 });
   const client = sites.agent('client1');
   const at = await sites.root<string>(client, 'GET /v1/status/leader');
   const leader = sites.agents.find(({ address }) => at.startsWith(`${address}:`));
   assert(leader !== undefined);
-  leader.host.clockSkewMs = 3 * MINUTE_MS;
+  leader.host.clockSkewMs = skewMs;
   // The leader would accept its own certificates, so the client reaches only followers.
   sites.simulation.network.partition([client.name], [leader.name]);
   client.end('kill');
   client.start();
   await sites.simulation.run(8 * MINUTE_MS);
+  return { sites, client, leader };
+}
 
+test('a client agent keeps a certificate until it is valid, if the leader dates each one ahead', {
+  timeout: 600_000,
+}, async () => {
+  const { sites, client } = await underLeaderAhead(3 * MINUTE_MS);
   expect((await sites.ask(client, 'GET /v1/catalog/nodes', ROOT)).status).toBe(200);
   const renewals = client.log.lines.filter(({ text }) => text === 'agent certificate renewed');
   expect(renewals.length).toBeLessThan(6);
+});
+
+test('the advised restart ends the wait of a client agent once the clock is correct', {
+  timeout: 600_000,
+}, async () => {
+  const { sites, client, leader } = await underLeaderAhead(3 * HOUR_MS);
+  const status = async () => (await sites.ask(client, 'GET /v1/catalog/nodes', ROOT)).status;
+  expect(await status()).not.toBe(200);
+  expect(JSON.stringify(client.log.lines)).toContain('and then restart this agent');
+
+  leader.host.clockSkewMs = 0;
+  client.end('kill');
+  client.start();
+  await sites.simulation.run(30 * SECOND_MS);
+  expect(await status()).toBe(200);
 });
