@@ -92,12 +92,15 @@ export function choose<One extends Candidate>(
  */
 function withMostWrites(refusal: string, good: readonly Candidate[], place: string): string {
   const fullest = good.reduce((most, one) => (one.index > most.index ? one : most));
-  if (fullest === good[0] || refusal.includes(place + fullest.Name)) return refusal;
-  const offer = `${refusal}. ${place}${fullest.Name} is dated earlier, but has the most writes: it may be the newest, if a clock was wrong`;
-  // Each restore raises the index, so a trial restore has more writes than the original.
-  const [life, newestLife] = [fullest, good[0]].map((one) => one && labelOf(one)?.life);
-  if (life === newestLife) return offer;
-  return `${offer}. But other servers have made it, so it may as well be of a trial restore: check it with ${inSentence(mobius('backup verify'))}`;
+  if (fullest === good[0]) return refusal;
+  const source = place + fullest.Name;
+  const offer = refusal.includes(source)
+    ? refusal
+    : `${refusal}. ${source} is dated earlier, but has the most writes: it may be the newest, if a clock was wrong`;
+  // A trial restore keeps the signing key, and raises the index above that of the original.
+  const [own, newest] = [fullest, good[0]].map((one) => one && labelOf(one));
+  if (own?.signer !== newest?.signer || own?.life === newest?.life) return offer;
+  return `${offer}. Other servers have made ${source}, so it may be of a trial restore: check it with ${inSentence(mobius('backup verify', {}, source))}`;
 }
 
 function labelOf({ finding }: Candidate): Label | undefined {

@@ -128,9 +128,13 @@ describe('among the backups a, b, c, from the newest on,', () => {
 
   test('the backup with the most writes is offered with a warning if other servers made it', () => {
     const indexes = [5200, 5100, 1_005_000, 4000];
+    const warning =
+      'Other servers have made s/c, so it may be of a trial restore: check it with "mobius backup verify s/c"';
     expect(choice([BAD, proven(), proven('trial'), proven()], {}, indexes)).toContain(
-      'if a clock was wrong. But other servers have made it, so it may as well be of a trial restore: check it with "mobius backup verify"',
+      `if a clock was wrong. ${warning}`,
     );
+    // Without the backups from before the trial, it looks like a start without data.
+    expect(choice([proven(), proven(), proven('trial')], {}, indexes)).toContain(warning);
     expect(choice([BAD, proven(), proven(), proven()], {}, indexes)).toMatch(/a clock was wrong$/);
   });
 
