@@ -31,7 +31,8 @@ const NOBODY: Remote = { datacenter: 'shop', tunnels: [], runs: [] };
 const FIRST = 'one at 10.0.0.1 (started 1970-01-01T00:00:01Z)';
 const SECOND = 'one at 10.0.0.2 (started 1970-01-01T00:00:02Z)';
 const TAKEN = `another host has the tunnel of shop: ${FIRST}`;
-const REMEDY = 'Stop it, or, if the original is gone for good, start it with -take-over';
+const REMEDY =
+  'If this host is the copy, stop it. If it is the original, or is to replace that, stop both hosts, and start this one with -take-over';
 
 const apart = (one: string, other: string): Shape => ({ ...DEFAULT_SHAPE, apart: [[one, other]] });
 
@@ -84,7 +85,7 @@ describe('whatever other tunnels there are', () => {
 
   test('a copy says why it refuses, and what the operator can do', () => {
     expect(gateway([dialer(1), dialer(2)]).greet(dialer(3), { isCopy: true })).toBe(
-      `this host is a second copy of its datacenter, and talks to no other one. ${REMEDY}`,
+      `this host is taken for a second copy of its datacenter, and talks to no other one. ${REMEDY}`,
     );
   });
 
@@ -149,7 +150,7 @@ describe('a second host with the same key', () => {
     expect(hub.greet(dialer(2), { nowMs: 4000 })).toBe(TAKEN);
     expect(copyReports([hub.remote], 4000)).toEqual([]);
     expect(hub.greet(dialer(2), heardAt(4000))).toEqual({
-      reason: `this host is a second copy of shop. The original is ${FIRST}. ${REMEDY}`,
+      reason: `this host is taken for a second copy of shop. The other host is ${FIRST}. ${REMEDY}`,
       isCopy: true,
     });
     expect(hub.remote.tunnels.map(({ tunnel }) => tunnel)).toEqual([1]);
@@ -195,7 +196,7 @@ describe('a second host with the same key', () => {
       expelled: keys.map((key) => ({ key, isSealed: false })),
     });
     expect(hub.greet(restored, expelled('c'))).toEqual({
-      reason: `this host is a second copy of shop. ${REMEDY}`,
+      reason: `this host is taken for a second copy of shop. ${REMEDY}`,
       isCopy: true,
     });
     expect(hub.greet(restored, expelled('c', 'a'))).toBeUndefined();

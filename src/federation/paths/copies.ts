@@ -15,7 +15,7 @@ import { COPIES_MAX } from '../../wire/tunnel/limits.ts';
 import type { CopyReport } from '../../wire/tunnel/messages.ts';
 import { timeText } from '../links/faults.ts';
 import type { Applicant, Circumstances, Remote } from './admission.types.ts';
-import { type Claimant, prevails, rivalryOf } from './rivals.ts';
+import { type Claimant, COPY_REMEDY, prevails, rivalryOf } from './rivals.ts';
 import type { Greeting, Objection } from './tunnel.ts';
 
 /**
@@ -159,8 +159,8 @@ function originalOf(remote: Remote, copy: Claimant): string {
 
 function copyText(remote: Remote, copy: Run): string {
   const original = originalOf(remote, copy);
-  const admitted = original === '' ? '' : ` The original is ${original}.`;
-  return `this host is a second copy of ${remote.datacenter}.${admitted} Stop it, or, if the original is gone for good, start it with -take-over`;
+  const admitted = original === '' ? '' : ` The other host is ${original}.`;
+  return `this host is taken for a second copy of ${remote.datacenter}.${admitted} ${COPY_REMEDY}`;
 }
 
 function hostText({ node, from, peer: { host } }: Applicant): string {

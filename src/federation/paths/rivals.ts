@@ -14,12 +14,15 @@ import type { HostReport } from '../../wire/tunnel/messages.ts';
 /** After a restart of the hub, all gateways have dialed it again within this time. */
 const TOGETHER_MS = 15 * SECOND_MS;
 
+/** For the refused host. It may be the original, if its copy has dialed while it was off. */
+export const COPY_REMEDY =
+  'If this host is the copy, stop it. If it is the original, or is to replace that, stop both hosts, and start this one with -take-over';
+
 /**
  * The error with which a host refuses connections to other datacenters, once it was found to be a
  * clone of another host.
  */
-export const COPY_REFUSAL =
-  'this host is a second copy of its datacenter, and talks to no other one. Stop it, or, if the original is gone for good, start it with -take-over';
+export const COPY_REFUSAL = `this host is taken for a second copy of its datacenter, and talks to no other one. ${COPY_REMEDY}`;
 
 /**
  * One process of a gateway of another datacenter that has dialed this one, with what is needed to

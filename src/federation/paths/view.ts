@@ -144,7 +144,7 @@ export function copyWarnings(hub: string, { copies = [] }: PathsView): readonly 
       cause: printable(
         `Two hosts run as ${of}: ${first}, and ${refused}, which is taken for a copy from an image or a backup. ${hub} sends the second one nothing.`,
       ),
-      remedy: advice`Check which host is the copy by the addresses and start times: the first may be a copy that connected while the original was off. If the second is the copy, stop it, and delete its data directory. If the second is the one to keep, stop both, and run ${takeOver} on the second, with its -data-dir and -config-file if it has any.`,
+      remedy: advice`Check which host is the copy by the addresses: the first may be a copy that connected while the original was off. If the second is the copy, stop it, and move its data directory away: the writes that it has taken are only there. If the second is the one to keep, stop both, and run ${takeOver} on the second, with its -data-dir and -config-file if it has any.`,
     };
   });
 }

@@ -124,7 +124,7 @@ test.each(seeds([1]))('an image that is started twice, seed %i', LIMIT, async (s
   for (const at of [hub, shop]) {
     expect(await copyWarnings(at)).toMatchObject([{ Cause: expect.stringMatching(named) }]);
   }
-  expect((await lab.status(spare)).Summary).toContain('this host is a second copy');
+  expect((await lab.status(spare)).Summary).toContain('this host is taken for a second copy');
   const state = await hub.ask(token, 'GET', '/v1/internal/federation-state/shop');
   expect(state.text).not.toContain(SPARE);
 
@@ -175,6 +175,8 @@ test.each(seeds([1]))(
         Remedy: expect.stringMatching(/^Check which host is the copy/),
       },
     ]);
+    expect((await copyWarnings())[0]?.Remedy).not.toContain('delete');
+    expect((await lab.status(shop)).Summary).toContain('If it is the original');
   },
 );
 
