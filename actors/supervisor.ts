@@ -18,6 +18,7 @@ import type { Clock } from '../src/world/world.ts';
 import type { Bus } from './bus.ts';
 import { captureSystem } from './captured-actors.ts';
 import { supervised } from './supervised.ts';
+import { tell } from './tell.ts';
 
 export interface SupervisorDeps {
   readonly log: Log;
@@ -128,7 +129,7 @@ export function startRoot(options: RootOptions): Root {
     actor,
     ended,
     shutdown: () => {
-      if (actor.getSnapshot().status === 'active') actor.send({ type: 'shutdown' });
+      tell(actor, { type: 'shutdown' });
       return ended;
     },
   };

@@ -1,4 +1,4 @@
-/** For the results of work that an action has begun, which may arrive after the actor has ended. */
+/** For events that may come after their actor has ended, such as the result of a call it has begun. */
 
 interface Receiver<Event> {
   getSnapshot(): { readonly status: string };

@@ -121,9 +121,7 @@ async function renew(
       if (signal.aborted || !isNotYetValid(old, world.clock.now())) throw error;
       log.warn(
         "agent's client certificate is not valid yet: correct the clocks of all hosts, and then restart this agent",
-        {
-          error,
-        },
+        { error },
       );
       return replaceInvalid(base, log);
     });

@@ -15,6 +15,7 @@ import {
 import type { CheckResult } from '../../src/agent/local/state.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { TimerId } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 /** The event with which XState stops an actor that it has not spawned itself. */
 const STOP = { type: 'xstate.stop' } as const;
@@ -138,7 +139,7 @@ export class CheckPool {
   #remove(id: string, check: Running): void {
     this.#cancel(check);
     const actor: AnyActorRef = check.actor;
-    if (actor.getSnapshot().status === 'active') actor.send(STOP);
+    tell(actor, STOP);
     this.#checks.delete(id);
   }
 

@@ -25,6 +25,7 @@ import type { Metrics } from '../../src/world/metrics/metrics.ts';
 import { soon } from '../../src/world/microtask.ts';
 import { untilNextBeat } from '../../src/world/pause.ts';
 import type { Clock } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 export interface LinkDeps {
   readonly post: Post<'links'>;
@@ -249,7 +250,7 @@ class LinkBinding {
   }
 
   #tell(event: LinkEvent): void {
-    if (this.self.getSnapshot().status === 'active') this.self.send(event);
+    tell(this.self, event);
   }
 }
 

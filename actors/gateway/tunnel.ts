@@ -13,6 +13,7 @@ import { codeOf } from '../../src/world/errors.ts';
 import { discard } from '../../src/world/join.ts';
 import { soon } from '../../src/world/microtask.ts';
 import type { Network } from '../../src/world/world.ts';
+import { tell } from '../tell.ts';
 
 /** The time limit of a dial that tests an endpoint which takes no tunnels. */
 const CHECK_MS = 2_000;
@@ -107,7 +108,7 @@ export class TunnelTable {
   flush(): void {
     while (this.#outbox.length > 0) {
       for (const [to, event] of this.#outbox.splice(0)) {
-        if (to.getSnapshot().status === 'active') to.send(event);
+        tell(to, event);
       }
     }
   }

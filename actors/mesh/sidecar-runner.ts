@@ -21,6 +21,7 @@ import { child } from '../assembly/child.ts';
 import { mayOutliveParent } from '../ended-parent.ts';
 import { askAgent, type CallMessages } from '../processes/api-calls.ts';
 import type { ChildDeps } from '../processes/kinds.ts';
+import { tell } from '../tell.ts';
 import { createConnectProxyActor } from './connect-proxy.ts';
 
 type Wanted = Message<'sidecars.wanted'>;
@@ -71,7 +72,7 @@ class SidecarRunner {
     for (const [key, { actor }] of this.#running) {
       if (keys.has(key)) continue;
       this.#running.delete(key);
-      if (actor.getSnapshot().status === 'active') actor.send({ type: 'shutdown' });
+      tell(actor, { type: 'shutdown' });
     }
     const { network } = this.#deps.world;
     const connectTcp: Network['connectTcp'] = (to) =>
