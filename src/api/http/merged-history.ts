@@ -11,8 +11,9 @@ import {
   type Position,
   type StoredChange,
 } from '../../model/history/change.ts';
-import { type History, HistorySource } from '../../model/history/entry.ts';
+import { type History, HistoryEntry, HistorySource } from '../../model/history/entry.ts';
 import { mergedPages } from '../../model/history/pages.ts';
+import { jsonOf } from '../../model/json/record-output.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { CATALOG_LIST_DATACENTERS } from '../../rpc/methods/catalog.ts';
 import { HISTORY_READ } from '../../rpc/methods/history.ts';
@@ -60,9 +61,16 @@ export async function mergedHistory(
     );
     return [{ Changes: own.map((change): Placed => ({ Datacenter, ...change })), Next: page.Next }];
   });
-  const { Changes, Next } = mergedPages(pages, query.Limit);
+  // JSON can be many times larger than what the servers have sent, so the page may end earlier.
+  const entries = new Map<Placed, HistoryEntry>();
+  const bytesOf = (change: Placed): number => {
+    const entry = entryOf(change, change.Datacenter, query.Values);
+    entries.set(change, entry);
+    return Buffer.byteLength(jsonOf(HistoryEntry).text(entry));
+  };
+  const { Changes, Next } = mergedPages(pages, query.Limit, { bytesOf });
   return {
-    Entries: inLogOrder(Changes).map((change) => entryOf(change, change.Datacenter, query.Values)),
+    Entries: inLogOrder(Changes).flatMap((change) => entries.get(change) ?? []),
     Next: Next === null ? '' : `${Next.TimeMs}-${Next.Index}-${Next.Part}`,
     Datacenters: answers.map(sourceOf),
   };

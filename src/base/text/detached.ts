@@ -17,5 +17,6 @@ export function partOf(whole: string, part: string): string {
 /** The beginning of a text that a caller has chosen, for logs, errors and keys. */
 export function shortened(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;
-  return detached(`${text.slice(0, lengthMax)}… (${text.length} characters)`);
+  const splitsPair = (text.codePointAt(lengthMax - 1) ?? 0) > 0xffff;
+  return detached(`${text.slice(0, lengthMax - Number(splitsPair))}… (${text.length} characters)`);
 }

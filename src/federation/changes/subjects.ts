@@ -1,6 +1,7 @@
 /** What the log of changes follows: for each kind, the present states and their sentences. */
 
-import type { HealthCheck } from '../../model/catalog/health-check.ts';
+import { shortName } from '../../base/text/short-name.ts';
+import { checkSentence } from '../../model/catalog/check-words.ts';
 import {
   HEALTH_CRITICAL,
   HEALTH_PASSING,
@@ -120,15 +121,17 @@ function gateways(sources: ChangeSources): Subject {
         const refused = Datacenter === datacenter ? refusals() : undefined;
         for (const one of gatewayStatuses(Datacenter, MeshGateways ?? [], refused)) {
           const { ID, Node, Health, Fault } = one;
-          const Text = Fault?.Cause ?? `The gateway ${ID} on ${Node} of ${Datacenter} is up.`;
-          const about = { Datacenter, Kind: 'gateway', Name: ID, Node, Service: '' };
+          const Name = shortName(ID);
+          const Text =
+            Fault?.Cause ?? `The gateway ${Name} on ${shortName(Node)} of ${Datacenter} is up.`;
+          const about = { Datacenter, Kind: 'gateway', Name, Node, Service: '' };
           yield { ...about, Health, Text, key: `${Datacenter} ${Node} ${ID}`, stage: Health };
         }
       }
     },
     gone: ({ Name, Node, Datacenter }) => ({
       Health: HEALTH_WARNING,
-      Text: `The gateway ${Name} on ${Node} of ${Datacenter} is no longer registered.`,
+      Text: `The gateway ${Name} on ${shortName(Node)} of ${Datacenter} is no longer registered.`,
     }),
   };
 }
@@ -152,8 +155,6 @@ function links({ datacenter: Datacenter, links: view }: ChangeSources): Subject 
 /** Only checks that do not pass are read. That of gossip is left to the members. */
 function checks({ datacenter: Datacenter, store }: ChangeSources): Subject {
   const failing = (status: string) => checksInState(store.view(), status);
-  const sentence = ({ Name, ServiceName, Node }: HealthCheck, status: string) =>
-    `The check "${Name}" of ${ServiceName === '' ? '' : `${ServiceName} on `}${Node} is ${status}.`;
   return {
     version: () => [failing(HEALTH_CRITICAL).index],
     *states() {
@@ -161,17 +162,23 @@ function checks({ datacenter: Datacenter, store }: ChangeSources): Subject {
         for (const check of result) {
           const { Node, CheckID, ServiceID, ServiceName: Service, Status: Health } = check;
           if (CheckID === 'serfHealth') continue;
-          const about = { Datacenter, Kind: 'health', Name: Service || Node, Node, Service };
+          const about = {
+            Datacenter,
+            Kind: 'health',
+            Name: shortName(Service || Node),
+            Node,
+            Service,
+          };
           const key = JSON.stringify([ServiceID, CheckID, Node]);
-          yield { ...about, Health, Text: sentence(check, Health), key, stage: Health };
+          yield { ...about, Health, Text: checkSentence(check, Health), key, stage: Health };
         }
       }
     },
-    gone({ key, Node, Text }) {
+    gone({ key, Node, Text, stage }) {
       const [serviceId = '', checkId]: readonly string[] = JSON.parse(key);
       const check = checksOf(store.view(), Node, serviceId).find((one) => one.CheckID === checkId);
       const now = check === undefined ? 'no longer registered' : HEALTH_PASSING;
-      return { Health: HEALTH_PASSING, Text: Text.replace(/\w+\.$/, `${now}.`) };
+      return { Health: HEALTH_PASSING, Text: `${Text.slice(0, -`${stage}.`.length)}${now}.` };
     },
   };
 }

@@ -7,6 +7,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { mobius, runAt } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
+import { shortName } from '../../base/text/short-name.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import { HEALTH_CRITICAL } from '../../model/catalog/health-check.ts';
 import type { GatewayStatus } from '../../model/federation/federation-status.ts';
@@ -88,7 +89,10 @@ export function gatewayStatuses(
 ): readonly GatewayStatus[] {
   const troubleOf = (gateway: CheckServiceNode): string | undefined => {
     const check = gateway.Checks?.find(({ Status }) => Status === HEALTH_CRITICAL);
-    return refusals.get(lanAddress(gateway))?.error ?? (check && `"${check.Name}" is critical`);
+    return (
+      refusals.get(lanAddress(gateway))?.error ??
+      (check && `"${shortName(check.Name)}" is critical`)
+    );
   };
   const health = gateways.some((one) => troubleOf(one) === undefined) ? 'warning' : 'critical';
   return gateways.map((gateway) => {
@@ -107,7 +111,7 @@ export function gatewayStatuses(
       id: 'gateway.down',
       hop: 'gateway',
       datacenter,
-      cause: `The ${which} of ${datacenter}, ${ID} on ${Node}, is down: ${trouble}.`,
+      cause: `The ${which} of ${datacenter}, ${shortName(ID)} on ${shortName(Node)}, is down: ${trouble}.`,
       remedy: gatewayRemedy(datacenter, place),
     } as const;
     return { ...place, ...finding(health, fault, refusals.get(place.Address)?.sinceMs) };

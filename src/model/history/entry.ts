@@ -5,7 +5,7 @@ import { optional, record } from '../record.ts';
 
 /** A value before or after a change. An empty value has none of these fields. */
 export const HistoryValue = record('HistoryValue', {
-  /** The value of a key that is UTF-8. For all other kinds, indented JSON. */
+  /** The value of a key that is UTF-8. For all other kinds JSON, indented up to 2 MiB. */
   Text: optional(str),
   /** The value of a key that is no text. */
   Base64: optional(str),

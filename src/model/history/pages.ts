@@ -2,7 +2,7 @@
 
 import { comparePositions, type Position, type StoredChange } from './change.ts';
 
-/** The values on one page. A page has at least one change, whatever its size. */
+/** The bytes of one page as it is sent. A page has at least one change, whatever its size. */
 export const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface Page<Change> {
@@ -11,19 +11,30 @@ export interface Page<Change> {
   readonly Next: Position | null;
 }
 
-export function valueBytesOf({ Name, Old, New }: StoredChange): number {
-  return Name.length + (Old?.Bytes?.length ?? 0) + (New?.Bytes?.length ?? 0);
+/** The bytes that a server sends for a change, without those that every change has. */
+export function sentBytesOf({ Author, Old, New, ...others }: StoredChange): number {
+  let bytes = (Old?.Bytes?.length ?? 0) + (New?.Bytes?.length ?? 0);
+  for (const value of [...Object.values(others), ...Object.values(Author)]) {
+    if (typeof value === 'string') bytes += Buffer.byteLength(value);
+  }
+  return bytes;
+}
+
+interface Merging<Change> {
+  /** Gets the changes in order, and may remove some. */
+  tidy?(changes: readonly Change[]): readonly Change[];
+  /** The size of a change in the form in which the page is sent, if that is not msgpack. */
+  bytesOf?(change: Change): number;
 }
 
 /**
  * The newest changes of all pages. The result ends where the first page with a `Next` does, because
- * that source may have older changes which belong between those of the others. `tidy` gets the
- * changes in order, and may remove some.
+ * that source may have older changes which belong between those of the others.
  */
 export function mergedPages<Change extends StoredChange>(
   pages: readonly Page<Change>[],
   limit: number,
-  tidy: (changes: readonly Change[]) => readonly Change[] = (changes) => changes,
+  { tidy = (changes) => changes, bytesOf = sentBytesOf }: Merging<Change> = {},
 ): Page<Change> {
   const ends = pages.flatMap(({ Next }) => Next ?? []).sort(comparePositions);
   const end = ends.at(-1) ?? null;
@@ -42,7 +53,7 @@ export function mergedPages<Change extends StoredChange>(
       return { Changes: all.slice(0, count), Next: { TimeMs, Index, Part } };
     }
     count += 1;
-    bytes += valueBytesOf(change);
+    bytes += bytesOf(change);
   }
   return { Changes: all, Next: end };
 }

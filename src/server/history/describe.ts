@@ -12,6 +12,7 @@ import {
   ACLToken,
 } from '../../model/acl/acl.ts';
 import { Node, NodeService } from '../../model/catalog/catalog.ts';
+import { checkSentence } from '../../model/catalog/check-words.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
 import { type ConfigEntryRow, configEntryBody } from '../../model/config-entry/config-entry.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
@@ -214,7 +215,7 @@ function definitionOf(check: HealthCheck | undefined): Version | null {
 const DEFINING = ['Name', 'Notes', 'ServiceID', 'Type', 'Interval', 'Timeout'] as const;
 
 const check: Describer<HealthCheck> = (before, after) => {
-  const { Node, CheckID, Name, ServiceName: Service, Status } = (after ?? before) as HealthCheck;
+  const { Node, CheckID, ServiceName: Service, Status } = (after ?? before) as HealthCheck;
   // The members have the same news.
   if (CheckID === 'serfHealth') return [];
   const name = `${Node}/${CheckID}`;
@@ -225,7 +226,7 @@ const check: Describer<HealthCheck> = (before, after) => {
     drafts.push({ ...draft, Text, Node, Service });
   }
   if (before && after && before.Status !== after.Status) {
-    const Text = `The check "${Name}" of ${Service === '' ? '' : `${Service} on `}${Node} is ${Status}.`;
+    const Text = checkSentence(after, Status);
     const draft = draftOf('health', name, null, null);
     drafts.push({ ...draft, Action: Status, Health: Status, Text, Node, Service });
   }

@@ -201,7 +201,7 @@ function merged(
   const tidy = (changes: readonly StoredChange[]) => withoutFlaps(distinct(changes), query);
   const gaps = gapsIn(Covered).flatMap((gap) => markOf(gap, query));
   return {
-    ...mergedPages([...pages, { Changes: gaps, Next: null }], query.Limit, tidy),
+    ...mergedPages([...pages, { Changes: gaps, Next: null }], query.Limit, { tidy }),
     Covered,
   };
 }

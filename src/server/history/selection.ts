@@ -12,7 +12,7 @@ import {
   type StoredChange,
   type Version,
 } from '../../model/history/change.ts';
-import { mergedPages, PAGE_BYTES_MAX, type Page, valueBytesOf } from '../../model/history/pages.ts';
+import { mergedPages, PAGE_BYTES_MAX, type Page, sentBytesOf } from '../../model/history/pages.ts';
 import { NO_AUTHOR } from '../../state/fsm/trailer.ts';
 import { BlockReader, type Extent } from './blocks.ts';
 import type { Draft } from './describe.ts';
@@ -182,7 +182,7 @@ export class Selection {
       New: this.#shown(unlessErased(draft.New, erased)),
     };
     this.#found.push(change);
-    this.#bytes += valueBytesOf(change);
+    this.#bytes += sentBytesOf(change);
     if (key !== '' && group === undefined) {
       this.#groups.set(key, { first: change, count: 1, prefix: draft.Name, action: draft.Action });
     }
@@ -201,7 +201,7 @@ export class Selection {
     const end = this.#query.All || Next.Index === 0 ? Next : { ...Next, Part: 0 };
     this.#end = end;
     this.#found = this.#found.filter((change) => comparePositions(change, end) >= 0);
-    this.#bytes = this.#found.reduce((sum, change) => sum + valueBytesOf(change), 0);
+    this.#bytes = this.#found.reduce((sum, change) => sum + sentBytesOf(change), 0);
   }
 }
 

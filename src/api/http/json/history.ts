@@ -1,10 +1,13 @@
 /** Turns the changes that servers have stored into the entries of `GET /v1/history`. */
 
 import { isUtf8 } from 'node:buffer';
-import { Indenter } from '../../../base/json/indent.ts';
+import { Indenter, indentedLength } from '../../../base/json/indent.ts';
+import { shortened } from '../../../base/text/detached.ts';
+import { shortName } from '../../../base/text/short-name.ts';
 import { configEntryRow } from '../../../model/config-entry/config-entry.ts';
 import type { StoredChange, Version } from '../../../model/history/change.ts';
 import { HistoryEntry, HistoryValue } from '../../../model/history/entry.ts';
+import { PAGE_BYTES_MAX } from '../../../model/history/pages.ts';
 import { SourceIntention } from '../../../model/intention/intention.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
@@ -14,6 +17,10 @@ const ACTIONS: ReadonlySet<string> = new Set(['created', 'changed', 'deleted']);
 const UNDONE_KINDS: ReadonlySet<string> = new Set(['key', 'config', 'intention']);
 /** They differ between any two versions, and would be a part of each difference. */
 const INDEXES = /,"CreateIndex":\d+,"ModifyIndex":\d+(?=[,}])/;
+/** The longest sentence that is shown whole. Earlier releases have stored names in full. */
+const SENTENCE_LENGTH_MAX = 4096;
+/** The longest value that is indented, so that both versions of a change fit on a page. */
+const INDENTED_LENGTH_MAX = PAGE_BYTES_MAX / 2;
 
 const NOUNS: Readonly<Record<string, readonly [one: string, several: string]>> = {
   config: ['config entry', 'config entries'],
@@ -50,15 +57,17 @@ export function entryOf(change: StoredChange, Datacenter: string, values: boolea
   });
 }
 
-function sentenceOf({ Kind, Name, Action, Text, IsFlapping }: StoredChange): string {
+function sentenceOf(change: StoredChange): string {
+  const { Kind, Name, Action, IsFlapping } = change;
+  const Text = shortened(change.Text, SENTENCE_LENGTH_MAX);
   if (IsFlapping) return `${Text} It is flapping, and earlier changes are left out.`;
   if (!ACTIONS.has(Action)) return Text;
-  return `${NOUNS[Kind]?.[0] ?? Kind} ${Name}: ${Text || Action}`;
+  return `${NOUNS[Kind]?.[0] ?? Kind} ${shortName(Name)}: ${Text || Action}`;
 }
 
 /** The name of a summary is what the names of its changes begin with. */
 function summaryOf({ Kind, Name, Action, Count }: StoredChange): string {
-  const below = Name === '' ? '' : ` below ${Name}`;
+  const below = Name === '' ? '' : ` below ${shortName(Name)}`;
   return `${Count} ${NOUNS[Kind]?.[1] ?? `${Kind}s`}${below}: ${ACTIONS.has(Action) ? Action : 'changed'}`;
 }
 
@@ -71,9 +80,9 @@ function valueOfVersion({ Kind, Name }: StoredChange, version: Version): History
     const value = isUtf8(bytes) ? { Text: bytes.toString() } : { Base64: bytes.toString('base64') };
     return HistoryValue.of({ ...value, Flags });
   }
-  return HistoryValue.of({
-    Text: new Indenter().indent(jsonIn(Kind, Name, bytes).replace(INDEXES, '')),
-  });
+  const json = jsonIn(Kind, Name, bytes).replace(INDEXES, '');
+  const isIndented = indentedLength(json) <= INDENTED_LENGTH_MAX;
+  return HistoryValue.of({ Text: isIndented ? new Indenter().indent(json) : json });
 }
 
 function jsonIn(kind: string, name: string, bytes: Buffer): string {
