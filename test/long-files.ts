@@ -41,21 +41,21 @@ const LISTED = new Set([
   'test/compliance/node-world.test.ts',
   'test/federation/backups/making.test.ts',
   'test/federation/backups/stolen-server.test.ts',
-  'test/federation/followed-trust.test.ts',
-  'test/federation/former-host.test.ts',
+  'test/federation/paths/followed-trust.test.ts',
+  'test/federation/members/former-host.test.ts',
   'test/federation/gateway/proxy.test.ts',
   'test/federation/joining/invitations.test.ts',
   'test/federation/joining/makers.test.ts',
-  'test/federation/member-record.test.ts',
-  'test/federation/members.test.ts',
+  'test/federation/members/member-record.test.ts',
+  'test/federation/members/members.test.ts',
   'test/federation/mesh-by-default.test.ts',
-  'test/federation/moves.test.ts',
-  'test/federation/precautions.test.ts',
-  'test/federation/primary.test.ts',
-  'test/federation/remedies.test.ts',
+  'test/server/primary/moves.test.ts',
+  'test/federation/status/precautions.test.ts',
+  'test/server/primary/primary.test.ts',
+  'test/federation/diagnosis/remedies.test.ts',
   'test/federation/secrets/permits.test.ts',
-  'test/federation/status-of-older.test.ts',
-  'test/federation/status.test.ts',
+  'test/federation/status/older-servers.test.ts',
+  'test/federation/status/status.test.ts',
   'test/fuzz/corpus.test.ts',
   'test/fuzz/past-defects.test.ts',
   'test/house/owners.test.ts',
@@ -107,5 +107,5 @@ const LISTED = new Set([
 /** `file` is a path from the top of the project. */
 export function isLong(file: string): boolean {
   if (LISTED.has(file)) return true;
-  return /^test\/(simulation|replay|rules)\//.test(file) && !file.includes('/cached-answers.');
+  return /^test\/(simulation|replay)\//.test(file) && !file.includes('/cached-answers.');
 }

@@ -4,10 +4,10 @@ import { expect, it } from 'vitest';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, type RequestOptions, ROOT, startOn } from '../support/acl/acl-agent.ts';
-import { Site } from '../support/federation/sites.ts';
+import { WanDatacenter } from '../support/federation/wan-datacenter.ts';
 
 async function agentWith(acl: object) {
-  const site = new Site(createSimulation({ seed: 1 }), { datacenter: 'east', number: 1 });
+  const site = new WanDatacenter(createSimulation({ seed: 1 }), { datacenter: 'east', number: 1 });
   site.settings = { acl };
   await site.start();
   await site.until('a root', async () =>

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { ROOT } from '../support/acl/acl-agent.ts';
-import { aclSettings, Site } from '../support/federation/sites.ts';
+import { aclSettings, WanDatacenter } from '../support/federation/wan-datacenter.ts';
 import { useRepeatableSignatures } from '../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -13,31 +13,31 @@ const UNSET = { connect: {} };
 
 async function federationWithoutMesh() {
   const simulation = createSimulation({ seed: 1 });
-  const east = new Site(simulation, { datacenter: 'east', number: 1, joins: [2] });
-  const west = new Site(simulation, { datacenter: 'west', number: 2, joins: [1] });
+  const east = new WanDatacenter(simulation, { datacenter: 'east', number: 1, joins: [2] });
+  const west = new WanDatacenter(simulation, { datacenter: 'west', number: 2, joins: [1] });
   for (const site of [east, west]) await restart(site, OFF);
   await copies(east, west, 'before');
   return { simulation, east, west };
 }
 
-function restart(site: Site, settings: Site['settings']): Promise<void> {
+function restart(site: WanDatacenter, settings: WanDatacenter['settings']): Promise<void> {
   site.settings = settings;
   return site.restart();
 }
 
-async function copies(east: Site, west: Site, Name: string): Promise<void> {
+async function copies(east: WanDatacenter, west: WanDatacenter, Name: string): Promise<void> {
   await east.json('PUT', '/v1/config', { Kind: 'service-defaults', Name });
   const path = `/v1/config/service-defaults/${Name}?stale`;
   await west.until(`the entry ${Name}`, async () => (await west.ask('GET', path)).status === 200);
 }
 
-async function failingChecks(site: Site): Promise<readonly string[]> {
+async function failingChecks(site: WanDatacenter): Promise<readonly string[]> {
   const path = '/v1/health/checks/consul';
   const checks = await site.json<{ CheckID: string; Status: string }[]>('GET', path);
   return checks.filter(({ Status }) => Status !== 'passing').map(({ CheckID }) => CheckID);
 }
 
-function caWarnings({ log }: Site): readonly string[] {
+function caWarnings({ log }: WanDatacenter): readonly string[] {
   const warnings = log.lines.filter(({ level }) => level === 'warn' || level === 'error');
   return warnings.filter(({ text }) => /\bCA\b/.test(text)).map((line) => JSON.stringify(line));
 }

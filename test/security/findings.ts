@@ -154,7 +154,7 @@ export const FINDINGS: Readonly<Record<string, Finding>> = {
     [PREMISES, 'has no namespaces, partitions or hashes of audit logs'],
   ),
   'audit-bypass': safe('crafted requests are missing in the audit log', [
-    'simulation/changes/history.test.ts',
+    'simulation/history/history.test.ts',
     'has a write however its path is spelled',
   ]),
   peering: safe('data of peers is not filtered by ACLs', [

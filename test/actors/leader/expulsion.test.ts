@@ -6,8 +6,8 @@ import { expulsionDuty } from '../../../actors/leader/expulsion.ts';
 import type { Post } from '../../../machines/routes.ts';
 import { type ExpelPhase, writeExpelling } from '../../../src/federation/members/expelling.ts';
 import type { Expulsion } from '../../../src/model/federation/membership.ts';
-import { Leader } from '../../rules/membership/leader.ts';
-import { expulsion } from '../../rules/membership/things.ts';
+import { expulsion } from '../../server/members/builders.ts';
+import { Leader } from '../../server/members/leader.ts';
 
 const LOST_SERVER = { Datacenter: 'east', Role: 'server', NodeID: '' } as const;
 const DROP = ['gossip.wan', { type: 'members.force-leave', name: 'east-2.east', prune: true }];

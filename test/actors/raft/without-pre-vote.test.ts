@@ -2,10 +2,10 @@
 
 import { expect, test } from 'vitest';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { Site } from '../../support/federation/sites.ts';
+import { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 
 test.each([true, false])('raft_prevote_disabled = %s', async (raft_prevote_disabled) => {
-  const site = new Site(createSimulation({ seed: 1 }), {
+  const site = new WanDatacenter(createSimulation({ seed: 1 }), {
     datacenter: 'east',
     number: 1,
     servers: 3,

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
-import { PATH, Scene } from '../../simulation/rotation/scene.ts';
+import { PATH, RotationScene } from '../../simulation/rotation/scene.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -10,7 +10,7 @@ useRepeatableSignatures();
 
 const LIMIT = { timeout: 600_000 };
 
-async function described(scene: Scene, what: 'tokens' | 'policies', part: string) {
+async function described(scene: RotationScene, what: 'tokens' | 'policies', part: string) {
   const all = await scene.json<{ Description: string; SecretID?: string }[]>(
     scene.host('east-1'),
     'GET',
@@ -20,7 +20,7 @@ async function described(scene: Scene, what: 'tokens' | 'policies', part: string
 }
 
 test('the token of a permit that is given after a rotation stays', LIMIT, async () => {
-  const scene = await Scene.of(1, ['east-1']);
+  const scene = await RotationScene.of(1, ['east-1']);
   const east = scene.host('east-1');
   await scene.rotate(east, 'parts=tokens');
   await scene.json(east, 'PUT', '/v1/operator/permits?node=app&service=api');
@@ -33,7 +33,7 @@ test('the token of a permit that is given after a rotation stays', LIMIT, async 
 });
 
 test('a permit writes no config entry, which would apply in all datacenters', LIMIT, async () => {
-  const scene = await Scene.of(1, ['east-1']);
+  const scene = await RotationScene.of(1, ['east-1']);
   const east = scene.host('east-1');
   await scene.json(east, 'PUT', '/v1/operator/permits?node=app&service=api');
   const [{ SecretID = '' } = {}] = await described(scene, 'tokens', 'api on app');
@@ -50,8 +50,8 @@ test('a permit writes no config entry, which would apply in all datacenters', LI
   }
 });
 
-async function withRemovedWest(): Promise<Scene> {
-  const scene = await Scene.of(1, ['east-1', 'west-1']);
+async function withRemovedWest(): Promise<RotationScene> {
+  const scene = await RotationScene.of(1, ['east-1', 'west-1']);
   const east = scene.host('east-1');
   for (const dc of ['east', 'west'])
     await scene.json(east, 'PUT', `/v1/operator/permits?node=app&service=api&dc=${dc}`);

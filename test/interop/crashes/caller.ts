@@ -6,7 +6,7 @@ import type {
   RegisterAnswer,
   RegisterCall,
   RegisterOperation,
-} from '../../simulation/history/register.ts';
+} from '../../simulation/linearizability/register.ts';
 import { pause } from '../program.ts';
 import { textOf } from '../raft-server.ts';
 import type { Call, HttpCalls, Outcome } from './calls.ts';

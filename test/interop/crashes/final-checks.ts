@@ -3,9 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkLinearizable } from '../../simulation/history/linearizable.ts';
-import { REGISTER, type RegisterOperation } from '../../simulation/history/register.ts';
-import { settled } from '../../simulation/history/settled.ts';
+import { checkLinearizable } from '../../simulation/linearizability/linearizable.ts';
+import { REGISTER, type RegisterOperation } from '../../simulation/linearizability/register.ts';
+import { settled } from '../../simulation/linearizability/settled.ts';
 import { until } from '../program.ts';
 import type { HttpCalls } from './calls.ts';
 import type { CrashCluster } from './cluster.ts';

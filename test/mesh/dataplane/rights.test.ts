@@ -6,7 +6,7 @@ import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { Http2Client } from '../../../src/world/world.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { type MeshAgent, startMeshAgent } from '../../support/agents/mesh-agents.ts';
-import { restoreSnapshot, saveSnapshot } from '../../support/federation/sites.ts';
+import { restoreSnapshot, saveSnapshot } from '../../support/federation/wan-datacenter.ts';
 import { POD_NODE } from '../../support/mesh/dataplane-calls.ts';
 import { SimulatedEnvoy } from '../../support/mesh/simulated-envoy.ts';
 import { useSynchronousZlib } from '../../support/world/repeatable.ts';

@@ -12,14 +12,14 @@ import {
   shows,
   tokenOf,
 } from '../../support/federation/peers.ts';
-import type { Site } from '../../support/federation/sites.ts';
+import type { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
 
 const simulation = createSimulation({ seed: 1 });
-let east: Site;
-let west: Site;
+let east: WanDatacenter;
+let west: WanDatacenter;
 
 beforeAll(async () => {
   east = await cluster(simulation, 'east', 1);

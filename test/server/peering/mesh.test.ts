@@ -13,14 +13,14 @@ import {
   registration,
   shows,
 } from '../../support/federation/peers.ts';
-import type { Site } from '../../support/federation/sites.ts';
+import type { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
 
-let east: Site;
-let west: Site;
-const write = async (site: Site, body: object) =>
+let east: WanDatacenter;
+let west: WanDatacenter;
+const write = async (site: WanDatacenter, body: object) =>
   (await site.ask('PUT', '/v1/config', { body })).text;
 const resolver = (Name: string, more: object) => ({ Kind: 'service-resolver', Name, ...more });
 

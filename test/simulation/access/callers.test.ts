@@ -18,8 +18,8 @@ import {
   fill,
   READS_ALL,
   type Tokens,
-} from '../../support/sites/callers.ts';
-import { Sites } from '../../support/sites/sites.ts';
+} from '../../support/two-datacenters/callers.ts';
+import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
 import { shuffled } from '../../support/whole/random-faults.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -40,7 +40,7 @@ function comparable(view: string): string {
 /** For each phase, the view of each caller by its name. */
 async function play(seed: number, order: 'forward' | 'backward') {
   const more = { acl: { policy_ttl: '2s', token_ttl: '2s', tokens: { default: '', dns: ROOT } } };
-  const sites = await Sites.start({ seed, servers: 1, more });
+  const sites = await TwoDatacenters.start({ seed, servers: 1, more });
   const { simulation } = sites;
   const changing = await sites.token(READS_ALL);
   const tokens: Tokens = {

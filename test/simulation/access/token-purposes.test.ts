@@ -6,7 +6,7 @@ import { SNAPSHOT_SAVE, SnapshotRequest } from '../../../src/model/cluster/opera
 import { NO_ARCHIVE } from '../../../src/rpc/snapshots.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
-import { Scene } from '../rotation/scene.ts';
+import { RotationScene } from '../rotation/scene.ts';
 
 useRepeatableSignatures();
 useSynchronousZlib();
@@ -19,12 +19,12 @@ interface Token {
   readonly Description: string;
 }
 
-async function managedTokens(scene: Scene): Promise<readonly Token[]> {
+async function managedTokens(scene: RotationScene): Promise<readonly Token[]> {
   const all = await scene.json<Token[]>(scene.host('east-1'), 'GET', '/v1/acl/tokens');
   return all.filter(({ Description }) => /^(Datacenter|Master)/.test(Description));
 }
 
-async function renameAll(scene: Scene): Promise<readonly Token[]> {
+async function renameAll(scene: RotationScene): Promise<readonly Token[]> {
   const tokens = await managedTokens(scene);
   for (const { AccessorID } of tokens) {
     const path = `/v1/acl/token/${AccessorID}`;
@@ -46,7 +46,7 @@ async function snapshotOf({ agent }: InvitedHost, Token: string): Promise<Buffer
 }
 
 test('renamed tokens are rotated in all datacenters, and clones are not', LIMIT, async () => {
-  const scene = await Scene.of(1, ['east-1', 'west-1', 'east-app']);
+  const scene = await RotationScene.of(1, ['east-1', 'west-1', 'east-app']);
   const east = scene.host('east-1');
   await scene.json(east, 'PUT', '/v1/operator/permits?node=east-app&service=api');
   const clones: Token[] = [];
@@ -77,7 +77,7 @@ test('renamed tokens are rotated in all datacenters, and clones are not', LIMIT,
 });
 
 test('renamed tokens outlast a restore, and end with their host or permit', LIMIT, async () => {
-  const scene = await Scene.of(2, ['east-1']);
+  const scene = await RotationScene.of(2, ['east-1']);
   const east = scene.host('east-1');
   const snapshot = await scene.simulation.settle(snapshotOf(east, scene.token));
   await scene.add('east-app');

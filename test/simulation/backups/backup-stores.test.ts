@@ -94,7 +94,7 @@ beforeAll(async () => {
 });
 afterAll(() => spy.mockRestore());
 
-class Scene {
+class StoreScene {
   readonly simulation;
   readonly share = createMemoryDisk();
   readonly sites: Site[] = [];
@@ -300,7 +300,7 @@ describe.each(seeds([1, 3]))('seed %i', (seed) => {
   test('saved copies stay for their time in stores that fail, hang, lie and are shared', {
     timeout: 600_000,
   }, async () => {
-    const scene = new Scene(seed);
+    const scene = new StoreScene(seed);
     const { simulation, sites, saved } = scene;
     const { random } = simulation;
     const settle = (work: Promise<void>) => simulation.settle(work, HOUR_MS);

@@ -17,8 +17,8 @@ import { createSimulation, type Simulation } from '../../../src/world/simulated/
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import type { Asking } from '../../support/protocols/dns-messages.ts';
 import { seeds } from '../../support/seeds.ts';
-import { type Place, User } from '../../support/sites/user.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
+import { type Place, User } from '../../support/two-datacenters/user.ts';
 import { shuffled } from '../../support/whole/random-faults.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 

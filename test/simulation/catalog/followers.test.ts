@@ -8,8 +8,13 @@ import { expect, test } from 'vitest';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { seeds } from '../../support/seeds.ts';
-import { Envoy, type Follower, Reader, Subscriber } from '../../support/sites/followers.ts';
-import { Sites } from '../../support/sites/sites.ts';
+import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
+import {
+  Envoy,
+  type Follower,
+  Reader,
+  Subscriber,
+} from '../../support/two-datacenters/followers.ts';
 import { pick } from '../../support/whole/faults.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -56,7 +61,7 @@ function endpointsOf(envoy: Envoy, dc: string): readonly string[] {
   return [...found].map(([, port, is]) => `${port} ${is === 'HEALTHY' ? 'passing' : 'critical'}`);
 }
 
-async function follow(sites: Sites, token: string): Promise<readonly Following[]> {
+async function follow(sites: TwoDatacenters, token: string): Promise<readonly Following[]> {
   const [user] = sites.users;
   const all: Following[] = [];
   for (const at of sites.agents) {
@@ -80,7 +85,11 @@ async function follow(sites: Sites, token: string): Promise<readonly Following[]
   return all;
 }
 
-async function sidecars(sites: Sites, client: string, token: string): Promise<readonly Envoy[]> {
+async function sidecars(
+  sites: TwoDatacenters,
+  client: string,
+  token: string,
+): Promise<readonly Envoy[]> {
   const at = sites.agent(client);
   const Upstreams = DATACENTERS.map((Datacenter, n) => {
     return { DestinationName: 'db', Datacenter, LocalBindPort: 9_000 + n };
@@ -111,7 +120,7 @@ function change(random: SeededRandom, port: number, dc: string, Node: string) {
 }
 
 /** Begins a fault; `heal` ends it. */
-function strike({ simulation: { network }, agents }: Sites, random: SeededRandom): string {
+function strike({ simulation: { network }, agents }: TwoDatacenters, random: SeededRandom): string {
   const victim = pick(random, agents);
   const names = (dc: string) => agents.filter((one) => one.dc === dc).map(({ name }) => name);
   const faults = {
@@ -129,13 +138,13 @@ function strike({ simulation: { network }, agents }: Sites, random: SeededRandom
   return `${victim.name} ${text}`;
 }
 
-function heal(sites: Sites): void {
+function heal(sites: TwoDatacenters): void {
   sites.simulation.network.heal();
   for (const agent of sites.agents) agent.start();
   sites.note('healed');
 }
 
-async function outdated(sites: Sites, all: readonly Following[], token: string) {
+async function outdated(sites: TwoDatacenters, all: readonly Following[], token: string) {
   const wrong: string[] = [];
   for (const dc of DATACENTERS) {
     const server = sites.agent(dc === 'dc1' ? 'server1' : 'server9');
@@ -153,7 +162,7 @@ async function outdated(sites: Sites, all: readonly Following[], token: string) 
 
 async function play(seed: number, faults: number): Promise<string> {
   const more = seed % 2 === 0 ? {} : { performance: { raft_multiplier: 1 } };
-  const sites = await Sites.start({ seed, servers: 3, more });
+  const sites = await TwoDatacenters.start({ seed, servers: 3, more });
   const { simulation } = sites;
   const random = simulation.random.fork('followers');
   const { secret } = await sites.token(RULES);

@@ -5,7 +5,11 @@
 import { textOf } from '../../../src/base/errors/text.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import type { Clock } from '../../../src/world/world.ts';
-import type { RegisterAnswer, RegisterCall, RegisterOperation } from '../history/register.ts';
+import type {
+  RegisterAnswer,
+  RegisterCall,
+  RegisterOperation,
+} from '../linearizability/register.ts';
 import type { Callee } from './access.ts';
 import type { Cluster } from './cluster.ts';
 import { answerOf, type Place, type ReadMode, type Seen } from './registers.ts';

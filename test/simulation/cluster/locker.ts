@@ -13,7 +13,7 @@ import { SESSION_APPLY, SESSION_RENEW } from '../../../src/rpc/methods/session.t
 import { pause } from '../../../src/world/pause.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import type { Clock } from '../../../src/world/world.ts';
-import type { LockCall, LockOperation } from '../history/lock.ts';
+import type { LockCall, LockOperation } from '../linearizability/lock.ts';
 import type { Callee } from './access.ts';
 import { CALL_TIMEOUT_MS, refusedUndone } from './caller.ts';
 import type { Cluster } from './cluster.ts';

@@ -10,10 +10,10 @@ import {
   checkLinearizable,
   type Operation,
   type SequentialModel,
-} from '../history/linearizable.ts';
-import { LOCK } from '../history/lock.ts';
-import { REGISTER } from '../history/register.ts';
-import { settled } from '../history/settled.ts';
+} from '../linearizability/linearizable.ts';
+import { LOCK } from '../linearizability/lock.ts';
+import { REGISTER } from '../linearizability/register.ts';
+import { settled } from '../linearizability/settled.ts';
 import { CALL_TIMEOUT_MS, Caller } from './caller.ts';
 import { Cluster, type Onlooker } from './cluster.ts';
 import { FAULTS } from './faults.ts';

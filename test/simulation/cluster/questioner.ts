@@ -5,7 +5,7 @@
 
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import type { Clock } from '../../../src/world/world.ts';
-import type { RegisterOperation } from '../history/register.ts';
+import type { RegisterOperation } from '../linearizability/register.ts';
 import { Caller } from './caller.ts';
 import type { Cluster } from './cluster.ts';
 import type { Locker } from './locker.ts';

@@ -15,7 +15,7 @@ import {
 } from '../../../src/rpc/methods/catalog.ts';
 import { KVS_APPLY, KVS_GET } from '../../../src/rpc/methods/kvs.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
-import type { RegisterAnswer, RegisterCall } from '../history/register.ts';
+import type { RegisterAnswer, RegisterCall } from '../linearizability/register.ts';
 import type { Callee } from './access.ts';
 import { DATACENTER } from './datacenter.ts';
 

@@ -4,7 +4,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Explanation } from '../../../src/model/federation/federation-explain.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { Site } from '../../support/federation/sites.ts';
+import { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
@@ -14,9 +14,9 @@ useSynchronousZlib();
 describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 600_000 }, (seed) => {
   const simulation = createSimulation({ seed });
   const pace = seed % 2 === 0 ? 'default' : 'quick';
-  const east = new Site(simulation, { datacenter: 'east', number: 1, joins: [2], pace });
-  const west = new Site(simulation, { datacenter: 'west', number: 2, joins: [1], pace });
-  const write = (at: Site, Name: string) =>
+  const east = new WanDatacenter(simulation, { datacenter: 'east', number: 1, joins: [2], pace });
+  const west = new WanDatacenter(simulation, { datacenter: 'west', number: 2, joins: [1], pace });
+  const write = (at: WanDatacenter, Name: string) =>
     at.json('PUT', '/v1/config', { Kind: 'service-defaults', Name });
 
   /** Waits until the explanation in west has this ID; '' if all is well. */

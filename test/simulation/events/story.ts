@@ -12,9 +12,9 @@ import { ROOT } from '../../support/acl/acl-agent.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { cluster, exportsEntry, peer } from '../../support/federation/peers.ts';
 import { plainBackup, restoreInto } from '../../support/federation/restored.ts';
-import { Envoy } from '../../support/sites/followers.ts';
-import { Sites } from '../../support/sites/sites.ts';
 import { once } from '../../support/store/store-harness.ts';
+import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
+import { Envoy } from '../../support/two-datacenters/followers.ts';
 
 const PATH = '/v1/operator/federation';
 const PATIENCE_MS = 300 * SECOND_MS;
@@ -201,7 +201,7 @@ export async function playPeering(seed: number): Promise<void> {
 
 /** Agents with configuration files, `auto_encrypt`, and an Envoy. */
 export async function playEnvoy(seed: number): Promise<void> {
-  const sites = await Sites.start({ seed, servers: 1 });
+  const sites = await TwoDatacenters.start({ seed, servers: 1 });
   const at = sites.agent('client1');
   const Upstreams = [{ DestinationName: 'db', LocalBindPort: 5432 }];
   const Connect = { SidecarService: { Proxy: { Upstreams } } };

@@ -12,7 +12,7 @@ import {
   reaches,
   registration,
 } from '../../support/federation/peers.ts';
-import type { Site } from '../../support/federation/sites.ts';
+import type { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -30,7 +30,11 @@ interface Entry {
   readonly Checks: readonly { readonly Status: string }[];
 }
 
-async function instances(site: Site, service: string, peerName = ''): Promise<readonly string[]> {
+async function instances(
+  site: WanDatacenter,
+  service: string,
+  peerName = '',
+): Promise<readonly string[]> {
   const found = await site.json<Entry[]>('GET', `/v1/health/service/${service}?peer=${peerName}`);
   expect(found.filter(({ Node }) => (Node.PeerName ?? '') !== peerName)).toEqual([]);
   return found.map(
@@ -38,7 +42,12 @@ async function instances(site: Site, service: string, peerName = ''): Promise<re
   );
 }
 
-async function isEqual(from: Site, consumer: string, to: Site, source: string): Promise<boolean> {
+async function isEqual(
+  from: WanDatacenter,
+  consumer: string,
+  to: WanDatacenter,
+  source: string,
+): Promise<boolean> {
   const listed = await from.json<{ Name: string }[]>(
     'GET',
     `/v1/internal/ui/exported-services?peer=${consumer}`,

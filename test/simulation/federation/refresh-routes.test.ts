@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { inspectAgent } from '../../support/agents/inspected.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
-import { Scene } from '../moves/scene.ts';
+import { MoveScene } from '../moves/scene.ts';
 
 useRepeatableSignatures();
 
@@ -23,7 +23,7 @@ const DUTIES = [
 ];
 
 test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
-  const scene = new Scene(seed, 'default');
+  const scene = new MoveScene(seed, 'default');
   const { simulation, sites } = scene;
   await sites.east.start();
   await sites.west.start();

@@ -14,7 +14,7 @@ import { AgentHttp } from '../../../src/wire/http/agent-client.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../../support/acl/acl-agent.ts';
-import { aclSettings, Site } from '../../support/federation/sites.ts';
+import { aclSettings, WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { SimulatedEnvoy } from '../../support/mesh/simulated-envoy.ts';
 import { seeds } from '../../support/seeds.ts';
 import { createSimulatedClient } from '../../support/whole/agent-client.ts';
@@ -32,8 +32,8 @@ const RETURN_MS = 30_000;
 async function started(seed: number) {
   const simulation = createSimulation({ seed });
   const pace = seed % 2 === 0 ? 'quick' : 'default';
-  const east = new Site(simulation, { datacenter: 'east', number: 1, pace });
-  const west = new Site(simulation, { datacenter: 'west', number: 2, joins: [1], pace });
+  const east = new WanDatacenter(simulation, { datacenter: 'east', number: 1, pace });
+  const west = new WanDatacenter(simulation, { datacenter: 'west', number: 2, joins: [1], pace });
   for (const [site, Address] of [
     [east, SPARE],
     [west, FIRST],

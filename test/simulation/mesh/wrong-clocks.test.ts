@@ -3,7 +3,7 @@
 import { assert, expect, test } from 'vitest';
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
-import { Sites } from '../../support/sites/sites.ts';
+import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -11,7 +11,7 @@ useRepeatableSignatures();
 test('a client agent replaces a certificate of auto_encrypt that servers refuse as not valid yet', {
   timeout: 600_000,
 }, async () => {
-  const sites = await Sites.start({ seed: 1, servers: 1 });
+  const sites = await TwoDatacenters.start({ seed: 1, servers: 1 });
   const [server, client] = [sites.agent('server1'), sites.agent('client1')];
   const failedCalls = async () => {
     const { status, text } = await sites.ask(client, 'GET /v1/catalog/nodes', ROOT);
@@ -31,7 +31,7 @@ test('a client agent replaces a certificate of auto_encrypt that servers refuse 
 
 /** Starts a client agent under a leader whose clock is ahead, and lets eight minutes pass. */
 async function underLeaderAhead(skewMs: number) {
-  const sites = await Sites.start({ seed: 1, servers: 3 });
+  const sites = await TwoDatacenters.start({ seed: 1, servers: 3 });
   const client = sites.agent('client1');
   const at = await sites.root<string>(client, 'GET /v1/status/leader');
   const leader = sites.agents.find(({ address }) => at.startsWith(`${address}:`));

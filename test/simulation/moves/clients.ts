@@ -6,7 +6,7 @@ import { CASignRequest } from '../../../src/model/ca/connect-ca.ts';
 import { CONNECT_CA_SIGN } from '../../../src/rpc/methods/connect-ca.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { leadsTo, readCertificates, readChain } from '../../support/protocols/certificate-chain.ts';
-import type { Name, Scene } from './scene.ts';
+import type { MoveScene, Name } from './scene.ts';
 
 const KINDS = ['entry', 'policy', 'token'] as const;
 
@@ -17,10 +17,10 @@ export class Writers {
   readonly deleted = new Set<string>();
   readonly failures: string[] = [];
   longestMs = 0;
-  readonly #scene: Scene;
+  readonly #scene: MoveScene;
   #count = 0;
 
-  constructor(scene: Scene) {
+  constructor(scene: MoveScene) {
     this.#scene = scene;
   }
 
@@ -66,7 +66,7 @@ export class Writers {
 }
 
 /** The names of the writers' objects in the store of a datacenter, sorted. */
-export async function objectsOf(scene: Scene, at: Name): Promise<readonly string[]> {
+export async function objectsOf(scene: MoveScene, at: Name): Promise<readonly string[]> {
   const names: string[] = [];
   for (const path of ['config/service-defaults', 'acl/policies', 'acl/tokens']) {
     type Row = { readonly Name?: string; readonly Description: string };
@@ -85,12 +85,12 @@ export class Services {
   /** Certificates that a peer would refuse. */
   readonly refused: string[] = [];
   readonly failures: string[] = [];
-  readonly #scene: Scene;
+  readonly #scene: MoveScene;
   readonly #request: string;
   /** The roots that a proxy of each datacenter has got last. */
   readonly #trusted = new Map<Name, readonly X509Certificate[]>();
 
-  constructor(scene: Scene) {
+  constructor(scene: MoveScene) {
     this.#scene = scene;
     const names = { datacenter: 'any', node: 'one', dnsNames: [], ipAddresses: [] };
     this.#request = createAgentRequest(names, scene.simulation.random).requestPem;

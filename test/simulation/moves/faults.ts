@@ -1,6 +1,6 @@
 /** Crashes and partitions that begin at a phase of a change. */
 
-import { NAMES, type Name, type Scene } from './scene.ts';
+import { type MoveScene, NAMES, type Name } from './scene.ts';
 
 const KINDS = ['crash', 'crash of the leader', 'cut off', 'one path', 'one way', 'reset'] as const;
 const LOOK_EVERY_MS = 5;
@@ -10,7 +10,7 @@ const LOOK_EVERY_MS = 5;
  * ends it. `lasting` is a datacenter that stays cut off or down. Resolves with a description.
  */
 export async function faultAtSomePhase(
-  scene: Scene,
+  scene: MoveScene,
   involved: readonly Name[],
   lasting?: { readonly name: Name; readonly keep: () => void },
 ): Promise<string> {

@@ -9,7 +9,7 @@ import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 import { objectsOf, Services, Writers } from './clients.ts';
 import { faultAtSomePhase } from './faults.ts';
-import { NAMES, type Name, Scene } from './scene.ts';
+import { MoveScene, NAMES, type Name } from './scene.ts';
 
 useRepeatableSignatures();
 
@@ -17,7 +17,7 @@ const PAUSE_MAX_MS = 5000;
 const without = (...names: readonly Name[]) => NAMES.filter((name) => !names.includes(name));
 
 /** Clients are busy just after each phase has begun, and nearly idle during long faults. */
-function pace(scene: Scene, busyMs: number): () => number {
+function pace(scene: MoveScene, busyMs: number): () => number {
   let [steps, untilMs] = [-1, 0];
   return () => {
     const { nowMs, random } = scene.simulation;
@@ -27,7 +27,7 @@ function pace(scene: Scene, busyMs: number): () => number {
 }
 
 /** Resolves with the objects when all have the same. */
-async function agreed(scene: Scene, names: readonly Name[], primary: Name) {
+async function agreed(scene: MoveScene, names: readonly Name[], primary: Name) {
   await scene.untilWhole(names, primary);
   const objects = await objectsOf(scene, primary);
   for (const name of names) {
@@ -41,7 +41,7 @@ async function agreed(scene: Scene, names: readonly Name[], primary: Name) {
  * Writes at the old primary as soon as it has made its offer. The target may be the primary from
  * then on, so this write must not be acknowledged before the old primary has stepped down.
  */
-function writeAtHandover(scene: Scene, writers: Writers, from: Name, to: Name) {
+function writeAtHandover(scene: MoveScene, writers: Writers, from: Name, to: Name) {
   const { log } = scene.sites[from];
   const first = log.lines.length;
   const hasLogged = (text: string, field: string, value: string): boolean =>
@@ -59,7 +59,7 @@ function writeAtHandover(scene: Scene, writers: Writers, from: Name, to: Name) {
   );
 }
 
-async function plannedMove(scene: Scene, writers: Writers, from: Name, faults: number) {
+async function plannedMove(scene: MoveScene, writers: Writers, from: Name, faults: number) {
   const to = scene.pick(without(from));
   const services = new Services(scene);
   // These roots are never fetched again, as by a proxy that is slow or cut off.
@@ -101,7 +101,7 @@ async function plannedMove(scene: Scene, writers: Writers, from: Name, faults: n
 
 /** `isAhead`: whether `lost` takes writes that no other datacenter copies. */
 async function forcedMove(
-  scene: Scene,
+  scene: MoveScene,
   writers: Writers,
   lost: Name,
   isAhead: boolean,
@@ -157,7 +157,7 @@ async function forcedMove(
 }
 
 async function followsOrAsks(
-  scene: Scene,
+  scene: MoveScene,
   writers: Pick<Writers, 'kept' | 'deleted'>,
   name: Name,
   to: Name,
@@ -181,7 +181,7 @@ async function followsOrAsks(
   await scene.sites[name].json('PUT', `/v1/operator/primary-join?primary=${to}`);
 }
 
-async function removal(scene: Scene, primary: Name): Promise<void> {
+async function removal(scene: MoveScene, primary: Name): Promise<void> {
   const { simulation, sites } = scene;
   const name = scene.pick(without(primary));
   const left = without(name);
@@ -211,7 +211,7 @@ async function removal(scene: Scene, primary: Name): Promise<void> {
 
 test.each(seeds([3, 4]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const larger = [...NAMES.slice(0, 2), ...Array<undefined>(3)][seed % 5];
-  const scene = new Scene(seed, seed % 2 === 0 ? 'default' : 'quick', larger);
+  const scene = new MoveScene(seed, seed % 2 === 0 ? 'default' : 'quick', larger);
   const writers = new Writers(scene);
   await scene.start();
   const faults = () => scene.pick([0, 1, 1, 1, 2]);

@@ -6,7 +6,7 @@
 
 import { expect, test } from 'vitest';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
-import { type Disks, Site } from '../../support/federation/sites.ts';
+import { type Disks, WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
@@ -34,7 +34,7 @@ interface Listed {
 }
 
 /** Config entries, policies and tokens that the scenario has written. */
-async function objectsOf(site: Site): Promise<Objects> {
+async function objectsOf(site: WanDatacenter): Promise<Objects> {
   const paths = ['config/service-defaults', 'acl/policies', 'acl/tokens'];
   const texts: string[] = [];
   for (const path of paths) {
@@ -47,8 +47,8 @@ async function objectsOf(site: Site): Promise<Objects> {
 
 class Scenario {
   readonly simulation: Simulation;
-  readonly east: Site;
-  readonly west: Site;
+  readonly east: WanDatacenter;
+  readonly west: WanDatacenter;
   readonly pace: 'default' | 'quick';
   /** Names that the true primary was asked to delete. */
   readonly #deleted = new Set<string>();
@@ -63,8 +63,14 @@ class Scenario {
     this.pace = seed % 2 === 0 ? 'default' : 'quick';
     const { simulation, pace } = this;
     const servers = seed % 3 === 0 ? 3 : 1;
-    this.east = new Site(simulation, { datacenter: 'east', number: 1, joins: [2], servers, pace });
-    this.west = new Site(simulation, { datacenter: 'west', number: 2, joins: [1], pace });
+    this.east = new WanDatacenter(simulation, {
+      datacenter: 'east',
+      number: 1,
+      joins: [2],
+      servers,
+      pace,
+    });
+    this.west = new WanDatacenter(simulation, { datacenter: 'west', number: 2, joins: [1], pace });
   }
 
   pick<Item>(items: readonly Item[]): Item {
@@ -72,7 +78,7 @@ class Scenario {
   }
 
   /** Creates, changes or deletes one object. A write may fail. */
-  async write(at: Site, origin: 'true' | 'false'): Promise<void> {
+  async write(at: WanDatacenter, origin: 'true' | 'false'): Promise<void> {
     this.#version += 1;
     const known = Object.keys(this.#seen).filter((name) => !this.#deleted.has(name));
     const fresh = `${origin}-${this.pick(['entry', 'policy', 'token'])}-${this.#version}`;
@@ -220,7 +226,7 @@ interface Saved {
 /** A second cluster with the primary's name joins, and is at times the only one that answers. */
 async function playTwin(scenario: Scenario): Promise<void> {
   const { simulation, east, pace } = scenario;
-  const twin = new Site(simulation, { datacenter: 'east', number: 3, joins: [2], pace });
+  const twin = new WanDatacenter(simulation, { datacenter: 'east', number: 3, joins: [2], pace });
   await twin.restart();
   await scenario.writes(40, twin, 'false');
   await scenario.writes(3);

@@ -10,7 +10,7 @@ import { pause } from '../../../src/world/pause.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import { type Answered, answerOf, ROOT } from '../../support/acl/acl-agent.ts';
-import { aclSettings, Site } from '../../support/federation/sites.ts';
+import { aclSettings, WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 
 export const NAMES = ['east', 'west', 'north'] as const;
 export type Name = (typeof NAMES)[number];
@@ -22,9 +22,9 @@ const ANSWER_LIMIT_MS = 30_000;
 const KINDS = 6;
 const NO_ANSWER: Answered = { status: 0, text: 'no answer', headers: {} };
 
-export class Scene {
+export class MoveScene {
   readonly simulation: Simulation;
-  readonly sites: Readonly<Record<Name, Site>>;
+  readonly sites: Readonly<Record<Name, WanDatacenter>>;
   readonly clock: Clock;
 
   /** `larger` has three servers, the others one. */
@@ -32,10 +32,10 @@ export class Scene {
     const simulation = createSimulation({ seed });
     this.simulation = simulation;
     this.clock = simulation.host({ name: 'operator', addresses: [] }).world.clock;
-    const site = (datacenter: Name, number: number): Site => {
+    const site = (datacenter: Name, number: number): WanDatacenter => {
       const joins = [1, 2, 3].filter((other) => other !== number);
       const servers = datacenter === larger ? 3 : 1;
-      return new Site(simulation, { datacenter, number, joins, servers, pace });
+      return new WanDatacenter(simulation, { datacenter, number, joins, servers, pace });
     };
     this.sites = { east: site('east', 1), west: site('west', 2), north: site('north', 3) };
     // A primary has no need of a replication token, nor of the setting.
@@ -105,7 +105,7 @@ export class Scene {
     });
   }
 
-  ask(...request: Parameters<Scene['send']>): Promise<Answered> {
+  ask(...request: Parameters<MoveScene['send']>): Promise<Answered> {
     return this.simulation.settle(this.send(...request));
   }
 

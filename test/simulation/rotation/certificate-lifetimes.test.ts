@@ -9,8 +9,8 @@ import { HOUR_MS, MINUTE_MS } from '../../../src/base/time.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { leadsTo, readCertificates, readChain } from '../../support/protocols/certificate-chain.ts';
 import { seeds } from '../../support/seeds.ts';
-import { Envoy } from '../../support/sites/followers.ts';
-import { type SiteAgent, Sites } from '../../support/sites/sites.ts';
+import { type DatacenterAgent, TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
+import { Envoy } from '../../support/two-datacenters/followers.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -33,7 +33,12 @@ interface Held {
   readonly rootsPem: string;
 }
 
-async function heldAt(sites: Sites, at: SiteAgent, service: string, token: string): Promise<Held> {
+async function heldAt(
+  sites: TwoDatacenters,
+  at: DatacenterAgent,
+  service: string,
+  token: string,
+): Promise<Held> {
   const { Roots } = await sites.root<{ Roots: { RootCert: string }[] }>(
     at,
     'GET /v1/agent/connect/ca/roots',
@@ -67,7 +72,7 @@ test.each(seeds([1]))(
   'seed %i: no certificate in use expires',
   { timeout: 600_000 },
   async (seed) => {
-    const sites = await Sites.start({ seed, servers: 1, more: SETTINGS, ca: LIFETIMES });
+    const sites = await TwoDatacenters.start({ seed, servers: 1, more: SETTINGS, ca: LIFETIMES });
     const { simulation, agents } = sites;
     const [user] = sites.users;
     const lasting = await sites.token(WEB);

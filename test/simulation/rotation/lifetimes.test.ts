@@ -7,8 +7,13 @@
 import { expect, test } from 'vitest';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { seeds } from '../../support/seeds.ts';
-import { Envoy, type Follower, Reader, Subscriber } from '../../support/sites/followers.ts';
-import { type SiteAgent, Sites } from '../../support/sites/sites.ts';
+import { type DatacenterAgent, TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
+import {
+  Envoy,
+  type Follower,
+  Reader,
+  Subscriber,
+} from '../../support/two-datacenters/followers.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -33,13 +38,17 @@ function modeOf(seed: number) {
   };
 }
 
-const register = (sites: Sites, at: SiteAgent, Port: number) =>
+const register = (sites: TwoDatacenters, at: DatacenterAgent, Port: number) =>
   sites.root(at, 'PUT /v1/agent/service/register', {
     ...{ Name: 'web', Port },
     Connect: { SidecarService: { Port: 20_000 + Port } },
   });
 
-function followersAt({ users: [user] }: Sites, at: SiteAgent, token: string): readonly Follower[] {
+function followersAt(
+  { users: [user] }: TwoDatacenters,
+  at: DatacenterAgent,
+  token: string,
+): readonly Follower[] {
   const reader = (target: string) => new Reader(user, at, { target, token });
   return [
     reader('/v1/health/service/web?stale'),
@@ -57,7 +66,10 @@ const READS = [
   'catalog/service/web?cached',
 ];
 
-async function statuses(sites: Sites, tokenAt: (at: SiteAgent) => readonly string[]) {
+async function statuses(
+  sites: TwoDatacenters,
+  tokenAt: (at: DatacenterAgent) => readonly string[],
+) {
   const asked = sites.agents.flatMap((at) =>
     tokenAt(at).flatMap((token, n) =>
       READS.map(async (path) => {
@@ -76,7 +88,7 @@ test.each(seeds([2]))(
     const { cut, copiesTokens, downPolicy } = modeOf(seed);
     const ttls = { token_ttl: CACHE_TTL, policy_ttl: CACHE_TTL, role_ttl: CACHE_TTL };
     const more = { acl: { ...ttls, down_policy: downPolicy } };
-    const sites = await Sites.start({ seed, servers: 1, copiesTokens, more });
+    const sites = await TwoDatacenters.start({ seed, servers: 1, copiesTokens, more });
     const { simulation, agents } = sites;
     sites.note(JSON.stringify(modeOf(seed)));
     for (const at of agents) await register(sites, at, 1);
@@ -87,7 +99,7 @@ test.each(seeds([2]))(
       : [];
     const global = await sites.token(RULES, brief);
     const endMs = simulation.nowMs + TOKEN_MS;
-    const tokenAt = ({ dc }: SiteAgent) =>
+    const tokenAt = ({ dc }: DatacenterAgent) =>
       [global, ...(dc === 'dc2' ? local : [])].map(({ secret }) => secret);
     await simulation.run(5_000);
     const followers = agents.flatMap((at) =>
@@ -134,11 +146,11 @@ test.each(seeds([1]))(
   'seed %i: sessions and checks end unless they are renewed',
   { timeout: 600_000 },
   async (seed) => {
-    const sites = await Sites.start({ seed, servers: 3 });
+    const sites = await TwoDatacenters.start({ seed, servers: 3 });
     const { simulation, agents } = sites;
     const places = agents.filter(({ name }) => !/server[23]/.test(name));
     const TTL = `${TTL_MS}ms`;
-    const renewals: (readonly [SiteAgent, string])[] = [];
+    const renewals: (readonly [DatacenterAgent, string])[] = [];
     for (const at of places) {
       for (const kind of ['kept', 'left']) {
         const Name = `${kind}-${at.name}`;

@@ -24,8 +24,8 @@ import { ROOT } from '../../support/acl/acl-agent.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { readCertificates } from '../../support/protocols/certificate-chain.ts';
 import { seeds } from '../../support/seeds.ts';
-import { Envoy, Reader } from '../../support/sites/followers.ts';
-import { type SiteAgent, Sites } from '../../support/sites/sites.ts';
+import { type DatacenterAgent, TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
+import { Envoy, Reader } from '../../support/two-datacenters/followers.ts';
 import { createSimulatedClient } from '../../support/whole/agent-client.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -46,13 +46,13 @@ const SIDECAR_PORT = 22_000;
 
 type Trust = Pick<TlsClientOptions, 'caPem' | 'identity'>;
 
-function clientOf({ running, host }: SiteAgent) {
+function clientOf({ running, host }: DatacenterAgent) {
   const atWork = running && { context: running.context, gone: new AbortController().signal };
   return createSimulatedClient(() => atWork, host.world.clock, ROOT);
 }
 
 /** A built-in sidecar of `db`. One that registers itself must keep its check passing. */
-function startSidecar(at: SiteAgent, how: 'registered' | 'unregistered'): void {
+function startSidecar(at: DatacenterAgent, how: 'registered' | 'unregistered'): void {
   const { world } = at.host;
   const own = { host: at.address, port: SIDECAR_PORT };
   const listeners = [inboundSettings(own, { ...own, port: 8500 })];
@@ -70,7 +70,7 @@ type Holder = () => Promise<readonly number[]>;
 const endsOf = (pem: string) => readCertificates(pem).map(({ validTo }) => Date.parse(validTo));
 
 /** Rejects unless the chain that is shown at this port leads to the roots of the mesh. */
-async function shownAt(sites: Sites, at: SiteAgent, port: number, trust: Trust) {
+async function shownAt(sites: TwoDatacenters, at: DatacenterAgent, port: number, trust: Trust) {
   const { network } = sites.users[0].world;
   const plain = await network.connectTcp({ host: at.address, port, timeoutMs: 5_000 });
   const limits = { minVersion: 'TLSv1.2', handshakeTimeoutMs: 5_000 } as const;
@@ -79,7 +79,10 @@ async function shownAt(sites: Sites, at: SiteAgent, port: number, trust: Trust) 
   return [secured.tls?.peer?.validToMs ?? 0];
 }
 
-async function holdersAt(sites: Sites, at: SiteAgent): Promise<readonly [string, Holder][]> {
+async function holdersAt(
+  sites: TwoDatacenters,
+  at: DatacenterAgent,
+): Promise<readonly [string, Holder][]> {
   const [user] = sites.users;
   const holders: [string, Holder][] = [];
   for (const Kind of ['connect-proxy', 'ingress-gateway', 'terminating-gateway']) {
@@ -115,7 +118,7 @@ async function holdersAt(sites: Sites, at: SiteAgent): Promise<readonly [string,
 }
 
 test.each(seeds([1]))('seed %i: the certificates of the mesh', LIMIT, async (seed) => {
-  const sites = await Sites.start({ seed, servers: 1, more: QUIET, ca: LIFETIMES });
+  const sites = await TwoDatacenters.start({ seed, servers: 1, more: QUIET, ca: LIFETIMES });
   const { simulation, agents, users } = sites;
   const primary = sites.agent('server1');
   const Listeners = [{ Port: 8080, Protocol: 'tcp', Services: [{ Name: 'web' }] }];
@@ -159,7 +162,7 @@ test.each(seeds([1]))(
   'seed %i: the sessions of locks, and the checks of sidecars',
   LIMIT,
   async (seed) => {
-    const sites = await Sites.start({ seed, servers: 1, more: QUIET });
+    const sites = await TwoDatacenters.start({ seed, servers: 1, more: QUIET });
     const { simulation } = sites;
     const { signal } = new AbortController();
     const lost: string[] = [];

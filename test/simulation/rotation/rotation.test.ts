@@ -9,7 +9,7 @@ import { DEFAULT_DISK } from '../../../src/world/simulated/disk.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
-import { accepts, mustAccept, Scene } from './scene.ts';
+import { accepts, mustAccept, RotationScene } from './scene.ts';
 
 useRepeatableSignatures();
 
@@ -20,7 +20,7 @@ const PHASES = ['introducing', 'switching', 'retiring'];
 
 describe.each(seeds([1]))('seed %i', (seed) => {
   test('no call fails, and any two hosts could meet at every moment', LIMIT, async () => {
-    const scene = await Scene.of(seed, ['east-1', 'west-1', 'west-app']);
+    const scene = await RotationScene.of(seed, ['east-1', 'west-1', 'west-app']);
     const [east, west, app] = scene.hosts as [InvitedHost, InvitedHost, InvitedHost];
     await scene.simulation.run(10 * SECOND_MS);
     const before = await scene.allHeld();
@@ -58,7 +58,13 @@ describe.each(seeds([1]))('seed %i', (seed) => {
   });
 
   test('crashes, partitions and absent hosts shut no member out', LIMIT, async () => {
-    const scene = await Scene.of(seed, ['east-1', 'east-2', 'east-3', 'west-1', 'west-app']);
+    const scene = await RotationScene.of(seed, [
+      'east-1',
+      'east-2',
+      'east-3',
+      'west-1',
+      'west-app',
+    ]);
     const { simulation, hosts } = scene;
     const { network, random } = simulation;
     const down = new Set<InvitedHost>();

@@ -23,7 +23,7 @@ export interface Held {
   readonly authority: string;
 }
 
-export class Scene {
+export class RotationScene {
   readonly simulation: Simulation;
   readonly #hosts = new Map<string, InvitedHost>();
   /** The management token in use. */
@@ -34,8 +34,8 @@ export class Scene {
   }
 
   /** Names are `DATACENTER-NUMBER` for servers and `DATACENTER-app`; the first is the primary's. */
-  static async of(seed: number, names: readonly string[]): Promise<Scene> {
-    const scene = new Scene(seed);
+  static async of(seed: number, names: readonly string[]): Promise<RotationScene> {
+    const scene = new RotationScene(seed);
     for (const name of names) await scene.add(name);
     await scene.untilWhole();
     // A host that is off before it is on record, or its datacenter known, is not one that catches up.

@@ -10,7 +10,7 @@ import type { RotationPlan } from '../../../src/model/federation/rotation.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
-import { PATH, Scene } from './scene.ts';
+import { PATH, RotationScene } from './scene.ts';
 
 useRepeatableSignatures();
 
@@ -24,7 +24,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     'deleted tokens are replaced, and a key that `keyring` has set is fetched',
     LIMIT,
     async () => {
-      const scene = await Scene.of(seed, ['east-1', 'west-1', 'west-app']);
+      const scene = await RotationScene.of(seed, ['east-1', 'west-1', 'west-app']);
       const [east, west, app] = scene.hosts as Three;
       await scene.simulation.run(10 * SECOND_MS);
       const before = await scene.allHeld();
@@ -74,7 +74,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
   );
 
   test('a former primary that has missed two rotations returns as a secondary', LIMIT, async () => {
-    const scene = await Scene.of(seed, ['east-1', 'west-1']);
+    const scene = await RotationScene.of(seed, ['east-1', 'west-1']);
     const [east, west] = scene.hosts as Three;
     await scene.simulation.run(20 * SECOND_MS);
     const before = await scene.allHeld();
@@ -96,7 +96,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     'the old root of the mesh ends, and an intermediate from the future is replaced',
     LIMIT,
     async () => {
-      const scene = await Scene.of(seed, ['east-1', 'west-1']);
+      const scene = await RotationScene.of(seed, ['east-1', 'west-1']);
       const [east, west] = scene.hosts as Three;
       const roots = async (at: InvitedHost) =>
         (await scene.json<Roots>(at, 'GET', '/v1/connect/ca/roots')).Roots;

@@ -10,7 +10,7 @@ import { kvsTable } from '../../../src/state/store/tables.ts';
 import type { StoreReader } from '../../../src/state/store/view.ts';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
 import { type Answered, answerOf, ROOT } from '../../support/acl/acl-agent.ts';
-import { restoreSnapshot, type Site } from '../../support/federation/sites.ts';
+import { restoreSnapshot, type WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import {
@@ -81,7 +81,7 @@ test.each(seeds([1, 2]))(
     const { simulation, east, 'shop-a': shop } = scene;
     const { network } = simulation;
     const random = simulation.random.fork('faults');
-    const either = (): Site => (random.float() < 0.5 ? east : shop);
+    const either = (): WanDatacenter => (random.float() < 0.5 ? east : shop);
     // On a slow line, the source changes between the pages of a transfer.
     network.link(east.names, shop.names, { latencyMs: [20, 60], bytesPerMs: 2000 });
     const snapshots = new Map([[shop, await shop.saveSnapshot()]]);
@@ -92,7 +92,7 @@ test.each(seeds([1, 2]))(
 
     let serial = 0;
     let mayWriteLocally = true;
-    const send = (site: Site, target: string, body: unknown): void => {
+    const send = (site: WanDatacenter, target: string, body: unknown): void => {
       if (site.isRunning) void answerOf(site.agent, 'PUT', target, { token: ROOT, body });
     };
     const work = async (ms: number): Promise<void> => {
@@ -102,7 +102,7 @@ test.each(seeds([1, 2]))(
         await simulation.run(random.float() < 0.7 ? random.float() * 200 : 2 * SECOND_MS);
       }
     };
-    const faults: Readonly<Record<string, (site: Site) => Promise<unknown>>> = {
+    const faults: Readonly<Record<string, (site: WanDatacenter) => Promise<unknown>>> = {
       cut: async () => {
         network.partition(east.names, shop.names);
         await work(4 * SECOND_MS);

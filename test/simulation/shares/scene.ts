@@ -6,7 +6,7 @@ import { Store } from '../../../src/state/store/store.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
 import type { StoreReader } from '../../../src/state/store/view.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { Site } from '../../support/federation/sites.ts';
+import { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 
 export const SHARES = '/v1/operator/kv-shares';
 /** Each datacenter has its name in this key, by which the witness tells the stores apart. */
@@ -44,17 +44,17 @@ export async function datacenters<Name extends string>(
   const simulation = createSimulation({ seed });
   const entries = Object.entries<number>(servers).map(([datacenter, count], at) => {
     const options = { datacenter, number: at + 1, servers: count, joins: at === 0 ? [] : [1] };
-    return [datacenter, new Site(simulation, options)] as const;
+    return [datacenter, new WanDatacenter(simulation, options)] as const;
   });
   for (const [, site] of entries) await site.start();
   for (const [name, site] of entries) {
     await untilAccepted(site, 'PUT', `/v1/kv/${NAME_KEY}`, name);
     await untilAccepted(entries[0]?.[1] ?? site, 'GET', `/v1/catalog/nodes?dc=${name}`);
   }
-  return { simulation, ...(Object.fromEntries(entries) as Record<Name, Site>) };
+  return { simulation, ...(Object.fromEntries(entries) as Record<Name, WanDatacenter>) };
 }
 
-export function untilAccepted(site: Site, method: string, target: string, body?: unknown) {
+export function untilAccepted(site: WanDatacenter, method: string, target: string, body?: unknown) {
   return site.until(
     `${method} ${target}`,
     async () => (await site.ask(method, target, { body })).status === 200,
@@ -64,7 +64,7 @@ export function untilAccepted(site: Site, method: string, target: string, body?:
 export type Keys = Readonly<Record<string, string>>;
 
 /** The keys under a prefix with their values; `undefined` if the datacenter does not answer. */
-export async function keysAt(site: Site, prefix: string): Promise<Keys | undefined> {
+export async function keysAt(site: WanDatacenter, prefix: string): Promise<Keys | undefined> {
   const { status, text } = await site.ask('GET', `/v1/kv/${prefix}?recurse`);
   if (status !== 200) return status === 404 ? {} : undefined;
   const pairs = JSON.parse(text) as readonly { Key: string; Value: string | null }[];
@@ -78,7 +78,12 @@ export function setOp(Key: string, value: string, Flags = 0) {
 }
 
 /** Waits until the source lists the replica with this state, and returns its row. */
-export async function untilState(source: Site, prefix: string, replica: string, state: string) {
+export async function untilState(
+  source: WanDatacenter,
+  prefix: string,
+  replica: string,
+  state: string,
+) {
   const row = async () => {
     const { status, text } = await source.ask('GET', SHARES);
     const shared = status === 200 ? (JSON.parse(text) as KeySharing).Shared : [];

@@ -7,7 +7,7 @@ import { type KeySharing, PullRequest } from '../../../src/model/kv/key-share.ts
 import { KEY_SHARE_PULL } from '../../../src/rpc/methods/key-share.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
-import type { Site } from '../../support/federation/sites.ts';
+import type { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 import {
   datacenters,
@@ -23,7 +23,7 @@ useRepeatableSignatures();
 
 const LIMIT = { timeout: 600_000 };
 
-function untilKeys(site: Site, prefix: string, keys: Keys): Promise<void> {
+function untilKeys(site: WanDatacenter, prefix: string, keys: Keys): Promise<void> {
   const wanted = JSON.stringify(keys);
   return site.until(wanted, async () => JSON.stringify(await keysAt(site, prefix)) === wanted);
 }
@@ -33,7 +33,8 @@ test(
   LIMIT,
   async () => {
     const { simulation, east, shop } = await datacenters(1, { east: 1, shop: 1 });
-    const session = (site: Site) => site.json<{ ID: string }>('PUT', '/v1/session/create', {});
+    const session = (site: WanDatacenter) =>
+      site.json<{ ID: string }>('PUT', '/v1/session/create', {});
     await east.json('PUT', `/v1/kv/prices/milk?flags=7&acquire=${(await session(east)).ID}`, '1');
     await east.json('PUT', '/v1/kv/private', 'secret');
     await east.json('PUT', `${SHARES}?prefix=prices/&to=SHOP`);

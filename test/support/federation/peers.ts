@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
-import { Site } from './sites.ts';
+import { WanDatacenter } from './wan-datacenter.ts';
 
 export interface ShownPeering {
   readonly State: string;
@@ -18,8 +18,8 @@ export async function cluster(
   datacenter: string,
   number: number,
   servers = 1,
-): Promise<Site> {
-  const site = new Site(simulation, { datacenter, number, servers });
+): Promise<WanDatacenter> {
+  const site = new WanDatacenter(simulation, { datacenter, number, servers });
   site.settings = { primary_datacenter: datacenter };
   await site.start();
   await site.until('a root', async () => {
@@ -29,23 +29,23 @@ export async function cluster(
   return site;
 }
 
-export async function tokenOf(acceptor: Site, PeerName: string): Promise<string> {
+export async function tokenOf(acceptor: WanDatacenter, PeerName: string): Promise<string> {
   return (await acceptor.json<{ PeeringToken: string }>('POST', '/v1/peering/token', { PeerName }))
     .PeeringToken;
 }
 
-export function peeringOf(site: Site, name: string): Promise<ShownPeering> {
+export function peeringOf(site: WanDatacenter, name: string): Promise<ShownPeering> {
   return site.json('GET', `/v1/peering/${name}`);
 }
 
-export function reaches(site: Site, name: string, state: string): Promise<void> {
+export function reaches(site: WanDatacenter, name: string, state: string): Promise<void> {
   return site.until(`${name} is ${state}`, async () =>
     (await site.ask('GET', `/v1/peering/${name}`)).text.includes(`"State":"${state}"`),
   );
 }
 
 /** `east` accepts and calls its peer `to-b`; `west` dials and calls its peer `to-a`. */
-export async function peer(east: Site, west: Site): Promise<void> {
+export async function peer(east: WanDatacenter, west: WanDatacenter): Promise<void> {
   const PeeringToken = await tokenOf(east, 'to-b');
   await west.json('POST', '/v1/peering/establish', { PeerName: 'to-a', PeeringToken });
   await reaches(west, 'to-a', 'ACTIVE');
@@ -67,7 +67,7 @@ export function registration(
 }
 
 /** Waits until the answer to a read has the text, and returns it. */
-export async function shows(site: Site, target: string, wanted: RegExp): Promise<string> {
+export async function shows(site: WanDatacenter, target: string, wanted: RegExp): Promise<string> {
   let text = '';
   await site.until(`${target} matches ${wanted}`, async () => {
     ({ text } = await site.ask('GET', target));

@@ -1,0 +1,340 @@
+/** The actors of a hub and of its site, linked by streams in memory. */
+
+import { afterEach, describe, expect, test } from 'vitest';
+import { type AnyActorRef, createActor } from 'xstate';
+import { handleOf } from '../../../actors/handles.ts';
+import { createSitesActor } from '../../../actors/sites/sites.ts';
+import { ROUTINE } from '../../../machines/routes/routine.ts';
+import { ROUTES } from '../../../machines/routes.ts';
+import { Reader } from '../../../src/api/inspector/reader.ts';
+import { Recorder } from '../../../src/api/inspector/recorder.ts';
+import type { LinkOffer } from '../../../src/federation/sites/handshake.ts';
+import { SiteCall } from '../../../src/model/federation/site.ts';
+import { callSite } from '../../../src/server/sites/calls.ts';
+import { TunnelSession } from '../../../src/wire/tunnel/session.ts';
+import type { ByteStream } from '../../../src/world/world.ts';
+import { NEVER, NOON_MS } from '../../server/shares/datacenter.ts';
+import { exportTo, HUB_CA, helloFor, Leader, SHOP_KEY } from '../../server/sites/leader.ts';
+import { ManualClock } from '../../support/world/manual-clock.ts';
+import { collect, streamPair, type TestStream } from '../../support/world/stream-pair.ts';
+
+const running: AnyActorRef[] = [];
+afterEach(() => {
+  for (const actor of running.splice(0)) actor.stop();
+});
+
+function start(leader: Leader) {
+  const actor = createActor(createSitesActor(leader), { clock: leader.clock }).start();
+  running.push(actor);
+  return actor;
+}
+
+/** The link opens after 200 ms, and the time is 300 ms when this resolves. */
+async function linked() {
+  const hub = new Leader().sites({ far: { hub: 'west' }, shop: { key: SHOP_KEY } });
+  const { clock } = hub;
+  const shop = new Leader('shop', clock).isSite();
+  const [atHub, atShop] = [start(hub), start(shop)];
+  const port = hub.port({
+    proven: (name, key, offer) =>
+      atHub.send({ type: 'site.proven', name, key, offer: handleOf(offer), address: '10.0.0.2' }),
+  });
+  const connections: TestStream[] = [];
+  shop.listeners.set('10.0.0.1:8443', (stream) => {
+    connections.push(stream);
+    void port.serve(stream, { alpn: ['mobius/site'], serverName: null });
+  });
+  const reportsAtMs: number[] = [];
+  const { call } = shop.forwarder;
+  shop.forwarder.call = (method, ...rest) => {
+    if (method.name === 'Operator.OwnStatus') reportsAtMs.push(clock.monotonic());
+    return call(method, ...rest);
+  };
+  await clock.advance(300);
+  /** Connects a sidecar of the hub with the gateway of the site. */
+  const connect = async () => {
+    const accepted = shop.gateway();
+    const stream = hub.ends.get('shop')?.link?.open('mesh') as ByteStream;
+    const near = collect(stream);
+    stream.write(helloFor(exportTo('hub')));
+    await clock.advance(10);
+    return { stream, near, far: collect(accepted[0] as TestStream) };
+  };
+  return { hub, shop, clock, atHub, atShop, connections, reportsAtMs, connect };
+}
+
+describe('a link', () => {
+  test('is published and logged at both ends, with its peering and the report of the site', async () => {
+    const { hub, shop } = await linked();
+    const open = { isOnline: true, fault: null, sinceMs: NOON_MS + 200, link: expect.anything() };
+    expect(Object.fromEntries(hub.ends)).toEqual({
+      shop: {
+        ...open,
+        address: '10.0.0.2',
+        told: { Servers: 3, Problems: [], Wanted: [], Known: [] },
+      },
+    });
+    expect(Object.fromEntries(shop.ends)).toEqual({
+      hub: { ...open, address: '10.0.0.1:8443', told: null },
+    });
+    expect([...hub.lines(), ...shop.lines()]).toEqual([
+      ['info', 'a link is open', { to: 'shop', address: '10.0.0.2' }],
+      ['info', 'a link is open', { to: 'hub', address: '10.0.0.1:8443' }],
+    ]);
+    expect([hub.peerLinks.length, shop.peerLinks.length]).toEqual([1, 1]);
+  });
+
+  test('carries a report every 30 s, and the hub publishes only one that differs', async () => {
+    const { hub, shop, clock, reportsAtMs } = await linked();
+    const before = hub.ends;
+    await clock.advance(30_000);
+    expect(hub.ends).toBe(before);
+    shop.status.Datacenters = [];
+    await clock.advance(30_000);
+    expect(reportsAtMs).toEqual([200, 30_200, 60_200]);
+    expect(hub.ends.get('shop')).toMatchObject({ sinceMs: NOON_MS + 200, told: { Servers: 0 } });
+  });
+
+  test('carries one within a second when the site wants another, or the hub has news', async () => {
+    const { hub, shop, clock, reportsAtMs } = await linked();
+    await shop.exports({ web: 'plant' }).clock.advance(3000);
+    hub.ends.get('shop')?.link?.open('news');
+    await clock.advance(3000);
+    expect([reportsAtMs, hub.ends.get('shop')?.told?.Wanted]).toEqual([
+      [200, 1200, 4200],
+      ['plant'],
+    ]);
+  });
+
+  test('carries one when the places of the hub change, and not for other changes', async () => {
+    const { hub, clock, reportsAtMs } = await linked();
+    await hub.sites({ shop: { key: SHOP_KEY } }).clock.advance(3000);
+    hub.trusts('hub', HUB_CA.certPem);
+    await clock.advance(3000);
+    expect(reportsAtMs).toEqual([200, 4200]);
+  });
+
+  test('carries one when the places change while another hub has sites too', async () => {
+    const { hub, clock, reportsAtMs } = await linked();
+    hub.trusts('hub', HUB_CA.certPem);
+    await clock.advance(3000);
+    expect(reportsAtMs).toEqual([200, 1200]);
+  });
+
+  test('stays online if the site only answers, because the hub sends pings too', async () => {
+    const hub = new Leader().sites({ shop: { key: SHOP_KEY } });
+    const [actor, [near, far]] = [start(hub), streamPair()];
+    await hub.clock.advance(200);
+    const ignore = () => {};
+    // Its clock stands still, so this end sends no ping after its first one.
+    new TunnelSession({
+      ...{ connection: near, side: 'dialer', clock: new ManualClock() },
+      listener: { opened: ignore, message: ignore, silenceChanged: ignore, closed: ignore },
+    });
+    const offer = handleOf<LinkOffer>({ address: '', take: () => far, refuse: ignore });
+    actor.send({ type: 'site.proven', name: 'shop', key: SHOP_KEY, offer, address: '' });
+    await hub.clock.advance(10_000);
+    expect(hub.ends.get('shop')).toMatchObject({ isOnline: true, sinceMs: NOON_MS + 200 });
+  });
+
+  test('stays open when a report fails, which is tried again', async () => {
+    const { shop, clock, reportsAtMs } = await linked();
+    const { call } = shop.forwarder;
+    const error = new Error('busy');
+    shop.forwarder.call = () => Promise.reject(error);
+    await shop.exports({ web: 'plant' }).clock.advance(1000);
+    shop.forwarder.call = call;
+    await clock.advance(1000);
+    expect([reportsAtMs, shop.lines().slice(1)]).toEqual([
+      [200, 2200],
+      [['debug', 'cannot report to the hub', { error }]],
+    ]);
+  });
+
+  test('that is silent is offline but kept, and the site sends nothing into it', async () => {
+    const { hub, shop, clock, connections, reportsAtMs } = await linked();
+    const { link } = hub.ends.get('shop') ?? {};
+    shop.listeners.clear();
+    connections[0]?.pause();
+    Object.assign(connections[0] ?? {}, { write: () => true });
+    await clock.advance(4000);
+    shop.peerLinks[0]?.[1].destroy();
+    await shop.exports({ web: 'plant' }).clock.advance(2000);
+    expect([hub.ends.get('shop')?.isOnline, shop.ends.get('hub')?.isOnline]).toEqual([
+      false,
+      false,
+    ]);
+    expect([hub.ends.get('shop')?.link === link, reportsAtMs, shop.peerLinks.length]).toEqual([
+      true,
+      [200],
+      1,
+    ]);
+    connections[0]?.resume();
+    await clock.advance(0);
+    expect(hub.ends.get('shop')).toMatchObject({ isOnline: true, sinceMs: clock.now() });
+  });
+
+  test('that breaks is dialed again, and the connections of sidecars go on in the next', async () => {
+    const { hub, clock, connections, connect } = await linked();
+    const { stream, near, far } = await connect();
+    connections[0]?.destroy();
+    await clock.advance(100);
+    expect(hub.ends.get('shop')).toMatchObject({ isOnline: false, link: undefined, told: null });
+    expect(hub.lines()[1]).toEqual([
+      'info',
+      'a link has closed',
+      { to: 'shop', error: expect.any(Error) },
+    ]);
+    stream.write(Buffer.from('later'));
+    await clock.advance(1000);
+    expect([connections.length, near.closed(), far.bytes().includes('later')]).toEqual([
+      2,
+      false,
+      true,
+    ]);
+  });
+
+  test.each([
+    ['removed', { shop: { key: SHOP_KEY, removed: true } }],
+    ['invited again', { shop: {} }],
+    ['forgotten', {}],
+  ])('ends at once with its connections at both ends when the site is %s', async (_, sites) => {
+    const { hub, shop, connections, connect } = await linked();
+    const { near, far } = await connect();
+    shop.listeners.clear();
+    // On a network, the last bytes and the end of a connection are separate events.
+    const connection = connections[0] as TestStream;
+    const destroy = connection.destroy.bind(connection);
+    connection.destroy = () => hub.clock.setTimeout(destroy, 1);
+    await hub.sites(sites).clock.advance(10);
+    expect([connections[0]?.destroyed, near.error()?.message, far.closed()]).toEqual([
+      true,
+      'the site was removed',
+      true,
+    ]);
+    expect([hub.ends.get('shop')?.link, hub.lines().length]).toEqual([undefined, 1]);
+  });
+
+  test('of a removed site takes the connections with it that wait for the next link, and no other site', async () => {
+    const { hub, shop, clock, connections, connect } = await linked();
+    const { near } = await connect();
+    shop.listeners.clear();
+    connections[0]?.destroy();
+    await hub.sites({ shop: { key: SHOP_KEY }, sho: {} }).clock.advance(10);
+    await hub.sites({ plant: {}, shop: { key: SHOP_KEY } }).clock.advance(10);
+    expect(near.closed()).toBe(false);
+    hub.sites({ plant: {} });
+    await clock.advance(10);
+    expect([near.error()?.message, [...hub.ends.keys()]]).toEqual([
+      'the site was removed',
+      ['plant'],
+    ]);
+  });
+
+  test('of a removed site ends a call in progress, whose error has the cause', async () => {
+    const { hub, connections } = await linked();
+    connections[0]?.pause();
+    const call = SiteCall.of({ Site: 'shop', Method: 'KVS.Get' });
+    const outcome = callSite(hub.ends, call, NEVER).catch((error: unknown) => error);
+    await hub.sites({}).clock.advance(0);
+    expect(await outcome).toMatchObject({
+      message: expect.stringContaining('the site shop has not answered (EOF)'),
+      cause: { cause: { message: 'this end has closed the link' } },
+    });
+  });
+
+  test('of a removed site ends without a failed actor in the flight recorder', async () => {
+    const { hub, atHub } = await linked();
+    const failures: string[] = [];
+    atHub.system.inspect((seen) => {
+      if (seen.type === '@xstate.event' && seen.event.type.startsWith('xstate.error.'))
+        failures.push(seen.event.type);
+    });
+    await hub.sites({}).clock.advance(0);
+    expect([hub.ends.size, failures]).toEqual([0, []]);
+  });
+
+  test('ends with the leadership, and leaves nothing behind', async () => {
+    const { hub, shop, clock, atHub, atShop, connect } = await linked();
+    const { near } = await connect();
+    atHub.stop();
+    atShop.stop();
+    await clock.advance(0);
+    expect([near.error()?.message, hub.ends.size, shop.ends.size]).toEqual([
+      'this server no longer leads',
+      0,
+      0,
+    ]);
+    expect([clock.armed, hub.state.store.waiting]).toEqual([0, 0]);
+  });
+});
+
+test('the inspector names the duty, the link of each site and its session', async () => {
+  const hub = new Leader().sites({ shop: { key: SHOP_KEY } });
+  const { clock } = hub;
+  const recorder = new Recorder({ now: () => clock.now(), routes: ROUTES, routine: ROUTINE });
+  const actor = createActor(createSitesActor(hub), { clock, inspect: recorder.inspect }).start();
+  running.push(actor);
+  await clock.advance(200);
+  const offer = handleOf<LinkOffer>({ address: '', take: () => streamPair()[0], refuse: () => {} });
+  actor.send({ type: 'site.proven', name: 'shop', key: SHOP_KEY, offer, address: '' });
+  const news = new Reader(recorder).take();
+  expect(news.flatMap((one) => (one.type === '@xstate.actor' ? one.name : []))).toEqual(
+    expect.arrayContaining(['sites', 'site-link.shop', 'session']),
+  );
+});
+
+describe('a connection', () => {
+  test.each([
+    ['shop', 'busy'],
+    ['plant', 'later'],
+  ])('of %s beside the link of shop is refused as "%s"', async (name, why) => {
+    const { atHub } = await linked();
+    const refusals: string[] = [];
+    const offer = handleOf({ refuse: (one) => void refusals.push(one) } as LinkOffer);
+    atHub.send({ type: 'site.proven', name, key: SHOP_KEY, offer, address: '' });
+    expect(refusals).toEqual([why]);
+  });
+
+  test('that is admitted after the site has stopped leading is closed', async () => {
+    const [hub, shop] = [
+      new Leader().sites({ shop: { key: SHOP_KEY } }),
+      new Leader('shop').isSite(),
+    ];
+    const actor = start(shop);
+    const streams: TestStream[] = [];
+    shop.listeners.set('10.0.0.1:8443', (stream) => {
+      streams.push(stream);
+      actor.stop();
+      void hub.port().serve(stream, { alpn: ['mobius/site'], serverName: null });
+    });
+    await shop.clock.advance(200);
+    expect(streams.map(({ destroyed }) => destroyed)).toEqual([true]);
+  });
+});
+
+describe('the log', () => {
+  test('has each fault of a link once, also one of the record of the hub', async () => {
+    const shop = new Leader('shop').isSite({ places: [] });
+    start(shop);
+    await shop.clock.advance(10_000);
+    const cause =
+      'The hub of this site does not answer at any address (shop has no record of its hub).';
+    const remedy = expect.stringContaining('Let this host reach that address');
+    expect(shop.lines()).toEqual([['warn', 'a link does not work', { to: 'hub', cause, remedy }]]);
+  });
+
+  test('has a damaged record, and a peering that cannot be written', async () => {
+    const error = new Error('no quorum');
+    const hub = Object.assign(new Leader().sites({ shop: {} }), {
+      raftApply: () => Promise.reject(error),
+    });
+    start(hub);
+    await hub.clock.advance(0);
+    await hub.setRow('members-secret-hub', '{').clock.advance(0);
+    expect(hub.lines()).toMatchObject([
+      ['error', 'cannot write the peering of a site, will retry', { error }],
+      ['error', 'cannot follow the sites', { error: { name: 'DamagedRecordError' } }],
+    ]);
+  });
+});

@@ -1,0 +1,45 @@
+/** Goal: an `HTTPS_PROXY` that is set for other purposes does not replace a slow way that works. */
+
+import { expect, it } from 'vitest';
+import { withSpareProxy } from '../../../src/federation/paths/far-dial.ts';
+import { pause } from '../../../src/world/pause.ts';
+import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import type { ConnectOptions } from '../../../src/world/world.ts';
+
+const [PRIMARY, PROXY] = ['10.1.0.1', '10.2.0.9'];
+
+it('takes the proxy only until a direct dial has worked, and again after it has failed', async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const worldAt = (address: string) =>
+    simulation.host({ name: address, addresses: [address] }).world;
+  const own = worldAt('10.2.0.1');
+  const primary = await simulation.settle(
+    worldAt(PRIMARY).network.listenTcp({ address: PRIMARY, port: 443 }, () => {}),
+  );
+  await simulation.settle(
+    worldAt(PROXY).network.listenTcp({ address: PROXY, port: 3128 }, (stream) =>
+      stream.listen({ data: () => stream.write(Buffer.from('HTTP/1.1 200 OK\r\n\r\n')) }),
+    ),
+  );
+  const connectTcp = async (to: ConnectOptions) => {
+    if (to.host === PRIMARY) await pause(own.clock, 400);
+    return own.network.connectTcp(to);
+  };
+  const proxies = { http: '', https: `http://${PROXY}:3128`, except: '' };
+  const slow = { ...own, proxies, network: { ...own.network, connectTcp } };
+  const { network } = withSpareProxy(slow, () => true);
+  const dial = async (): Promise<string> => {
+    const dialed = network.connectTcp({ host: PRIMARY, port: 443, timeoutMs: 5_000 });
+    const reached = await simulation.settle(
+      dialed.then(
+        ({ remote }) => remote.address,
+        () => 'nobody',
+      ),
+    );
+    await simulation.run(1_000);
+    return reached;
+  };
+  expect([await dial(), await dial(), await dial()]).toEqual([PROXY, PRIMARY, PRIMARY]);
+  await simulation.settle(primary.close());
+  expect([await dial(), await dial()]).toEqual(['nobody', PROXY]);
+});
