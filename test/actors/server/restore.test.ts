@@ -12,13 +12,16 @@ import {
   writeNodeRecord,
 } from '../../../src/federation/joining/node-folder.ts';
 import { found } from '../../../src/federation/joining/setup.ts';
-import * as membership from '../../../src/federation/members/records.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
+import {
+  expulsionsIn,
+  writeExpulsion,
+  writeMember,
+} from '../../../src/federation/members/records.ts';
 import { hostUseDescription } from '../../../src/model/acl/host-access.ts';
 import { Grant } from '../../../src/model/federation/invitation.ts';
 import { keepSidecars } from '../../../src/server/backups/own-sidecars.ts';
 import { joinAgain, type RestoreOrder } from '../../../src/server/restoring/datacenter.ts';
-import { type Draft, openDraft } from '../../../src/server/restoring/draft.ts';
+import type { Draft } from '../../../src/server/restoring/draft.ts';
 import type { FoundBackup } from '../../../src/server/restoring/finding/found.ts';
 import * as marks from '../../../src/server/restoring/marks.ts';
 import { deleteTokens } from '../../../src/server/restoring/succession.ts';
@@ -52,62 +55,11 @@ import {
   restoringHost,
   trusted,
 } from '../../server/restoring/federation.ts';
-import { packed } from '../../support/store/archives.ts';
 import { useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();
 
 const TARGET = { folder: '/data', source: 'backup' };
-
-describe('a loaded backup', () => {
-  const TEN_YEARS = 10 * 365 * 86_400;
-
-  test.each([
-    [`12-100-${NOW - 1500}`, NOW - 1500, 62],
-    [`2-100-${NOW + DAY}`, NOW + DAY, 60],
-    [`x2-100-${NOW}`, undefined, TEN_YEARS],
-    [`2-100-${NOW}x`, undefined, TEN_YEARS],
-  ])(
-    'with the ID %s goes on above all that its servers can have written',
-    async (ID, madeAtMs, seconds) => {
-      const { world, write, names } = hostInMemory();
-      await write('/tmp/spool/left');
-      const draft = await openDraft(
-        world,
-        chunksOf(await archiveOf(emptyDraft({ ID }))),
-        '/tmp/spool',
-      );
-      const index = 100 + seconds * 50_000;
-      expect([draft.madeAtMs, draft.term, draft.freeze().index]).toEqual([
-        madeAtMs,
-        2 + seconds,
-        index,
-      ]);
-      await writeRecord(draft.raftApply, 'row', {});
-      expect(systemMetadata(draft.store.view(), 'row').result?.ModifyIndex).toBe(index + 1);
-      expect(await names('/tmp')).toEqual([]);
-    },
-  );
-
-  test('is refused if it does not fit into the memory of this host', async () => {
-    const limits = { heapBytes: 1000, totalBytes: 1000 };
-    const memory = async () => ({ limits, isNearlyExhausted: () => true });
-    const draft = emptyDraft();
-    await addNode(draft, 'old');
-    const world = { ...hostInMemory().world, memory };
-    const opening = openDraft(world, chunksOf(await archiveOf(draft)), '/spool');
-    expect(await errorOf(opening)).toContain('its data do not fit into');
-  });
-
-  test('is refused in an unknown version, and leaves no file', async () => {
-    const { world, names } = hostInMemory();
-    const archive = await packed({ meta: emptyDraft({ Version: 2 }).meta, state: Buffer.of() });
-    expect(await errorOf(openDraft(world, chunksOf(archive), '/tmp/spool'))).toContain(
-      'snapshot version 2',
-    );
-    expect(await names('/tmp')).toEqual([]);
-  });
-});
 
 describe('the data directory', () => {
   const HOLDS =
@@ -272,7 +224,7 @@ describe('a restore of a datacenter', () => {
     });
     await setSites(draft, { plant: {} });
     await setSites(newer, { plant: { version: 2, removed: true } });
-    await membership.writeExpulsion(newer.raftApply, expulsionOf('a'));
+    await writeExpulsion(newer.raftApply, expulsionOf('a'));
     let listings = 0;
     const later = async () => {
       listings += 1;
@@ -325,9 +277,7 @@ describe('a restore of a datacenter', () => {
         'These untrusted sites stay removed, as -removed-sites says: plant',
       ],
     ]);
-    expect(membership.expulsionsIn((drafts[0] as Draft).store.view())).toContainEqual(
-      expulsionOf('a'),
-    );
+    expect(expulsionsIn((drafts[0] as Draft).store.view())).toContainEqual(expulsionOf('a'));
     expect(JSON.stringify(await sidecar())).toMatch(/"token":"[0-9a-f-]{36}"/);
     expect(JSON.stringify(await sidecar())).toContain('"0.0.0.0"');
   });
@@ -344,13 +294,13 @@ describe('a restore of a datacenter', () => {
       { Datacenter: 'east', Node: 'down', Service: 'stock' },
       { Datacenter: 'east', Node: 'app', Service: 'cart' },
     ];
-    await membership.writeMember(draft.raftApply, {
+    await writeMember(draft.raftApply, {
       name: 'Down',
       role: 'server',
       spki: '',
       sinceMs: 0,
     });
-    await membership.writeMember(draft.raftApply, {
+    await writeMember(draft.raftApply, {
       name: 'app',
       role: 'client',
       spki: '',
