@@ -49,9 +49,10 @@ export interface HttpListenerDeps {
 export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly HttpListener[]> {
   const { plan, world, context, log, audit } = deps;
   const refused = refusalLog(deps);
+  const table = routesOf(deps);
   const common = {
     world,
-    table: routesOf(deps),
+    table,
     context,
     aclDefaultPolicy: plan.acls.defaultPolicy,
     guards: httpGuards({
@@ -74,7 +75,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     headerBytesMax: plan.http.headerBytesMax,
     timeoutsMs: plan.http.timeoutsMs,
     failed: failureLog(deps),
-    around: audit && ((answer: Serve['answer']) => audited(answer, audit, context)),
+    around: audit && ((answer: Serve['answer']) => audited(answer, audit, context, table)),
     refused,
     memory: new RequestMemory(refused),
     unknownField: unknownFieldLog(log),

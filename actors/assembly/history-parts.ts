@@ -5,17 +5,19 @@ import { AuditStream } from '../../src/agent/audit/stream.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { advice } from '../../src/base/shell/remedy.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { OwnCall, type RpcOrigin, type ServedMethod } from '../../src/rpc/method.ts';
+import type { Declared } from '../../src/rpc/effect.ts';
+import type { Recording, RpcOrigin, ServedMethod } from '../../src/rpc/method.ts';
+import { SITE_CALL } from '../../src/rpc/methods/sites.ts';
 import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import type { ServerAcls } from '../../src/server/endpoints/deps.ts';
-import { auditedMethod } from '../../src/server/history/audit.ts';
-import { authorOf } from '../../src/server/history/authors.ts';
-import { recordCommand, recordingCommands } from '../../src/server/history/commands.ts';
+import { auditedCalls } from '../../src/server/history/audit.ts';
+import { recordingCommands } from '../../src/server/history/commands.ts';
 import { HistoryCopier } from '../../src/server/history/copier.ts';
 import { mayCopy } from '../../src/server/history/copy-access.ts';
 import { EventNotes, storedSubjects } from '../../src/server/history/events.ts';
 import { ServerHistory } from '../../src/server/history/history.ts';
 import type { HistoryAccess } from '../../src/server/history/read.ts';
+import { effectAtSite } from '../../src/server/history/site-effect.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import { guardedDisk } from '../../src/world/guarded-disk.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -133,7 +135,7 @@ type Tokens = () => Pick<ServerAcls, 'tokenOf'> | null;
 
 /** Records the operators' commands and the calls of other agents. */
 export function callRecording(
-  { history, audit, world }: Foundation,
+  { history, audit }: Foundation,
   raft: ConsensusParts,
   acls: Tokens,
   registry: () => RpcRegistry,
@@ -144,22 +146,19 @@ export function callRecording(
       return acls();
     },
     raftApply: raft.raftApply,
-    registry,
     leading: () => raft.consensus.view().role === 'leader',
   };
+  const recording: Recording = (declared, given) => {
+    const handle = commands ? recordingCommands(declared, given, commands) : given;
+    return audit ? auditedCalls(declared, handle, audit, acls) : handle;
+  };
+  const atSite: Declared = { name: SITE_CALL.name, effect: effectAtSite(registry) };
   return {
-    wrap(given: ServedMethod): ServedMethod {
-      const served = commands ? recordingCommands(given, commands) : given;
-      return audit ? auditedMethod(served, audit, acls) : served;
-    },
-    /** Snapshots have a protocol of their own. Call it before the restore, which may replace the token. */
-    async restoring(Token: string): Promise<() => void> {
-      const author = await authorOf({ acls: acls() }, { Token }, new OwnCall());
-      return () => {
-        const nowMs = Math.floor(world.clock.now());
-        if (commands) recordCommand(commands, { Name: 'snapshot restore' }, author, nowMs);
-      };
-    },
+    recording,
+    wrap: ({ method, handle }: ServedMethod): ServedMethod => ({
+      method,
+      handle: recording(method.name === SITE_CALL.name ? atSite : method, handle),
+    }),
   };
 }
 

@@ -85,8 +85,10 @@ export function serverRpcParts(
     dispatch: (served, request, origin) => {
       base.metrics.count('rpc.request');
       const refusal = refusalOf(origin.tls) ?? outsideRefusal(served, request, origin.tls);
-      if (refusal !== undefined) return Promise.reject(new RpcError(refusal));
-      return router.forwarder.dispatch(served, request, origin);
+      if (refusal === undefined) return router.forwarder.dispatch(served, request, origin);
+      // Wrapped like the method itself, so that the refusal has its line in the audit stream.
+      const refused = wrap({ ...served, handle: () => Promise.reject(new RpcError(refusal)) });
+      return Promise.resolve(refused.handle(request, origin));
     },
   });
   const post = base.bus.postFor('rpc-router');

@@ -115,7 +115,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const raft = consensusParts(base, fsm, dialer);
   addRaftMetrics(base.metrics, () => raft.consensus.view());
   const stored = storedAcls(base, raft.store);
-  const { wrap, restoring } = callRecording(
+  const { wrap, recording } = callRecording(
     base,
     raft,
     () => acls,
@@ -135,7 +135,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
       spool: raft.spool,
       ...(acls && { acls }),
       admit: raft.quota.admitRestore,
-      recording: restoring,
+      recording,
       ...primary.snapshots,
     },
   });

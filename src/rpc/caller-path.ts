@@ -1,5 +1,5 @@
 /**
- * The addresses through which a write has come, for the history and the audit stream: first the HTTP
+ * The addresses through which a call has come, for the history and the audit stream: first the HTTP
  * client, then each agent that has passed the call on. Like a value of a Go context, the path goes
  * with the call's signal, so handlers pass it on without knowing of it. Between agents it travels in
  * the field `From` of the request's header, which Consul and earlier releases skip.
@@ -10,18 +10,12 @@
 
 import { isIP } from 'node:net';
 import { unmapped } from '../world/addresses.ts';
-import { requestKind } from './server/request-limit.ts';
+import type { EffectKind } from './effect.ts';
 
 /** In place of a client that is not known. */
 const UNKNOWN = '?';
 /** A client, its agent, and the servers of two datacenters. A longer report is dropped. */
 const HOPS_MAX = 6;
-/** The limit of requests counts them as reads, as Consul's does. */
-const OTHER_WRITES: ReadonlySet<string> = new Set([
-  'ACL.BootstrapTokens',
-  'ACL.TokenClone',
-  'Internal.KeyringOperation',
-]);
 
 interface Client {
   readonly signal: AbortSignal;
@@ -34,18 +28,11 @@ interface Origin {
   readonly path?: string;
 }
 
-/** Only methods that the program has are asked for. */
-const HAS_PATH = new Map<string, boolean>();
 const PATHS = new WeakMap<AbortSignal, string>();
 
-/** Whether calls of the method carry their path. Reads do not, because it would slow them down. */
-export function hasPath(method: string): boolean {
-  let has = HAS_PATH.get(method);
-  if (has === undefined) {
-    has = requestKind(method) === 'read' ? OTHER_WRITES.has(method) : !method.startsWith('Status.');
-    HAS_PATH.set(method, has);
-  }
-  return has;
+/** Whether calls of the method carry their path. Plain reads do not, because it would slow them down. */
+export function hasPath({ effect }: { readonly effect: { readonly does: EffectKind } }): boolean {
+  return effect.does !== 'read';
 }
 
 /** A client of a unix socket has no address. */

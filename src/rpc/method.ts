@@ -8,9 +8,11 @@ import { NS_PER_MS } from '../base/time.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import type { Message } from '../wire/protobuf-message.ts';
+import { unmapped } from '../world/addresses.ts';
 import { WaitController } from '../world/signals.ts';
 import type { Endpoint, TlsHandshake } from '../world/world.ts';
-import { callerPathOf } from './caller-path.ts';
+import { callerPathOf, clientPath, setCallerPath } from './caller-path.ts';
+import type { Declared, Effect } from './effect.ts';
 import { RpcError } from './errors.ts';
 import type { Needs } from './needs.ts';
 
@@ -21,6 +23,8 @@ export interface RpcMethod<Request, Reply> {
   readonly name: string;
   readonly request: Codec<Request>;
   readonly reply: Codec<Reply>;
+  /** Whether it reads, reads secrets or changes something, and which fields name the object. */
+  readonly effect: Effect<Request, Reply>;
   /** The rights that the caller needs, and the part of the reply that it may see. */
   readonly needs: Needs<Request, Reply>;
   /** Which server answers. Absent: the leader rule, by the request's own fields. */
@@ -96,8 +100,10 @@ export interface RpcOrigin {
   readonly hops?: number;
   /** The untrusted site on whose link the call came in. Nothing else sets it. */
   readonly site?: string;
-  /** See `caller-path.ts`. Only writes have one. */
+  /** See `caller-path.ts`. Plain reads have none. */
   readonly path?: string;
+  /** See `Caller`. */
+  readonly isDirect?: boolean;
   /** Called when the token's rights have removed a part of the reply. */
   filtered?(): void;
 }
@@ -116,6 +122,12 @@ export type RpcHandler<Request, Reply> = (
   request: Request,
   origin: RpcOrigin,
 ) => Reply | Promise<Reply>;
+
+/** Returns a handler that also adds its calls to the history and the audit stream. */
+export type Recording = <Request, Reply>(
+  declared: Declared<Request, Reply>,
+  handle: RpcHandler<Request, Reply>,
+) => RpcHandler<Request, Reply>;
 
 /** A method with its handler. */
 export interface RpcBinding<Request, Reply> {
@@ -144,8 +156,20 @@ export interface MethodName {
 export interface Caller {
   /** Aborted when the caller disconnects. */
   readonly signal: AbortSignal;
-  /** Of an HTTP client. */
+  /** Of the client. */
   readonly remoteAddress?: string;
+  /** Set for a client that has passed no HTTP API, so that no other audit line names it. */
+  readonly isDirect?: true;
+}
+
+/** The caller for what a client of gRPC, or a host that joins, asks of this server. */
+export function directCaller(from: {
+  readonly signal: AbortSignal;
+  readonly remote: Endpoint;
+}): Caller {
+  const [{ signal }, remoteAddress] = [from, unmapped(from.remote.address)];
+  setCallerPath(signal, clientPath(remoteAddress));
+  return { signal, remoteAddress, isDirect: true };
 }
 
 /**
@@ -210,6 +234,10 @@ export class OwnCall implements RpcOrigin {
   get signal(): AbortSignal {
     this.#by ??= new WaitController().signal;
     return 'signal' in this.#by ? this.#by.signal : this.#by;
+  }
+
+  get isDirect(): boolean {
+    return this.#by !== undefined && 'isDirect' in this.#by;
   }
 
   get path(): string {

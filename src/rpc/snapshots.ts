@@ -28,12 +28,14 @@ import { paced } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
 import { callOnce, exchangeSnapshot } from './client/one-shot.ts';
 import type { Dialer } from './dialer.ts';
+import type { Declared } from './effect.ts';
 import { NO_LEADER, NO_SERVERS } from './errors.ts';
 import type { Guard } from './guard.ts';
-import { RpcError } from './method.ts';
+import { OwnCall, type Recording, RpcError, type RpcOrigin } from './method.ts';
 import { STATUS_LEADER } from './methods/status.ts';
 import { denied } from './needs.ts';
 import { type RouterView, type RpcServerEntry, remoteServers } from './router-view.ts';
+import { snapshotOperation } from './snapshot-effects.ts';
 import type { SnapshotSpool, SpooledState } from './snapshot-spool.ts';
 import { readToEnd } from './stream-bytes.ts';
 
@@ -51,7 +53,11 @@ export interface SnapshotReply {
 
 export interface SnapshotCaller {
   /** `archive` is the archive to restore. Rejects with an error whose text clients recognise. */
-  exchange(request: SnapshotRequest, archive: AsyncIterable<Uint8Array>): Promise<SnapshotReply>;
+  exchange(
+    request: SnapshotRequest,
+    archive: AsyncIterable<Uint8Array>,
+    origin?: RpcOrigin,
+  ): Promise<SnapshotReply>;
 }
 
 /** What a server needs to save and restore snapshots itself. */
@@ -77,8 +83,8 @@ export interface LocalSnapshots {
   readonly admit?: (size: StoreSize) => void;
   /** Says what a restore would change. Absent: that is not served. */
   readonly planning?: (snapshot: StoreReader, caller: string) => Promise<RestorePlan>;
-  /** Called before a restore. The function that it returns adds the restore to the history. */
-  readonly recording?: (caller: string) => Promise<() => void>;
+  /** Adds the operations that this server carries out to its history and its audit stream. */
+  readonly recording?: Recording;
   /** Called when a restore is complete. */
   readonly restored?: () => Promise<void>;
 }
@@ -97,7 +103,7 @@ export const NO_ARCHIVE: AsyncIterable<Uint8Array> = (async function* () {})();
 
 export function createSnapshots(deps: SnapshotDeps): SnapshotCaller {
   return {
-    async exchange(request, archive) {
+    async exchange(request, archive, origin = new OwnCall()) {
       const { local } = deps;
       const view = deps.router();
       const datacenter = request.Datacenter || view.datacenter;
@@ -112,9 +118,13 @@ export function createSnapshots(deps: SnapshotDeps): SnapshotCaller {
         if (view.leader === null) throw new RpcError(NO_LEADER);
         return forward(deps, view.leader, request, archive);
       }
-      const may = await local.acls?.resolve(request.Token);
-      if (may?.allows('acl:write') === false) throw denied();
-      return answerHere(local, deps.clock, request, archive);
+      const answer = async (): Promise<SnapshotReply> => {
+        const may = await local.acls?.resolve(request.Token);
+        if (may?.allows('acl:write') === false) throw denied();
+        return answerHere(local, deps.clock, request, archive);
+      };
+      const declared: Declared<SnapshotRequest, SnapshotReply> = snapshotOperation(request.Op);
+      return (local.recording?.(declared, answer) ?? answer)(request, origin);
     },
   };
 }
@@ -178,9 +188,7 @@ async function answerHere(
       return save(local, clock);
     case SNAPSHOT_RESTORE: {
       if (request.AllowStale) throw new RpcError('stale not allowed for restore');
-      const record = await local.recording?.(request.Token);
       await restore(local, clock, archive, request.Token);
-      record?.();
       await local.restored?.();
       return { response: responseAt(local, 0), archive: NO_ARCHIVE };
     }

@@ -13,6 +13,8 @@ const MEBIBYTE = 1024 * 1024;
 const PENDING = { lengthMax: 16 * MEBIBYTE, urgentLength: MEBIBYTE };
 const TAIL_BYTES = 1_024;
 const TEXT_LENGTH_MAX = 1_024;
+/** `Name` lists the objects of a transaction. A line stays below the 8 KiB that rsyslog takes. */
+const NAME_LENGTH_MAX = 4_096;
 
 interface AuditSettings {
   readonly path: string;
@@ -174,7 +176,9 @@ export class AuditStream {
     for (const name in fields) {
       const value = fields[name];
       if (value === undefined || value === '') continue;
-      line[name] = typeof value === 'string' ? value.slice(0, TEXT_LENGTH_MAX) : value;
+      const lengthMax = name === 'Name' ? NAME_LENGTH_MAX : TEXT_LENGTH_MAX;
+      const isLong = typeof value === 'string' && value.length > lengthMax;
+      line[name] = isLong ? `${value.slice(0, lengthMax)}…` : value;
     }
     return `${JSON.stringify(line)}\n`;
   }

@@ -1,24 +1,27 @@
-/** Adds the requests of the HTTP API to the audit stream: writes, refusals, and reads if asked for. */
+/**
+ * Adds the requests of the HTTP API to the audit stream: changes, reads of secrets, refusals, and other
+ * reads if asked for. The operation's effect says which of these a request is, and names its object.
+ */
 
 import { isRefusal } from '../../acl/errors.ts';
 import { namesOfToken } from '../../acl/token-names.ts';
 import type { AuditStream, Outcome } from '../../agent/audit/stream.ts';
 import { clientPath } from '../../rpc/caller-path.ts';
+import type { EffectKind } from '../../rpc/effect.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import type { HttpContext } from './context.ts';
 import type { HttpAnswer } from './message.ts';
+import { operationAt, type PlacedOperation } from './operation.ts';
 import { tokenOf } from './options.ts';
 import { NO_QUERY, parseQuery, percentDecode, type Query } from './query.ts';
+import { type Done, RequestTrace } from './request-trace.ts';
+import type { RouteTable } from './router.ts';
 import type { RawRequest } from './serve.ts';
 
-/** The parameters that say what a request is about. Others may hold a token, a code or a session. */
-const SHOWN = [
-  ...['dc', 'peer', 'recurse', 'keys', 'cas', 'name', 'node', 'prefix', 'kind', 'at'],
-  ...['source', 'destination', 'enable', 'force', 'dry-run', 'plan'],
-];
 /**
- * These paths end in the secret of a token, or in an ID that lets its holder run a query. A run of slashes
- * is taken whole: trying each of its lengths would take time by the square of a path that anybody can send.
+ * These paths end in the secret of a token, or in an ID that lets its holder run a query. They are
+ * found by their text, since a mistyped path has no operation. A run of slashes is taken whole: trying
+ * each of its lengths would take time by the square of a path that anybody can send.
  */
 const NAMES_SECRET =
   /(\/(?:acl\/+(?:update|destroy|info|clone)|query)\/+(?!\/))(?:[^/]{32,}|(?<!query\/+).+)/i;
@@ -31,6 +34,7 @@ export function audited(
   answer: Answerer,
   audit: AuditStream,
   context: Pick<HttpContext, 'acls' | 'agent'>,
+  table: RouteTable<HttpContext>,
 ): Answerer {
   const identify = (request: RawRequest, query: Query) => {
     const secret = tokenOf({ query, headers: request.headers }, context.agent);
@@ -42,29 +46,47 @@ export function audited(
     return after(found, namesOfToken);
   };
   return (request) => {
-    const isRead =
-      request.method === 'GET' || request.method === 'HEAD' || request.method === 'OPTIONS';
+    const { path, query } = partsOf(request);
+    const found = operationAt(table, request.method, path);
+    const isRead = ['GET', 'HEAD', 'OPTIONS'].includes(request.method);
     // A write may delete its own token.
-    const early = isRead ? undefined : identify(request, partsOf(request).query);
-    return after(answer(request), (answered) => {
-      const Outcome = outcomeOf(answered);
-      if (isRead && Outcome !== 'refused' && !audit.reads) return answered;
-      const { path, query } = partsOf(request);
-      const shown = query.pairs().filter(([name]) => SHOWN.includes(name));
+    const early = isRead ? undefined : identify(request, query);
+    const add = (done: Done, Status: number, Outcome: Outcome): void => {
       const safe = path.replace(NAMES_SECRET, '$1<hidden>').replace(NAMES_TOKEN, '$1<hidden>');
       const fields = {
         Operation: `${request.method} ${safe}`,
-        Parameters: new URLSearchParams(shown).toString(),
-        From: clientPath(request.remoteAddress),
-        Status: answered.status,
-        Outcome,
+        Parameters: shownParameters(query, found?.operation),
+        ...{ Effect: done.kind, Op: done.Op, Name: done.Name },
+        ...{ From: clientPath(request.remoteAddress), Status, Outcome },
       };
       void after(early ?? identify(request, query), (names) =>
         audit.add('http', { ...fields, ...names }),
       );
+    };
+    const trace = new RequestTrace((late) => add(late, 200, 'done'));
+    request.trace = trace;
+    return after(answer(request), (answered) => {
+      const Outcome = outcomeOf(answered);
+      const done = found ? trace.end(found.operation, found.name, query) : unserved(isRead);
+      const isNews = done.kind === 'change' || (done.kind === 'read secrets' && Outcome === 'done');
+      if (isNews || Outcome === 'refused' || audit.reads) add(done, answered.status, Outcome);
       return answered;
     });
   };
+}
+
+/** A request that no operation takes is listed as what its method says it wants. */
+function unserved(isRead: boolean): Done {
+  const kind: EffectKind = isRead ? 'read' : 'change';
+  return { kind, Op: '', Name: '' };
+}
+
+/** Those that the operation has, unless they are withheld. Any other may be a token. */
+function shownParameters(query: Query, operation: PlacedOperation | undefined): string {
+  const { parameters = {} } = operation ?? {};
+  const isShown = (name: string): boolean =>
+    name === 'dc' || (Object.hasOwn(parameters, name) && parameters[name]?.isWithheld !== true);
+  return new URLSearchParams(query.pairs().filter(([name]) => isShown(name))).toString();
 }
 
 function partsOf({ target }: RawRequest): { readonly path: string; readonly query: Query } {

@@ -2,6 +2,7 @@
 
 import type { HttpGuards } from './guards.ts';
 import type { Query } from './query.ts';
+import type { RequestTrace } from './request-trace.ts';
 
 /** How large a body may be. */
 export interface BodyLimit {
@@ -37,6 +38,8 @@ export interface HttpRequest {
   readonly closing: AbortSignal;
   /** Settings of the listener. They also apply to the reads that a handler makes for its client. */
   readonly guards?: HttpGuards | undefined;
+  /** Set by the audit stream before the request is served. */
+  trace?: RequestTrace | undefined;
   /** Length of the body by its header; `null` when it is chunked or unknown. */
   readonly contentLength: number | null;
   /**

@@ -5,12 +5,15 @@
 
 import type { JsonInput } from '../../model/json/input.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
+import { clientPath, setCallerPath } from '../../rpc/caller-path.ts';
+import type { EffectKind } from '../../rpc/effect.ts';
 import type { MethodName } from '../../rpc/method.ts';
 import type { HttpContext } from './context.ts';
 import { badRequest, type HttpAnswer, type HttpRequest } from './message.ts';
 import { EVERYWHERE, type Parameters } from './parameters.ts';
+import { type Effectful, kindOfOperation } from './request-trace.ts';
 import { guarded, type Rights } from './rights.ts';
-import type { Method, Route } from './router.ts';
+import type { Method, Route, RouteTable } from './router.ts';
 import { refuseSite } from './site-scope.ts';
 
 /** `name`: what the path has in place of its `{…}`. */
@@ -36,8 +39,8 @@ export interface Description extends Pick<Route<HttpContext>, (typeof OF_ROUTE)[
   readonly check?: (http: HttpRequest, context: HttpContext) => void;
   /** The text of the 400 for a path without a name. Absent: the name may be empty. */
   readonly unnamed?: string;
-  /** The method that it usually calls on a server. */
-  readonly rpc?: MethodName;
+  /** The method that it usually calls on a server. The operation has the effect of that call. */
+  readonly rpc?: MethodName & { readonly effect: { readonly does: EffectKind } };
   /** JSON, or the media type of another body. */
   readonly body?: JsonInput<unknown> | string;
   /** A list has the alternatives. Absent: the answer is empty. */
@@ -48,18 +51,32 @@ export interface Description extends Pick<Route<HttpContext>, (typeof OF_ROUTE)[
   readonly lacking?: true;
 }
 
-export interface Operation extends Description {
-  readonly handler: OperationHandler;
-}
+/** One without `rpc` declares an `effect` of its own. */
+export type Operation = Description & Effectful & { readonly handler: OperationHandler };
 
-export interface PlacedOperation extends Operation {
+export type PlacedOperation = Operation & {
   readonly verb: Method;
   /** Such as `/v1/query/{query}/execute`. A name may contain slashes. */
   readonly template: string;
-}
+};
 
 export interface ApiRoute extends Route<HttpContext> {
   readonly operations: readonly PlacedOperation[];
+  /** The operation that answers such a request, and the name in its path. */
+  choose(verb: string, path: string): Chosen;
+}
+
+interface Chosen {
+  readonly operation: PlacedOperation;
+  readonly name: string;
+}
+
+/** `undefined` if no operation takes such a request. */
+export function operationAt(table: RouteTable<HttpContext>, verb: string, path: string) {
+  const match = table.match(path);
+  const chosen =
+    match.kind === 'route' ? (match.route as Partial<ApiRoute>).choose?.(verb, path) : undefined;
+  return chosen?.operation.verb === verb ? chosen : undefined;
 }
 
 const OF_ROUTE = ['methodsAt', 'writes', 'meansOddName'] as const;
@@ -89,21 +106,26 @@ function routeOf(path: string, operations: readonly PlacedOperation[]): ApiRoute
     parameters.set(verb, new Set([...(parameters.get(verb) ?? EVERYWHERE), ...Object.keys(own)]));
   }
   const choices = operations
-    .map((one) => ({ verb: one.verb, end: endOf(one.template), handler: handlerOf(one) }))
+    .map((one) => ({ one, verb: one.verb, end: endOf(one.template), handler: handlerOf(one) }))
     .sort((a, b) => b.end.length - a.end.length);
-  const handler: ApiRoute['handler'] = (http, context) => {
+  type Choice = (typeof choices)[number];
+  const choiceOf = (verb: string, asked: string): Choice => {
+    for (const one of choices) if (one.verb === verb && asked.endsWith(one.end)) return one;
     // Paths outside `/v1/` come here with any verb.
-    let chosen = choices[0] as (typeof choices)[number];
-    for (const one of choices) {
-      if (one.verb !== http.method || !http.path.endsWith(one.end)) continue;
-      chosen = one;
-      break;
-    }
-    const name = http.path.slice(path.length, http.path.length - chosen.end.length);
-    return chosen.handler(http, context, name);
+    return choices[0] as Choice;
+  };
+  const nameIn = (asked: string, { end }: Choice) =>
+    asked.slice(path.length, asked.length - end.length);
+  const handler: ApiRoute['handler'] = (http, context) => {
+    const chosen = choiceOf(http.method, http.path);
+    return chosen.handler(http, context, nameIn(http.path, chosen));
+  };
+  const choose: ApiRoute['choose'] = (verb, asked) => {
+    const chosen = choiceOf(verb, asked);
+    return { operation: chosen.one, name: nameIn(asked, chosen) };
   };
   const methods = [...new Set(operations.map(({ verb }) => verb))];
-  const route = { path, methods, parameters, operations, handler };
+  const route = { path, methods, parameters, operations, handler, choose };
   for (const key of OF_ROUTE) {
     const value = operations.find((one) => one[key] !== undefined)?.[key];
     if (value !== undefined) Object.assign(route, { [key]: value });
@@ -132,5 +154,17 @@ function handlerOf(operation: PlacedOperation): OperationHandler {
     if (named === '' || named === context.agent.own.datacenter) return handler(http, context, name);
     return refuseSite(http, context).then(() => handler(http, context, name));
   };
-  return rights === undefined ? checked : guarded(checked, rights);
+  const whole = rights === undefined ? checked : guarded(checked, rights);
+  return kindOfOperation(operation) === 'read' ? whole : traced(whole, operation);
+}
+
+/** Tells the audit streams of this agent and of the servers who does what. */
+function traced(handler: OperationHandler, { effect, verb }: PlacedOperation): OperationHandler {
+  return (http, context, name) => {
+    // The signal of any other request has its path already.
+    if (verb === 'GET') setCallerPath(http.signal, clientPath(http.remoteAddress));
+    const { trace } = http;
+    if (trace === undefined || typeof effect === 'object') return handler(http, context, name);
+    return handler(http, { ...context, rpc: trace.watching(context.rpc) }, name);
+  };
 }

@@ -23,12 +23,15 @@ export interface Parameter {
   /** `flag`: its presence counts. `texts`: it may be repeated. */
   readonly type: 'flag' | 'text' | 'texts' | 'whole';
   readonly says: string;
+  /** Set if its value may be a secret, or is a user's free text: the audit stream leaves it out. */
+  readonly isWithheld?: true;
 }
 
 export type Parameters = Readonly<Record<string, Parameter>>;
 
 export const flag = (says: string): Parameter => ({ type: 'flag', says });
 export const text = (says: string): Parameter => ({ type: 'text', says });
+export const withheld = (says: string): Parameter => ({ type: 'text', says, isWithheld: true });
 export const texts = (says: string): Parameter => ({ type: 'texts', says });
 export const whole = (says: string): Parameter => ({ type: 'whole', says });
 
@@ -51,7 +54,9 @@ export const READ = {
   ...BLOCKING,
 };
 export const CACHED = { cached: flag('The cache of the agent may answer.') };
-export const LIST_FILTER = { filter: text('Only the items for which this expression is true.') };
+export const LIST_FILTER = {
+  filter: withheld('Only the items for which this expression is true.'),
+};
 export const NEAR = { near: text('Sort by the round trip from this node, or from `_agent`.') };
 export const PEER = { peer: text('Read what is imported from this peer.') };
 export const CAS = {

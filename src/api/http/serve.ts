@@ -312,6 +312,10 @@ class PathRequest implements HttpRequest {
     return signal;
   }
 
+  get trace(): HttpRequest['trace'] {
+    return this.#raw.trace;
+  }
+
   get closing(): AbortSignal {
     return this.#raw.closing;
   }

@@ -279,7 +279,7 @@ export class RpcPool {
     if (signal?.aborted) throw new Error('call was cancelled');
     this.#sequence += 1;
     const header = { ServiceMethod: method.name, Seq: withHops(this.#sequence, hops) };
-    const path = hasPath(method.name) ? callerPathOf(signal) : '';
+    const path = hasPath(method) ? callerPathOf(signal) : '';
     const bytes = encodeRequest(header, encode(method.request, request), path);
     const timer = clock.setTimeout(
       () => stream.abandon(new Error('i/o deadline reached')),

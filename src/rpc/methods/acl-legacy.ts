@@ -3,6 +3,7 @@
 import { LegacyACLGetRequest, LegacyACLRequest, LegacyACLs } from '../../model/acl/legacy.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { str } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
 
@@ -14,6 +15,11 @@ export const ACL_APPLY: RpcMethod<LegacyACLRequest, string> = {
   name: 'ACL.Apply',
   request: LegacyACLRequest,
   reply: str,
+  effect: {
+    does: 'change',
+    object: ({ ACL }) => phrase('token', ACL.Name),
+    op: ({ Op }) => Op,
+  },
   needs: WRITES,
   routing: { to: 'primary', access: 'write' },
 };
@@ -23,6 +29,7 @@ export const ACL_GET: RpcMethod<LegacyACLGetRequest, LegacyACLs> = {
   name: 'ACL.Get',
   request: LegacyACLGetRequest,
   reply: LegacyACLs,
+  effect: ONLY_READS,
   needs: NOTHING,
   routing: { to: 'primary' },
 };
@@ -31,6 +38,7 @@ export const ACL_LIST: RpcMethod<DCSpecificRequest, LegacyACLs> = {
   name: 'ACL.List',
   request: DCSpecificRequest,
   reply: LegacyACLs,
+  effect: { does: 'read secrets', object: () => 'all tokens' },
   needs: WRITES,
   routing: { to: 'primary' },
 };

@@ -12,6 +12,7 @@ import {
 import * as acl from '../../model/acl/rpc.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { bool, str } from '../../wire/msgpack/schema.ts';
+import { idBeginning, ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
 
@@ -19,6 +20,8 @@ const READS: Needs<unknown, never> = { rights: () => [['acl:read']] };
 const WRITES: Needs<unknown, never> = { rights: () => [['acl:write']] };
 /** Policies and roles are written in the primary datacenter. */
 const TO_PRIMARY = { to: 'primary', access: 'write' } as const;
+/** So many IDs fill a line of the audit stream. */
+const NAMED_MAX = 128;
 
 /** Only callers that may write tokens see their secrets. */
 function redacted<Token extends Pick<ACLToken, 'SecretID'>>(token: Token, may: Authorizer): Token {
@@ -29,6 +32,7 @@ export const ACL_BOOTSTRAP_TOKENS: RpcMethod<acl.ACLBootstrapRequest, ACLToken> 
   name: 'ACL.BootstrapTokens',
   request: acl.ACLBootstrapRequest,
   reply: ACLToken,
+  effect: { does: 'change', object: (_, token) => phrase('token', token?.AccessorID) },
   needs: NOTHING,
   routing: { to: 'leader', access: 'write', staleness: 'refused' },
 };
@@ -38,6 +42,12 @@ export const ACL_TOKEN_READ: RpcMethod<acl.ACLTokenGetRequest, acl.ACLTokenRespo
   name: 'ACL.TokenRead',
   request: acl.ACLTokenGetRequest,
   reply: acl.ACLTokenResponse,
+  effect: {
+    does: 'read secrets',
+    object: (_, reply) => phrase('token', reply?.Token?.AccessorID),
+    // A caller that names the secret learns none.
+    hasSecrets: ({ TokenIDType }, { Token }) => TokenIDType === 'accessor' && hasSecret(Token),
+  },
   needs: {
     rights: ({ TokenIDType }) => (TokenIDType === 'accessor' ? [['acl:read']] : null),
     shown: (reply, may) => {
@@ -51,6 +61,11 @@ export const ACL_TOKEN_SET: RpcMethod<acl.ACLTokenSetRequest, ACLToken> = {
   name: 'ACL.TokenSet',
   request: acl.ACLTokenSetRequest,
   reply: ACLToken,
+  effect: {
+    does: 'change',
+    object: ({ ACLToken }, token) =>
+      phrase('token', token?.AccessorID ?? idBeginning(ACLToken.AccessorID), ACLToken.Description),
+  },
   needs: WRITES,
 };
 
@@ -58,6 +73,11 @@ export const ACL_TOKEN_CLONE: RpcMethod<acl.ACLTokenSetRequest, ACLToken> = {
   name: 'ACL.TokenClone',
   request: acl.ACLTokenSetRequest,
   reply: ACLToken,
+  effect: {
+    does: 'change',
+    object: ({ ACLToken }, clone) =>
+      phrase('token', idBeginning(ACLToken.AccessorID), clone && `as ${clone.AccessorID}`),
+  },
   needs: WRITES,
 };
 
@@ -66,6 +86,10 @@ export const ACL_TOKEN_DELETE: RpcMethod<acl.ACLTokenDeleteRequest, string> = {
   name: 'ACL.TokenDelete',
   request: acl.ACLTokenDeleteRequest,
   reply: str,
+  effect: {
+    does: 'change',
+    object: ({ TokenID }, accessor) => phrase('token', accessor || idBeginning(TokenID)),
+  },
   needs: WRITES,
 };
 
@@ -73,6 +97,11 @@ export const ACL_TOKEN_LIST: RpcMethod<acl.ACLTokenListRequest, acl.ACLTokenList
   name: 'ACL.TokenList',
   request: acl.ACLTokenListRequest,
   reply: acl.ACLTokenListResponse,
+  effect: {
+    does: 'read secrets',
+    object: () => 'all tokens',
+    hasSecrets: (_, { Tokens }) => (Tokens ?? []).some(hasSecret),
+  },
   needs: {
     rights: () => [['acl:read']],
     shown: (reply, may) =>
@@ -89,6 +118,12 @@ export const ACL_TOKEN_BATCH_READ: RpcMethod<
   name: 'ACL.TokenBatchRead',
   request: acl.ACLTokenBatchGetRequest,
   reply: acl.ACLTokenBatchResponse,
+  effect: {
+    does: 'read secrets',
+    object: ({ AccessorIDs }) =>
+      phrase('tokens', ...(AccessorIDs ?? []).slice(0, NAMED_MAX).map(idBeginning)),
+    hasSecrets: (_, { Tokens }) => (Tokens ?? []).some(hasSecret),
+  },
   needs: {
     shown: (reply, may) => {
       const tokens = reply.Tokens ?? [];
@@ -104,6 +139,7 @@ export const ACL_POLICY_READ: RpcMethod<acl.ACLPolicyGetRequest, acl.ACLPolicyRe
   name: 'ACL.PolicyRead',
   request: acl.ACLPolicyGetRequest,
   reply: acl.ACLPolicyResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -111,6 +147,7 @@ export const ACL_POLICY_LIST: RpcMethod<acl.ACLPolicyListRequest, acl.ACLPolicyL
   name: 'ACL.PolicyList',
   request: acl.ACLPolicyListRequest,
   reply: acl.ACLPolicyListResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -121,6 +158,7 @@ export const ACL_POLICY_BATCH_READ: RpcMethod<
   name: 'ACL.PolicyBatchRead',
   request: acl.ACLPolicyBatchGetRequest,
   reply: acl.ACLPolicyBatchResponse,
+  effect: ONLY_READS,
   needs: {
     shown: (reply, may) => (may.allows('acl:read') ? reply : { ...reply, Policies: [] }),
   },
@@ -134,6 +172,7 @@ export const ACL_POLICY_RESOLVE: RpcMethod<
   name: 'ACL.PolicyResolve',
   request: acl.ACLPolicyBatchGetRequest,
   reply: acl.ACLPolicyBatchResponse,
+  effect: ONLY_READS,
   needs: NOTHING,
 };
 
@@ -141,6 +180,7 @@ export const ACL_POLICY_SET: RpcMethod<acl.ACLPolicySetRequest, ACLPolicy> = {
   name: 'ACL.PolicySet',
   request: acl.ACLPolicySetRequest,
   reply: ACLPolicy,
+  effect: { does: 'change', object: ({ Policy }) => phrase('policy', Policy.Name) },
   needs: WRITES,
   routing: TO_PRIMARY,
 };
@@ -150,6 +190,7 @@ export const ACL_POLICY_DELETE: RpcMethod<acl.ACLPolicyDeleteRequest, string> = 
   name: 'ACL.PolicyDelete',
   request: acl.ACLPolicyDeleteRequest,
   reply: str,
+  effect: { does: 'change', object: ({ PolicyID }, name) => phrase('policy', name || PolicyID) },
   needs: WRITES,
   routing: TO_PRIMARY,
 };
@@ -158,6 +199,7 @@ export const ACL_ROLE_READ: RpcMethod<acl.ACLRoleGetRequest, acl.ACLRoleResponse
   name: 'ACL.RoleRead',
   request: acl.ACLRoleGetRequest,
   reply: acl.ACLRoleResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -165,6 +207,7 @@ export const ACL_ROLE_LIST: RpcMethod<acl.ACLRoleListRequest, acl.ACLRoleListRes
   name: 'ACL.RoleList',
   request: acl.ACLRoleListRequest,
   reply: acl.ACLRoleListResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -172,6 +215,7 @@ export const ACL_ROLE_BATCH_READ: RpcMethod<acl.ACLRoleBatchGetRequest, acl.ACLR
   name: 'ACL.RoleBatchRead',
   request: acl.ACLRoleBatchGetRequest,
   reply: acl.ACLRoleListResponse,
+  effect: ONLY_READS,
   needs: { shown: (reply, may) => (may.allows('acl:read') ? reply : { ...reply, Roles: [] }) },
 };
 
@@ -180,6 +224,7 @@ export const ACL_ROLE_RESOLVE: RpcMethod<acl.ACLRoleBatchGetRequest, acl.ACLRole
   name: 'ACL.RoleResolve',
   request: acl.ACLRoleBatchGetRequest,
   reply: acl.ACLRoleListResponse,
+  effect: ONLY_READS,
   needs: NOTHING,
 };
 
@@ -187,6 +232,7 @@ export const ACL_ROLE_SET: RpcMethod<acl.ACLRoleSetRequest, ACLRole> = {
   name: 'ACL.RoleSet',
   request: acl.ACLRoleSetRequest,
   reply: ACLRole,
+  effect: { does: 'change', object: ({ Role }) => phrase('role', Role.Name) },
   needs: WRITES,
   routing: TO_PRIMARY,
 };
@@ -196,6 +242,7 @@ export const ACL_ROLE_DELETE: RpcMethod<acl.ACLRoleDeleteRequest, string> = {
   name: 'ACL.RoleDelete',
   request: acl.ACLRoleDeleteRequest,
   reply: str,
+  effect: { does: 'change', object: ({ RoleID }, name) => phrase('role', name || RoleID) },
   needs: WRITES,
   routing: TO_PRIMARY,
 };
@@ -207,6 +254,7 @@ export const ACL_BINDING_RULE_READ: RpcMethod<
   name: 'ACL.BindingRuleRead',
   request: acl.ACLBindingRuleGetRequest,
   reply: acl.ACLBindingRuleResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -217,6 +265,7 @@ export const ACL_BINDING_RULE_LIST: RpcMethod<
   name: 'ACL.BindingRuleList',
   request: acl.ACLBindingRuleListRequest,
   reply: acl.ACLBindingRuleListResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -224,6 +273,11 @@ export const ACL_BINDING_RULE_SET: RpcMethod<acl.ACLBindingRuleSetRequest, ACLBi
   name: 'ACL.BindingRuleSet',
   request: acl.ACLBindingRuleSetRequest,
   reply: ACLBindingRule,
+  effect: {
+    does: 'change',
+    object: ({ BindingRule }, rule) =>
+      phrase('binding rule', (rule ?? BindingRule).ID, 'of', BindingRule.AuthMethod),
+  },
   needs: WRITES,
 };
 
@@ -231,6 +285,7 @@ export const ACL_BINDING_RULE_DELETE: RpcMethod<acl.ACLBindingRuleDeleteRequest,
   name: 'ACL.BindingRuleDelete',
   request: acl.ACLBindingRuleDeleteRequest,
   reply: bool,
+  effect: { does: 'change', object: ({ BindingRuleID }) => phrase('binding rule', BindingRuleID) },
   needs: WRITES,
 };
 
@@ -241,6 +296,12 @@ export const ACL_AUTH_METHOD_READ: RpcMethod<
   name: 'ACL.AuthMethodRead',
   request: acl.ACLAuthMethodGetRequest,
   reply: acl.ACLAuthMethodResponse,
+  effect: {
+    does: 'read secrets',
+    object: ({ AuthMethodName }) => phrase('auth method', AuthMethodName),
+    // Its settings may have the credentials with which the servers call the provider.
+    hasSecrets: (_, { AuthMethod }) => AuthMethod !== null,
+  },
   needs: READS,
 };
 
@@ -251,6 +312,7 @@ export const ACL_AUTH_METHOD_LIST: RpcMethod<
   name: 'ACL.AuthMethodList',
   request: acl.ACLAuthMethodListRequest,
   reply: acl.ACLAuthMethodListResponse,
+  effect: ONLY_READS,
   needs: READS,
 };
 
@@ -258,6 +320,7 @@ export const ACL_AUTH_METHOD_SET: RpcMethod<acl.ACLAuthMethodSetRequest, ACLAuth
   name: 'ACL.AuthMethodSet',
   request: acl.ACLAuthMethodSetRequest,
   reply: ACLAuthMethod,
+  effect: { does: 'change', object: ({ AuthMethod }) => phrase('auth method', AuthMethod.Name) },
   needs: WRITES,
 };
 
@@ -265,6 +328,7 @@ export const ACL_AUTH_METHOD_DELETE: RpcMethod<acl.ACLAuthMethodDeleteRequest, b
   name: 'ACL.AuthMethodDelete',
   request: acl.ACLAuthMethodDeleteRequest,
   reply: bool,
+  effect: { does: 'change', object: ({ AuthMethodName }) => phrase('auth method', AuthMethodName) },
   needs: WRITES,
 };
 
@@ -273,6 +337,7 @@ export const ACL_LOGIN: RpcMethod<acl.ACLLoginRequest, ACLToken> = {
   name: 'ACL.Login',
   request: acl.ACLLoginRequest,
   reply: ACLToken,
+  effect: { does: 'change', object: ({ Auth }) => Auth?.AuthMethod ?? '' },
   needs: NOTHING,
 };
 
@@ -281,6 +346,7 @@ export const ACL_LOGOUT: RpcMethod<acl.ACLLogoutRequest, boolean> = {
   name: 'ACL.Logout',
   request: acl.ACLLogoutRequest,
   reply: bool,
+  effect: { does: 'change', object: () => 'the token of the request' },
   needs: NOTHING,
 };
 
@@ -292,6 +358,7 @@ export const ACL_AUTHORIZE: RpcMethod<
   name: 'ACL.Authorize',
   request: acl.RemoteACLAuthorizationRequest,
   reply: acl.ACLAuthorizationResponses,
+  effect: ONLY_READS,
   needs: NOTHING,
 };
 
@@ -300,6 +367,7 @@ export const ACL_EXPLAIN: RpcMethod<acl.ACLExplainRequest, acl.ACLExplanation> =
   name: 'ACL.Explain',
   request: acl.ACLExplainRequest,
   reply: acl.ACLExplanation,
+  effect: ONLY_READS,
   needs: { rights: ({ AccessorID }) => (AccessorID === '' ? [] : [['acl:read']]) },
 };
 
@@ -307,7 +375,12 @@ export const ACL_REPLICATION_STATUS: RpcMethod<DCSpecificRequest, acl.ACLReplica
   name: 'ACL.ReplicationStatus',
   request: DCSpecificRequest,
   reply: acl.ACLReplicationStatus,
+  effect: ONLY_READS,
   needs: NOTHING,
   // Replication runs on the leader, so only the leader has its status.
   routing: { to: 'leader', staleness: 'refused' },
 };
+
+function hasSecret(token: Pick<ACLToken, 'SecretID'> | null): boolean {
+  return token !== null && token.SecretID !== HIDDEN_SECRET && token.SecretID !== '';
+}

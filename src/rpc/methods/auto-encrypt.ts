@@ -3,15 +3,17 @@
 import { CASignRequest, SignedResponse } from '../../model/ca/connect-ca.ts';
 import { AutoConfigRequest, AutoConfigResponse } from '../../model/cluster/auto-config.ts';
 import { rawMessageOf } from '../../wire/protobuf-message.ts';
+import { phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
-import { maySign } from '../permits/certificate.ts';
+import { identityNamedIn, maySign } from '../permits/certificate.ts';
 
 /** Returns an agent's first certificate, and the CAs that it must trust. */
 export const AUTO_ENCRYPT_SIGN: RpcMethod<CASignRequest, SignedResponse> = {
   name: 'AutoEncrypt.Sign',
   request: CASignRequest,
   reply: SignedResponse,
+  effect: { does: 'change', object: ({ CSR }) => identityNamedIn(CSR) },
   needs: { permits: ({ CSR }, may) => maySign(CSR, may) },
   routing: { to: 'here' },
 };
@@ -21,6 +23,10 @@ export const AUTO_CONFIG_INITIAL: RpcMethod<AutoConfigRequest, AutoConfigRespons
   name: 'AutoConfig.InitialConfiguration',
   request: rawMessageOf(AutoConfigRequest),
   reply: rawMessageOf(AutoConfigResponse),
+  effect: {
+    does: 'change',
+    object: ({ Node }) => phrase('the settings and the certificate of', Node),
+  },
   needs: NOTHING,
   routing: { to: 'here' },
 };

@@ -21,6 +21,7 @@ import {
 } from '../../model/catalog/catalog.ts';
 import type { OfPeer } from '../../model/peering/peer-name.ts';
 import { list, str } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING, rowsOf } from '../needs.ts';
 import { alsoOfPeers, importRights } from '../peer-reads.ts';
@@ -38,6 +39,17 @@ export const CATALOG_REGISTER: RpcMethod<RegisterRequest, EmptyReply> = {
   name: 'Catalog.Register',
   request: RegisterRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Node }) => Node,
+    op: ({ Service, Check, Checks }) =>
+      phrase(
+        Service && `service ${Service.ID || Service.Service}`,
+        ...[Check, ...(Checks ?? [])].map(
+          (check) => check && `check ${check.CheckID || check.Name}`,
+        ),
+      ),
+  },
   needs: { permits: mayRegister },
 };
 
@@ -45,6 +57,12 @@ export const CATALOG_DEREGISTER: RpcMethod<DeregisterRequest, EmptyReply> = {
   name: 'Catalog.Deregister',
   request: DeregisterRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Node }) => Node,
+    op: ({ ServiceID, CheckID }) =>
+      phrase(ServiceID && `service ${ServiceID}`, CheckID && `check ${CheckID}`),
+  },
   needs: { permits: mayDeregister },
 };
 
@@ -52,6 +70,7 @@ export const CATALOG_LIST_DATACENTERS: RpcMethod<DatacentersRequest, readonly st
   name: 'Catalog.ListDatacenters',
   request: DatacentersRequest,
   reply: list(str),
+  effect: ONLY_READS,
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -60,6 +79,7 @@ export const CATALOG_LIST_NODES = alsoOfPeers<DCSpecificRequest, IndexedNodes>({
   name: 'Catalog.ListNodes',
   request: DCSpecificRequest,
   reply: IndexedNodes,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('Nodes', seesNode) },
 });
 
@@ -67,6 +87,7 @@ export const CATALOG_LIST_SERVICES = alsoOfPeers<DCSpecificRequest, IndexedServi
   name: 'Catalog.ListServices',
   request: DCSpecificRequest,
   reply: IndexedServices,
+  effect: ONLY_READS,
   needs: {
     *shown(reply, may) {
       const Services = new Map<string, readonly string[] | null>();
@@ -83,6 +104,7 @@ export const CATALOG_SERVICE_LIST = alsoOfPeers<DCSpecificRequest, IndexedServic
   name: 'Catalog.ServiceList',
   request: DCSpecificRequest,
   reply: IndexedServiceList,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('Services', (may, { Name }) => seesService(may, Name)) },
 });
 
@@ -90,6 +112,7 @@ export const CATALOG_SERVICE_NODES = alsoOfPeers<ServiceSpecificRequest, Indexed
   name: 'Catalog.ServiceNodes',
   request: ServiceSpecificRequest,
   reply: IndexedServiceNodes,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: {
     shown: rowsOf(
       'ServiceNodes',
@@ -104,6 +127,7 @@ export const CATALOG_VIRTUAL_IP = alsoOfPeers<ServiceSpecificRequest, string>({
   name: 'Catalog.VirtualIPForService',
   request: ServiceSpecificRequest,
   reply: str,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: {
     permits: ({ ServiceName, PeerName }: OfPeer<ServiceSpecificRequest>, may) =>
       (PeerName ? importRights(may) : may).allows('service:read', ServiceName),
@@ -114,6 +138,7 @@ export const CATALOG_NODE_SERVICES = alsoOfPeers<NodeSpecificRequest, IndexedNod
   name: 'Catalog.NodeServices',
   request: NodeSpecificRequest,
   reply: IndexedNodeServices,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: {
     shown: (reply, may) => ({ ...reply, NodeServices: shownByIds(reply.NodeServices, may) }),
   },
@@ -126,6 +151,7 @@ export const CATALOG_NODE_SERVICE_LIST = alsoOfPeers<
   name: 'Catalog.NodeServiceList',
   request: NodeServiceListRequest,
   reply: IndexedNodeServiceList,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: {
     shown: (reply, may) => ({ ...reply, NodeServices: shownList(reply.NodeServices, may) }),
   },
@@ -135,6 +161,7 @@ export const CATALOG_GATEWAY_SERVICES: RpcMethod<ServiceSpecificRequest, Indexed
   name: 'Catalog.GatewayServices',
   request: ServiceSpecificRequest,
   reply: IndexedGatewayServices,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: {
     rights: ({ ServiceName }) => [['service:read', ServiceName]],
     shown: rowsOf('Services', seesBehindGateway),

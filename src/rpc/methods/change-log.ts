@@ -3,12 +3,14 @@
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { type Change, IndexedChanges } from '../../model/federation/change-log.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 
 export const OPERATOR_CHANGES: RpcMethod<DCSpecificRequest, IndexedChanges> = {
   name: 'Operator.Changes',
   request: DCSpecificRequest,
   reply: IndexedChanges,
+  effect: ONLY_READS,
   needs: {
     shown: (reply, may) => ({ ...reply, Changes: reply.Changes.filter((one) => sees(may, one)) }),
   },

@@ -13,6 +13,7 @@ import {
   ServiceConfigResponse,
 } from '../../model/config-entry/rpc.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import { NOT_APPLIED } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import {
   entryReadRights,
@@ -22,12 +23,21 @@ import {
 } from '../permits/config-entry.ts';
 
 const staysLocal = (request: ConfigEntryRequest): boolean => !isShared(request);
+const entryOf = ({ Entry }: ConfigEntryRequest): string => `${Entry.Kind}/${Entry.Name}`;
+const hasPrivateKey = (entry: { readonly Kind: string } | null): boolean =>
+  entry?.Kind === 'inline-certificate';
 
 /** Returns false only for a check-and-set that did not match. */
 export const CONFIG_ENTRY_APPLY: RpcMethod<ConfigEntryRequest, boolean> = {
   name: 'ConfigEntry.Apply',
   request: ConfigEntryRequest,
   reply: bool,
+  effect: {
+    does: 'change',
+    object: entryOf,
+    op: ({ Op }) => Op,
+    failure: (_, isApplied) => (isApplied ? undefined : NOT_APPLIED),
+  },
   needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
   routing: { to: 'primary', access: 'write', staysLocal },
 };
@@ -36,6 +46,12 @@ export const CONFIG_ENTRY_DELETE: RpcMethod<ConfigEntryRequest, ConfigEntryDelet
   name: 'ConfigEntry.Delete',
   request: ConfigEntryRequest,
   reply: ConfigEntryDeleteResponse,
+  effect: {
+    does: 'change',
+    object: entryOf,
+    op: ({ Op }) => Op,
+    failure: ({ Op }, { Deleted }) => (Op === 'delete-cas' && !Deleted ? NOT_APPLIED : undefined),
+  },
   needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
   routing: { to: 'primary', access: 'write', staysLocal },
 };
@@ -45,6 +61,11 @@ export const CONFIG_ENTRY_DRY_RUN: RpcMethod<ConfigEntryRequest, ConfigEntryDryR
   name: 'ConfigEntry.DryRun',
   request: ConfigEntryRequest,
   reply: ConfigEntryDryRunResponse,
+  effect: {
+    does: 'read secrets',
+    object: entryOf,
+    hasSecrets: ({ Entry }) => hasPrivateKey(Entry),
+  },
   needs: {
     rights: ({ Entry }) => [...entryWriteRights(Entry), ...entryReadRights(Entry.Kind, Entry.Name)],
   },
@@ -55,6 +76,11 @@ export const CONFIG_ENTRY_GET: RpcMethod<ConfigEntryQuery, ConfigEntryResponse> 
   name: 'ConfigEntry.Get',
   request: ConfigEntryQuery,
   reply: ConfigEntryResponse,
+  effect: {
+    does: 'read secrets',
+    object: ({ Kind, Name }) => `${Kind}/${Name}`,
+    hasSecrets: (_, { Entry }) => hasPrivateKey(Entry),
+  },
   needs: { rights: ({ Kind, Name }) => entryReadRights(Kind, Name), permits: mayGetEntry },
 };
 
@@ -65,6 +91,11 @@ export const CONFIG_ENTRY_LIST_ALL: RpcMethod<
   name: 'ConfigEntry.ListAll',
   request: ConfigEntryListAllRequest,
   reply: IndexedGenericConfigEntries,
+  effect: {
+    does: 'read secrets',
+    object: () => 'all config entries',
+    hasSecrets: (_, { Entries }) => Entries.some(hasPrivateKey),
+  },
   needs: {
     shown: (reply, may) => ({
       ...reply,
@@ -77,6 +108,11 @@ export const CONFIG_ENTRY_LIST: RpcMethod<ConfigEntryQuery, IndexedConfigEntries
   name: 'ConfigEntry.List',
   request: ConfigEntryQuery,
   reply: IndexedConfigEntries,
+  effect: {
+    does: 'read secrets',
+    object: ({ Kind }) => Kind,
+    hasSecrets: (_, { Entries }) => Entries.some(hasPrivateKey),
+  },
   needs: {
     shown: (reply, may) => ({
       ...reply,
@@ -92,5 +128,6 @@ export const CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG: RpcMethod<
   name: 'ConfigEntry.ResolveServiceConfig',
   request: ServiceConfigRequest,
   reply: ServiceConfigResponse,
+  effect: { does: 'read', object: ({ Name }) => Name },
   needs: { rights: ({ Name }) => [['service:read', Name]] },
 };

@@ -10,15 +10,17 @@ import {
 } from '../../model/ca/connect-ca.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { any, str } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
-import { maySign } from '../permits/certificate.ts';
+import { identityNamedIn, maySign } from '../permits/certificate.ts';
 
 /** `KnownLeader` and `LastContact` are never set in the reply, because Consul overwrites both. */
 export const CONNECT_CA_ROOTS: RpcMethod<DCSpecificRequest, IndexedCARoots> = {
   name: 'ConnectCA.Roots',
   request: DCSpecificRequest,
   reply: IndexedCARoots,
+  effect: ONLY_READS,
   needs: NOTHING,
 };
 
@@ -27,6 +29,7 @@ export const CONNECT_CA_SIGN_INTERMEDIATE: RpcMethod<CASignRequest, string> = {
   name: 'ConnectCA.SignIntermediate',
   request: CASignRequest,
   reply: str,
+  effect: { does: 'change', object: () => 'an intermediate certificate authority' },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -45,6 +48,7 @@ export const CONNECT_CA_SIGN: RpcMethod<CASignRequest, IssuedCert> = {
   name: 'ConnectCA.Sign',
   request: CASignRequest,
   reply: IssuedCert,
+  effect: { does: 'change', object: ({ CSR }) => identityNamedIn(CSR) },
   needs: { permits: ({ CSR }, may) => maySign(CSR, may) },
 };
 
@@ -52,6 +56,7 @@ export const CONNECT_CA_CONFIGURATION_GET: RpcMethod<DCSpecificRequest, CAConfig
   name: 'ConnectCA.ConfigurationGet',
   request: DCSpecificRequest,
   reply: CAConfiguration,
+  effect: { does: 'read secrets', object: () => 'the settings of the certificate authority' },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -60,5 +65,10 @@ export const CONNECT_CA_CONFIGURATION_SET: RpcMethod<CARequest, MsgpackAny> = {
   name: 'ConnectCA.ConfigurationSet',
   request: CARequest,
   reply: any,
+  effect: {
+    does: 'change',
+    object: () => 'the settings of the certificate authority',
+    command: () => ({ Name: 'connect ca set-config' }),
+  },
   needs: { rights: () => [['operator:write']] },
 };

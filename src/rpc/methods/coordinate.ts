@@ -7,6 +7,7 @@ import {
   DatacenterMaps,
   IndexedCoordinates,
 } from '../../model/catalog/coordinate.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING, rowsOf } from '../needs.ts';
 import { seesNode } from '../visible.ts';
@@ -15,6 +16,7 @@ export const COORDINATE_LIST_DATACENTERS: RpcMethod<EmptyReply, readonly Datacen
   name: 'Coordinate.ListDatacenters',
   request: EmptyReply,
   reply: DatacenterMaps,
+  effect: ONLY_READS,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };
@@ -23,6 +25,7 @@ export const COORDINATE_LIST_NODES: RpcMethod<DCSpecificRequest, IndexedCoordina
   name: 'Coordinate.ListNodes',
   request: DCSpecificRequest,
   reply: IndexedCoordinates,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('Coordinates', seesNode) },
 };
 
@@ -30,6 +33,7 @@ export const COORDINATE_NODE: RpcMethod<NodeSpecificRequest, IndexedCoordinates>
   name: 'Coordinate.Node',
   request: NodeSpecificRequest,
   reply: IndexedCoordinates,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: { rights: ({ Node }) => [['node:read', Node]] },
 };
 
@@ -37,5 +41,10 @@ export const COORDINATE_UPDATE: RpcMethod<CoordinateUpdateRequest, EmptyReply> =
   name: 'Coordinate.Update',
   request: CoordinateUpdateRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Node }) => Node,
+    isRoutine: true,
+  },
   needs: { rights: ({ Node }) => [['node:write', Node]] },
 };

@@ -10,5 +10,6 @@ export const DISCOVERY_CHAIN_GET: RpcMethod<DiscoveryChainRequest, DiscoveryChai
   name: 'DiscoveryChain.Get',
   request: DiscoveryChainRequest,
   reply: DiscoveryChainResponse,
+  effect: { does: 'read', object: ({ Name }) => Name },
   needs: { rights: ({ Name }) => [['service:read', Name]] },
 };

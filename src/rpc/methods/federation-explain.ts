@@ -10,6 +10,7 @@ import {
   Survey,
   SurveyRequest,
 } from '../../model/federation/federation-explain.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -23,6 +24,7 @@ export const FEDERATION_EXPLAIN: RpcMethod<ExplainRequest, Explanation> = {
   name: 'Operator.FederationExplain',
   request: ExplainRequest,
   reply: Explanation,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: HERE,
@@ -40,6 +42,7 @@ export const FEDERATION_SURVEY: RpcMethod<SurveyRequest, Survey> = {
   name: 'Operator.FederationSurvey',
   request: SurveyRequest,
   reply: Survey,
+  effect: ONLY_READS,
   feature: 'status',
   needs: NOTHING,
   routing: HERE,
@@ -50,6 +53,7 @@ export const FEDERATION_ECHO: RpcMethod<EchoRequest, EchoReply> = {
   name: 'Operator.FederationEcho',
   request: EchoRequest,
   reply: EchoReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: NOTHING,
   routing: HERE,
@@ -60,6 +64,7 @@ export const FEDERATION_COPIES: RpcMethod<DCSpecificRequest, CopyObservation> = 
   name: 'Operator.FederationCopies',
   request: DCSpecificRequest,
   reply: CopyObservation,
+  effect: ONLY_READS,
   feature: 'status',
   needs: NOTHING,
   routing: { to: 'leader', staleness: 'refused' },

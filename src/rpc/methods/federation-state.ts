@@ -9,6 +9,7 @@ import {
   IndexedFederationStates,
 } from '../../model/federation/federation-state.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import { ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 import { shownDatacenters } from '../visible.ts';
@@ -18,6 +19,11 @@ export const FEDERATION_STATE_APPLY: RpcMethod<FederationStateRequest, boolean> 
   name: 'FederationState.Apply',
   request: FederationStateRequest,
   reply: bool,
+  effect: {
+    does: 'change',
+    object: ({ State }) => State?.Datacenter ?? '',
+    op: ({ Op }) => Op,
+  },
   needs: { rights: () => [['operator:write']] },
   routing: { to: 'primary', access: 'write' },
 };
@@ -30,6 +36,11 @@ export const FEDERATION_STATE_PUSH: RpcMethod<FederationStateRequest, boolean> =
   name: 'FederationState.Push',
   request: FederationStateRequest,
   reply: bool,
+  effect: {
+    does: 'change',
+    object: ({ State }) => State?.Datacenter ?? '',
+    isRoutine: true,
+  },
   needs: NOTHING,
   routing: { to: 'here', access: 'write' },
 };
@@ -39,6 +50,7 @@ export const FEDERATION_STATE_GET: RpcMethod<FederationStateQuery, FederationSta
   name: 'FederationState.Get',
   request: FederationStateQuery,
   reply: FederationStateResponse,
+  effect: ROUTINE_READ,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'leader', datacenter: (request) => request.TargetDatacenter },
 };
@@ -47,6 +59,7 @@ export const FEDERATION_STATE_LIST: RpcMethod<DCSpecificRequest, IndexedFederati
   name: 'FederationState.List',
   request: DCSpecificRequest,
   reply: IndexedFederationStates,
+  effect: ROUTINE_READ,
   needs: { rights: () => [['operator:read']] },
 };
 
@@ -57,6 +70,7 @@ export const FEDERATION_STATE_LIST_MESH_GATEWAYS: RpcMethod<
   name: 'FederationState.ListMeshGateways',
   request: DCSpecificRequest,
   reply: DatacenterIndexedCheckServiceNodes,
+  effect: ROUTINE_READ,
   needs: {
     *shown(reply, may) {
       return { ...reply, DatacenterNodes: yield* shownDatacenters(reply.DatacenterNodes, may) };

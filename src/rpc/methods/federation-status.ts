@@ -19,6 +19,7 @@ import {
   type StatusReply,
 } from '../../model/federation/federation-status.ts';
 import { list } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -28,6 +29,7 @@ export const OPERATOR_SERVER_REPORT: StatusMethod<ServerReport> = {
   name: 'Operator.ServerReport',
   request: DCSpecificRequest,
   reply: ServerReportReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'here' },
@@ -37,6 +39,7 @@ export const OPERATOR_DATACENTER_STATUS: StatusMethod<DatacenterStatus> = {
   name: 'Operator.DatacenterStatus',
   request: DCSpecificRequest,
   reply: DatacenterStatusReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
@@ -47,6 +50,7 @@ export const OPERATOR_BRIEF_STATUS: RpcMethod<BriefRequest, BriefReply> = {
   name: 'Operator.BriefStatus',
   request: BriefRequest,
   reply: BriefReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
@@ -56,6 +60,7 @@ export const OPERATOR_FEDERATION_STATUS: StatusMethod<FederationStatus> = {
   name: 'Operator.FederationStatus',
   request: DCSpecificRequest,
   reply: FederationStatusReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
@@ -74,6 +79,7 @@ export const STATUS_CERTIFICATES: RpcMethod<EmptyReply, readonly CertificateStat
   name: 'Status.Certificates',
   request: EmptyReply,
   reply: list(CertificateStatus),
+  effect: ROUTINE_READ,
   feature: 'status',
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
@@ -87,6 +93,7 @@ export const STATUS_CLAIM_NAME: RpcMethod<NameClaim, readonly FaultStatus[]> = {
   name: 'Status.ClaimName',
   request: NameClaim,
   reply: list(FaultStatus),
+  effect: ROUTINE_READ,
   feature: 'status',
   needs: NOTHING,
   routing: { to: 'datacenter', access: 'read' },

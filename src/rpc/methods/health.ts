@@ -7,6 +7,7 @@ import {
   IndexedHealthChecks,
   ServiceSpecificRequest,
 } from '../../model/catalog/catalog.ts';
+import { ONLY_READS } from '../effect.ts';
 import { rowsOf } from '../needs.ts';
 import { alsoOfPeers } from '../peer-reads.ts';
 import { seesInstance, seesOnNode, seesService } from '../visible.ts';
@@ -15,6 +16,7 @@ export const HEALTH_CHECKS_IN_STATE = alsoOfPeers<ChecksInStateRequest, IndexedH
   name: 'Health.ChecksInState',
   request: ChecksInStateRequest,
   reply: IndexedHealthChecks,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('HealthChecks', seesOnNode) },
 });
 
@@ -22,6 +24,7 @@ export const HEALTH_NODE_CHECKS = alsoOfPeers<NodeSpecificRequest, IndexedHealth
   name: 'Health.NodeChecks',
   request: NodeSpecificRequest,
   reply: IndexedHealthChecks,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: { shown: rowsOf('HealthChecks', seesOnNode) },
 });
 
@@ -29,6 +32,7 @@ export const HEALTH_SERVICE_CHECKS = alsoOfPeers<ServiceSpecificRequest, Indexed
   name: 'Health.ServiceChecks',
   request: ServiceSpecificRequest,
   reply: IndexedHealthChecks,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: { shown: rowsOf('HealthChecks', seesOnNode) },
 });
 
@@ -36,6 +40,7 @@ export const HEALTH_SERVICE_NODES = alsoOfPeers<ServiceSpecificRequest, IndexedC
   name: 'Health.ServiceNodes',
   request: ServiceSpecificRequest,
   reply: IndexedCheckServiceNodes,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: {
     shown: rowsOf('Nodes', (may, row, { Connect, Ingress, ServiceName }) => {
       const linked = Connect || Ingress;

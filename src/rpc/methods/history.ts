@@ -4,6 +4,7 @@ import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { HistoryPage, HistoryQuery } from '../../model/history/change.ts';
 import { CopyReply, CopyRequest } from '../../model/history/copy.ts';
 import { Exclusions, RuleRequest, UndoPlan, UndoRequest } from '../../model/history/undo.ts';
+import { ONLY_READS, phrase, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 import { entryReadRights } from '../permits/config-entry.ts';
@@ -16,6 +17,7 @@ export const HISTORY_READ: RpcMethod<HistoryQuery, HistoryPage> = {
   name: 'History.Read',
   request: HistoryQuery,
   reply: HistoryPage,
+  effect: ONLY_READS,
   needs: { rights: () => [] },
   routing: { to: 'datacenter' },
   feature: 'status',
@@ -26,6 +28,7 @@ export const HISTORY_COPY: RpcMethod<CopyRequest, CopyReply> = {
   name: 'History.Copy',
   request: CopyRequest,
   reply: CopyReply,
+  effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
   feature: 'status',
@@ -36,6 +39,16 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
   name: 'History.Undo',
   request: UndoRequest,
   reply: UndoPlan,
+  effect: {
+    does: 'change',
+    object: undoneBy,
+    instead: ({ DryRun }) => (DryRun ? 'read' : undefined),
+    failure: (_, { Refusal }) => Refusal || undefined,
+    command: (request, plan) =>
+      plan !== undefined && plan.Restored + plan.Deleted === 0
+        ? undefined
+        : { Name: 'history undo', words: [targetOf(request)] },
+  },
   needs: {
     // An object that the token may not see would seem never to have changed.
     rights({ Kind, Name, Prefix }) {
@@ -49,11 +62,31 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
   feature: 'status',
 };
 
+/** The change or the time that an undo goes back to, as it is typed. */
+function targetOf({ Index, Part, AtMs }: UndoRequest): string {
+  if (Index !== 0) return Part === 0 ? `${Index}` : `${Index}.${Part}`;
+  return `-at=${new Date(AtMs).toJSON()}`;
+}
+
+function undoneBy(request: UndoRequest): string {
+  return phrase(request.Kind, request.Name || request.Prefix, targetOf(request));
+}
+
 /** Whoever may only write a key must not be able to hide what it was. */
 export const HISTORY_SET_RULE: RpcMethod<RuleRequest, EmptyReply> = {
   name: 'History.SetRule',
   request: RuleRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Kind, Name }) => phrase(Kind, Name),
+    op: ({ Op }) => Op,
+    command: ({ Op, Kind, Name }) => ({
+      Name: `history ${Op}`,
+      words: [Name],
+      ...(Kind === 'key' ? { Key: Name } : { Service: Name.slice(Name.indexOf('/') + 1) }),
+    }),
+  },
   needs: {
     rights({ Kind, Name, IsPrefix }) {
       if (Kind === 'key') {
@@ -70,6 +103,7 @@ export const HISTORY_EXCLUSIONS: RpcMethod<DCSpecificRequest, Exclusions> = {
   name: 'History.Exclusions',
   request: DCSpecificRequest,
   reply: Exclusions,
+  effect: ONLY_READS,
   needs: {
     rights: () => [['operator:read']],
     shown: ({ Prefixes }, may) => ({

@@ -9,6 +9,7 @@ import {
   IntentionRequest,
 } from '../../model/intention/intention.ts';
 import { str } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { denied, rowsOf } from '../needs.ts';
 import { mayApplyIntention } from '../permits/intention.ts';
@@ -19,6 +20,12 @@ export const INTENTION_APPLY: RpcMethod<IntentionRequest, string> = {
   name: 'Intention.Apply',
   request: IntentionRequest,
   reply: str,
+  effect: {
+    does: 'change',
+    object: ({ Intention: one }) =>
+      one?.DestinationName ? `${one.SourceName} -> ${one.DestinationName}` : (one?.ID ?? ''),
+    op: ({ Op }) => Op,
+  },
   needs: { permits: mayApplyIntention },
   routing: { to: 'primary', access: 'write' },
 };
@@ -28,6 +35,7 @@ export const INTENTION_GET: RpcMethod<IntentionQueryRequest, IndexedIntentions> 
   name: 'Intention.Get',
   request: IntentionQueryRequest,
   reply: IndexedIntentions,
+  effect: ONLY_READS,
   needs: {
     shown: (reply, may) => {
       const [intention] = reply.Intentions ?? [];
@@ -42,6 +50,7 @@ export const INTENTION_LIST: RpcMethod<IntentionListRequest, IndexedIntentions> 
   name: 'Intention.List',
   request: IntentionListRequest,
   reply: IndexedIntentions,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('Intentions', seesIntention) },
 };
 
@@ -50,6 +59,7 @@ export const INTENTION_MATCH: RpcMethod<IntentionQueryRequest, IndexedIntentionM
   name: 'Intention.Match',
   request: IntentionQueryRequest,
   reply: IndexedIntentionMatches,
+  effect: ONLY_READS,
   needs: {
     rights: ({ Match }) =>
       (Match?.Entries ?? [])
@@ -62,5 +72,6 @@ export const INTENTION_CHECK: RpcMethod<IntentionQueryRequest, IntentionQueryChe
   name: 'Intention.Check',
   request: IntentionQueryRequest,
   reply: IntentionQueryCheckResponse,
+  effect: ONLY_READS,
   needs: { rights: ({ Check }) => [['service:read', Check?.DestinationName ?? '']] },
 };

@@ -24,6 +24,7 @@ import {
   KeyringResponses,
 } from '../../model/cluster/event.ts';
 import { IndexedIntentions, IntentionQueryRequest } from '../../model/intention/intention.ts';
+import { ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf, shownRows } from '../needs.ts';
 import { alsoOfPeers } from '../peer-reads.ts';
@@ -41,6 +42,7 @@ export const INTERNAL_NODE_INFO = alsoOfPeers<NodeSpecificRequest, IndexedNodeDu
   name: 'Internal.NodeInfo',
   request: NodeSpecificRequest,
   reply: IndexedNodeDump,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: { shown: (reply, may) => shownDump(reply, may) },
 });
 
@@ -48,6 +50,7 @@ export const INTERNAL_NODE_DUMP = alsoOfPeers<DCSpecificRequest, IndexedNodeDump
   name: 'Internal.NodeDump',
   request: DCSpecificRequest,
   reply: IndexedNodeDump,
+  effect: ONLY_READS,
   needs: { shown: (reply, may, { Filter }) => shownDump(reply, may, Filter) },
 });
 
@@ -55,6 +58,7 @@ export const INTERNAL_SERVICE_DUMP = alsoOfPeers<ServiceDumpRequest, IndexedNode
   name: 'Internal.ServiceDump',
   request: ServiceDumpRequest,
   reply: IndexedNodesWithGateways,
+  effect: ONLY_READS,
   needs: {
     *shown(reply, may) {
       const nodes = yield* shownRows(reply.Nodes, (one) => seesInstance(may, one));
@@ -69,6 +73,7 @@ export const INTERNAL_SERVICE_TOPOLOGY: RpcMethod<ServiceSpecificRequest, Indexe
     name: 'Internal.ServiceTopology',
     request: ServiceSpecificRequest,
     reply: IndexedServiceTopology,
+    effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
     needs: {
       rights: ({ ServiceName }) => [['service:read', ServiceName]],
       shown: (reply, may) => {
@@ -84,6 +89,7 @@ export const INTERNAL_GATEWAY_SERVICE_DUMP: RpcMethod<ServiceSpecificRequest, In
     name: 'Internal.GatewayServiceDump',
     request: ServiceSpecificRequest,
     reply: IndexedServiceDump,
+    effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
     needs: {
       rights: ({ ServiceName }) => [['service:read', ServiceName]],
       shown: (reply, may) => ({
@@ -98,6 +104,7 @@ export const INTERNAL_INTENTION_UPSTREAMS: RpcMethod<ServiceSpecificRequest, Ind
   name: 'Internal.IntentionUpstreams',
   request: ServiceSpecificRequest,
   reply: IndexedServiceList,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: { shown: rowsOf('Services', seesServiceName) },
 };
 
@@ -112,6 +119,7 @@ export const INTERNAL_PEERED_UPSTREAMS: RpcMethod<DCSpecificRequest, IndexedPeer
   name: 'Internal.PeeredUpstreams',
   request: DCSpecificRequest,
   reply: IndexedPeeredServiceList,
+  effect: ONLY_READS,
   needs: { rights: () => [['service:write-any']] },
 };
 
@@ -125,6 +133,11 @@ export const INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS: RpcMethod<
   name: 'Internal.AssignManualServiceVIPs',
   request: ManualAddressesRequest,
   reply: ManualAddressesResponse,
+  effect: {
+    does: 'change',
+    object: ({ Service }) => Service,
+    command: ({ Service }) => ({ Name: 'assign virtual addresses', words: [Service], Service }),
+  },
   needs: { rights: () => [['mesh:write']] },
   routing: { to: 'datacenter', access: 'write' },
 };
@@ -137,6 +150,7 @@ export const INTERNAL_EXPORTED_PEERED_SERVICES: RpcMethod<
   name: 'Internal.ExportedPeeredServices',
   request: DCSpecificRequest,
   reply: IndexedExportedServiceList,
+  effect: ONLY_READS,
   needs: {
     shown: (reply, may) => ({
       ...reply,
@@ -157,6 +171,7 @@ export const INTERNAL_GATEWAY_INTENTIONS: RpcMethod<IntentionQueryRequest, Index
   name: 'Internal.GatewayIntentions',
   request: IntentionQueryRequest,
   reply: IndexedIntentions,
+  effect: ONLY_READS,
   needs: {
     rights: ({ Match }) => [['service:read', Match?.Entries?.[0]?.Name ?? '']],
     shown: rowsOf('Intentions', seesIntention),
@@ -171,6 +186,7 @@ export const INTERNAL_EVENT_FIRE: RpcMethod<EventFireRequest, EventFireResponse>
   name: 'Internal.EventFire',
   request: EventFireRequest,
   reply: EventFireResponse,
+  effect: { does: 'change', object: ({ Name }) => phrase('event', Name) },
   needs: { rights: ({ Name }) => [['event:write', Name]] },
   routing: { to: 'leader', access: 'write' },
 };
@@ -180,6 +196,14 @@ export const INTERNAL_KEYRING_OPERATION: RpcMethod<KeyringRequest, KeyringRespon
   name: 'Internal.KeyringOperation',
   request: KeyringRequest,
   reply: KeyringResponses,
+  effect: {
+    does: 'change',
+    object: () => 'the gossip keys',
+    op: ({ Operation }) => Operation,
+    instead: ({ Operation }) => (Operation === 'list' ? 'read secrets' : undefined),
+    command: ({ Operation, Forwarded }) =>
+      Operation === 'list' || Forwarded ? undefined : { Name: `keyring -${Operation}` },
+  },
   needs: {
     rights: ({ Operation }) => [[Operation === 'list' ? 'keyring:read' : 'keyring:write']],
     refusal: ({ Operation }) =>
@@ -200,6 +224,7 @@ export const INTERNAL_CATALOG_OVERVIEW: RpcMethod<DCSpecificRequest, Overview> =
   name: 'Internal.CatalogOverview',
   request: DCSpecificRequest,
   reply: Overview,
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
 };
 
@@ -211,6 +236,7 @@ export const INTERNAL_SERVICE_GATEWAYS: RpcMethod<
   name: 'Internal.ServiceGateways',
   request: ServiceSpecificRequest,
   reply: IndexedCheckServiceNodes,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: {
     rights: ({ ServiceName }) => [['service:read', ServiceName]],
     shown: rowsOf('Nodes', (may, one) => seesInstance(may, one)),
@@ -224,6 +250,7 @@ export const INTERNAL_EXPORTED_SERVICES_FOR_PEER: RpcMethod<
   name: 'Internal.ExportedServicesForPeer',
   request: PeerServicesRequest,
   reply: IndexedServiceList,
+  effect: ONLY_READS,
   needs: {
     shown: rowsOf('Services', (may, one) => may.allows('mesh:write') || seesServiceName(may, one)),
   },

@@ -11,6 +11,7 @@ import {
   RevokeRequest,
 } from '../../model/federation/invitation.ts';
 import { list, str } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
 
@@ -22,6 +23,11 @@ export const INVITE_NODE: RpcMethod<InviteRequest, InviteReply> = {
   name: 'Invitation.InviteNode',
   request: InviteRequest,
   reply: InviteReply,
+  effect: {
+    does: 'change',
+    object: ({ Kind, Name }) => phrase(Kind, Name),
+    command: (request) => ({ Name: 'federation invite', words: [request.Kind, request.Name] }),
+  },
   needs: INVITES,
   notFromOutside: ({ Datacenter }, isPrimary) =>
     isPrimary
@@ -33,6 +39,11 @@ export const INVITE_DATACENTER: RpcMethod<InviteRequest, InviteReply> = {
   name: 'Invitation.InviteDatacenter',
   request: InviteRequest,
   reply: InviteReply,
+  effect: {
+    does: 'change',
+    object: ({ Name }) => Name,
+    command: (request) => ({ Name: 'federation invite', words: [request.Name] }),
+  },
   needs: INVITES,
   routing: { to: 'primary', access: 'write' },
 };
@@ -47,6 +58,7 @@ export const INVITATION_LIST: RpcMethod<DCSpecificRequest, readonly InvitationSt
   name: 'Invitation.List',
   request: DCSpecificRequest,
   reply: list(InvitationStatus),
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
   feature: 'status',
   routing: { to: 'leader', staleness: 'refused' },
@@ -56,6 +68,11 @@ export const INVITATION_REVOKE: RpcMethod<RevokeRequest, InvitationStatus> = {
   name: 'Invitation.Revoke',
   request: RevokeRequest,
   reply: InvitationStatus,
+  effect: {
+    does: 'change',
+    object: ({ ID }) => ID,
+    command: (request) => ({ Name: 'federation revoke', words: [request.ID] }),
+  },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -64,6 +81,11 @@ export const INVITATION_REDEEM: RpcMethod<RedeemRequest, RedeemReply> = {
   name: 'Invitation.Redeem',
   request: RedeemRequest,
   reply: RedeemReply,
+  effect: {
+    does: 'change',
+    object: ({ ID, Kind, Name, Node }) => phrase('invitation', ID, 'for', Kind, Name, Node),
+    failure: (_, { Refusal }) => Refusal || undefined,
+  },
   needs: NOTHING,
 };
 
@@ -75,6 +97,7 @@ export const INVITATION_RENEW: RpcMethod<CertificateRenewal, string> = {
   name: 'Invitation.RenewCertificate',
   request: CertificateRenewal,
   reply: str,
+  effect: { does: 'change', object: ({ Node }) => Node },
   needs: { rights: ({ Node }) => [['node:write', Node]] },
   routing: { to: 'here' },
 };

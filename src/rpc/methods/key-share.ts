@@ -13,6 +13,7 @@ import {
   UnshareRequest,
 } from '../../model/kv/key-share.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS, phrase, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
 
@@ -25,6 +26,12 @@ export const KEY_SHARE_SET: RpcMethod<ShareRequest, ShareVerdict> = {
   name: 'KeyShare.Set',
   request: ShareRequest,
   reply: ShareVerdict,
+  effect: {
+    does: 'change',
+    object: ({ Prefix, To }) => phrase(Prefix, 'to', ...To),
+    failure: (_, { Refusal }) => Refusal || undefined,
+    command: ({ Prefix, To }) => ({ Name: 'kv share', words: [Prefix, ...To], Key: Prefix }),
+  },
   needs: SHARES,
 };
 
@@ -32,6 +39,17 @@ export const KEY_SHARE_DELETE: RpcMethod<UnshareRequest, ShareVerdict> = {
   name: 'KeyShare.Delete',
   request: UnshareRequest,
   reply: ShareVerdict,
+  effect: {
+    does: 'change',
+    object: ({ Prefix, To, Source }) =>
+      Source ? `the replicas of ${Source}` : phrase(Prefix, 'to', To.join(' ') || 'all'),
+    failure: (_, { Refusal }) => Refusal || undefined,
+    command: ({ Prefix, To, Source }) => ({
+      Name: 'kv unshare',
+      words: [Source && `-source=${Source}`, Prefix, ...To],
+      Key: Prefix,
+    }),
+  },
   needs: SHARES,
 };
 
@@ -39,6 +57,7 @@ export const KEY_SHARE_LIST: RpcMethod<DCSpecificRequest, KeySharing> = {
   name: 'KeyShare.List',
   request: DCSpecificRequest,
   reply: KeySharing,
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']], shown: readablePrefixes },
   routing: { to: 'leader', access: 'read', staleness: 'refused' },
 };
@@ -60,6 +79,7 @@ export const KEY_SHARE_ANNOUNCE: RpcMethod<AnnounceRequest, boolean> = {
   name: 'KeyShare.Announce',
   request: AnnounceRequest,
   reply: bool,
+  effect: ROUTINE_READ,
   needs: NOTHING,
 };
 
@@ -68,6 +88,7 @@ export const KEY_SHARE_PULL: RpcMethod<PullRequest, PullReply> = {
   name: 'KeyShare.Pull',
   request: PullRequest,
   reply: PullReply,
+  effect: { ...ROUTINE_READ, object: ({ Replica }) => Replica },
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -77,6 +98,7 @@ export const KEY_SHARE_SITE_PULL: RpcMethod<SitePullRequest, PullReply> = {
   name: 'KeyShare.SitePull',
   request: SitePullRequest,
   reply: PullReply,
+  effect: ROUTINE_READ,
   needs: NOTHING,
   forSites: true,
 };

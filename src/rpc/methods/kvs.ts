@@ -13,6 +13,7 @@ import {
 import type { CutKeys } from '../../state/store/read/kv.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
 import type { Steps } from '../../world/turns.ts';
+import { NOT_APPLIED } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';
 import { isCut, shownItems } from '../permits/key-lists.ts';
@@ -22,6 +23,12 @@ export const KVS_APPLY: RpcMethod<KVSRequest, boolean> = {
   name: 'KVS.Apply',
   request: KVSRequest,
   reply: bool,
+  effect: {
+    does: 'change',
+    object: ({ DirEnt }) => DirEnt.Key,
+    op: ({ Op }) => Op,
+    failure: ({ Op }, isApplied) => (isApplied || !/cas$|lock$/.test(Op) ? undefined : NOT_APPLIED),
+  },
   needs: {
     rights: ({ Op, DirEnt }) => [
       [Op === 'delete-tree' ? 'key:write-prefix' : 'key:write', DirEnt.Key],
@@ -33,6 +40,7 @@ export const KVS_GET: RpcMethod<KeyRequest, IndexedDirEntries> = {
   name: 'KVS.Get',
   request: KeyRequest,
   reply: IndexedDirEntries,
+  effect: { does: 'read', object: ({ Key }) => Key },
   needs: { rights: ({ Key }) => [['key:read', Key]] },
 };
 
@@ -40,6 +48,7 @@ export const KVS_LIST: RpcMethod<KeyRequest, IndexedDirEntryList> = {
   name: 'KVS.List',
   request: KeyRequest,
   reply: IndexedDirEntryList,
+  effect: { does: 'read', object: ({ Key }) => Key },
   needs: {
     rights: ({ Key }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Key]] : []),
     shown: rowsOf(
@@ -54,6 +63,7 @@ export const KVS_LIST_KEYS: RpcMethod<KeyListRequest, IndexedKeyList> = {
   name: 'KVS.ListKeys',
   request: KeyListRequest,
   reply: IndexedKeyList,
+  effect: { does: 'read', object: ({ Prefix }) => Prefix },
   needs: {
     rights: ({ Prefix }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Prefix]] : []),
     shown: (reply, may, request) => {
@@ -84,6 +94,7 @@ export const KVS_SEARCH_KEYS: RpcMethod<KeySearchRequest, IndexedKeyList> = {
   name: 'KVS.SearchKeys',
   request: KeySearchRequest,
   reply: IndexedKeyList,
+  effect: { does: 'read', object: ({ Prefix }) => Prefix },
   needs: {
     rights: ({ Prefix }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Prefix]] : []),
   },

@@ -14,6 +14,7 @@ import {
   RecordedNode,
 } from '../../model/federation/membership.ts';
 import { list, str, struct } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
 
@@ -24,6 +25,7 @@ export const MEMBERSHIP_READ: RpcMethod<MembershipRequest, Membership> = {
   name: 'Membership.Read',
   request: MembershipRequest,
   reply: Membership,
+  effect: ONLY_READS,
   needs: NOTHING,
 };
 
@@ -32,6 +34,7 @@ export const MEMBERSHIP_BARRED: RpcMethod<DCSpecificRequest, IndexedBarred> = {
   name: 'Membership.Barred',
   request: DCSpecificRequest,
   reply: IndexedBarred,
+  effect: ONLY_READS,
   needs: NOTHING,
 };
 
@@ -40,6 +43,7 @@ export const MEMBERSHIP_ENROL: RpcMethod<Enrolment, EmptyReply> = {
   name: 'Membership.Enrol',
   request: Enrolment,
   reply: EmptyReply,
+  effect: { does: 'change', object: ({ Node }) => Node },
   needs: NOTHING,
 };
 
@@ -51,6 +55,7 @@ export const MEMBERSHIP_VERDICT: RpcMethod<{ readonly Certificate: string }, str
   name: 'Membership.Verdict',
   request: struct({ Certificate: str }),
   reply: str,
+  effect: ONLY_READS,
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -60,6 +65,11 @@ export const MEMBERSHIP_EXCHANGE: RpcMethod<ExpulsionExchange, readonly Expulsio
   name: 'Membership.Exchange',
   request: ExpulsionExchange,
   reply: list(Expulsion),
+  effect: {
+    does: 'change',
+    object: () => 'the expulsions',
+    isRoutine: true,
+  },
   needs: EXPELS,
 };
 
@@ -67,6 +77,13 @@ export const MEMBERSHIP_EXPEL: RpcMethod<ExpelRequest, ExpelPlan> = {
   name: 'Membership.Expel',
   request: ExpelRequest,
   reply: ExpelPlan,
+  effect: {
+    does: 'change',
+    object: ({ Node }) => Node,
+    instead: ({ Plan }) => (Plan ? 'read' : undefined),
+    failure: (_, { Refusals }) => Refusals[0],
+    command: ({ Node }) => ({ Name: 'federation expel', words: [Node], Node }),
+  },
   needs: EXPELS,
 };
 
@@ -74,6 +91,7 @@ export const MEMBERSHIP_PROGRESS: RpcMethod<DCSpecificRequest, ChangeProgress> =
   name: 'Membership.Progress',
   request: DCSpecificRequest,
   reply: ChangeProgress,
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'leader', staleness: 'refused' },
 };
@@ -82,6 +100,7 @@ export const MEMBERSHIP_LIST: RpcMethod<DCSpecificRequest, readonly RecordedNode
   name: 'Membership.List',
   request: DCSpecificRequest,
   reply: list(RecordedNode),
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
 };

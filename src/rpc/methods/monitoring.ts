@@ -8,6 +8,7 @@ import { DCSpecificRequest } from '../../model/blocks.ts';
 import { Load, type LoadRow } from '../../model/cluster/load.ts';
 import { MetricsRequest, ScrapedDatacenter, Series } from '../../model/federation/metrics.ts';
 import { bytes, list } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import type { Needs } from '../needs.ts';
 
@@ -15,6 +16,7 @@ export const OPERATOR_SERVER_LOAD: RpcMethod<DCSpecificRequest, Load> = {
   name: 'Operator.ServerLoad',
   request: DCSpecificRequest,
   reply: Load,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']], shown: readableLoad },
   routing: { to: 'here', access: 'read' },
@@ -45,6 +47,7 @@ export const OPERATOR_SERVER_METRICS: RpcMethod<MetricsRequest, readonly Series[
   name: 'Operator.ServerMetrics',
   request: MetricsRequest,
   reply: list(Series),
+  effect: ONLY_READS,
   feature: 'status',
   needs: SCRAPING,
   routing: { to: 'here', access: 'read' },
@@ -55,6 +58,7 @@ export const OPERATOR_DATACENTER_METRICS: RpcMethod<MetricsRequest, ScrapedDatac
   name: 'Operator.DatacenterMetrics',
   request: MetricsRequest,
   reply: list(bytes),
+  effect: ONLY_READS,
   feature: 'status',
   needs: SCRAPING,
   routing: { to: 'datacenter', access: 'read' },
@@ -65,6 +69,7 @@ export const OPERATOR_FEDERATION_METRICS: RpcMethod<MetricsRequest, readonly Scr
     name: 'Operator.FederationMetrics',
     request: MetricsRequest,
     reply: list(ScrapedDatacenter),
+    effect: ONLY_READS,
     feature: 'status',
     needs: SCRAPING,
     routing: { to: 'datacenter', access: 'read' },

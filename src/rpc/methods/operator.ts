@@ -11,6 +11,7 @@ import {
   RaftRemovePeerRequest,
 } from '../../model/cluster/operator.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import { NOT_APPLIED, ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import type { Needs } from '../needs.ts';
 
@@ -23,6 +24,7 @@ export const OPERATOR_RAFT_GET_CONFIGURATION: RpcMethod<
   name: 'Operator.RaftGetConfiguration',
   request: DCSpecificRequest,
   reply: RaftConfigurationResponse,
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
 };
 
@@ -30,6 +32,11 @@ export const OPERATOR_RAFT_REMOVE_PEER_BY_ADDRESS: RpcMethod<RaftRemovePeerReque
   name: 'Operator.RaftRemovePeerByAddress',
   request: RaftRemovePeerRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Address }) => Address,
+    command: (request) => ({ Name: 'operator raft remove-peer', words: [request.Address] }),
+  },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -37,6 +44,11 @@ export const OPERATOR_RAFT_REMOVE_PEER_BY_ID: RpcMethod<RaftRemovePeerRequest, E
   name: 'Operator.RaftRemovePeerByID',
   request: RaftRemovePeerRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ ID }) => ID,
+    command: (request) => ({ Name: 'operator raft remove-peer', words: [request.ID] }),
+  },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -45,6 +57,11 @@ export const OPERATOR_RAFT_TRANSFER_LEADER: RpcMethod<RaftRemovePeerRequest, Emp
   name: 'Operator.RaftTransferLeader',
   request: RaftRemovePeerRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ ID }) => phrase('the leadership', ID && `to ${ID}`),
+    command: (request) => ({ Name: 'operator raft transfer-leader', words: [request.ID] }),
+  },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -52,6 +69,7 @@ export const OPERATOR_AUTOPILOT_GET_CONFIGURATION: RpcMethod<DCSpecificRequest, 
   name: 'Operator.AutopilotGetConfiguration',
   request: DCSpecificRequest,
   reply: AutopilotConfig,
+  effect: ONLY_READS,
   needs: READS_AUTOPILOT,
 };
 
@@ -60,6 +78,12 @@ export const OPERATOR_AUTOPILOT_SET_CONFIGURATION: RpcMethod<AutopilotSetConfigR
   name: 'Operator.AutopilotSetConfiguration',
   request: AutopilotSetConfigRequest,
   reply: bool,
+  effect: {
+    does: 'change',
+    object: () => 'the settings of autopilot',
+    failure: ({ CAS }, isApplied) => (CAS && !isApplied ? NOT_APPLIED : undefined),
+    command: () => ({ Name: 'operator autopilot set-config' }),
+  },
   needs: { rights: () => [['operator:write']] },
 };
 
@@ -68,6 +92,7 @@ export const OPERATOR_SERVER_HEALTH: RpcMethod<DCSpecificRequest, AutopilotHealt
   name: 'Operator.ServerHealth',
   request: DCSpecificRequest,
   reply: AutopilotHealthReply,
+  effect: ONLY_READS,
   needs: READS_AUTOPILOT,
   routing: { to: 'leader', staleness: 'refused' },
 };
@@ -76,6 +101,7 @@ export const OPERATOR_AUTOPILOT_STATE: RpcMethod<DCSpecificRequest, AutopilotSta
   name: 'Operator.AutopilotState',
   request: DCSpecificRequest,
   reply: AutopilotState,
+  effect: ONLY_READS,
   needs: READS_AUTOPILOT,
   routing: { to: 'leader', staleness: 'refused' },
 };
@@ -85,5 +111,6 @@ export const OPERATOR_USAGE: RpcMethod<UsageRequest, UsageReply> = {
   name: 'Operator.Usage',
   request: UsageRequest,
   reply: UsageReply,
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
 };

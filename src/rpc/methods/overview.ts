@@ -16,6 +16,7 @@ import {
   SiteReportReply,
 } from '../../model/federation/overview.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import type { StatusMethod } from './federation-status.ts';
 
@@ -24,6 +25,7 @@ export const OPERATOR_SITE_REPORT: StatusMethod<SiteReport> = {
   name: 'Operator.SiteReport',
   request: DCSpecificRequest,
   reply: SiteReportReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: {
     rights: () => [['operator:read']],
@@ -37,6 +39,7 @@ export const OPERATOR_PACKED_REPORTS: RpcMethod<BriefRequest, PackedReports> = {
   name: 'Operator.PackedReports',
   request: BriefRequest,
   reply: PackedReports,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
@@ -46,16 +49,24 @@ export const OPERATOR_OVERVIEW: StatusMethod<Overview> = {
   name: 'Operator.Overview',
   request: DCSpecificRequest,
   reply: OverviewReply,
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
+
+const ACCEPTS = {
+  does: 'change',
+  object: ({ Key }: AcceptRequest) => Key,
+  op: ({ Accept }: AcceptRequest) => (Accept ? 'accept' : 'unaccept'),
+} as const;
 
 /** Finds the warning and the datacenter that keeps its acceptance. Replies whether that has changed. */
 export const OPERATOR_ACCEPT_WARNING: RpcMethod<AcceptRequest, boolean> = {
   name: 'Operator.AcceptWarning',
   request: AcceptRequest,
   reply: bool,
+  effect: ACCEPTS,
   feature: 'status',
   needs: { rights: () => [['operator:write']] },
   routing: { to: 'datacenter', access: 'write' },
@@ -65,6 +76,17 @@ export const OPERATOR_ACCEPT_WARNING: RpcMethod<AcceptRequest, boolean> = {
 export const OPERATOR_STORE_ACCEPTANCE: RpcMethod<AcceptRequest, boolean> = {
   ...OPERATOR_ACCEPT_WARNING,
   name: 'Operator.StoreAcceptance',
+  effect: {
+    ...ACCEPTS,
+    // The rest of a key may name a node or a service that a reader of the history may not see.
+    command: ({ Key, Accept }, isChanged) =>
+      isChanged === false
+        ? undefined
+        : {
+            Name: Accept ? 'status accept' : 'status unaccept',
+            words: [Key.split(':', 2).join(':')],
+          },
+  },
   routing: { to: 'leader', access: 'write' },
 };
 

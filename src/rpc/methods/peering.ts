@@ -8,6 +8,7 @@ import { ImportedService, PeerRoute, ResolvedExport } from '../../model/peering/
 import { Peering, TrustBundle } from '../../model/peering/peering.ts';
 import { list, map, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import * as proto from '../../wire/protobuf-message.ts';
+import { ONLY_READS, phrase } from '../effect.ts';
 import type { GrpcForm, RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -44,6 +45,11 @@ export const PEERING_TOKEN: RpcMethod<TokenRequest, { readonly PeeringToken: str
   name: 'Peering.GenerateToken',
   request: TokenRequest,
   reply: struct({ PeeringToken: str }),
+  effect: {
+    does: 'change',
+    object: ({ PeerName }) => PeerName,
+    command: (request) => ({ Name: 'peering generate-token', words: [request.PeerName] }),
+  },
   needs: WRITES,
   ...inGrpc(
     'GenerateToken',
@@ -68,6 +74,11 @@ export const PEERING_ESTABLISH: RpcMethod<EstablishRequest, object> = {
   name: 'Peering.Establish',
   request: EstablishRequest,
   reply: Nothing,
+  effect: {
+    does: 'change',
+    object: ({ PeerName }) => PeerName,
+    command: (request) => ({ Name: 'peering establish', words: [request.PeerName] }),
+  },
   needs: WRITES,
   ...inGrpc(
     'Establish',
@@ -84,6 +95,11 @@ export const PEERING_DELETE: RpcMethod<WriteRequest & { readonly Name: string },
   name: 'Peering.Delete',
   request: struct({ Name: str, ...WriteRequest.fields }),
   reply: Nothing,
+  effect: {
+    does: 'change',
+    object: ({ Name }) => Name,
+    command: (request) => ({ Name: 'peering delete', words: [request.Name] }),
+  },
   needs: WRITES,
   ...inGrpc('PeeringDelete', BY_NAME, {}),
 };
@@ -96,6 +112,7 @@ export const PEERING_READ: RpcMethod<NamedRead, TypeOf<typeof OnePeering>> = {
   name: 'Peering.Read',
   request: NamedRead,
   reply: OnePeering,
+  effect: { does: 'read', object: ({ Name }) => Name },
   needs: READS,
   ...inGrpc('PeeringRead', BY_NAME, { Peering: [1, proto.nested(Peering)] }),
 };
@@ -104,6 +121,7 @@ export const PEERING_LIST: RpcMethod<QueryOptions, TypeOf<typeof AllPeerings>> =
   name: 'Peering.List',
   request: QueryOptions,
   reply: AllPeerings,
+  effect: ONLY_READS,
   needs: READS,
   ...inGrpc('PeeringList', {}, { Peerings: [1, proto.repeated(Peering)], Index: [2, proto.index] }),
 };
@@ -117,6 +135,7 @@ export const PEERING_TRUST_BUNDLE: RpcMethod<NamedRead, TypeOf<typeof OneBundle>
   name: 'Peering.TrustBundle',
   request: NamedRead,
   reply: OneBundle,
+  effect: { does: 'read', object: ({ Name }) => Name },
   needs: { rights: () => [['service:write-any']] },
   ...inGrpc('TrustBundleRead', BY_NAME, {
     Index: [1, proto.index],
@@ -134,6 +153,7 @@ export const PEERING_TRUST_BUNDLES: RpcMethod<
   name: 'Peering.TrustBundles',
   request: BundlesRequest,
   reply: Bundles,
+  effect: { does: 'read', object: ({ ServiceName }) => ServiceName },
   needs: {
     rights: ({ ServiceName }) => [
       ServiceName ? ['service:write', ServiceName] : ['service:write-any'],
@@ -155,6 +175,7 @@ export const PEERING_EXPORTS: RpcMethod<QueryOptions, TypeOf<typeof Exports>> = 
   name: 'Peering.Exports',
   request: QueryOptions,
   reply: Exports,
+  effect: ONLY_READS,
   needs: { rights: () => [['mesh:read']] },
   feature: 'peer',
 };
@@ -163,6 +184,7 @@ export const PEERING_IMPORTS: RpcMethod<QueryOptions, TypeOf<typeof Imports>> = 
   name: 'Peering.Imports',
   request: QueryOptions,
   reply: Imports,
+  effect: ONLY_READS,
   needs: { rights: () => [['mesh:read']] },
   feature: 'peer',
 };
@@ -172,6 +194,7 @@ export const PEERING_ROUTES: RpcMethod<QueryOptions, TypeOf<typeof Routes>> = {
   name: 'Peering.Routes',
   request: QueryOptions,
   reply: Routes,
+  effect: ONLY_READS,
   needs: { rights: () => [['service:write-any']] },
   feature: 'peer',
 };
@@ -187,6 +210,7 @@ export const PEERING_EXCHANGE_SECRET: RpcMethod<
   name: 'Peering.ExchangeSecret',
   request: ExchangeRequest,
   reply: struct({ StreamSecret: str }),
+  effect: { does: 'change', object: ({ PeerID }) => phrase('the secret of the peering', PeerID) },
   needs: NOTHING,
   ...inGrpc(
     'ExchangeSecret',

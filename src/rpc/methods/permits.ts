@@ -1,14 +1,26 @@
 /** `HostAccess.…`: the permits of hosts, and their tokens. */
 
-import { HostToken, HostTokenRequest, PermitRequest } from '../../model/acl/host-access.ts';
+import {
+  HostToken,
+  HostTokenRequest,
+  type HostUse,
+  PermitRequest,
+} from '../../model/acl/host-access.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import { phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
+
+const permitOf = ({ Node, Service }: HostUse): string => `${Service || 'DNS'} on ${Node}`;
 
 /** Also writes intentions, as its caller could with a token that it creates. */
 export const HOST_PERMIT: RpcMethod<PermitRequest, HostToken> = {
   name: 'HostAccess.Permit',
   request: PermitRequest,
   reply: HostToken,
+  effect: {
+    does: 'change',
+    object: ({ Use, Allow }) => phrase(permitOf(Use), Allow.length > 0 && `for ${Allow.join(' ')}`),
+  },
   feature: 'status',
   needs: { rights: () => [['acl:write']] },
   routing: { to: 'primary', access: 'write' },
@@ -19,6 +31,7 @@ export const HOST_REVOKE: RpcMethod<PermitRequest, boolean> = {
   ...HOST_PERMIT,
   name: 'HostAccess.Revoke',
   reply: bool,
+  effect: { does: 'change', object: ({ Use }) => permitOf(Use) },
   needs: { rights: () => [['acl:write']] },
 };
 
@@ -27,6 +40,8 @@ export const HOST_TOKEN: RpcMethod<HostTokenRequest, HostToken> = {
   name: 'HostAccess.Token',
   request: HostTokenRequest,
   reply: HostToken,
+  // The first call for DNS makes the permit.
+  effect: { does: 'change', object: ({ Use }) => `the token for ${permitOf(Use)}` },
   feature: 'status',
   needs: { rights: ({ Use }) => [['node:write', Use.Node]] },
 };

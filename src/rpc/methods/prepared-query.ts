@@ -1,5 +1,6 @@
 /** `PreparedQuery.*`: queries that are stored on the servers and executed by name. */
 
+import { HIDDEN_SECRET } from '../../acl/builtin.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import {
   IndexedPreparedQueries,
@@ -11,6 +12,7 @@ import {
   PreparedQuerySpecificRequest,
 } from '../../model/prepared-query/prepared-query.ts';
 import { str } from '../../wire/msgpack/schema.ts';
+import { idBeginning, ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { denied, type Needs } from '../needs.ts';
 import { mayApplyQuery } from '../permits/query.ts';
@@ -23,6 +25,9 @@ import { shownQuery } from '../visible.ts';
  */
 const JUDGED_WHILE_RUN: Needs<unknown, never> = { rights: () => [] };
 
+const hasToken = ({ Token }: { readonly Token: string }): boolean =>
+  Token !== '' && Token !== HIDDEN_SECRET;
+
 /** The error for a query that does not exist. */
 export const QUERY_NOT_FOUND = 'Query not found';
 
@@ -31,6 +36,11 @@ export const PREPARED_QUERY_APPLY: RpcMethod<PreparedQueryRequest, string> = {
   name: 'PreparedQuery.Apply',
   request: PreparedQueryRequest,
   reply: str,
+  effect: {
+    does: 'change',
+    object: ({ Query }, id) => phrase('query', Query?.Name || idBeginning(id || (Query?.ID ?? ''))),
+    op: ({ Op }) => Op,
+  },
   needs: { permits: mayApplyQuery },
 };
 
@@ -38,6 +48,11 @@ export const PREPARED_QUERY_GET: RpcMethod<PreparedQuerySpecificRequest, Indexed
   name: 'PreparedQuery.Get',
   request: PreparedQuerySpecificRequest,
   reply: IndexedPreparedQueries,
+  effect: {
+    does: 'read secrets',
+    object: ({ QueryID }) => phrase('query', idBeginning(QueryID)),
+    hasSecrets: (_, { Queries }) => (Queries ?? []).some(hasToken),
+  },
   needs: {
     shown: (reply, may) => {
       const Queries = (reply.Queries ?? []).map((one) => shownQuery(may, one, 'shown'));
@@ -51,6 +66,11 @@ export const PREPARED_QUERY_LIST: RpcMethod<DCSpecificRequest, IndexedPreparedQu
   name: 'PreparedQuery.List',
   request: DCSpecificRequest,
   reply: IndexedPreparedQueries,
+  effect: {
+    does: 'read secrets',
+    object: () => 'all queries',
+    hasSecrets: (_, { Queries }) => (Queries ?? []).some(hasToken),
+  },
   needs: {
     shown: (reply, may) => {
       const Queries = (reply.Queries ?? []).flatMap((one) => shownQuery(may, one, 'hidden') ?? []);
@@ -66,6 +86,11 @@ export const PREPARED_QUERY_EXPLAIN: RpcMethod<
   name: 'PreparedQuery.Explain',
   request: PreparedQueryExecuteRequest,
   reply: PreparedQueryExplainResponse,
+  effect: {
+    does: 'read secrets',
+    object: (_, reply) => phrase('query', reply?.Query.Name),
+    hasSecrets: (_, { Query }) => hasToken(Query),
+  },
   needs: {
     shown: (reply, may) => {
       const Query = shownQuery(may, reply.Query, 'hidden');
@@ -82,6 +107,7 @@ export const PREPARED_QUERY_EXECUTE: RpcMethod<
   name: 'PreparedQuery.Execute',
   request: PreparedQueryExecuteRequest,
   reply: PreparedQueryExecuteResponse,
+  effect: ONLY_READS,
   needs: JUDGED_WHILE_RUN,
 };
 
@@ -93,5 +119,6 @@ export const PREPARED_QUERY_EXECUTE_REMOTE: RpcMethod<
   name: 'PreparedQuery.ExecuteRemote',
   request: PreparedQueryExecuteRemoteRequest,
   reply: PreparedQueryExecuteResponse,
+  effect: ONLY_READS,
   needs: JUDGED_WHILE_RUN,
 };

@@ -2,6 +2,7 @@
 
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { PrimaryJoinRequest, PrimaryJoinStatus } from '../../model/federation/primary-join.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 
 /** Only the leader has compared the two datacenters. */
@@ -9,6 +10,7 @@ export const OPERATOR_PRIMARY_JOIN_STATUS: RpcMethod<DCSpecificRequest, PrimaryJ
   name: 'Operator.PrimaryJoinStatus',
   request: DCSpecificRequest,
   reply: PrimaryJoinStatus,
+  effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'leader', staleness: 'refused' },
 };
@@ -17,5 +19,10 @@ export const OPERATOR_PRIMARY_JOIN: RpcMethod<PrimaryJoinRequest, EmptyReply> = 
   name: 'Operator.PrimaryJoin',
   request: PrimaryJoinRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Primary }) => Primary,
+    command: (request) => ({ Name: 'join-primary', words: [request.Primary] }),
+  },
   needs: { rights: () => [['operator:write']] },
 };

@@ -8,6 +8,7 @@ export const OPERATOR_RECORDING: RpcMethod<RecordingRequest, RecordingReply> = {
   name: 'Operator.Recording',
   request: RecordingRequest,
   reply: RecordingReply,
+  effect: { does: 'read', object: ({ Node }) => Node },
   feature: 'status',
   needs: {
     rights: ({ Node }) =>

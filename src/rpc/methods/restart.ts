@@ -10,6 +10,12 @@ export const RESTART_ORDER: RpcMethod<RestartRequest, EmptyReply> = {
   name: 'Restart.Order',
   request: RestartRequest,
   reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Node }) => Node,
+    // The order to restart one run of a node is repeated until that has happened.
+    command: ({ Node, Run }) => ({ Name: 'operator restart', words: [Node], Node, once: Run }),
+  },
   needs: { rights: () => [['operator:write']] },
   feature: 'restart',
 };
@@ -19,6 +25,7 @@ export const RESTART_IS_ORDERED: RpcMethod<RestartRequest, boolean> = {
   name: 'Restart.IsOrdered',
   request: RestartRequest,
   reply: bool,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: NOTHING,
   routing: { to: 'leader', access: 'read' },
   feature: 'restart',

@@ -1,6 +1,7 @@
 /** `Restore.Ask`: from a host that restores a lost datacenter, before it starts. */
 
 import { PresentFederation, RestoreQuestion } from '../../model/federation/restore.ts';
+import { phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -9,6 +10,10 @@ export const RESTORE_ASK: RpcMethod<RestoreQuestion, PresentFederation> = {
   name: 'Restore.Ask',
   request: RestoreQuestion,
   reply: PresentFederation,
+  effect: {
+    does: 'read secrets',
+    object: ({ Lost }) => phrase('the secrets of the federation, for', Lost),
+  },
   feature: 'status',
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },

@@ -10,6 +10,7 @@ import {
   RotationPlan,
   RotationProgress,
 } from '../../model/federation/rotation.ts';
+import { ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -21,6 +22,11 @@ export const SECRETS_FETCH: RpcMethod<FetchRequest, FetchReply> = {
   name: 'Secrets.Fetch',
   request: FetchRequest,
   reply: FetchReply,
+  effect: {
+    does: 'read secrets',
+    object: ({ Node }) => phrase('the secrets of', Node),
+    hasSecrets: (_, { Encrypted }) => (Encrypted?.length ?? 0) > 0,
+  },
   needs: NOTHING,
   routing: { to: 'leader', access: 'read', staleness: 'refused' },
   feature: ROTATION_FEATURE,
@@ -38,6 +44,11 @@ export const SECRETS_EXCHANGE: RpcMethod<ExchangeRequest, ExchangeReply> = {
   name: 'Secrets.Exchange',
   request: ExchangeRequest,
   reply: ExchangeReply,
+  effect: {
+    does: 'change',
+    object: ({ From }) => phrase('the secrets of the federation, with', From),
+    isRoutine: true,
+  },
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -46,6 +57,16 @@ export const SECRETS_ROTATE: RpcMethod<RotateRequest, RotationPlan> = {
   name: 'Secrets.Rotate',
   request: RotateRequest,
   reply: RotationPlan,
+  effect: {
+    does: 'change',
+    object: ({ Parts, Datacenters }) => phrase('secrets', ...Parts, ...Datacenters),
+    instead: ({ Plan }) => (Plan ? 'read' : undefined),
+    failure: (_, { Refusals }) => Refusals[0],
+    command: ({ Parts, Datacenters }) => ({
+      Name: 'federation rotate',
+      words: [...Parts, ...Datacenters],
+    }),
+  },
   needs: { rights: () => [['operator:write'], ['acl:write'], ['keyring:write']] },
   routing: { to: 'primary', access: 'write' },
 };
@@ -54,6 +75,7 @@ export const SECRETS_PROGRESS: RpcMethod<DCSpecificRequest, RotationProgress> = 
   name: 'Secrets.Progress',
   request: DCSpecificRequest,
   reply: RotationProgress,
+  effect: ONLY_READS,
   // It names tokens.
   needs: { rights: () => [['operator:read'], ['acl:read']] },
   routing: { to: 'primary', access: 'read', staleness: 'refused' },

@@ -4,6 +4,7 @@ import { NodeSpecificRequest } from '../../model/blocks.ts';
 import { IndexedSessions, SessionRequest, SessionSpecificRequest } from '../../model/kv/session.ts';
 import { sessionById } from '../../state/store/read/small-tables.ts';
 import { str } from '../../wire/msgpack/schema.ts';
+import { idBeginning, ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';
 import { seesSession } from '../visible.ts';
@@ -13,6 +14,11 @@ export const SESSION_APPLY: RpcMethod<SessionRequest, string> = {
   name: 'Session.Apply',
   request: SessionRequest,
   reply: str,
+  effect: {
+    does: 'change',
+    object: ({ Session }, id) => phrase('session', idBeginning(id || Session.ID), Session.Node),
+    op: ({ Op }) => Op,
+  },
   needs: {
     permits: ({ Op, Session }, may, stored) => {
       if (Op !== 'destroy') return may.allows('session:write', Session.Node);
@@ -26,6 +32,7 @@ export const SESSION_GET: RpcMethod<SessionSpecificRequest, IndexedSessions> = {
   name: 'Session.Get',
   request: SessionSpecificRequest,
   reply: IndexedSessions,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('Sessions', seesSession) },
 };
 
@@ -33,6 +40,7 @@ export const SESSION_LIST: RpcMethod<SessionSpecificRequest, IndexedSessions> = 
   name: 'Session.List',
   request: SessionSpecificRequest,
   reply: IndexedSessions,
+  effect: ONLY_READS,
   needs: { shown: rowsOf('Sessions', seesSession) },
 };
 
@@ -40,6 +48,7 @@ export const SESSION_NODE_SESSIONS: RpcMethod<NodeSpecificRequest, IndexedSessio
   name: 'Session.NodeSessions',
   request: NodeSpecificRequest,
   reply: IndexedSessions,
+  effect: { does: 'read', object: ({ Node }) => Node },
   needs: { shown: rowsOf('Sessions', seesSession) },
 };
 
@@ -51,6 +60,11 @@ export const SESSION_RENEW: RpcMethod<SessionSpecificRequest, IndexedSessions> =
   name: 'Session.Renew',
   request: SessionSpecificRequest,
   reply: IndexedSessions,
+  effect: {
+    does: 'change',
+    object: ({ SessionID, Session }) => phrase('session', idBeginning(SessionID || Session)),
+    isRoutine: true,
+  },
   needs: {
     permits: ({ SessionID, Session }, may, stored) => {
       const node = sessionById(stored, SessionID || Session).result?.Node;

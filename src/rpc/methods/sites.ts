@@ -4,8 +4,10 @@ import { DCSpecificRequest } from '../../model/blocks.ts';
 import { KeeperReply, KeeperRequest } from '../../model/federation/backup.ts';
 import { HubNews, SiteCall, SiteReport, SiteStatus } from '../../model/federation/site.ts';
 import { bool, bytes, list, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
+import { keeperEffect } from './backup.ts';
 import { type ChangeMethod, OPERATOR_REMOVE } from './federation-change.ts';
 
 const SiteAnswer = struct({ Body: bytes });
@@ -15,6 +17,8 @@ export const SITE_CALL: RpcMethod<SiteCall, TypeOf<typeof SiteAnswer>> = {
   name: 'Site.Call',
   request: SiteCall,
   reply: SiteAnswer,
+  // The records of the hub follow the effect of the method that is passed on, if they know it.
+  effect: { does: 'change', object: ({ Site, Method }) => `${Site}: ${Method}` },
   feature: 'status',
   needs: { rights: () => [['operator:write'], ['acl:write']] },
 };
@@ -23,6 +27,7 @@ export const SITE_LIST: RpcMethod<DCSpecificRequest, readonly SiteStatus[]> = {
   name: 'Site.List',
   request: DCSpecificRequest,
   reply: list(SiteStatus),
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'leader', staleness: 'refused' },
@@ -54,6 +59,7 @@ export const SITE_LOOKUP: RpcMethod<TypeOf<typeof PeerQuestion>, PeerAnswer> = {
   name: 'Site.Lookup',
   request: PeerQuestion,
   reply: PeerAnswer,
+  effect: { does: 'read', object: ({ Node }) => Node },
   feature: 'status',
   needs: {
     permits: ({ Node }, may) =>
@@ -66,6 +72,11 @@ export const SITE_REPORT: RpcMethod<SiteReport, HubNews> = {
   name: 'Site.Report',
   request: SiteReport,
   reply: HubNews,
+  effect: {
+    does: 'change',
+    object: () => 'the status of the site',
+    isRoutine: true,
+  },
   needs: NOTHING,
 };
 
@@ -76,6 +87,7 @@ export const SITE_KEEP: RpcMethod<TypeOf<typeof SiteKeeperRequest>, KeeperReply>
   name: 'Site.Keep',
   request: SiteKeeperRequest,
   reply: KeeperReply,
+  effect: keeperEffect(({ Request }) => Request),
   needs: NOTHING,
   forSites: true,
 };

@@ -3,6 +3,7 @@
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { RaftStats, ReadPosition } from '../../model/cluster/operator.ts';
 import { list, str } from '../../wire/msgpack/schema.ts';
+import { ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -10,6 +11,7 @@ export const STATUS_LEADER: RpcMethod<DCSpecificRequest, string> = {
   name: 'Status.Leader',
   request: DCSpecificRequest,
   reply: str,
+  effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'datacenter' },
 };
@@ -18,6 +20,7 @@ export const STATUS_PEERS: RpcMethod<DCSpecificRequest, readonly string[]> = {
   name: 'Status.Peers',
   request: DCSpecificRequest,
   reply: list(str),
+  effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'datacenter' },
 };
@@ -26,6 +29,7 @@ export const STATUS_PING: RpcMethod<EmptyReply, EmptyReply> = {
   name: 'Status.Ping',
   request: EmptyReply,
   reply: EmptyReply,
+  effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };
@@ -34,6 +38,7 @@ export const STATUS_RAFT_STATS: RpcMethod<EmptyReply, RaftStats> = {
   name: 'Status.RaftStats',
   request: EmptyReply,
   reply: RaftStats,
+  effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };
@@ -43,6 +48,7 @@ export const STATUS_READ_POSITION: RpcMethod<EmptyReply, ReadPosition> = {
   name: 'Status.ReadPosition',
   request: EmptyReply,
   reply: ReadPosition,
+  effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
   feature: 'read',

@@ -10,12 +10,18 @@ import {
 import { MetricsRequest } from '../../model/federation/metrics.ts';
 import { bool, list, str, struct } from '../../wire/msgpack/schema.ts';
 import type { Steps } from '../../world/turns.ts';
+import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 
 export const TRAFFIC_REPORT: RpcMethod<TrafficReportRequest, boolean> = {
   name: 'Traffic.Report',
   request: TrafficReportRequest,
   reply: bool,
+  effect: {
+    does: 'change',
+    object: ({ Report }) => Report.Service,
+    isRoutine: true,
+  },
   feature: 'status',
   needs: { rights: ({ Report }) => [['service:write', Report.Service]] },
 };
@@ -24,6 +30,7 @@ export const TRAFFIC_OF_SERVICE: RpcMethod<TrafficRequest, readonly Calls[]> = {
   name: 'Traffic.OfService',
   request: TrafficRequest,
   reply: list(Calls),
+  effect: { does: 'read', object: ({ Service }) => Service },
   feature: 'status',
   needs: {
     rights: ({ Service }) => [['service:read', Service]],
@@ -37,6 +44,7 @@ export const TRAFFIC_ALL: RpcMethod<Omit<TrafficRequest, 'Service'>, readonly Ca
   name: 'Traffic.All',
   request: struct({ Datacenter: str, Token: str }),
   reply: list(Calls),
+  effect: ONLY_READS,
   feature: 'status',
   needs: { shown: visibleCalls },
   routing: { to: 'leader', access: 'read' },
@@ -47,6 +55,7 @@ export const TRAFFIC_BY_PROXY: RpcMethod<MetricsRequest, readonly ProxyCalls[]> 
   name: 'Traffic.ByProxy',
   request: MetricsRequest,
   reply: list(ProxyCalls),
+  effect: ONLY_READS,
   feature: 'status',
   needs: { rights: () => [['service:read-all'], ['node:read-all']] },
   routing: { to: 'leader', access: 'read' },

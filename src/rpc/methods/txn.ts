@@ -1,6 +1,14 @@
 /** `Txn.*`: several operations that are applied atomically, at one index. */
 
-import { TxnReadRequest, TxnReadResponse, TxnRequest, TxnResponse } from '../../model/kv/txn.ts';
+import {
+  TXN_OPS_MAX,
+  type TxnOp,
+  TxnReadRequest,
+  TxnReadResponse,
+  TxnRequest,
+  TxnResponse,
+} from '../../model/kv/txn.ts';
+import { idBeginning, phrase } from '../effect.ts';
 import { RpcError } from '../errors.ts';
 import type { RpcMethod } from '../method.ts';
 import { refusedOps, shownResults } from '../permits/transaction.ts';
@@ -13,11 +21,31 @@ function requireFew(ops: TxnRequest['Ops']): void {
   throw new RpcError(`a transaction may have at most ${OPS_MAX} operations`);
 }
 
+function objectOf({ KV, Node, Service, Check, Session, Intention }: TxnOp): string {
+  if (KV) return phrase(KV.Verb, 'key', KV.DirEnt.Key);
+  if (Node) return phrase(Node.Verb, 'node', Node.Node.Node);
+  if (Service) return phrase(Service.Verb, 'service', Service.Service.ID, 'on', Service.Node);
+  if (Check) return phrase(Check.Verb, 'check', Check.Check.CheckID, 'on', Check.Check.Node);
+  if (Session) return phrase(Session.Verb, 'session', idBeginning(Session.Session.ID));
+  return phrase(Intention?.Op, 'intention', Intention?.Intention?.DestinationName);
+}
+
+function objectsOf({ Ops }: Pick<TxnRequest, 'Ops'>): string {
+  const all = Ops ?? [];
+  const rest = all.length > TXN_OPS_MAX ? [`${all.length - TXN_OPS_MAX} more`] : [];
+  return [...all.slice(0, TXN_OPS_MAX).map(objectOf), ...rest].join(', ');
+}
+
 /** Failed operations are part of the answer, not an error of the call. */
 export const TXN_APPLY: RpcMethod<TxnRequest, TxnResponse> = {
   name: 'Txn.Apply',
   request: TxnRequest,
   reply: TxnResponse,
+  effect: {
+    does: 'change',
+    object: objectsOf,
+    failure: (_, { Errors }) => Errors?.[0]?.What,
+  },
   needs: {
     refused: ({ Ops }, may, stored) => {
       requireFew(Ops);
@@ -32,6 +60,7 @@ export const TXN_READ: RpcMethod<TxnReadRequest, TxnReadResponse> = {
   name: 'Txn.Read',
   request: TxnReadRequest,
   reply: TxnReadResponse,
+  effect: { does: 'read', object: objectsOf },
   needs: {
     refused: ({ Ops }, may, stored) => {
       requireFew(Ops);

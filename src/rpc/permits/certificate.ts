@@ -17,3 +17,10 @@ export function maySign(csr: string, may: Authorizer): boolean {
   if (identity.kind === 'server') return may.allows('acl:write');
   return may.allows(identity.kind === 'service' ? 'service:write' : 'node:write', identity.name);
 }
+
+/** Whose certificate a request is for, for the audit stream. */
+export function identityNamedIn(csr: string): string {
+  const identity = requestedIdentity(csr);
+  if (identity === null) return 'a certificate without an identity';
+  return `the certificate of ${identity.kind} ${identity.name}`.trim();
+}

@@ -273,7 +273,11 @@ class Conversation {
     let reply: unknown;
     try {
       working?.(1);
-      const pending = this.#options.dispatch(found.served, request, this.#originOf(header));
+      const pending = this.#options.dispatch(
+        found.served,
+        request,
+        this.#originOf(header, found.served),
+      );
       metered?.pause();
       if (this.#blockingQuery) metered?.wait();
       reply = await pending;
@@ -307,12 +311,12 @@ class Conversation {
     return this.#metered;
   }
 
-  #originOf(header: PathHeader): RpcOrigin {
+  #originOf(header: PathHeader, { method }: ServedMethod): RpcOrigin {
     const { remote } = this.#stream;
     const { signal } = this.#abort;
     const { tls } = this.#options;
     const hops = hopsOf(header.Seq);
-    if (hasPath(header.ServiceMethod)) {
+    if (hasPath(method)) {
       const path = pathThrough(header.From, remote.address);
       setCallerPath(signal, path);
       return tls === undefined

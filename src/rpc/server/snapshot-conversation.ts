@@ -8,6 +8,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../model/cluster/operator.ts';
 import { encode, tryDecode } from '../../wire/msgpack/schema.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';
+import { WaitController } from '../../world/signals.ts';
 import type { ByteStream } from '../../world/world.ts';
 import { NO_ARCHIVE, type SnapshotCaller, type SnapshotReply } from '../snapshots.ts';
 import { StreamBytes } from '../stream-bytes.ts';
@@ -25,7 +26,8 @@ export async function serveSnapshot(stream: ByteStream, snapshots: SnapshotCalle
   try {
     const { request, rest } = await readRequest(incoming);
     const archive = following(rest, incoming);
-    const reply = await snapshots.exchange(request, archive).catch((error: unknown) => ({
+    const origin = { remote: stream.remote, signal: new WaitController().signal };
+    const reply = await snapshots.exchange(request, archive, origin).catch((error: unknown) => ({
       response: SnapshotResponse.of({ Error: textOf(error) }),
       archive: NO_ARCHIVE,
     }));

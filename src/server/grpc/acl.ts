@@ -12,6 +12,7 @@ import {
   NO_PATH_TO_DATACENTER,
   NO_REMOTE_SERVER,
 } from '../../rpc/errors.ts';
+import { directCaller } from '../../rpc/method.ts';
 import { ACL_LOGIN, ACL_LOGOUT } from '../../rpc/methods/acl.ts';
 import { type GrpcServices, unary } from '../../wire/grpc/services.ts';
 import { type GrpcCode, GrpcError } from '../../wire/grpc/status.ts';
@@ -45,25 +46,25 @@ const CODES: readonly (readonly [string, GrpcCode])[] = [
 ];
 
 export function aclService({ rpc, datacenter }: Needs<'rpc' | 'datacenter'>): GrpcServices {
-  const Login = unary(LoginRequest, LoginResponse, async (asked, { signal }) => {
+  const Login = unary(LoginRequest, LoginResponse, async (asked, call) => {
     refuseTenancy(asked);
     const Meta = Object.fromEntries(asked.meta.map(({ key, value }) => [key, value]));
     const request = ACLLoginRequest.of({
       Auth: { AuthMethod: asked.authMethod, BearerToken: asked.bearerToken, Meta },
       Datacenter: asked.datacenter || datacenter,
     });
-    const token = await rpc.call(ACL_LOGIN, request, signal).catch((cause: unknown) => {
+    const token = await rpc.call(ACL_LOGIN, request, directCaller(call)).catch((cause: unknown) => {
       if (!textOf(cause).includes(ACL_NOT_FOUND)) throw withCode(cause, 'Unauthenticated');
       const name = JSON.stringify(asked.authMethod);
       throw new GrpcError('InvalidArgument', `auth method ${name} not found`, { cause });
     });
     return { token: { accessorId: token.AccessorID, secretId: token.SecretID } };
   });
-  const Logout = unary(LogoutRequest, message({}), async (asked, { signal }) => {
+  const Logout = unary(LogoutRequest, message({}), async (asked, call) => {
     if (asked.token === '') throw new GrpcError('InvalidArgument', 'token is required');
     const Datacenter = asked.datacenter || datacenter;
     const request = ACLLogoutRequest.of({ Token: asked.token, Datacenter });
-    await rpc.call(ACL_LOGOUT, request, signal).catch((cause: unknown) => {
+    await rpc.call(ACL_LOGOUT, request, directCaller(call)).catch((cause: unknown) => {
       // The controller on Kubernetes deletes the tokens of a pod too, and may have been first.
       if (!textOf(cause).includes(ACL_NOT_FOUND)) throw withCode(cause, 'Internal');
     });

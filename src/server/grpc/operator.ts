@@ -1,6 +1,7 @@
 /** `OperatorService`, by which client agents of Consul move the leadership. */
 
 import { RaftRemovePeerRequest } from '../../model/cluster/operator.ts';
+import { directCaller } from '../../rpc/method.ts';
 import { OPERATOR_RAFT_TRANSFER_LEADER } from '../../rpc/methods/operator.ts';
 import { framed } from '../../wire/grpc/frames.ts';
 import type { GrpcHandler } from '../../wire/grpc/services.ts';
@@ -23,7 +24,7 @@ export function operatorService({
         Token: call.headers['x-consul-token'] ?? '',
         ID: textOf(decodedRequest(call.request), 1),
       });
-      await rpc.call(OPERATOR_RAFT_TRANSFER_LEADER, request, call.signal);
+      await rpc.call(OPERATOR_RAFT_TRANSFER_LEADER, request, directCaller(call));
       call.begin();
       call.send(SUCCESS);
       call.end('OK');

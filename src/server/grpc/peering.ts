@@ -4,7 +4,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { QueryMeta, type QueryOptions } from '../../model/blocks.ts';
 import { PEER_UNREACHED, TOKEN_SPENT } from '../../model/peering/peering.ts';
 import { metaHeaders, optionsIn } from '../../rpc/client/grpc-form.ts';
-import type { GrpcForm, RpcCaller, RpcMethod } from '../../rpc/method.ts';
+import { directCaller, type GrpcForm, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/peering.ts';
 import { framed } from '../../wire/grpc/frames.ts';
 import type { GrpcHandler, GrpcServices } from '../../wire/grpc/services.ts';
@@ -52,7 +52,7 @@ function whileEmpty<Reply extends QueryMeta & { readonly Services: readonly unkn
   way: 'exported' | 'imported',
 ): GrpcHandler {
   return async (call) => {
-    const reply = await rpc.call(list, optionsIn(call.headers), call.signal);
+    const reply = await rpc.call(list, optionsIn(call.headers), directCaller(call));
     if (reply.Services.length > 0) {
       throw new GrpcError('Unimplemented', `ask an agent of mobius for /v1/${way}-services`);
     }
@@ -72,7 +72,7 @@ function passed<Request, Reply>(
     const known = Object.entries(described.request.zero() as object);
     const fields = known.map(([name, zero]) => [name, given[name as keyof typeof given] ?? zero]);
     const reply = await rpc
-      .call(described, Object.fromEntries(fields) as Request, call.signal)
+      .call(described, Object.fromEntries(fields) as Request, directCaller(call))
       .catch((cause: unknown) => {
         const text = textOf(cause);
         const [known = text, code = 'Unknown'] = CODES.find(([one]) => text.includes(one)) ?? [];

@@ -1,68 +1,68 @@
 /**
- * Adds the calls that a server carries out for other agents to its audit stream. They do not pass its
- * HTTP API, and a caller of the server port need not pass any. Logins are added whoever asks.
+ * Adds the calls that a server carries out for others to its audit stream: those of other agents, of
+ * sites, and of clients of gRPC. Calls of its own HTTP API have their line there. Logins are added
+ * whoever asks.
  */
 
 import { namesOfToken } from '../../acl/token-names.ts';
 import { type AuditStream, outcomeOf } from '../../agent/audit/stream.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
-import type { ServedMethod } from '../../rpc/method.ts';
-import { requestKind } from '../../rpc/server/request-limit.ts';
+import {
+  type Declared,
+  failureOfCall,
+  isRoutine,
+  kindOfCall,
+  namesOfCall,
+} from '../../rpc/effect.ts';
+import type { RpcHandler, RpcOrigin } from '../../rpc/method.ts';
+import { ACL_LOGIN } from '../../rpc/methods/acl.ts';
 import type { ServerAcls } from '../endpoints/deps.ts';
 import { authorOf } from './authors.ts';
-import { isCommand } from './commands.ts';
-import { isRoutine, type Named, nameIn } from './requests.ts';
 
-const LOGIN = 'ACL.Login';
-
-/** A transaction reports its failures in its reply, and a comparison that fails is answered with `false`. */
-function failureIn(request: Named, reply: unknown): string | undefined {
-  if (reply === false && /cas$|lock$/.test(String(request.Op))) return 'not applied';
-  const errors = (
-    reply as { readonly Errors?: readonly { readonly What?: string }[] | null } | null
-  )?.Errors;
-  return Array.isArray(errors) ? errors[0]?.What : undefined;
-}
-
-export function auditedMethod(
-  served: ServedMethod,
+export function auditedCalls<Request, Reply>(
+  { name, effect }: Declared<Request, Reply>,
+  handle: RpcHandler<Request, Reply>,
   audit: AuditStream,
   acls: () => Pick<ServerAcls, 'tokenOf'> | null,
-): ServedMethod {
-  const { method } = served;
-  const { name } = method;
-  const isWrite = requestKind(name) === 'write' || isCommand(name);
-  // Routine calls are listed only when they are refused.
-  const isAlways = !isRoutine(name) && (isWrite || audit.reads);
-  const listed: ServedMethod['handle'] = async (given, origin) => {
-    const request = (given ?? {}) as Named;
+): RpcHandler<Request, Reply> {
+  const isLogin = name === ACL_LOGIN.name;
+  const isUsual = isRoutine(effect);
+  // No token comes with the call of a site.
+  const callerOf = (request: Request, origin: RpcOrigin) =>
+    authorOf({ acls: origin.site === undefined ? acls() : null }, request, origin);
+  const listed = async (request: Request, origin: RpcOrigin): Promise<Reply> => {
     // A write may delete its own token.
-    const early = isWrite ? authorOf({ acls: acls() }, request, origin) : undefined;
-    const add = async (failure: string | undefined, reply?: unknown): Promise<void> => {
+    const early = effect.does === 'change' && !isUsual ? callerOf(request, origin) : undefined;
+    const add = async (failure: string | undefined, reply?: Reply): Promise<void> => {
       const Outcome = outcomeOf(failure);
-      if (!isAlways && Outcome !== 'refused') return;
-      const { By: _, ...author } = await (early ?? authorOf({ acls: acls() }, request, origin));
-      const Op = typeof request.Op === 'string' ? request.Op : '';
-      const fields = { Operation: name, Op, Name: nameIn(name, request), ...author, Outcome };
-      if (name !== LOGIN) audit.add('rpc', fields);
-      else audit.add('login', { ...fields, ...namesOfToken(reply as ACLToken | undefined) });
+      const Effect = kindOfCall(effect, request, reply);
+      const isNews = Effect === 'change' || (Effect === 'read secrets' && Outcome === 'done');
+      if (Outcome !== 'refused' && (isUsual || !(isNews || audit.reads))) return;
+      const { Token, TokenName, From, Via } = await (early ?? callerOf(request, origin));
+      const fields = {
+        Operation: name,
+        Effect,
+        ...namesOfCall(effect, request, reply),
+        ...{ Token, TokenName, From, Via, Site: origin.site, Outcome },
+      };
+      if (isLogin)
+        audit.add('login', { ...fields, ...namesOfToken(reply as ACLToken | undefined) });
+      else audit.add('rpc', fields);
     };
+    let reply: Reply;
     try {
-      const reply = await served.handle(given, origin);
-      void add(failureIn(request, reply), reply);
-      return reply;
+      reply = await handle(request, origin);
     } catch (error) {
       // The text of an error may quote a request, so only its kind is kept.
       void add(textOf(error));
       throw error;
     }
+    void add(failureOfCall(effect, request, reply), reply);
+    return reply;
   };
-  return {
-    method,
-    handle: (request, origin) =>
-      origin.remote === null && name !== LOGIN
-        ? served.handle(request, origin)
-        : listed(request, origin),
-  };
+  return (request, origin) =>
+    origin.remote === null && origin.isDirect !== true && !isLogin
+      ? handle(request, origin)
+      : listed(request, origin);
 }

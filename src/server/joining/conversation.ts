@@ -17,9 +17,11 @@ import {
   receiveMessage,
   sendMessage,
 } from '../../federation/joining/channel.ts';
+import { directCaller } from '../../rpc/method.ts';
 import { BACKUP_BY_TICKET } from '../../rpc/methods/backup.ts';
 import { INVITATION_REDEEM } from '../../rpc/methods/invitation.ts';
 import { pause } from '../../world/pause.ts';
+import { WaitController } from '../../world/signals.ts';
 import type { ByteStream } from '../../world/world.ts';
 import type { JoinDeps } from './host.ts';
 import { hostOf } from './host.ts';
@@ -62,7 +64,7 @@ async function serveJoin(deps: JoinDeps, stream: ByteStream, place: Place): Prom
     place.take();
     const question = await receiveMessage(stream, JoinQuestion, limits);
     place.leave();
-    const answer = JoinAnswer.of(await answerTo(deps, question));
+    const answer = JoinAnswer.of(await answerTo(deps, question, stream));
     const isProven = provesCaller(answer);
     if (!isProven) place.take();
     const isRefused = question.Redeem !== null && !isProven && answer.Failure === '';
@@ -98,14 +100,16 @@ function provesCaller({ Grant, KeeperDirectory }: JoinAnswer): boolean {
 async function answerTo(
   deps: JoinDeps,
   { Redeem, Backups }: JoinQuestion,
+  { remote }: ByteStream,
 ): Promise<Partial<JoinAnswer>> {
+  const caller = directCaller({ remote, signal: new WaitController().signal });
   try {
     if (Backups !== null)
-      return { KeeperDirectory: await deps.rpc.call(BACKUP_BY_TICKET, Backups) };
+      return { KeeperDirectory: await deps.rpc.call(BACKUP_BY_TICKET, Backups, caller) };
     if (Redeem === null) {
       return { Authority: hostOf(deps).authority.certPem, NowMs: Math.floor(deps.clock.now()) };
     }
-    return await deps.rpc.call(INVITATION_REDEEM, Redeem);
+    return await deps.rpc.call(INVITATION_REDEEM, Redeem, caller);
   } catch (error) {
     return { Failure: textOf(error) };
   }

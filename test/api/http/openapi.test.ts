@@ -7,6 +7,7 @@ import { offered, openApiDocument } from '../../../src/api/http/openapi/document
 import { referencePage } from '../../../src/api/http/openapi/reference.ts';
 import { routesOf } from '../../../src/api/http/operation.ts';
 import { API_ROUTES, HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
+import { ONLY_READS } from '../../../src/rpc/effect.ts';
 import { api } from '../../../src/wire/http/api.ts';
 import { ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
 
@@ -62,9 +63,9 @@ it('has steps in CONTRIBUTING.md that show real code of four files', () => {
 
 it('refuses an operation of the agent that does not state its rights', () => {
   const handler = () => ({ status: 200, headers: {}, body: null });
-  expect(() => routesOf({ 'GET /v1/agent/new': { says: 'New.', handler } })).toThrow(
-    'GET /v1/agent/new does not say what rights it needs',
-  );
+  expect(() =>
+    routesOf({ 'GET /v1/agent/new': { says: 'New.', effect: ONLY_READS, handler } }),
+  ).toThrow('GET /v1/agent/new does not say what rights it needs');
 });
 
 it('asks for each of the rights that an operation names', async () => {

@@ -3,6 +3,7 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
 import { createDialer } from '../../../src/rpc/dialer.ts';
+import { ONLY_READS } from '../../../src/rpc/effect.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
 import { NOTHING } from '../../../src/rpc/needs.ts';
 import { bytes, i64, str, struct, type TypeOf } from '../../../src/wire/msgpack/schema.ts';
@@ -32,6 +33,7 @@ type EchoArgs = TypeOf<typeof EchoArgs>;
 const EchoReply = struct({ Text: str, Payload: bytes });
 const ECHO: RpcMethod<EchoArgs, TypeOf<typeof EchoReply>> = {
   name: 'Test.Echo',
+  effect: ONLY_READS,
   needs: NOTHING,
   request: EchoArgs,
   reply: EchoReply,

@@ -1,14 +1,17 @@
 /** Who is named as the author of a write, and which calls a server adds to its audit stream. */
 
 import { describe, expect, it } from 'vitest';
+import { HIDDEN_SECRET } from '../../../src/acl/builtin.ts';
 import type { AuditStream } from '../../../src/agent/audit/stream.ts';
 import { ACLToken } from '../../../src/model/acl/acl.ts';
+import { KeeperRequest } from '../../../src/model/federation/backup.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv/kv.ts';
-import { OwnCall, type RpcOrigin, type ServedMethod } from '../../../src/rpc/method.ts';
+import { directCaller, OwnCall, type RpcOrigin } from '../../../src/rpc/method.ts';
 import { KVS_APPLY } from '../../../src/rpc/methods/kvs.ts';
-import { auditedMethod } from '../../../src/server/history/audit.ts';
+import { auditedCalls } from '../../../src/server/history/audit.ts';
 import { authorOf, serveWrite } from '../../../src/server/history/authors.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { type AnyMethod, allMethods } from '../../support/protocols/all-methods.ts';
 import { DEPLOY, NEVER } from './builders.ts';
 import { failing, started } from './server.ts';
 
@@ -68,6 +71,8 @@ describe('an author', () => {
   });
 });
 
+const METHODS = await allMethods();
+
 describe('the audit stream', () => {
   const DENIED = new Error('Permission denied');
   const { By: _, ...AUTHOR } = DEPLOY;
@@ -76,7 +81,7 @@ describe('the audit stream', () => {
   async function linesOf(
     name: string,
     outcome: unknown,
-    more: { request?: unknown; reads?: boolean; origin?: RpcOrigin } = {},
+    more: { request?: object; reads?: boolean; origin?: RpcOrigin } = {},
   ) {
     const { request = SET_A, reads = false, origin = ORIGIN } = more;
     const lines: Record<string, unknown>[] = [];
@@ -88,25 +93,30 @@ describe('the audit stream', () => {
       return outcome;
     };
     const acls = () => ({ tokenOf: (secret: string) => (isDeleted ? null : tokenOf(secret)) });
-    const given = { method: { name }, handle } as unknown as ServedMethod;
-    const served = auditedMethod(given, audit as unknown as AuditStream, acls);
-    expect(
-      await Promise.resolve(served.handle(request, origin)).catch((error) => ({ error })),
-    ).toEqual(outcome instanceof Error ? { error: outcome } : outcome);
+    const method = METHODS.get(name) as AnyMethod;
+    const served = auditedCalls(method, handle, audit as unknown as AuditStream, acls);
+    const whole = { ...(method.request.zero() as object), ...request };
+    expect(await Promise.resolve(served(whole, origin)).catch((error) => ({ error }))).toEqual(
+      outcome instanceof Error ? { error: outcome } : outcome,
+    );
     await new Promise(setImmediate);
     return lines;
   }
 
   it('has a write with the token that it had before, and a refused read', async () => {
-    const line = { Type: 'rpc', Op: 'set', Name: 'a', ...AUTHOR };
+    const line = { Type: 'rpc', Name: 'a', ...AUTHOR };
     expect(await linesOf('KVS.Apply', true)).toEqual([
-      { ...line, Operation: 'KVS.Apply', Outcome: 'done' },
+      { ...line, Operation: 'KVS.Apply', Effect: 'change', Op: 'set', Outcome: 'done' },
     ]);
-    expect(await linesOf('KVS.Get', DENIED)).toEqual([
-      { ...line, Operation: 'KVS.Get', Outcome: 'refused' },
+    expect(await linesOf('KVS.Get', DENIED, { request: { ...SET_A, Key: 'a' } })).toEqual([
+      { ...line, Operation: 'KVS.Get', Effect: 'read', Op: '', Outcome: 'refused' },
     ]);
   });
 
+  const CLIENT_OF_GRPC = {
+    remote: { address: '10.0.0.9', port: 1 },
+    signal: new AbortController().signal,
+  };
   const op = (Op: unknown) => ({ request: { Op } });
   it.each([
     ['KVS.Apply', new Error('No cluster leader'), {}, 'failed'],
@@ -115,7 +125,12 @@ describe('the audit stream', () => {
     ['KVS.Apply', false, op('unlock'), 'failed'],
     ['KVS.Apply', true, op('cas'), 'done'],
     ['KVS.Apply', false, op('set'), 'done'],
-    ['KVS.Apply', null, { request: null }, 'done'],
+    ['KVS.Apply', true, { origin: new OwnCall(directCaller(CLIENT_OF_GRPC)) }, 'done'],
+    ['KeyShare.Pull', {}, { reads: true }, undefined],
+    ['KeyShare.Set', { Refusal: 'no such site' }, {}, 'failed'],
+    ['ACL.TokenList', { Tokens: [{ SecretID: 'a secret' }] }, {}, 'done'],
+    ['ACL.TokenList', { Tokens: [{ SecretID: HIDDEN_SECRET }] }, {}, undefined],
+    ['Membership.Expel', { Refusals: [] }, { request: { Plan: true } }, undefined],
     ['KVS.Apply', true, { origin: new OwnCall() }, undefined],
     ['Txn.Apply', { Errors: [{ What: 'Permission denied' }] }, {}, 'refused'],
     ['Txn.Apply', { Errors: [{ What: 'index is stale' }] }, {}, 'failed'],
@@ -133,8 +148,14 @@ describe('the audit stream', () => {
     );
   });
 
-  it('leaves out an operation that is no text', async () => {
-    expect(await linesOf('KVS.Apply', true, op({ secret: 1 }))).toMatchObject([{ Op: '' }]);
+  it('names a site that has called, and no token', async () => {
+    const more = {
+      request: { Request: KeeperRequest.of({ Op: 'remove', Name: 'b1' }) },
+      origin: { ...ORIGIN, site: 'shop' },
+    };
+    expect(await linesOf('Site.Keep', {}, more)).toMatchObject([
+      { Site: 'shop', Op: 'remove', Token: '', TokenName: '' },
+    ]);
   });
 
   it('has each login, also of its own agent, with the token that it has made', async () => {

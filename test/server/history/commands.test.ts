@@ -2,52 +2,47 @@
 
 import { describe, expect, it } from 'vitest';
 import { AutopilotSetConfigRequest } from '../../../src/model/cluster/operator.ts';
+import { ChangeRequest } from '../../../src/model/federation/federation-change.ts';
 import { UndoRequest } from '../../../src/model/history/undo.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv/kv.ts';
-import { OwnCall, type ServedMethod } from '../../../src/rpc/method.ts';
-import { HISTORY_UNDO } from '../../../src/rpc/methods/history.ts';
-import { KVS_APPLY } from '../../../src/rpc/methods/kvs.ts';
-import { OPERATOR_AUTOPILOT_SET_CONFIGURATION } from '../../../src/rpc/methods/operator.ts';
+import { isRoutine, namesOfCall } from '../../../src/rpc/effect.ts';
+import { OwnCall, type ServedMethod, serve } from '../../../src/rpc/method.ts';
 import { RpcRegistry } from '../../../src/rpc/server/registry.ts';
-import {
-  type CommandDeps,
-  isCommand,
-  recordingCommands,
-} from '../../../src/server/history/commands.ts';
-import { isRoutine, nameIn } from '../../../src/server/history/requests.ts';
+import { type CommandDeps, recordingCommands } from '../../../src/server/history/commands.ts';
+import { effectAtSite } from '../../../src/server/history/site-effect.ts';
 import { encode } from '../../../src/wire/msgpack/schema.ts';
+import { type AnyMethod, allMethods } from '../../support/protocols/all-methods.ts';
 import { NEVER, T0 } from './builders.ts';
 import { POLICIES_AS_SECRETS } from './datacenter.ts';
 import { failing, started } from './server.ts';
 
-const served = (
-  name: string,
-  handle: ServedMethod['handle'] = () => ({}),
-  like: object = KVS_APPLY,
-) => ({ method: { ...like, name }, handle }) as ServedMethod;
+const METHODS = await allMethods();
+const methodOf = (name: string) => METHODS.get(name) as AnyMethod;
+const REGISTRY = new RpcRegistry([...METHODS.values()].map((method) => serve(method, () => ({}))));
+
+/** The value, with the fields that it lacks as they are on the wire. */
+const filled = (codec: AnyMethod['request'], value: unknown): unknown =>
+  typeof value === 'object' ? { ...(codec.zero() as object), ...value } : value;
 
 async function setUp(more: Partial<CommandDeps> = {}) {
   const server = await started();
-  const registry = new RpcRegistry([
-    ...['KVS.Apply', 'KVS.Get', 'Session.Renew'].map((name) => served(name)),
-    served('Operator.AutopilotSetConfiguration', undefined, OPERATOR_AUTOPILOT_SET_CONFIGURATION),
-    served('History.Undo', undefined, HISTORY_UNDO),
-    served('Operator.FederationPromote', undefined, HISTORY_UNDO),
-  ]);
   const deps: CommandDeps = {
     ...{ history: server.history, raftApply: server.raftApply, acls: POLICIES_AS_SECRETS },
-    ...{ leading: () => true, registry: () => registry, ...more },
+    ...{ leading: () => true, ...more },
   };
   const origin = new OwnCall({ signal: NEVER, remoteAddress: '10.0.0.7' });
-  const wrapped = (name: string, handle?: ServedMethod['handle']) => {
-    const recording = recordingCommands(served(name, handle), deps);
-    return async (request: object) => recording.handle(request, origin);
+  const wrapped = (name: string, handle: ServedMethod['handle'] = () => ({})) => {
+    const method = methodOf(name);
+    const effect = name === 'Site.Call' ? effectAtSite(() => REGISTRY) : method.effect;
+    const recording = recordingCommands<unknown, unknown>({ name, effect }, handle, deps);
+    return async (request: object) => recording(filled(method.request, request), origin);
   };
   return { server, deps, wrapped };
 }
 
-async function recorded(name: string, request: object, reply: unknown = {}) {
+async function recorded(name: string, request: object, given: unknown = {}) {
   const { server, wrapped } = await setUp();
+  const reply = filled(methodOf(name).reply, given);
   expect(await wrapped(name, () => reply)(request)).toBe(reply);
   return server.pending();
 }
@@ -68,6 +63,9 @@ const ALL = {
     Datacenters: ['east'],
     Token: 'secret',
     Key: 'secret',
+    To: ['shop'],
+    PeerName: 'peer',
+    PeeringToken: 'secret',
   },
 };
 
@@ -90,17 +88,17 @@ it.each([
   ['Restart.Order', 'operator restart', ' node', { Node: 'node' }],
   ['Operator.PrimaryJoin', 'join-primary', ' primary', {}],
   ['Operator.FederationSetAddress', 'federation set-address', ' name address', {}],
-  ['KeyShare.Set', 'kv share', ' prefix', { Key: 'prefix' }],
-  ['KeyShare.Delete', 'kv unshare', ' prefix', { Key: 'prefix' }],
+  ['KeyShare.Set', 'kv share', ' prefix shop', { Key: 'prefix' }],
+  ['KeyShare.Delete', 'kv unshare', ' prefix shop', { Key: 'prefix' }],
   ['Invitation.InviteNode', 'federation invite', ' kind name', {}],
   ['Invitation.InviteDatacenter', 'federation invite', ' name', {}],
   ['Invitation.InviteSite', 'federation invite', ' name', {}],
   ['Invitation.Revoke', 'federation revoke', ' id', {}],
   ['Backup.Order', 'backup now', '', {}],
   ['ConnectCA.ConfigurationSet', 'connect ca set-config', '', {}],
-  ['Peering.GenerateToken', 'peering generate-token', '', {}],
-  ['Peering.Establish', 'peering establish', '', {}],
-  ['Peering.Delete', 'peering delete', '', {}],
+  ['Peering.GenerateToken', 'peering generate-token', ' peer', {}],
+  ['Peering.Establish', 'peering establish', ' peer', {}],
+  ['Peering.Delete', 'peering delete', ' name', {}],
   [
     'Internal.AssignManualServiceVIPs',
     'assign virtual addresses',
@@ -138,7 +136,15 @@ const undone = (Restored: number, Deleted: number, Applied = true) => ({
 it.each([
   ['Operator.AutopilotSetConfiguration', { CAS: true }, true, 'operator autopilot set-config'],
   ['Operator.AutopilotSetConfiguration', { CAS: true }, false, undefined],
-  ['Operator.AutopilotSetConfiguration', { CAS: true }, null, undefined],
+  ['KeyShare.Set', { Prefix: 'a/', To: ['shop'] }, { Refusal: 'no' }, undefined],
+  [
+    'Operator.StoreAcceptance',
+    { Key: 'node.down:east:n1', Accept: true },
+    true,
+    'status accept node.down:east',
+  ],
+  ['Operator.StoreAcceptance', { Key: 'a:east' }, true, 'status unaccept a:east'],
+  ['Operator.StoreAcceptance', { Key: 'a:east' }, false, undefined],
   ['Backup.Order', { AddKeeper: 'west', RemoveKeeper: '' }, {}, 'backup to west'],
   ['Backup.Order', { AddKeeper: '', RemoveKeeper: 'west' }, {}, 'backup to -stop west'],
   ['Backup.Order', { Recipients: ['age1'] }, {}, 'backup key'],
@@ -155,7 +161,7 @@ it.each([
     'history undo -at=2030-01-01T00:00:00.000Z',
   ],
   ['History.Undo', { Index: 7, Part: 0 }, undone(0, 0), undefined],
-  ['History.Undo', { Index: 7, Part: 0 }, undone(1, 1, false), undefined],
+  ['History.Undo', { Index: 7, Part: 0, DryRun: true }, undone(1, 1, false), undefined],
   ['Invitation.Revoke', { ID: 'x'.repeat(300) }, {}, `federation revoke ${'x'.repeat(256)}`],
 ])('%s of %j with the reply %j is the command %j', async (method, request, reply, text) => {
   const texts = (await recorded(method, request, reply)).map(({ Text }) => Text);
@@ -202,22 +208,26 @@ describe('a command', () => {
   it('is recorded each time, but the order to restart one run only once', async () => {
     const { server, wrapped } = await setUp();
     const order = wrapped('Restart.Order');
-    for (const [Node, Run] of [['a', 1], ['b', 1], ['c', 2], ['d'], ['e']])
+    for (const [Node, Run] of [
+      ['a', '1'],
+      ['b', '1'],
+      ['c', '2'],
+      ['d', undefined],
+      ['e', undefined],
+    ])
       await order({ Node, Run });
     expect(server.pending().map(({ Node }) => Node)).toEqual([...'acde']);
   });
 
-  it.each(['KVS.Apply', 'constructor'])('is not %s, which is served as it is', async (name) => {
-    const plain = served(name);
-    expect([isCommand(name), recordingCommands(plain, (await setUp()).deps) === plain]).toEqual([
-      false,
-      true,
-    ]);
+  it('is not a write of a key, which is served as it is', async () => {
+    const handle = () => true;
+    expect(recordingCommands(methodOf('KVS.Apply'), handle, (await setUp()).deps)).toBe(handle);
   });
 });
 
 const SET_A = encode(KVSRequest, KVSRequest.of({ Op: 'set', DirEnt: DirEntry.of({ Key: 'a' }) }));
 const SET_IF_SAME = encode(AutopilotSetConfigRequest, AutopilotSetConfigRequest.of({ CAS: true }));
+const PROMOTE_WEST = encode(ChangeRequest, ChangeRequest.of({ Name: 'west' }));
 const undoOf = (DryRun: boolean) =>
   encode(UndoRequest, UndoRequest.of({ Index: 7, Name: 'west', DryRun }));
 it.each([
@@ -225,13 +235,13 @@ it.each([
   ['KVS.Apply', null, 'KVS.Apply'],
   ['KVS.Get', SET_A, undefined],
   ['Session.Renew', SET_A, undefined],
-  ['Txn.Apply', SET_A, undefined],
+  ['Later.Method', SET_A, 'Later.Method'],
   ['History.Undo', undoOf(false), 'history undo 7'],
   ['History.Undo', undoOf(true), undefined],
-  ['Operator.FederationPromote', undoOf(false), 'federation promote west'],
+  ['Operator.FederationPromote', PROMOTE_WEST, 'federation promote west'],
   ['Operator.AutopilotSetConfiguration', SET_IF_SAME, 'operator autopilot set-config'],
 ])(
-  'a call of %s at a site, number %#, is recorded if it is a known write',
+  'a call of %s at a site, number %#, is recorded if it may change something',
   async (Method, Body, text) => {
     const Name = 'sent to the site shop:';
     expect(await recorded('Site.Call', { Site: 'shop', Method, Body })).toMatchObject(
@@ -240,28 +250,30 @@ it.each([
   },
 );
 
-it('takes for routine only what agents and servers do by themselves', () => {
-  const routine = [
-    ...['Coordinate.Update', 'Session.Renew', 'Traffic.Report', 'FederationState.Apply'],
-    ...['Backup.Mirror', 'Backup.Shelf', 'Status.Ping', 'Membership.Exchange'],
-  ];
-  const others = ['Backup.Order', 'Peering.ExchangeSecret', 'FederationStatus.Get', 'KVS.Apply'];
-  expect([...routine, ...others].filter(isRoutine)).toEqual(routine);
+it('takes for routine only the changes that agents and servers make by themselves all day', () => {
+  const routine = [...METHODS.values()].filter(
+    ({ effect }) => effect.does === 'change' && isRoutine(effect),
+  );
+  expect(routine.map(({ name }) => name).sort()).toEqual([
+    ...['Coordinate.Update', 'FederationState.Push', 'Membership.Exchange', 'Secrets.Exchange'],
+    ...['Session.Renew', 'Site.Report', 'Traffic.Report'],
+  ]);
 });
 
 it.each([
   ['Site.Call', { Site: 'shop', Method: 'KVS.Apply' }, 'shop: KVS.Apply'],
   ['ConfigEntry.Apply', { Entry: { Kind: 'mesh', Name: 'm' } }, 'mesh/m'],
   ['Intention.Apply', { Intention: { SourceName: 'web', DestinationName: 'db' } }, 'web -> db'],
-  ['Intention.Apply', { Intention: { SourceName: '', DestinationName: '' }, Entry: {} }, ''],
+  ['Intention.Apply', { Intention: null }, ''],
   ['KVS.Apply', { DirEnt: { Key: 'a' } }, 'a'],
   ['KVS.Get', { Key: 'a' }, 'a'],
   ['KVS.ListKeys', { Prefix: 'a/' }, 'a/'],
-  ['Internal.KeyringOperation', { Key: 'secret' }, ''],
+  ['Internal.KeyringOperation', { Key: 'secret' }, 'the gossip keys'],
   ['ACL.Login', { Auth: { AuthMethod: 'k8s' } }, 'k8s'],
   ['Health.ServiceNodes', { ServiceName: 'web', Node: 'n' }, 'web'],
   ['Catalog.Register', { Node: 'n' }, 'n'],
-  ['Catalog.Register', { Node: { Secret: 'x' } }, ''],
+  ['ACL.Apply', { ACL: { ID: 'secret', Name: 'old' } }, 'token old'],
+  ['ACL.TokenDelete', { TokenID: '12345678-secret' }, 'token 12345678'],
 ])('a call of %s with %j is about %j', (method, request, name) => {
-  expect(nameIn(method, request)).toBe(name);
+  expect(namesOfCall(methodOf(method).effect, request, undefined).Name).toBe(name);
 });

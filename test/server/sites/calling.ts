@@ -1,6 +1,7 @@
 /** Methods for tests, and the calling side of a stream that one end of a link serves. */
 
 import { CallStream } from '../../../src/rpc/client/call-stream.ts';
+import { ONLY_READS } from '../../../src/rpc/effect.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
 import { NOTHING } from '../../../src/rpc/needs.ts';
 import type { LinkServer } from '../../../src/server/sites/end.ts';
@@ -19,7 +20,7 @@ export type Question = TypeOf<typeof Question>;
 export type Asking = RpcMethod<Question, string>;
 
 export function methodNamed(name: string, more: Partial<Asking> = {}): Asking {
-  return { name, request: Question, reply: str, needs: NOTHING, ...more };
+  return { name, request: Question, reply: str, effect: ONLY_READS, needs: NOTHING, ...more };
 }
 
 /** Opens a stream, and returns both of its ends. */

@@ -3,6 +3,7 @@ import { AuditStream } from '../../../src/agent/audit/stream.ts';
 import { audited } from '../../../src/api/http/audit.ts';
 import type { HttpContext } from '../../../src/api/http/context.ts';
 import { emptyAnswer } from '../../../src/api/http/message.ts';
+import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import type { RawRequest } from '../../../src/api/http/serve.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
@@ -89,7 +90,7 @@ it('hides the secret in a path, and takes a megabyte of slashes in its stride', 
   const { start, textOf } = setUp();
   const { stream, write } = await start();
   const context = { acls: null, agent: { defaultToken: () => '' } } as unknown as HttpContext;
-  const answer = audited(() => emptyAnswer(), stream, context);
+  const answer = audited(() => emptyAnswer(), stream, context, HTTP_ROUTE_TABLE);
   const id = 'f'.repeat(36);
   for (const target of [
     `/v1/query${'/'.repeat(2 ** 20)}`,

@@ -460,6 +460,7 @@ it('marks a restored snapshot as a gap, over which no undo goes', async () => {
   const entries = await list(`dc=dc1&since=${at}&kind=command`);
   expect(entries.map(({ Kind, Name }) => `${Kind} ${Name}`).sort()).toEqual([
     'command snapshot restore',
+    'command snapshot save',
     'gap ',
   ]);
   expect((await undo(`prefix=shop/&at=${at}`, 409)).Refusal).toContain('has a gap');

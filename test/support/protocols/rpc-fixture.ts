@@ -2,6 +2,7 @@
 
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
 import type { Dialer, DialTarget } from '../../../src/rpc/dialer.ts';
+import { ONLY_READS } from '../../../src/rpc/effect.ts';
 import { type RpcMethod, type ServedMethod, serve } from '../../../src/rpc/method.ts';
 import { NOTHING } from '../../../src/rpc/needs.ts';
 import type { RpcServerEntry } from '../../../src/rpc/router-view.ts';
@@ -24,6 +25,7 @@ export type EchoReply = TypeOf<typeof EchoReply>;
 /** A read, because it has `AllowStale`. */
 export const ECHO: RpcMethod<EchoArgs, EchoReply> = {
   name: 'Test.Echo',
+  effect: ONLY_READS,
   needs: NOTHING,
   request: EchoArgs,
   reply: EchoReply,
@@ -33,6 +35,7 @@ export type WriteArgs = TypeOf<typeof WriteArgs>;
 /** A write, because it has no `AllowStale`. */
 export const WRITE: RpcMethod<WriteArgs, EchoReply> = {
   name: 'Test.Write',
+  effect: ONLY_READS,
   needs: NOTHING,
   request: WriteArgs,
   reply: EchoReply,

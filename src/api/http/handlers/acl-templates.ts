@@ -8,6 +8,7 @@ import {
   templateViolation,
 } from '../../../acl/templates.ts';
 import { anyObject } from '../../../model/json/output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { policyJson, templateVariablesInput } from '../json/acl.ts';
 import { badRequest, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
@@ -20,17 +21,20 @@ export const ACL_TEMPLATE_ROUTES = routesOf(
   {
     'GET /v1/acl/templated-policies': {
       says: 'Lists the templates of policies.',
+      effect: ONLY_READS,
       reply: anyObject,
       handler: list,
     },
     'GET /v1/acl/templated-policy/name/{name}': {
       says: 'Shows the template of a policy.',
+      effect: ONLY_READS,
       unnamed: UNNAMED,
       reply: anyObject,
       handler: one,
     },
     'POST /v1/acl/templated-policy/preview/{name}': {
       says: 'Shows the policy that a template gives for these variables.',
+      effect: ONLY_READS,
       writes: 'nothing',
       unnamed: UNNAMED,
       body: templateVariablesInput,

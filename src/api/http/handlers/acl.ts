@@ -15,6 +15,7 @@ import {
   RemoteACLAuthorizationRequest,
 } from '../../../model/acl/rpc.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import type { HttpContext } from '../context.ts';
 import * as json from '../json/acl.ts';
@@ -32,6 +33,7 @@ import { datacenterOf, type ReadOptions, requestToken, written } from '../option
 import { ASK, DC, flag, READ, text } from '../parameters.ts';
 import { call, read, TRUE } from '../plain-operations.ts';
 import { answerRead } from '../read.ts';
+import { changesNamed } from '../request-trace.ts';
 import { everywhere, onNode } from '../rights.ts';
 import { ACL_READ, decoded, idOf, requireAcls, undecodable } from './acl-common.ts';
 
@@ -48,6 +50,7 @@ const TOKEN_WRITE = {
 const PROFILE: Operation = {
   says: 'Profiles of Go programs do not exist here.',
   lacking: true,
+  effect: ONLY_READS,
   rights: { ...everywhere('operator:read'), silent: true },
   check: requireAcls,
   handler: () => emptyAnswer(404),
@@ -183,6 +186,7 @@ export const ACL_ROUTES = [
       }),
       'POST /v1/acl/rules/translate': {
         says: 'Translates rules from before Consul 1.4.',
+        effect: ONLY_READS,
         rights: everywhere('acl:read'),
         body: 'text/plain',
         reply: 'text/plain',
@@ -206,6 +210,7 @@ export const ACL_ROUTES = [
       },
       'PUT /v1/agent/token/{kind}': {
         says: 'Sets a token of the agent.',
+        effect: changesNamed('the token of this agent:'),
         rights: onNode('agent:write'),
         body: json.agentTokenInput,
         handler: setAgentToken,

@@ -8,6 +8,7 @@ import { HEALTH_CHECK_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import { FilterError } from '../../../model/filter/parse.ts';
 import { map } from '../../../model/json/output.ts';
+import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { healthCheckJson } from '../json/objects.ts';
 import { unknownId } from '../local-guard.ts';
@@ -21,7 +22,8 @@ import {
 } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
 import { refuseNamespace, requestToken } from '../options.ts';
-import { LIST_FILTER, text } from '../parameters.ts';
+import { LIST_FILTER, withheld } from '../parameters.ts';
+import { changesByBody, changesNamed } from '../request-trace.ts';
 import { onNode, SEES_LOCAL, WRITES_LOCAL } from '../rights.ts';
 import { decodedBody } from './body.ts';
 import { MAINTENANCE, maintenanceCheck, maintenanceOptions } from './maintenance.ts';
@@ -34,6 +36,7 @@ export const AGENT_CHECK_ROUTES = [
     {
       'GET /v1/agent/checks': {
         says: 'Lists the checks of the agent.',
+        effect: ONLY_READS,
         parameters: LIST_FILTER,
         rights: SEES_LOCAL,
         reply: checksJson,
@@ -41,11 +44,15 @@ export const AGENT_CHECK_ROUTES = [
       },
       'PUT /v1/agent/check/register': {
         says: 'Adds a check to the agent.',
+        effect: changesByBody(checkRegistrationInput, (body) =>
+          phrase('check', body?.ID || body?.Name),
+        ),
         body: checkRegistrationInput,
         handler: register,
       },
       'PUT /v1/agent/check/deregister/{id}': {
         says: 'Removes a check from the agent.',
+        effect: changesNamed('check'),
         handler: deregister,
       },
       'PUT /v1/agent/check/pass/{id}': feed('passing'),
@@ -53,6 +60,7 @@ export const AGENT_CHECK_ROUTES = [
       'PUT /v1/agent/check/fail/{id}': feed('critical'),
       'PUT /v1/agent/check/update/{id}': {
         says: 'Sets status and output of a TTL check.',
+        effect: changesNamed('check'),
         body: ttlUpdateInput,
         handler: update,
       },
@@ -62,6 +70,7 @@ export const AGENT_CHECK_ROUTES = [
   ...routesOf({
     'PUT /v1/agent/maintenance': {
       says: 'Begins or ends the maintenance of the node.',
+      effect: changesNamed('this node'),
       parameters: MAINTENANCE,
       rights: onNode('node:write'),
       handler: maintenance,
@@ -119,7 +128,8 @@ async function deregister(
 function feed(status: string): Operation {
   return {
     says: `Sets a TTL check to ${status}.`,
-    parameters: { note: text('The output of the check.') },
+    effect: changesNamed('check'),
+    parameters: { note: withheld('The output of the check.') },
     async handler(http, { local }, id) {
       const note = http.query.get('note');
       if (!local.view().checks.has(id)) throw unknownId('check', id);

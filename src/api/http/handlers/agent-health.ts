@@ -6,6 +6,7 @@ import { NODE_MAINTENANCE_ID, serviceMaintenanceId } from '../../../agent/local/
 import { agentService, type NodeService } from '../../../model/catalog/catalog.ts';
 import type { HealthCheck } from '../../../model/catalog/health-check.ts';
 import { list } from '../../../model/json/output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { localHealthJson } from '../json/local-health.ts';
 import type { HttpAnswer, HttpRequest } from '../message.ts';
@@ -28,12 +29,14 @@ export const AGENT_HEALTH_ROUTES = routesOf(
   {
     'GET /v1/agent/health/service/id/{id}': {
       says: 'Reports the health of a service of the agent.',
+      effect: ONLY_READS,
       rights: onService('service:read'),
       reply: [localHealthJson, TEXT_TYPE],
       handler: byId,
     },
     'GET /v1/agent/health/service/name/{service}': {
       says: 'Reports the health of the services of the agent that have this name.',
+      effect: ONLY_READS,
       rights: onName('service:read'),
       reply: [healthListJson, TEXT_TYPE],
       handler: byName,

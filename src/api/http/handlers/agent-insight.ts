@@ -3,6 +3,7 @@
 import type { HostReport } from '../../../agent/host-report.ts';
 import { Indenter } from '../../../base/json/indent.ts';
 import { any, anyObject, int, list, nullable, object, str } from '../../../model/json/output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { type LineForm, lineText } from '../../../world/log/line.ts';
 import type { LogLine } from '../../../world/log/log.ts';
 import { INTERVAL_MS } from '../../../world/metrics/metrics.ts';
@@ -34,17 +35,20 @@ export const AGENT_INSIGHT_ROUTES = routesOf(
   {
     'GET /v1/agent/metrics': {
       says: 'Shows the metrics of the last interval.',
+      effect: ONLY_READS,
       parameters: { format: text('`prometheus`: the totals, in its format.') },
       reply: [anyObject, 'text/plain'],
       handler: metrics,
     },
     'GET /v1/agent/metrics/stream': {
       says: 'Sends the metrics of each interval when it ends.',
+      effect: ONLY_READS,
       reply: 'text/plain',
       handler: metricsStream,
     },
     'GET /v1/agent/monitor': {
       says: 'Sends the log while it is written.',
+      effect: ONLY_READS,
       parameters: {
         loglevel: text('The lowest level; `info` unless given.'),
         logjson: flag('Lines as JSON.'),
@@ -54,6 +58,7 @@ export const AGENT_INSIGHT_ROUTES = routesOf(
     },
     'GET /v1/agent/host': {
       says: 'Shows memory, processors and disk of the host.',
+      effect: ONLY_READS,
       rights: everywhere('operator:read'),
       reply: hostJson,
       handler: host,

@@ -10,6 +10,7 @@ import { agentService, type NodeService } from '../../../model/catalog/catalog.t
 import { NODE_SERVICE_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import { map } from '../../../model/json/output.ts';
+import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { agentServiceJson } from '../json/objects.ts';
 import { serviceHash } from '../json/service-hash.ts';
@@ -26,6 +27,7 @@ import { routesOf } from '../operation.ts';
 import { refuseNamespace, requestToken, waitTimeNs } from '../options.ts';
 import { BLOCKING, flag, LIST_FILTER, text } from '../parameters.ts';
 import { waitMs } from '../read.ts';
+import { changesByBody, changesNamed } from '../request-trace.ts';
 import { onService, SEES_LOCAL, WRITES_LOCAL } from '../rights.ts';
 import { waitUntil } from '../wait.ts';
 import { decodedBody } from './body.ts';
@@ -37,6 +39,7 @@ export const AGENT_SERVICE_ROUTES = routesOf(
   {
     'GET /v1/agent/services': {
       says: 'Lists the services of the agent.',
+      effect: ONLY_READS,
       parameters: LIST_FILTER,
       rights: SEES_LOCAL,
       reply: servicesJson,
@@ -44,6 +47,7 @@ export const AGENT_SERVICE_ROUTES = routesOf(
     },
     'GET /v1/agent/service/{id}': {
       says: 'Shows a service of the agent.',
+      effect: ONLY_READS,
       parameters: {
         hash: text('Wait until `ContentHash` differs from this.'),
         wait: BLOCKING.wait,
@@ -54,6 +58,9 @@ export const AGENT_SERVICE_ROUTES = routesOf(
     },
     'PUT /v1/agent/service/register': {
       says: 'Adds a service to the agent, or replaces it.',
+      effect: changesByBody(serviceRegistrationInput, (body) =>
+        phrase('service', body?.ID || body?.Name),
+      ),
       parameters: { 'replace-existing-checks': flag('Remove its checks that the body lacks.') },
       rights: WRITES_LOCAL,
       body: serviceRegistrationInput,
@@ -61,11 +68,13 @@ export const AGENT_SERVICE_ROUTES = routesOf(
     },
     'PUT /v1/agent/service/deregister/{id}': {
       says: 'Removes a service from the agent.',
+      effect: changesNamed('service'),
       rights: WRITES_LOCAL,
       handler: deregister,
     },
     'PUT /v1/agent/service/maintenance/{id}': {
       says: 'Begins or ends the maintenance of a service.',
+      effect: changesNamed('service'),
       parameters: MAINTENANCE,
       rights: onService('service:write'),
       unnamed: 'Missing service ID',

@@ -4,6 +4,7 @@ import { CONSUL_VERSION } from '../../../base/version.ts';
 import type { ObjectShape } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import { anyObject, list, str } from '../../../model/json/output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import {
   memberFields,
@@ -21,6 +22,7 @@ import {
 } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { flag, LIST_FILTER, text } from '../parameters.ts';
+import { changesNamed } from '../request-trace.ts';
 import { everywhere, NO_RIGHTS, onNode, type Rights } from '../rights.ts';
 
 const membersJson = list(memberJson);
@@ -60,18 +62,21 @@ export const AGENT_ROUTES = routesOf(
   {
     'GET /v1/agent/self': {
       says: 'Shows the settings and the state of the agent.',
+      effect: ONLY_READS,
       rights: onNode('agent:read'),
       reply: selfJson,
       handler: self,
     },
     'GET /v1/agent/version': {
       says: 'Shows the version of Consul that the agent reports.',
+      effect: ONLY_READS,
       rights: NO_RIGHTS,
       reply: anyObject,
       handler: version,
     },
     'GET /v1/agent/members': {
       says: 'Lists the members of a gossip pool.',
+      effect: ONLY_READS,
       parameters: { wan: WAN, segment: text('Only `_all` is accepted.'), ...LIST_FILTER },
       rights: SEES_MEMBERS,
       reply: membersJson,
@@ -79,17 +84,27 @@ export const AGENT_ROUTES = routesOf(
     },
     'PUT /v1/agent/join/{address}': {
       says: 'Joins the gossip pool of the agent at this address.',
+      effect: changesNamed('the pool at'),
       parameters: { wan: WAN },
       handler: join,
     },
-    'PUT /v1/agent/leave': { says: 'Leaves the cluster, and stops the agent.', handler: leave },
+    'PUT /v1/agent/leave': {
+      says: 'Leaves the cluster, and stops the agent.',
+      effect: changesNamed('this agent'),
+      handler: leave,
+    },
     'PUT /v1/agent/force-leave/{node}': {
       says: 'Marks a failed member as having left.',
+      effect: changesNamed('node'),
       parameters: { prune: flag('Remove it from the list.'), wan: flag('Only in the WAN pool.') },
       rights: everywhere('operator:write'),
       handler: forceLeave,
     },
-    'PUT /v1/agent/reload': { says: 'Reads the configuration files again.', handler: reload },
+    'PUT /v1/agent/reload': {
+      says: 'Reads the configuration files again.',
+      effect: changesNamed('the configuration'),
+      handler: reload,
+    },
   },
   { rights: onNode('agent:write') },
 );

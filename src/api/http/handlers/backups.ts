@@ -16,7 +16,7 @@ import type { HttpContext } from '../context.ts';
 import { badRequest, type HttpAnswer, HttpError, type HttpRequest } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
 import { written } from '../options.ts';
-import { DC, text } from '../parameters.ts';
+import { DC, text, withheld } from '../parameters.ts';
 import { ask, call } from '../plain-operations.ts';
 
 const statusJson = jsonOf(BackupStatus);
@@ -25,7 +25,7 @@ const contentJson = jsonOf(StoreContent);
 const ordering = call({
   says: 'Orders a backup. It is done when `Served` of the status reaches `Ordered` of this answer.',
   parameters: {
-    recipients: text(
+    recipients: withheld(
       'Public keys of `age`, with commas between them. They replace the recovery keys.',
     ),
     'add-keeper': text('A datacenter that keeps an encrypted copy from now on.'),

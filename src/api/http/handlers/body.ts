@@ -13,7 +13,9 @@ export async function decodedBody<T>(
   unreadable = UNREADABLE,
 ): Promise<T> {
   const refusal = (text: string) => badRequest(unreadable + text.slice(UNREADABLE.length));
-  return decodedText((await http.body()).toString('utf8'), input, refusal);
+  const body = decodedText((await http.body()).toString('utf8'), input, refusal);
+  if (http.trace !== undefined) http.trace.body = body;
+  return body;
 }
 
 /** As `decodedBody`, with the prefix that newer handlers put before their error texts. */

@@ -20,6 +20,7 @@ const leafJson = jsonOf(IssuedCert);
 export const CONNECT_LEAF_ROUTES = routesOf({
   'GET /v1/agent/connect/ca/leaf/{service}': {
     says: 'Returns the certificate and the private key of a service.',
+    effect: { does: 'read secrets', object: ({ name }) => `the private key of service ${name}` },
     parameters: { ...BLOCKING, ...CACHED },
     // Checked before any cache is read, because the response contains a private key.
     rights: onName('service:write'),

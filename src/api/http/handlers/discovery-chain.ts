@@ -45,11 +45,13 @@ export const DISCOVERY_CHAIN_ROUTES = routesOf(
   {
     'GET /v1/discovery-chain/{service}': {
       says: 'Shows how requests to a service are routed.',
+      rpc: DISCOVERY_CHAIN_GET,
       handler: chain,
     },
     'POST /v1/discovery-chain/{service}': {
       says: 'Shows how requests to a service are routed with the settings of an upstream.',
       body: overridesInput,
+      rpc: DISCOVERY_CHAIN_GET,
       handler: chain,
     },
   },
@@ -61,7 +63,6 @@ export const DISCOVERY_CHAIN_ROUTES = routesOf(
     },
     check: refuseNamespace,
     unnamed: 'Bad request: Missing chain name',
-    rpc: DISCOVERY_CHAIN_GET,
     reply: replyJson,
   },
 );

@@ -4,6 +4,7 @@ import { textOf } from '../../../base/errors/text.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
 import { list } from '../../../model/json/output.ts';
 import { compilePattern } from '../../../model/pattern.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { SeenEvent } from '../agent-access.ts';
 import type { HttpContext } from '../context.ts';
 import { eventJson } from '../json/agent-objects.ts';
@@ -11,6 +12,7 @@ import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { datacenterOf, queryIndex, tokenOf, waitTimeNs } from '../options.ts';
 import { BLOCKING, DC, text } from '../parameters.ts';
+import { changesNamed } from '../request-trace.ts';
 import type { Rights } from '../rights.ts';
 import { waitUntil } from '../wait.ts';
 
@@ -32,6 +34,7 @@ const SEES_EVENTS: Rights = {
 export const EVENT_ROUTES = routesOf({
   'PUT /v1/event/fire/{name}': {
     says: 'Sends an event to the agents of a datacenter.',
+    effect: changesNamed('event'),
     parameters: {
       ...DC,
       node: text('Only nodes whose names match this pattern.'),
@@ -45,6 +48,7 @@ export const EVENT_ROUTES = routesOf({
   },
   'GET /v1/event/list': {
     says: 'Lists the last events that the agent has seen.',
+    effect: ONLY_READS,
     parameters: { name: text('Only events of this name.'), ...BLOCKING },
     rights: SEES_EVENTS,
     reply: eventsJson,

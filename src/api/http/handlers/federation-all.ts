@@ -37,6 +37,7 @@ export function allDatacentersRoutes(all: AllRoutes) {
   return routesOf({
     'GET /v1/federation/all/{route}': {
       says: 'Makes a read in every datacenter, with the parameters of that route.',
+      effect: 'of its calls',
       parameters: { timeout: text('How long to wait: `5s` unless given, at most `1m`.') },
       passesParameters: true,
       reply: list(

@@ -2,6 +2,7 @@
 
 import type { NodeInfo } from '../../../model/catalog/catalog.ts';
 import { sequence } from '../../../model/json/output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { INTERNAL_NODE_DUMP, INTERNAL_NODE_INFO } from '../../../rpc/methods/internal.ts';
 import type { HttpContext } from '../context.ts';
 import { nodeInfoJson } from '../json/objects.ts';
@@ -45,6 +46,7 @@ export const INTERNAL_UI_ROUTES = [
     'GET /v1/internal/ui/metrics-proxy/{path}': {
       says: 'No metrics are proxied.',
       lacking: true,
+      effect: ONLY_READS,
       rights: everywhere('node:read-all', 'service:read-all'),
       handler: metricsProxy,
     },

@@ -54,21 +54,25 @@ export const KEYRING_ROUTES = routesOf(
     'GET /v1/operator/keyring': {
       says: 'Lists the gossip keys of all pools.',
       reply: keyringJson,
+      rpc: INTERNAL_KEYRING_OPERATION,
       handler: keyring,
     },
     'POST /v1/operator/keyring': {
       says: 'Installs a gossip key.',
       body: keyringInput,
+      rpc: INTERNAL_KEYRING_OPERATION,
       handler: keyring,
     },
     'PUT /v1/operator/keyring': {
       says: 'Encrypts gossip with this installed key.',
       body: keyringInput,
+      rpc: INTERNAL_KEYRING_OPERATION,
       handler: keyring,
     },
     'DELETE /v1/operator/keyring': {
       says: 'Removes a gossip key.',
       body: keyringInput,
+      rpc: INTERNAL_KEYRING_OPERATION,
       handler: keyring,
     },
   },
@@ -77,7 +81,6 @@ export const KEYRING_ROUTES = routesOf(
       'relay-factor': whole('Through how many other nodes each answer is also sent, at most 5.'),
       'local-only': text('`true`: list only the keys of this datacenter.'),
     },
-    rpc: INTERNAL_KEYRING_OPERATION,
   },
 );
 

@@ -17,7 +17,7 @@ import {
 } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { completed, datacenterOf, refuseNamespace, tokenOf } from '../options.ts';
-import { CAS, DC, flag, READ, text, whole } from '../parameters.ts';
+import { CAS, DC, flag, READ, text, whole, withheld } from '../parameters.ts';
 import { TRUE } from '../plain-operations.ts';
 import { answerRead, type Read } from '../read.ts';
 import { isDoubtfulKey, meansOddName, refuseNewKey } from './key-names.ts';
@@ -52,8 +52,8 @@ export const KV_ROUTES = routesOf(
         ...DC,
         flags: whole('A number that is stored with the key.'),
         ...CAS,
-        acquire: text('Lock the key for this session.'),
-        release: text('Release the lock of this session.'),
+        acquire: withheld('Lock the key for this session.'),
+        release: withheld('Release the lock of this session.'),
         exact: EXACT,
       },
       unnamed: 'Missing key name',

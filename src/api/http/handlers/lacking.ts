@@ -1,5 +1,6 @@
 /** Routes of parts that mobius lacks. They have the status 404, as in Consul's free edition. */
 
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { textAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
 
@@ -21,7 +22,12 @@ const LACKING: Readonly<Record<string, readonly string[]>> = {
 
 function lacking(path: string, part: string) {
   const says = `unsupported route ${path}: mobius has no ${part}`;
-  const operation = { says, lacking: true, handler: () => textAnswer(404, says) } as const;
+  const operation = {
+    says,
+    lacking: true,
+    effect: ONLY_READS,
+    handler: () => textAnswer(404, says),
+  } as const;
   const verbs = ['GET', 'PUT', 'POST', 'DELETE'];
   return routesOf(Object.fromEntries(verbs.map((verb) => [`${verb} ${path}`, operation])));
 }

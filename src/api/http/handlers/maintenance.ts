@@ -3,11 +3,11 @@
 import type { CheckDefinition } from '../../../agent/local/definitions.ts';
 import { parseGoBool } from '../../../base/go/bool.ts';
 import { badRequest, type HttpRequest } from '../message.ts';
-import { text } from '../parameters.ts';
+import { text, withheld } from '../parameters.ts';
 
 export const MAINTENANCE = {
   enable: text('`true` begins it, `false` ends it.'),
-  reason: text('Shown in the notes of its check.'),
+  reason: withheld('Shown in the notes of its check.'),
 };
 
 export interface MaintenanceOptions {

@@ -17,6 +17,7 @@ import {
 } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { requestToken } from '../options.ts';
+import { changesNamed } from '../request-trace.ts';
 import type { ExchangedCode, OneTimeCode } from '../watch/protocol.ts';
 import { prefixedBody } from './body.ts';
 
@@ -36,11 +37,13 @@ export const ONE_TIME_CODE_ROUTES = routesOf(
   {
     'POST /v1/acl/one-time-code': {
       says: 'Makes a code that stands for the token, once and for a minute.',
+      effect: changesNamed('a code for the token of the request'),
       reply: codeJson,
       handler: create,
     },
     'POST /v1/acl/one-time-code/exchange': {
       says: 'Exchanges such a code for its token.',
+      effect: { does: 'read secrets', object: () => 'the token of a one-time code' },
       body: exchangeInput,
       reply: exchangedJson,
       handler: use,

@@ -1,6 +1,7 @@
 /** `/v1/openapi.json` */
 
 import { anyObject } from '../../../model/json/output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { jsonAnswer } from '../message.ts';
 import { openApiDocument } from '../openapi/document.ts';
 import { type ApiRoute, routesOf } from '../operation.ts';
@@ -12,6 +13,7 @@ export function openApiRoutes(all: () => readonly ApiRoute[]) {
   return routesOf({
     'GET /v1/openapi.json': {
       says: 'Describes this API as an OpenAPI 3.1 document.',
+      effect: ONLY_READS,
       rights: NO_RIGHTS,
       reply: anyObject,
       handler() {

@@ -44,6 +44,7 @@ import { ipFamily, isLoopback } from '../../../model/ip.ts';
 import { list, object, str } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import { HOST_REVOKE } from '../../../rpc/methods/permits.ts';
 import { checkFreePort } from '../../../world/free-port.ts';
 import type { HttpContext, OwnSidecars } from '../context.ts';
@@ -53,6 +54,7 @@ import { routesOf } from '../operation.ts';
 import { requestToken, tokenOf } from '../options.ts';
 import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
+import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
 import { notesOf, peerCallerNotes, placeNamed } from './own-sidecar-places.ts';
 import { withStatus } from './permits.ts';
@@ -74,6 +76,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
     {
       'GET /v1/agent/sidecars': {
         says: 'Lists the ports that the agent exposes, and the services that it reaches.',
+        effect: ONLY_READS,
         reply: sidecarsJson,
         async handler(http, context) {
           await callerOf(http, context);
@@ -83,30 +86,39 @@ export function ownSidecarRoutes(all: AllRoutes) {
       },
       'PUT /v1/agent/expose/{service}': {
         says: 'Makes a port of this host a service of the mesh; with `Host` and operator:write, that of another address, or the unix socket with that path.',
+        effect: changesByBody(exposureInput, (body, name) =>
+          phrase('service', name, body?.Host, body?.Port),
+        ),
         body: exposureInput,
         reply: madeJson,
         handler: expose,
       },
       'DELETE /v1/agent/expose/{service}': {
         says: 'Removes an exposed service with its sidecar.',
+        effect: changesNamed('service'),
         reply: removedJson,
         handler: (http, context, name) =>
           remove(http, context, ({ Kind, As }) => Kind === 'expose' && As === name),
       },
       'PUT /v1/agent/reach/{port}': {
         says: 'Makes a port of 127.0.0.1 lead to a service; with `Host` and operator:write, that of another address. With the port 0, `Host` is the path of a unix socket.',
+        effect: changesByBody(reachInput, (body, port) =>
+          phrase('port', port, body && `to ${body.Service} as ${body.As}`),
+        ),
         body: reachInput,
         reply: madeJson,
         handler: reach,
       },
       'DELETE /v1/agent/reach/{port}': {
         says: 'Closes a port that leads to a service. A socket is named by its ID without `reach-`.',
+        effect: changesNamed('port'),
         reply: removedJson,
         handler: (http, context, port) =>
           remove(http, context, ({ ID }) => ID === `reach-${Number(port) || port}`),
       },
       'GET /v1/agent/troubleshoot/{service}': {
         says: 'Tries a call of a service, and lists its hops up to the one that fails.',
+        effect: ONLY_READS,
         parameters: {
           as: text('The calling service.'),
           in: text('The datacenter of the called one; the nearest unless given.'),

@@ -29,7 +29,7 @@ import {
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
-import { type Operation, routesOf } from '../operation.ts';
+import { type Description, type Operation, routesOf } from '../operation.ts';
 import { datacenterOf, metaHeaders, peerField, querySource, tokenOf } from '../options.ts';
 import { LIST_FILTER, READ, text } from '../parameters.ts';
 import { read } from '../plain-operations.ts';
@@ -222,7 +222,7 @@ function serviceList<Row>(
   rpc: RpcMethod<QueryOptions, QueryMeta & { readonly Services: readonly Row[] }>,
   row: RecordCodec<Row>,
   json: (rows: readonly Row[]) => string,
-): Pick<Operation, 'parameters' | 'rpc' | 'handler'> {
+): Required<Pick<Description, 'parameters' | 'rpc'>> & Pick<Operation, 'handler'> {
   return {
     parameters: { ...LOCAL_READ, ...LIST_FILTER },
     rpc,

@@ -3,6 +3,7 @@
 import { ownRecording } from '../../../agent/recording/answer.ts';
 import { Recording, RecordingRequest } from '../../../model/cluster/recording.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { OPERATOR_RECORDING } from '../../../rpc/methods/recording.ts';
 import type { HttpContext } from '../context.ts';
 import {
@@ -29,12 +30,14 @@ export const RECORDING_ROUTES = routesOf(
   {
     'GET /v1/agent/recording': {
       says: "Lists the files of a node's flight recorder; with `dc` alone, the servers there.",
+      effect: ONLY_READS,
       reply: recordingJson,
       handler: async (http, context) =>
         jsonAnswer(recordingJson.text((await asked(http, context, 0)).Recording)),
     },
     'GET /v1/agent/recording/{file}': {
       says: "Sends one file of a node's flight recorder, by its number.",
+      effect: ONLY_READS,
       reply: GZIP,
       handler: file,
     },

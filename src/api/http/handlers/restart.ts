@@ -6,6 +6,7 @@ import { releaseOf, runOf } from '../../../model/cluster/release.ts';
 import { RestartNode, SERVERS_WITHOUT_PAUSE } from '../../../model/cluster/restart.ts';
 import { list } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { OPERATOR_SERVER_HEALTH } from '../../../rpc/methods/operator.ts';
 import { RESTART_ORDER } from '../../../rpc/methods/restart.ts';
 import type { HttpContext } from '../context.ts';
@@ -21,6 +22,7 @@ const nodesJson = list(jsonOf(RestartNode));
 export const RESTART_ROUTES = routesOf({
   'GET /v1/operator/restart': {
     says: 'Lists all nodes of the local datacenter with their releases, and which can restart themselves.',
+    effect: ONLY_READS,
     rights: everywhere('operator:read'),
     reply: nodesJson,
     handler: nodes,

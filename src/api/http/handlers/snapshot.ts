@@ -8,6 +8,9 @@ import {
 } from '../../../model/cluster/operator.ts';
 import { RestorePlan } from '../../../model/federation/restore-plan.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
+import { OwnCall } from '../../../rpc/method.ts';
+import { RESTORES_SNAPSHOT, SAVES_SNAPSHOT } from '../../../rpc/snapshot-effects.ts';
 import { NO_ARCHIVE } from '../../../rpc/snapshots.ts';
 import type { HttpContext } from '../context.ts';
 import { emptyAnswer, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
@@ -18,12 +21,14 @@ import { ASK, DC } from '../parameters.ts';
 export const SNAPSHOT_ROUTES = routesOf({
   'GET /v1/snapshot': {
     says: 'Saves the state of a datacenter as an archive.',
+    effect: SAVES_SNAPSHOT.effect,
     parameters: { ...DC, stale: ASK.stale },
     reply: 'application/x-gzip',
     handler: snapshot,
   },
   'PUT /v1/snapshot': {
     says: 'Replaces the state of a datacenter by that of an archive.',
+    effect: RESTORES_SNAPSHOT.effect,
     parameters: DC,
     body: 'application/octet-stream',
     handler: snapshot,
@@ -31,6 +36,7 @@ export const SNAPSHOT_ROUTES = routesOf({
   // Not a parameter of the restore, which Consul and earlier releases would ignore.
   'PUT /v1/snapshot/plan': {
     says: 'Shows what a restore of the archive would change.',
+    effect: ONLY_READS,
     parameters: DC,
     body: 'application/octet-stream',
     reply: jsonOf(RestorePlan),
@@ -40,7 +46,7 @@ export const SNAPSHOT_ROUTES = routesOf({
 
 async function plan(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const request = SnapshotRequest.of({ ...written(http, context), Op: SNAPSHOT_PLAN });
-  const { archive } = await context.snapshots.exchange(request, http.chunks());
+  const { archive } = await context.snapshots.exchange(request, http.chunks(), new OwnCall(http));
   const pieces: Uint8Array[] = [];
   for await (const piece of archive) pieces.push(piece);
   return jsonAnswer(Buffer.concat(pieces).toString('utf8'));
@@ -53,10 +59,14 @@ async function snapshot(http: HttpRequest, context: HttpContext): Promise<HttpAn
     Op: http.method === 'PUT' ? SNAPSHOT_RESTORE : SNAPSHOT_SAVE,
   });
   if (http.method === 'PUT') {
-    await context.snapshots.exchange(request, http.chunks());
+    await context.snapshots.exchange(request, http.chunks(), new OwnCall(http));
     return emptyAnswer();
   }
-  const { response, archive } = await context.snapshots.exchange(request, NO_ARCHIVE);
+  const { response, archive } = await context.snapshots.exchange(
+    request,
+    NO_ARCHIVE,
+    new OwnCall(http),
+  );
   return {
     status: 200,
     headers: { ...metaHeaders(response), 'Content-Type': 'application/x-gzip' },

@@ -55,6 +55,7 @@ export function watchRoutes(all: AllRoutes) {
   return routesOf({
     'POST /v1/watch': {
       says: 'Follows many reads over one connection, with changed rows only.',
+      effect: 'of its calls',
       body: requestInput,
       reply: HEADERS['Content-Type'],
       writes: 'nothing',

@@ -1,6 +1,7 @@
 /** `ACL.*` on a server with ACLs disabled: every method exists and rejects with that error. */
 
 import { ACL_DISABLED } from '../../../acl/errors.ts';
+import { ONLY_READS } from '../../../rpc/effect.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import { NOTHING } from '../../../rpc/needs.ts';
 import { any } from '../../../wire/msgpack/schema.ts';
@@ -47,7 +48,7 @@ const METHODS = [
 export function disabledAclEndpoints(): readonly ServedMethod[] {
   return METHODS.map((name) => {
     const method = { name: `ACL.${name}`, request: any, reply: any, needs: NOTHING } as const;
-    return serve({ ...method, routing: { to: 'here' } }, async () => {
+    return serve({ ...method, effect: ONLY_READS, routing: { to: 'here' } }, async () => {
       throw new RpcError(ACL_DISABLED);
     });
   });
