@@ -6,6 +6,7 @@ import { EventLog } from '../../src/agent/event-log.ts';
 import type { SeenEvent } from '../../src/api/http/agent-access.ts';
 import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
+import { withLimits } from '../../src/api/http/limited-writes.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { limitedCaller } from '../../src/rpc/rate-limit.ts';
@@ -66,7 +67,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
   const events = new EventLog<SeenEvent>();
   const self = { local: () => local.counts(), known: () => knownOf(rpc.router.view()) };
   const context: HttpContext = {
-    rpc: countedCaller(caller, metrics),
+    rpc: withLimits(countedCaller(caller, metrics)),
     snapshots: rpc.snapshots,
     agent: createAgentAccess({ ...control, base, rpc: caller, events, self }),
     local: local.services,

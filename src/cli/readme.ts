@@ -7,6 +7,7 @@ import { referencePage } from '../api/http/openapi/reference.ts';
 import { API_ROUTES } from '../api/http/routes.ts';
 import { withRoutes } from '../api/inspector/readme.ts';
 import { withKeyTables } from '../config/manual.ts';
+import { withLimitTables } from '../model/limits/manual.ts';
 import { withMetricTables } from '../world/metrics/manual.ts';
 import { createNodeWorld } from '../world/node/node-world.ts';
 
@@ -20,6 +21,7 @@ async function rewrite(name: string, change: (text: string) => string): Promise<
 
 await rewrite('README.md', (text) => withRoutes(text, ROUTES));
 await rewrite('docs/reference/configuration-keys.md', withKeyTables);
+await rewrite('docs/reference/limits.md', withLimitTables);
 await rewrite('docs/reference/metrics.md', withMetricTables);
 await rewrite('docs/reference/http-operations.md', () => referencePage(API_ROUTES));
 await rewrite('src/wire/http/api-types.ts', () => clientTypes(API_ROUTES));

@@ -4,9 +4,11 @@
  */
 
 import type { MsgpackAny } from '../wire/msgpack/reader.ts';
-import type { FieldCodecs, StructOf } from '../wire/msgpack/schema.ts';
+import type { StructOf } from '../wire/msgpack/schema.ts';
 import { UNKNOWN, type UnknownFields } from '../wire/msgpack/unknown-fields.ts';
-import { type RecordCodec, record } from './record.ts';
+import type { BoundedFields } from './limits/limit.ts';
+import { storedRecord } from './limits/limits.ts';
+import type { StoredRecord } from './record.ts';
 
 /** The msgpack of each unknown field that has a value, by its name. */
 export type LaterFields = UnknownFields;
@@ -17,8 +19,10 @@ type WithLater = { readonly later?: LaterFields };
 export const BOOKKEEPING: ReadonlySet<string> = new Set(['Hash', 'CreateIndex', 'ModifyIndex']);
 
 /** The same record; its msgpack keeps unknown fields in `later`. All other forms lack them. */
-export function keepingLater<T extends object>(known: RecordCodec<T>): RecordCodec<T & WithLater> {
-  const { steps: _, ...whole } = known as RecordCodec<T & WithLater>;
+export function keepingLater<T extends object>(
+  known: StoredRecord<T>,
+): StoredRecord<T & WithLater> {
+  const { steps: _, ...whole } = known as StoredRecord<T & WithLater>;
   return {
     ...whole,
     decode(reader) {
@@ -40,12 +44,12 @@ export function keepingLater<T extends object>(known: RecordCodec<T>): RecordCod
   };
 }
 
-/** Describes a record that keeps later fields. */
-export function openRecord<F extends FieldCodecs>(
+/** Describes a stored record that keeps later fields. */
+export function openRecord<F extends BoundedFields>(
   name: string,
   fields: F,
-): RecordCodec<StructOf<F> & WithLater> {
-  return keepingLater(record(name, fields));
+): StoredRecord<StructOf<F> & WithLater> {
+  return keepingLater(storedRecord(name, fields));
 }
 
 function withLater<T extends object>(value: T): T & WithLater {

@@ -7,7 +7,8 @@
  * - the fields of filters: `src/model/filter/fields.ts`
  * - protobuf messages for gRPC: `src/server/grpc/record-message.ts`
  *
- * Exceptions for a field are in its notes.
+ * Exceptions for a field are in its notes. A record that callers can store also has its limits:
+ * `src/model/limits/limits.ts`.
  */
 
 import type { Codec, Shape } from '../wire/msgpack/codec.ts';
@@ -20,6 +21,7 @@ import {
   struct,
 } from '../wire/msgpack/schema.ts';
 import { unknownOf } from '../wire/msgpack/unknown-fields.ts';
+import type { Limited, LimitFor } from './limits/limit.ts';
 
 /**
  * The JSON of a record depends on the response:
@@ -66,6 +68,8 @@ interface NotedCodec<T> extends Codec<T> {
 }
 
 /** A field with notes. */
+export function field<T>(codec: Limited<T>, notes: FieldNotes<T>): Limited<T>;
+export function field<T>(codec: Codec<T>, notes: FieldNotes<T>): Codec<T>;
 export function field<T>(codec: Codec<T>, notes: FieldNotes<T>): Codec<T> {
   // Not a spread: V8 would create new hidden classes for each field, which slows the start.
   const noted: NotedCodec<T> = Object.assign({}, codec, { codec, notes });
@@ -73,6 +77,8 @@ export function field<T>(codec: Codec<T>, notes: FieldNotes<T>): Codec<T> {
 }
 
 /** A field that JSON leaves out when it is empty. */
+export function optional<T>(codec: Limited<T>, notes?: FieldNotes<T>): Limited<T>;
+export function optional<T>(codec: Codec<T>, notes?: FieldNotes<T>): Codec<T>;
 export function optional<T>(codec: Codec<T>, notes: FieldNotes<T> = {}): Codec<T> {
   return field(codec, Object.assign({}, notes, { omitEmpty: true as const }));
 }
@@ -103,6 +109,11 @@ export interface RecordCodec<T> extends StructCodec<T> {
   };
 }
 
+/** A record in which every field that can grow has a limit. */
+export interface StoredRecord<T> extends RecordCodec<T>, Limited<T> {
+  readonly fields: { readonly [K in keyof T]: Codec<T[K]> & LimitFor<T[K]> };
+}
+
 /** Describes a record. `name` is Go's name of the struct. */
 export function record<F extends FieldCodecs>(
   name: string,
@@ -124,7 +135,7 @@ export function record<F extends FieldCodecs>(
 }
 
 /** A record that Go always sends and that is nearly always empty: then it is `null` here. */
-export function unlessEmpty<T extends object>(codec: RecordCodec<T>): Codec<T | null> {
+export function unlessEmpty<T extends object>(codec: StoredRecord<T>): Limited<T | null> {
   const { steps: _, ...nilable } = pointer(codec);
   const isEmpty = (value: T | null): boolean =>
     value === null ||
@@ -132,6 +143,7 @@ export function unlessEmpty<T extends object>(codec: RecordCodec<T>): Codec<T | 
       codec.record.fields.every(({ name, codec }) => codec.isEmpty(value[name as keyof T])));
   return {
     ...nilable,
+    limit: codec.limit,
     isEmpty,
     decode(reader) {
       const value = nilable.decode(reader);

@@ -25,6 +25,7 @@ import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { AgentAccess } from '../../src/api/http/agent-access.ts';
 import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import { KV_VALUE_BYTES_DEFAULT_MAX, TXN_BYTES_DEFAULT_MAX } from '../../src/api/http/context.ts';
+import { withLimits } from '../../src/api/http/limited-writes.ts';
 import { type HttpListener, listenHttp } from '../../src/api/http/listen.ts';
 import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { NodeService, RegisterRequest } from '../../src/model/catalog/catalog.ts';
@@ -155,7 +156,7 @@ export async function startBoxedServer(
     table: HTTP_ROUTE_TABLE,
     aclDefaultPolicy: access === 'open' ? 'allow' : 'deny',
     context: {
-      rpc,
+      rpc: withLimits(rpc),
       snapshots: { exchange: () => Promise.reject(new Error('this server has no log')) },
       agent: { ...boxedAgent(), defaultToken: () => tokens.secret('default'), ...facts },
       ...(access === 'by tokens' && { acls }),

@@ -1,6 +1,12 @@
 /** Applies the services and checks from configuration files to the agent's state. */
 
 import { sameValue } from '../../base/same-value.ts';
+import { shortName } from '../../base/text/short-name.ts';
+import {
+  AgentCheckRegistration,
+  AgentServiceRegistration,
+} from '../../model/catalog/agent-registration.ts';
+import { limitViolation } from '../../model/limits/violation.ts';
 import {
   checkDefinition,
   checkViolation,
@@ -51,10 +57,11 @@ export function fileDefinitions(
 }
 
 function serviceInFile(described: ServiceDescription, settings: CheckSettings): Registration {
-  const name = JSON.stringify(described.Name);
+  const name = JSON.stringify(shortName(described.Name));
   const refuse = (what: string, text: string | null): void => {
     if (text !== null) throw new DefinitionError(`Failed to ${what} service ${name}: ${text}`);
   };
+  refuse('register', limitViolation(AgentServiceRegistration, described));
   refuse('validate checks for', checksViolation(describedChecks(described), ''));
   const sidecar = described.Connect?.SidecarService ?? null;
   if (sidecar !== null) {
@@ -71,7 +78,8 @@ function serviceInFile(described: ServiceDescription, settings: CheckSettings): 
 function checkInFile(described: DescribedCheckOfNode, settings: CheckSettings): CheckDefinition {
   const { Name: name, ServiceID: serviceId, Token: token } = described;
   const id = described.ID || name;
-  const violation = id === '' ? 'CheckID missing' : checkViolation(described);
+  const invalid = id === '' ? 'CheckID missing' : checkViolation(described);
+  const violation = limitViolation(AgentCheckRegistration, described) ?? invalid;
   if (violation !== null) throw checkRefusal(name, violation);
   const check = checkDefinition(described, { id, name, serviceId, token, origin: 'file' });
   const refused = scriptViolation([check], settings);
@@ -80,7 +88,7 @@ function checkInFile(described: DescribedCheckOfNode, settings: CheckSettings): 
 }
 
 function checkRefusal(name: string, text: string): DefinitionError {
-  return new DefinitionError(`Failed to register check '${name}': ${text}`);
+  return new DefinitionError(`Failed to register check '${shortName(name)}': ${text}`);
 }
 
 /**

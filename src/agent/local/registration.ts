@@ -1,9 +1,11 @@
 /** Validates the description of a service from a client, and converts it to a registration. */
 
+import { AgentServiceRegistration } from '../../model/catalog/agent-registration.ts';
 import type { Weights } from '../../model/catalog/catalog.ts';
 import { serviceMetaViolation } from '../../model/catalog/metadata.ts';
 import { isAnyAddress, serviceViolations } from '../../model/catalog/service-rules.ts';
 import { instanceViolation } from '../../model/envoy/instances.ts';
+import { limitViolation } from '../../model/limits/violation.ts';
 import type { Origin, Registration, SidecarRegistration } from './definitions.ts';
 import {
   addressTagViolation,
@@ -34,7 +36,7 @@ const WEIGHT_MAX = 65_535;
 const SOME_PORT = 1;
 
 export function registeredService(body: ServiceDescription, token: string): RegisteredService {
-  const plain = plainViolation(body);
+  const plain = limitViolation(AgentServiceRegistration, body) ?? plainViolation(body);
   if (plain !== null) return refusal(plain);
   const violations = proxyViolations(body);
   if (violations.length > 0) return { ok: false, texts: violations, form: 'joined' };

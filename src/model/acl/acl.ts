@@ -2,7 +2,6 @@
 
 import {
   bool,
-  bytes,
   durationText,
   i64,
   pointer,
@@ -13,99 +12,112 @@ import {
 } from '../../wire/msgpack/schema.ts';
 import { time } from '../../wire/msgpack/time.ts';
 import { RaftIndex, raftIndex } from '../blocks.ts';
-import { opaqueMap } from '../opaque.ts';
-import { field, optional, record } from '../record.ts';
+import {
+  fileText,
+  freeMap,
+  hashBytes,
+  listOf,
+  longText,
+  orNull,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
+import { field, optional } from '../record.ts';
 
-export const ACLLink = record('ACLLink', { ID: str, Name: str });
+export const ACLLink = storedRecord('ACLLink', { ID: shortText, Name: shortText });
 export type ACLLink = TypeOf<typeof ACLLink>;
 
-const ACLServiceIdentity = record('ACLServiceIdentity', {
-  ServiceName: str,
-  Datacenters: optional(slice(str)),
+const ACLServiceIdentity = storedRecord('ACLServiceIdentity', {
+  ServiceName: shortText,
+  Datacenters: optional(listOf(shortText, SOME)),
 });
-const ACLNodeIdentity = record('ACLNodeIdentity', { NodeName: str, Datacenter: str });
+const ACLNodeIdentity = storedRecord('ACLNodeIdentity', {
+  NodeName: shortText,
+  Datacenter: shortText,
+});
 
-export const ACLTemplateVariables = record('ACLTemplatedPolicyVariables', {
-  Name: optional(str, { jsonKey: 'name' }),
+export const ACLTemplateVariables = storedRecord('ACLTemplatedPolicyVariables', {
+  Name: optional(shortText, { jsonKey: 'name' }),
 });
 
 /** The rules of a built-in template, with its variables filled in. */
-export const ACLTemplatedPolicy = record('ACLTemplatedPolicy', {
-  TemplateID: optional(str),
-  TemplateName: optional(str),
-  TemplateVariables: optional(pointer(ACLTemplateVariables)),
-  Datacenters: optional(slice(str)),
+export const ACLTemplatedPolicy = storedRecord('ACLTemplatedPolicy', {
+  TemplateID: optional(shortText),
+  TemplateName: optional(shortText),
+  TemplateVariables: optional(orNull(ACLTemplateVariables)),
+  Datacenters: optional(listOf(shortText, SOME)),
 });
 export type ACLTemplatedPolicy = TypeOf<typeof ACLTemplatedPolicy>;
 
-export const ACLToken = record('ACLToken', {
-  Name: field(str, { since: '2.0' }),
-  AccessorID: str,
-  SecretID: str,
-  Description: str,
-  Policies: optional(slice(ACLLink)),
-  Roles: optional(slice(ACLLink)),
-  ServiceIdentities: optional(slice(ACLServiceIdentity)),
-  NodeIdentities: optional(slice(ACLNodeIdentity)),
-  TemplatedPolicies: field(slice(ACLTemplatedPolicy), { since: '1.17' }),
-  Type: field(str, { internal: true }),
-  Rules: optional(str),
+export const ACLToken = storedRecord('ACLToken', {
+  Name: field(shortText, { since: '2.0' }),
+  AccessorID: shortText,
+  SecretID: shortText,
+  Description: longText,
+  Policies: optional(listOf(ACLLink, SOME)),
+  Roles: optional(listOf(ACLLink, SOME)),
+  ServiceIdentities: optional(listOf(ACLServiceIdentity, SOME)),
+  NodeIdentities: optional(listOf(ACLNodeIdentity, SOME)),
+  TemplatedPolicies: field(listOf(ACLTemplatedPolicy, SOME), { since: '1.17' }),
+  Type: field(shortText, { internal: true }),
+  Rules: optional(fileText),
   Local: bool,
-  AuthMethod: optional(str),
+  AuthMethod: optional(shortText),
   ExpirationTime: optional(pointer(time)),
   ExpirationTTL: optional(durationText),
   CreateTime: time,
-  Hash: bytes,
+  Hash: hashBytes,
   ...RaftIndex.fields,
 });
 export type ACLToken = TypeOf<typeof ACLToken>;
 
-export const ACLPolicy = record('ACLPolicy', {
-  ID: str,
-  Name: str,
-  Description: str,
-  Rules: str,
+export const ACLPolicy = storedRecord('ACLPolicy', {
+  ID: shortText,
+  Name: shortText,
+  Description: longText,
+  Rules: fileText,
   Syntax: field(i64, { internal: true }),
-  Datacenters: optional(slice(str)),
-  Hash: bytes,
+  Datacenters: optional(listOf(shortText, SOME)),
+  Hash: hashBytes,
   ...RaftIndex.fields,
 });
 export type ACLPolicy = TypeOf<typeof ACLPolicy>;
 
-export const ACLRole = record('ACLRole', {
-  ID: str,
-  Name: str,
-  Description: str,
-  Policies: optional(slice(ACLLink)),
-  ServiceIdentities: optional(slice(ACLServiceIdentity)),
-  NodeIdentities: optional(slice(ACLNodeIdentity)),
-  TemplatedPolicies: field(slice(ACLTemplatedPolicy), { since: '1.17' }),
-  Hash: bytes,
+export const ACLRole = storedRecord('ACLRole', {
+  ID: shortText,
+  Name: shortText,
+  Description: longText,
+  Policies: optional(listOf(ACLLink, SOME)),
+  ServiceIdentities: optional(listOf(ACLServiceIdentity, SOME)),
+  NodeIdentities: optional(listOf(ACLNodeIdentity, SOME)),
+  TemplatedPolicies: field(listOf(ACLTemplatedPolicy, SOME), { since: '1.17' }),
+  Hash: hashBytes,
   ...RaftIndex.fields,
 });
 export type ACLRole = TypeOf<typeof ACLRole>;
 
-export const ACLBindingRule = record('ACLBindingRule', {
-  ID: str,
-  Description: str,
-  AuthMethod: str,
-  Selector: str,
-  BindType: str,
-  BindName: str,
-  BindVars: field(pointer(ACLTemplateVariables), { since: '1.17' }),
+export const ACLBindingRule = storedRecord('ACLBindingRule', {
+  ID: shortText,
+  Description: longText,
+  AuthMethod: shortText,
+  Selector: fileText,
+  BindType: shortText,
+  BindName: longText,
+  BindVars: field(orNull(ACLTemplateVariables), { since: '1.17' }),
   ...RaftIndex.fields,
 });
 export type ACLBindingRule = TypeOf<typeof ACLBindingRule>;
 
-export const ACLAuthMethod = record('ACLAuthMethod', {
-  Name: str,
-  Type: str,
-  DisplayName: optional(str),
-  Description: optional(str),
+export const ACLAuthMethod = storedRecord('ACLAuthMethod', {
+  Name: shortText,
+  Type: shortText,
+  DisplayName: optional(shortText),
+  Description: optional(longText),
   MaxTokenTTL: optional(durationText, { jsonBefore: 'Name' }),
-  TokenLocality: optional(str),
-  TokenNameFormat: field(str, { since: '2.0' }),
-  Config: opaqueMap,
+  TokenLocality: optional(shortText),
+  TokenNameFormat: field(longText, { since: '2.0' }),
+  Config: freeMap,
   ...RaftIndex.fields,
 });
 export type ACLAuthMethod = TypeOf<typeof ACLAuthMethod>;

@@ -5,25 +5,28 @@
 
 import { slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from '../blocks.ts';
-import { record } from '../record.ts';
+import { fileText, limitedIf, longText, shortText, storedRecord } from '../limits/limits.ts';
 
-export const LegacyACL = record('ACL', {
-  ID: str,
-  Name: str,
+export const LegacyACL = storedRecord('ACL', {
+  ID: shortText,
+  Name: longText,
   /** `client`, or `management` for a token that may do everything. */
-  Type: str,
-  Rules: str,
+  Type: shortText,
+  Rules: fileText,
   ...RaftIndex.fields,
 });
 export type LegacyACL = TypeOf<typeof LegacyACL>;
 
-export const LegacyACLRequest = struct({
-  Datacenter: str,
-  /** `set` or `delete` */
-  Op: str,
-  ACL: LegacyACL,
-  ...WriteRequest.fields,
-});
+export const LegacyACLRequest = limitedIf(
+  struct({
+    Datacenter: str,
+    /** `set` or `delete` */
+    Op: str,
+    ACL: LegacyACL,
+    ...WriteRequest.fields,
+  }),
+  ({ Op }) => Op !== 'delete',
+);
 export type LegacyACLRequest = TypeOf<typeof LegacyACLRequest>;
 
 /** `ACL` is the secret of the token. */

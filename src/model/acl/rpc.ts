@@ -5,7 +5,6 @@ import {
   bytes,
   durationText,
   list,
-  map,
   pointer,
   slice,
   str,
@@ -15,6 +14,7 @@ import {
 } from '../../wire/msgpack/schema.ts';
 import { time } from '../../wire/msgpack/time.ts';
 import { QueryMeta, QueryOptions, raftIndex, WriteRequest } from '../blocks.ts';
+import { metadata } from '../limits/limits.ts';
 import { field, optional, record, without } from '../record.ts';
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole, ACLToken } from './acl.ts';
 
@@ -304,7 +304,7 @@ export const ACLAuthMethodSetRequest = struct({
 });
 export type ACLAuthMethodSetRequest = TypeOf<typeof ACLAuthMethodSetRequest>;
 
-export const ACLLoginParams = struct({ AuthMethod: str, BearerToken: str, Meta: map(str) });
+export const ACLLoginParams = struct({ AuthMethod: str, BearerToken: str, Meta: metadata });
 export type ACLLoginParams = TypeOf<typeof ACLLoginParams>;
 
 export const ACLLoginRequest = struct({

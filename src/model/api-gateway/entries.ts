@@ -3,22 +3,25 @@
  * and its certificates.
  */
 
-import {
-  bool,
-  duration,
-  i64,
-  map,
-  pointer,
-  slice,
-  str,
-  type TypeOf,
-  u32,
-} from '../../wire/msgpack/schema.ts';
+import { bool, duration, i64, pointer, type TypeOf, u32 } from '../../wire/msgpack/schema.ts';
 import { time } from '../../wire/msgpack/time.ts';
 import { RaftIndex } from '../blocks.ts';
 import { UpstreamLimits } from '../config-entry/upstream-settings.ts';
 import { openRecord } from '../later-fields.ts';
-import { field, optional, record, unlessEmpty } from '../record.ts';
+import {
+  FEW,
+  fileText,
+  listOf,
+  longText,
+  MANY,
+  mapOf,
+  metadata,
+  orNull,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
+import { field, optional, unlessEmpty } from '../record.ts';
 
 export const API_GATEWAY = 'api-gateway';
 export const BOUND_GATEWAY = 'bound-api-gateway';
@@ -29,46 +32,46 @@ export const FILE_CERTIFICATE = 'file-system-certificate';
 
 /** Names an entry, and with `SectionName` one listener of a gateway. */
 export const Reference = openRecord('ResourceReference', {
-  Kind: str,
-  Name: str,
-  SectionName: str,
+  Kind: shortText,
+  Name: shortText,
+  SectionName: shortText,
 });
 export type Reference = TypeOf<typeof Reference>;
 
-const Condition = record('Condition', {
-  Type: str,
+const Condition = storedRecord('Condition', {
+  Type: shortText,
   /** `True` or `False`. */
-  Status: str,
-  Reason: str,
-  Message: str,
-  Resource: pointer(Reference),
+  Status: shortText,
+  Reason: shortText,
+  Message: longText,
+  Resource: orNull(Reference),
   LastTransitionTime: pointer(time),
 });
 export type Condition = TypeOf<typeof Condition>;
 
-const HEAD = { Kind: str, Name: str };
-const META = { Meta: optional(map(str)) };
+const HEAD = { Kind: shortText, Name: shortText };
+const META = { Meta: optional(metadata) };
 /** The last fields of gateway and route entries. Only the leader writes `Status`. */
 const TAIL = {
   ...META,
-  Status: record('ConfigEntryStatus', { Conditions: slice(Condition) }),
+  Status: storedRecord('ConfigEntryStatus', { Conditions: listOf(Condition, FEW) }),
   ...RaftIndex.fields,
 };
-const Limits = field(pointer(UpstreamLimits), { since: '2.0' });
+const Limits = field(orNull(UpstreamLimits), { since: '2.0' });
 
 const ListenerTls = openRecord('APIGatewayTLSConfiguration', {
-  Certificates: slice(Reference),
-  MaxVersion: str,
-  MinVersion: str,
-  CipherSuites: slice(str),
+  Certificates: listOf(Reference, SOME),
+  MaxVersion: shortText,
+  MinVersion: shortText,
+  CipherSuites: listOf(shortText, FEW),
 });
 
 const ApiListener = openRecord('APIGatewayListener', {
-  Name: str,
+  Name: shortText,
   /** Only routes for this host name are attached to the listener. It may begin with `*.`. */
-  Hostname: str,
+  Hostname: shortText,
   Port: i64,
-  Protocol: str,
+  Protocol: shortText,
   TLS: ListenerTls,
   MaxRequestHeadersKB: field(pointer(u32), { since: '1.22' }),
 });
@@ -76,21 +79,26 @@ export type ApiListener = TypeOf<typeof ApiListener>;
 
 export const ApiGatewayEntry = openRecord('APIGatewayConfigEntry', {
   ...HEAD,
-  Listeners: slice(ApiListener),
+  Listeners: listOf(ApiListener, SOME),
   /** The connection limits for services that have none in their route. */
   Defaults: Limits,
   ...TAIL,
 });
 export type ApiGatewayEntry = TypeOf<typeof ApiGatewayEntry>;
 
-const HeaderFilters = slice(
-  openRecord('HTTPHeaderFilter', { Add: map(str), Remove: slice(str), Set: map(str) }),
+const HeaderFilters = listOf(
+  openRecord('HTTPHeaderFilter', {
+    Add: mapOf(longText, SOME),
+    Remove: listOf(shortText, SOME),
+    Set: mapOf(longText, SOME),
+  }),
+  SOME,
 );
 
 const RetryFilter = openRecord('RetryFilter', {
   NumRetries: u32,
-  RetryOn: slice(str),
-  RetryOnStatusCodes: slice(u32),
+  RetryOn: listOf(shortText, FEW),
+  RetryOnStatusCodes: listOf(u32, SOME),
   RetryOnConnectFailure: bool,
 });
 
@@ -103,28 +111,32 @@ const FILTERS = {
   Filters: openRecord('HTTPFilters', {
     Headers: HeaderFilters,
     /** Replaces the part of the path that has matched. */
-    URLRewrite: pointer(openRecord('URLRewrite', { Path: str })),
-    RetryFilter: field(pointer(RetryFilter), { since: '1.17' }),
-    TimeoutFilter: field(pointer(TimeoutFilter), { since: '1.17' }),
+    URLRewrite: orNull(openRecord('URLRewrite', { Path: longText })),
+    RetryFilter: field(orNull(RetryFilter), { since: '1.17' }),
+    TimeoutFilter: field(orNull(TimeoutFilter), { since: '1.17' }),
   }),
-  ResponseFilters: field(unlessEmpty(record('HTTPResponseFilters', { Headers: HeaderFilters })), {
-    since: '1.17',
-  }),
+  ResponseFilters: field(
+    unlessEmpty(storedRecord('HTTPResponseFilters', { Headers: HeaderFilters })),
+    {
+      since: '1.17',
+    },
+  ),
 };
 
-const NAMED_TEST = { Match: str, Name: str, Value: str };
+const NAMED_TEST = { Match: shortText, Name: shortText, Value: longText };
 
 const HttpMatch = openRecord('HTTPMatch', {
-  Headers: slice(
+  Headers: listOf(
     openRecord('HTTPHeaderMatch', { ...NAMED_TEST, Invert: field(bool, { since: '2.0' }) }),
+    FEW,
   ),
-  Method: str,
-  Path: openRecord('HTTPPathMatch', { Match: str, Value: str }),
-  Query: slice(openRecord('HTTPQueryMatch', NAMED_TEST)),
+  Method: shortText,
+  Path: openRecord('HTTPPathMatch', { Match: shortText, Value: longText }),
+  Query: listOf(openRecord('HTTPQueryMatch', NAMED_TEST), FEW),
 });
 export type HttpMatch = TypeOf<typeof HttpMatch>;
 
-const HttpService = openRecord('HTTPService', { Name: str, Weight: i64, ...FILTERS, Limits });
+const HttpService = openRecord('HTTPService', { Name: shortText, Weight: i64, ...FILTERS, Limits });
 export type HttpService = TypeOf<typeof HttpService>;
 
 const HttpRule = openRecord('HTTPRouteRule', {
@@ -132,26 +144,26 @@ const HttpRule = openRecord('HTTPRouteRule', {
   /**
    * The rule applies to a request that meets one of these; to all requests if the list is empty.
    */
-  Matches: slice(HttpMatch),
-  Services: slice(HttpService),
+  Matches: listOf(HttpMatch, SOME),
+  Services: listOf(HttpService, SOME),
 });
 export type HttpRule = TypeOf<typeof HttpRule>;
 
 export const HttpRouteEntry = openRecord('HTTPRouteConfigEntry', {
   ...HEAD,
-  Parents: slice(Reference),
-  Rules: slice(HttpRule),
-  Hostnames: slice(str),
+  Parents: listOf(Reference, SOME),
+  Rules: listOf(HttpRule, MANY),
+  Hostnames: listOf(shortText, SOME),
   ...TAIL,
 });
 export type HttpRouteEntry = TypeOf<typeof HttpRouteEntry>;
 
-const TcpService = openRecord('TCPService', { Name: str, Limits });
+const TcpService = openRecord('TCPService', { Name: shortText, Limits });
 
 export const TcpRouteEntry = openRecord('TCPRouteConfigEntry', {
   ...HEAD,
-  Parents: slice(Reference),
-  Services: slice(TcpService),
+  Parents: listOf(Reference, SOME),
+  Services: listOf(TcpService, SOME),
   ...TAIL,
 });
 export type TcpRouteEntry = TypeOf<typeof TcpRouteEntry>;
@@ -164,8 +176,8 @@ export type RouteEntry = HttpRouteEntry | TcpRouteEntry;
  */
 export const CertificateEntry = openRecord('CertificateConfigEntry', {
   ...HEAD,
-  Certificate: str,
-  PrivateKey: str,
+  Certificate: fileText,
+  PrivateKey: fileText,
   ...META,
   ...RaftIndex.fields,
 });

@@ -4,7 +4,6 @@ import {
   bigU64,
   bool,
   i64,
-  map,
   pointer,
   slice,
   str,
@@ -13,7 +12,7 @@ import {
 } from '../../wire/msgpack/schema.ts';
 import { time } from '../../wire/msgpack/time.ts';
 import { QueryMeta, RaftIndex, raftIndex, WriteRequest } from '../blocks.ts';
-import { opaqueMap } from '../opaque.ts';
+import { freeMap, longText, mapOf, SOME, shortText, storedRecord } from '../limits/limits.ts';
 import { field, optional, record } from '../record.ts';
 
 export const CARoot = record('CARoot', {
@@ -74,11 +73,11 @@ export const SignedResponse = struct({
 });
 export type SignedResponse = TypeOf<typeof SignedResponse>;
 
-export const CAConfiguration = record('CAConfiguration', {
-  ClusterID: field(str, { internal: true }),
-  Provider: str,
-  Config: opaqueMap,
-  State: map(str),
+export const CAConfiguration = storedRecord('CAConfiguration', {
+  ClusterID: field(shortText, { internal: true }),
+  Provider: shortText,
+  Config: freeMap,
+  State: mapOf(longText, SOME),
   ForceWithoutCrossSigning: bool,
   ...RaftIndex.fields,
 });

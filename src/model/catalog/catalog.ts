@@ -19,6 +19,7 @@ import {
   RaftIndex,
   WriteRequest,
 } from '../blocks.ts';
+import { mapOf, metadata, SOME, shortText } from '../limits/limits.ts';
 import { peerName } from '../peering/peer-name.ts';
 import { field, optional, record } from '../record.ts';
 import { HealthCheck } from './health-check.ts';
@@ -38,12 +39,12 @@ export const CheckServiceNode = record('CheckServiceNode', {
 export type CheckServiceNode = TypeOf<typeof CheckServiceNode>;
 
 export const RegisterRequest = record('RegisterRequest', {
-  Datacenter: str,
-  ID: str,
-  Node: str,
-  Address: str,
-  TaggedAddresses: map(str),
-  NodeMeta: map(str),
+  Datacenter: shortText,
+  ID: shortText,
+  Node: shortText,
+  Address: shortText,
+  TaggedAddresses: mapOf(shortText, SOME),
+  NodeMeta: metadata,
   Service: pointer(NodeService),
   Check: pointer(HealthCheck),
   Checks: slice(HealthCheck),

@@ -1,13 +1,14 @@
 /** Network coordinates (Vivaldi) of nodes. */
 
-import { f64, pointer, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { f64, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { sequence } from '../../wire/msgpack/sequence.ts';
 import { QueryMeta, WriteRequest } from '../blocks.ts';
+import { FEW, listOf, orNull, shortText, storedRecord } from '../limits/limits.ts';
 import { record } from '../record.ts';
 
 /** `Vec` has 8 elements, in seconds. */
-export const NetworkCoordinate = record('Coordinate', {
-  Vec: slice(f64),
+export const NetworkCoordinate = storedRecord('Coordinate', {
+  Vec: listOf(f64, FEW),
   Error: f64,
   Adjustment: f64,
   Height: f64,
@@ -15,10 +16,10 @@ export const NetworkCoordinate = record('Coordinate', {
 export type NetworkCoordinate = TypeOf<typeof NetworkCoordinate>;
 
 /** The coordinate of a node in a network segment. */
-export const Coordinate = record('Coordinate', {
-  Node: str,
-  Segment: str,
-  Coord: pointer(NetworkCoordinate),
+export const Coordinate = storedRecord('Coordinate', {
+  Node: shortText,
+  Segment: shortText,
+  Coord: orNull(NetworkCoordinate),
 });
 export type Coordinate = TypeOf<typeof Coordinate>;
 
@@ -27,9 +28,7 @@ export const Coordinates = slice(Coordinate);
 
 export const CoordinateUpdateRequest = record('CoordinateUpdateRequest', {
   Datacenter: str,
-  Node: str,
-  Segment: str,
-  Coord: pointer(NetworkCoordinate),
+  ...Coordinate.fields,
   ...WriteRequest.fields,
 });
 export type CoordinateUpdateRequest = TypeOf<typeof CoordinateUpdateRequest>;

@@ -1,50 +1,50 @@
 /** Health checks as they are stored in the catalog. */
 
-import {
-  bool,
-  duration,
-  durationText,
-  i64,
-  map,
-  slice,
-  str,
-  type TypeOf,
-  u64,
-} from '../../wire/msgpack/schema.ts';
+import { bool, duration, durationText, i64, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
 import { RaftIndex } from '../blocks.ts';
+import {
+  FEW,
+  fileText,
+  listOf,
+  longText,
+  mapOf,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
 import { peerName } from '../peering/peer-name.ts';
-import { field, optional, record } from '../record.ts';
+import { field, optional } from '../record.ts';
 
 /** The definition of a check. In JSON, `TTL` is a number, unlike the other durations. */
-export const HealthCheckDefinition = record(
+export const HealthCheckDefinition = storedRecord(
   'HealthCheckDefinition',
   {
-    HTTP: optional(str, { protobuf: 1 }),
-    TLSServerName: field(str, { protobuf: 19, since: '1.10' }),
+    HTTP: optional(longText, { protobuf: 1 }),
+    TLSServerName: field(shortText, { protobuf: 19, since: '1.10' }),
     TLSSkipVerify: optional(bool, { protobuf: 2 }),
-    Header: optional(map(slice(str)), { protobuf: 3 }),
-    Method: optional(str, { protobuf: 4 }),
-    Body: optional(str, { protobuf: 18 }),
+    Header: optional(mapOf(listOf(longText, FEW), FEW), { protobuf: 3 }),
+    Method: optional(shortText, { protobuf: 4 }),
+    Body: optional(fileText, { protobuf: 18 }),
     DisableRedirects: field(bool, { protobuf: 22, since: '1.12' }),
-    TCP: optional(str, { protobuf: 5 }),
+    TCP: optional(shortText, { protobuf: 5 }),
     TCPUseTLS: field(bool, { protobuf: 25, since: '1.17' }),
-    UDP: field(str, { protobuf: 23, since: '1.13' }),
-    H2PING: field(str, { protobuf: 20, since: '1.10' }),
-    OSService: field(str, { protobuf: 24, since: '1.14' }),
+    UDP: field(shortText, { protobuf: 23, since: '1.13' }),
+    H2PING: field(shortText, { protobuf: 20, since: '1.10' }),
+    OSService: field(shortText, { protobuf: 24, since: '1.14' }),
     H2PingUseTLS: field(bool, { protobuf: 21, since: '1.11' }),
     Interval: optional(durationText, { jsonBefore: 'HTTP', protobuf: 6 }),
     OutputMaxSize: optional(u64, { jsonBefore: 'HTTP', protobuf: 9 }),
     Timeout: optional(durationText, { jsonBefore: 'HTTP', protobuf: 7 }),
     DeregisterCriticalServiceAfter: optional(durationText, { jsonBefore: 'HTTP', protobuf: 8 }),
-    ScriptArgs: optional(slice(str), { protobuf: 10 }),
-    DockerContainerID: optional(str, { protobuf: 11 }),
-    Shell: optional(str, { protobuf: 12 }),
-    GRPC: optional(str, { protobuf: 13 }),
+    ScriptArgs: optional(listOf(fileText, SOME), { protobuf: 10 }),
+    DockerContainerID: optional(shortText, { protobuf: 11 }),
+    Shell: optional(shortText, { protobuf: 12 }),
+    GRPC: optional(shortText, { protobuf: 13 }),
     GRPCUseTLS: optional(bool, { protobuf: 14 }),
-    AliasNode: optional(str, { protobuf: 15 }),
-    AliasService: optional(str, { protobuf: 16 }),
+    AliasNode: optional(shortText, { protobuf: 15 }),
+    AliasService: optional(shortText, { protobuf: 16 }),
     /** For the type `session`: the check passes while its node has a session of this name. */
-    SessionName: field(str, { protobuf: 26, since: '1.21' }),
+    SessionName: field(shortText, { protobuf: 26, since: '1.21' }),
     TTL: optional(duration, { protobuf: 17 }),
   },
   { unknownKeys: 'refuse values' },
@@ -52,22 +52,22 @@ export const HealthCheckDefinition = record(
 export type HealthCheckDefinition = TypeOf<typeof HealthCheckDefinition>;
 
 /** The catalog accepts any `Status`; only `passing`, `warning` and `critical` have a meaning. */
-export const HealthCheck = record(
+export const HealthCheck = storedRecord(
   'HealthCheck',
   {
-    Node: field(str, { protobuf: 1 }),
-    CheckID: field(str, { protobuf: 2 }),
-    Name: field(str, { protobuf: 3 }),
-    Status: field(str, { protobuf: 4 }),
-    Notes: field(str, { protobuf: 5 }),
-    Output: field(str, { protobuf: 6 }),
-    ServiceID: field(str, { protobuf: 7 }),
-    ServiceName: field(str, { protobuf: 8 }),
-    ServiceTags: field(slice(str), { protobuf: 9, neverNull: true }),
-    Type: field(str, { protobuf: 12 }),
+    Node: field(shortText, { protobuf: 1 }),
+    CheckID: field(shortText, { protobuf: 2 }),
+    Name: field(shortText, { protobuf: 3 }),
+    Status: field(shortText, { protobuf: 4 }),
+    Notes: field(longText, { protobuf: 5 }),
+    Output: field(fileText, { protobuf: 6 }),
+    ServiceID: field(shortText, { protobuf: 7 }),
+    ServiceName: field(shortText, { protobuf: 8 }),
+    ServiceTags: field(listOf(longText, SOME), { protobuf: 9, neverNull: true }),
+    Type: field(shortText, { protobuf: 12 }),
     /** Go durations, from the definition at the agent. */
-    Interval: field(str, { protobuf: 15, since: '1.10' }),
-    Timeout: field(str, { protobuf: 16, since: '1.10' }),
+    Interval: field(shortText, { protobuf: 15, since: '1.10' }),
+    Timeout: field(shortText, { protobuf: 16, since: '1.10' }),
     /** The port of the proxy through which the check runs. */
     ExposedPort: field(i64, { protobuf: 14, since: '1.10' }),
     Definition: field(HealthCheckDefinition, { protobuf: 10, filter: false }),

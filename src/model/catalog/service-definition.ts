@@ -3,9 +3,9 @@
  * field is nil. It has a codec so that one from another program is decoded and encoded unchanged.
  */
 
-import type { Codec } from '../../wire/msgpack/codec.ts';
 import { any, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { FREE_FORM, limited } from '../limits/limits.ts';
 
 /** A value of unknown shape: nothing here reads its content. */
-export const ServiceDefinition: Codec<TypeOf<typeof any>> = any;
+export const ServiceDefinition = limited(any, FREE_FORM);
 export type ServiceDefinition = TypeOf<typeof ServiceDefinition>;

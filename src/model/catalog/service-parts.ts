@@ -1,17 +1,17 @@
 /** Small parts of service instances, used by catalog, config entries and definitions. */
 
-import { bool, i64, slice, str, type TypeOf } from '../../wire/msgpack/schema.ts';
-import { opaqueMap } from '../opaque.ts';
-import { field, optional, record } from '../record.ts';
+import { bool, i64, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { freeMap, listOf, longText, SOME, shortText, storedRecord } from '../limits/limits.ts';
+import { field, optional } from '../record.ts';
 
-export const ServiceAddress = record('ServiceAddress', {
-  Address: field(str, { protobuf: 1 }),
+export const ServiceAddress = storedRecord('ServiceAddress', {
+  Address: field(shortText, { protobuf: 1 }),
   Port: field(i64, { protobuf: 2 }),
 });
 export type ServiceAddress = TypeOf<typeof ServiceAddress>;
 
 /** DNS weights by health. */
-export const Weights = record('Weights', {
+export const Weights = storedRecord('Weights', {
   Passing: field(i64, { protobuf: 1 }),
   Warning: field(i64, { protobuf: 2 }),
 });
@@ -22,36 +22,36 @@ export const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
 /** The empty one leaves the choice to a more general setting. */
 export const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(['', 'none', 'local', 'remote']);
 
-export const MeshGatewayConfig = record('MeshGatewayConfig', {
-  Mode: optional(str, { protobuf: 1 }),
+export const MeshGatewayConfig = storedRecord('MeshGatewayConfig', {
+  Mode: optional(shortText, { protobuf: 1 }),
 });
 export type MeshGatewayConfig = TypeOf<typeof MeshGatewayConfig>;
 
-export const ExposePath = record('ExposePath', {
+export const ExposePath = storedRecord('ExposePath', {
   ListenerPort: optional(i64, { protobuf: 1 }),
-  Path: optional(str, { protobuf: 2 }),
+  Path: optional(longText, { protobuf: 2 }),
   LocalPathPort: optional(i64, { protobuf: 3 }),
-  Protocol: optional(str, { protobuf: 4 }),
+  Protocol: optional(shortText, { protobuf: 4 }),
   ParsedFromCheck: field(bool, { protobuf: 5, omitEmpty: 'catalog' }),
 });
 export type ExposePath = TypeOf<typeof ExposePath>;
 
-export const ExposeConfig = record('ExposeConfig', {
+export const ExposeConfig = storedRecord('ExposeConfig', {
   Checks: optional(bool, { protobuf: 1 }),
-  Paths: optional(slice(ExposePath), { protobuf: 2 }),
+  Paths: optional(listOf(ExposePath, SOME), { protobuf: 2 }),
 });
 export type ExposeConfig = TypeOf<typeof ExposeConfig>;
 
 /** Where a node or an instance runs. */
-export const Locality = record('Locality', {
-  Region: field(str, { protobuf: 1, omitEmpty: 'catalog' }),
-  Zone: field(str, { protobuf: 2, omitEmpty: 'catalog' }),
+export const Locality = storedRecord('Locality', {
+  Region: field(shortText, { protobuf: 1, omitEmpty: 'catalog' }),
+  Zone: field(shortText, { protobuf: 2, omitEmpty: 'catalog' }),
 });
 export type Locality = TypeOf<typeof Locality>;
 
 /** One of the named ports of an instance that has several. */
-export const ServicePort = record('ServicePort', {
-  Name: field(str, { protobuf: 2 }),
+export const ServicePort = storedRecord('ServicePort', {
+  Name: field(shortText, { protobuf: 2 }),
   Port: field(i64, { protobuf: 1 }),
   Default: field(bool, { protobuf: 3 }),
 });
@@ -65,17 +65,17 @@ export function defaultPort(port: number, ports: readonly ServicePort[] | null):
 /** The default of `OutboundListenerPort`. */
 export const OUTBOUND_PORT = 15_001;
 
-export const TransparentProxyConfig = record('TransparentProxyConfig', {
+export const TransparentProxyConfig = storedRecord('TransparentProxyConfig', {
   OutboundListenerPort: optional(i64, { protobuf: 1 }),
   DialedDirectly: optional(bool, { protobuf: 2 }),
 });
 
 /** A change to Envoy's configuration that an agent of Consul makes. */
-export const EnvoyExtension = record('EnvoyExtension', {
-  Name: field(str, { protobuf: 1 }),
+export const EnvoyExtension = storedRecord('EnvoyExtension', {
+  Name: field(shortText, { protobuf: 1 }),
   Required: field(bool, { protobuf: 2 }),
-  Arguments: field(opaqueMap, { protobuf: 3, filter: false }),
-  ConsulVersion: field(str, { protobuf: 4 }),
-  EnvoyVersion: field(str, { protobuf: 5 }),
+  Arguments: field(freeMap, { protobuf: 3, filter: false }),
+  ConsulVersion: field(shortText, { protobuf: 4 }),
+  EnvoyVersion: field(shortText, { protobuf: 5 }),
 });
 export type EnvoyExtension = TypeOf<typeof EnvoyExtension>;

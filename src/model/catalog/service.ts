@@ -6,7 +6,18 @@
 import { bool, i64, map, pointer, slice, str, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { RaftIndex } from '../blocks.ts';
 import { AccessLogs } from '../config-entry/access-logs.ts';
-import { opaqueMap } from '../opaque.ts';
+import {
+  FEW,
+  freeMap,
+  listOf,
+  longText,
+  mapOf,
+  metadata,
+  orNull,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
 import { peerName } from '../peering/peer-name.ts';
 import { field, optional, record, unlessEmpty, without } from '../record.ts';
 import type { Node } from './node.ts';
@@ -24,41 +35,41 @@ import {
   Weights,
 } from './service-parts.ts';
 
-export const Upstream = record('Upstream', {
-  DestinationType: field(str, { protobuf: 1 }),
-  DestinationNamespace: optional(str, { protobuf: 2 }),
-  DestinationPartition: field(str, { protobuf: 12, since: '1.11' }),
-  DestinationPeer: field(str, { protobuf: 13, since: '1.13' }),
-  DestinationName: field(str, { protobuf: 3 }),
+export const Upstream = storedRecord('Upstream', {
+  DestinationType: field(shortText, { protobuf: 1 }),
+  DestinationNamespace: optional(shortText, { protobuf: 2 }),
+  DestinationPartition: field(shortText, { protobuf: 12, since: '1.11' }),
+  DestinationPeer: field(shortText, { protobuf: 13, since: '1.13' }),
+  DestinationName: field(shortText, { protobuf: 3 }),
   /** The name of one of the destination's `Ports`. */
-  DestinationPort: field(str, { protobuf: 14, since: '2.0' }),
-  Datacenter: field(str, { protobuf: 4, omitEmpty: 'agent' }),
-  LocalBindAddress: optional(str, { protobuf: 5 }),
+  DestinationPort: field(shortText, { protobuf: 14, since: '2.0' }),
+  Datacenter: field(shortText, { protobuf: 4, omitEmpty: 'agent' }),
+  LocalBindAddress: optional(shortText, { protobuf: 5 }),
   LocalBindPort: field(i64, { protobuf: 6 }),
-  LocalBindSocketPath: field(str, { protobuf: 10, since: '1.10' }),
+  LocalBindSocketPath: field(shortText, { protobuf: 10, since: '1.10' }),
   /** Octal, as in chmod. */
-  LocalBindSocketMode: field(str, { protobuf: 11, since: '1.10' }),
-  Config: optional(opaqueMap, { protobuf: 7 }),
+  LocalBindSocketMode: field(shortText, { protobuf: 11, since: '1.10' }),
+  Config: optional(freeMap, { protobuf: 7 }),
   MeshGateway: field(MeshGatewayConfig, { protobuf: 8 }),
-  IngressHosts: field(slice(str), { internal: true }),
+  IngressHosts: field(listOf(shortText, SOME), { internal: true }),
   /** Added by the agent of a transparent proxy, from config entries. It has no listener. */
   CentrallyConfigured: field(bool, { protobuf: 9, since: '1.10', filter: false }),
 });
 export type Upstream = TypeOf<typeof Upstream>;
 
-export const ConnectProxyConfig = record(
+export const ConnectProxyConfig = storedRecord(
   'ConnectProxyConfig',
   {
-    EnvoyExtensions: field(slice(EnvoyExtension), { protobuf: 12, since: '1.15' }),
-    DestinationServiceName: optional(str, { protobuf: 1 }),
-    DestinationServiceID: optional(str, { protobuf: 2 }),
-    LocalServiceAddress: optional(str, { protobuf: 3 }),
+    EnvoyExtensions: field(listOf(EnvoyExtension, FEW), { protobuf: 12, since: '1.15' }),
+    DestinationServiceName: optional(shortText, { protobuf: 1 }),
+    DestinationServiceID: optional(shortText, { protobuf: 2 }),
+    LocalServiceAddress: optional(shortText, { protobuf: 3 }),
     LocalServicePort: optional(i64, { protobuf: 4 }),
-    LocalServiceSocketPath: field(str, { protobuf: 11, since: '1.10' }),
+    LocalServiceSocketPath: field(shortText, { protobuf: 11, since: '1.10' }),
     /** `''` and `direct`, or `transparent`. */
-    Mode: field(str, { protobuf: 9, since: '1.10' }),
-    Config: optional(opaqueMap, { protobuf: 5 }),
-    Upstreams: optional(slice(Upstream), { protobuf: 6 }),
+    Mode: field(shortText, { protobuf: 9, since: '1.10' }),
+    Config: optional(freeMap, { protobuf: 5 }),
+    Upstreams: optional(listOf(Upstream, SOME), { protobuf: 6 }),
     MeshGateway: field(MeshGatewayConfig, { protobuf: 7 }),
     Expose: field(ExposeConfig, { protobuf: 8 }),
     TransparentProxy: field(unlessEmpty(TransparentProxyConfig), { protobuf: 10, since: '1.10' }),
@@ -69,21 +80,21 @@ export const ConnectProxyConfig = record(
 export type ConnectProxyConfig = TypeOf<typeof ConnectProxyConfig>;
 
 /** How the mesh reaches a service of a peer. Only imported proxies have it. */
-export const PeerMeta = record('PeeringServiceMeta', {
-  SNI: optional(slice(str), { protobuf: 1 }),
+export const PeerMeta = storedRecord('PeeringServiceMeta', {
+  SNI: optional(listOf(shortText, SOME), { protobuf: 1 }),
   /** The identities that may answer. */
-  SpiffeID: optional(slice(str), { protobuf: 2 }),
-  Protocol: optional(str, { protobuf: 3 }),
+  SpiffeID: optional(listOf(shortText, SOME), { protobuf: 2 }),
+  Protocol: optional(shortText, { protobuf: 3 }),
 });
 export type PeerMeta = TypeOf<typeof PeerMeta>;
 
 /** `SidecarService` is only used by agents: it is nil in catalog data. */
-const ServiceConnect = record(
+const ServiceConnect = storedRecord(
   'ServiceConnect',
   {
     Native: optional(bool, { protobuf: 1 }),
-    SidecarService: field(pointer(ServiceDefinition), { internal: true }),
-    PeerMeta: field(pointer(PeerMeta), { protobuf: 4, since: '1.13', filter: false }),
+    SidecarService: field(orNull(ServiceDefinition), { internal: true }),
+    PeerMeta: field(orNull(PeerMeta), { protobuf: 4, since: '1.13', filter: false }),
   },
   { unknownKeys: 'refuse values' },
 );
@@ -98,22 +109,22 @@ export type ServiceKind =
   | 'ingress-gateway'
   | 'api-gateway';
 
-export const NodeService = record(
+export const NodeService = storedRecord(
   'NodeService',
   {
-    Kind: optional(str, { protobuf: 1 }),
-    ID: field(str, { protobuf: 2 }),
-    Service: field(str, { protobuf: 3 }),
-    Tags: field(slice(str), { protobuf: 4, neverNull: true }),
-    Address: field(str, { protobuf: 5 }),
-    TaggedAddresses: optional(map(ServiceAddress), { protobuf: 15 }),
-    Meta: field(map(str), { protobuf: 6 }),
+    Kind: optional(shortText, { protobuf: 1 }),
+    ID: field(shortText, { protobuf: 2 }),
+    Service: field(shortText, { protobuf: 3 }),
+    Tags: field(listOf(longText, SOME), { protobuf: 4, neverNull: true }),
+    Address: field(shortText, { protobuf: 5 }),
+    TaggedAddresses: optional(mapOf(ServiceAddress, SOME), { protobuf: 15 }),
+    Meta: field(metadata, { protobuf: 6 }),
     Port: field(i64, { protobuf: 7 }),
-    Ports: field(slice(ServicePort), { protobuf: 20, since: '1.22' }),
-    SocketPath: field(str, { protobuf: 17, since: '1.10' }),
-    Weights: field(pointer(Weights), { protobuf: 8, usual: DEFAULT_WEIGHTS }),
+    Ports: field(listOf(ServicePort, FEW), { protobuf: 20, since: '1.22' }),
+    SocketPath: field(shortText, { protobuf: 17, since: '1.10' }),
+    Weights: field(orNull(Weights), { protobuf: 8, usual: DEFAULT_WEIGHTS }),
     EnableTagOverride: field(bool, { protobuf: 9 }),
-    Locality: field(pointer(Locality), { protobuf: 19, since: '1.16', filter: false }),
+    Locality: field(orNull(Locality), { protobuf: 19, since: '1.16', filter: false }),
     Proxy: field(ConnectProxyConfig, { protobuf: 11 }),
     Connect: field(ServiceConnect, { protobuf: 12 }),
     LocallyRegisteredAsSidecar: field(bool, { protobuf: 13, internal: true }),

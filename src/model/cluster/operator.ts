@@ -15,6 +15,7 @@ import {
 } from '../../wire/msgpack/schema.ts';
 import { time } from '../../wire/msgpack/time.ts';
 import { QueryMeta, RaftIndex, raftIndex, WriteRequest } from '../blocks.ts';
+import { shortText, storedRecord } from '../limits/limits.ts';
 import { record } from '../record.ts';
 
 /** `Obstacle` says why a server cannot vote. Only mobius has it; other readers skip it. */
@@ -65,15 +66,15 @@ export const RaftRemovePeerRequest = struct({
 });
 export type RaftRemovePeerRequest = TypeOf<typeof RaftRemovePeerRequest>;
 
-export const AutopilotConfig = record('AutopilotConfiguration', {
+export const AutopilotConfig = storedRecord('AutopilotConfiguration', {
   CleanupDeadServers: bool,
   LastContactThreshold: durationText,
   MaxTrailingLogs: u64,
   MinQuorum: u64,
   ServerStabilizationTime: durationText,
-  RedundancyZoneTag: str,
+  RedundancyZoneTag: shortText,
   DisableUpgradeMigration: bool,
-  UpgradeVersionTag: str,
+  UpgradeVersionTag: shortText,
   ...RaftIndex.fields,
 });
 export type AutopilotConfig = TypeOf<typeof AutopilotConfig>;

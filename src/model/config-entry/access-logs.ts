@@ -1,18 +1,19 @@
 /** Settings for the access logs of proxies (`proxy-defaults`, Consul 1.15 and later). */
 
 import { textOf } from '../../base/errors/text.ts';
-import { bool, str, type TypeOf } from '../../wire/msgpack/schema.ts';
-import { optional, record } from '../record.ts';
+import { bool, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { fileText, longText, shortText, storedRecord } from '../limits/limits.ts';
+import { optional } from '../record.ts';
 
-export const AccessLogs = record('AccessLogsConfig', {
+export const AccessLogs = storedRecord('AccessLogsConfig', {
   Enabled: optional(bool, { protobuf: 1 }),
   /** Turns off logs of connections that no filter chain of a listener matches. */
   DisableListenerLogs: optional(bool, { protobuf: 2 }),
   /** `''` and `stdout`, `stderr`, `file`. */
-  Type: optional(str, { protobuf: 3 }),
-  Path: optional(str, { protobuf: 4 }),
-  JSONFormat: optional(str, { protobuf: 5 }),
-  TextFormat: optional(str, { protobuf: 6 }),
+  Type: optional(shortText, { protobuf: 3 }),
+  Path: optional(longText, { protobuf: 4 }),
+  JSONFormat: optional(fileText, { protobuf: 5 }),
+  TextFormat: optional(fileText, { protobuf: 6 }),
 });
 export type AccessLogs = TypeOf<typeof AccessLogs>;
 

@@ -1,15 +1,6 @@
 /** `service-defaults` and `proxy-defaults`. */
 
-import {
-  i64,
-  map,
-  pointer,
-  slice,
-  str,
-  struct,
-  type TypeOf,
-  u32,
-} from '../../wire/msgpack/schema.ts';
+import { i64, pointer, str, struct, type TypeOf, u32 } from '../../wire/msgpack/schema.ts';
 import { RaftIndex } from '../blocks.ts';
 import {
   EnvoyExtension,
@@ -17,66 +8,75 @@ import {
   MeshGatewayConfig,
   TransparentProxyConfig,
 } from '../catalog/service-parts.ts';
-import { opaqueMap } from '../opaque.ts';
-import { field, optional, record } from '../record.ts';
+import {
+  FEW,
+  freeMap,
+  listOf,
+  metadata,
+  orNull,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
+import { field, optional } from '../record.ts';
 import { AccessLogs } from './access-logs.ts';
 import { FailoverPolicy, LocalityPolicy } from './routing.ts';
 import { UpstreamConfiguration } from './upstream-settings.ts';
 
 /** Addresses outside the mesh, which transparent proxies reach through a terminating gateway. */
-export const OutsideDestination = record('DestinationConfig', {
-  Addresses: optional(slice(str)),
+export const OutsideDestination = storedRecord('DestinationConfig', {
+  Addresses: optional(listOf(shortText, SOME)),
   Port: optional(i64),
 });
 
 /** How connections get to the proxy. */
 export const MODE_FIELDS = {
   /** `direct` or `transparent`. */
-  Mode: field(str, { since: '1.10' }),
+  Mode: field(shortText, { since: '1.10' }),
   /** Terraform's provider crashes if the JSON lacks it. */
-  TransparentProxy: field(pointer(TransparentProxyConfig), {
+  TransparentProxy: field(orNull(TransparentProxyConfig), {
     since: '1.10',
     usual: TransparentProxyConfig.zero(),
   }),
   /** `strict`, or `permissive`: a transparent proxy also accepts connections without TLS. */
-  MutualTLSMode: field(str, { since: '1.16' }),
+  MutualTLSMode: field(shortText, { since: '1.16' }),
 };
 
-export const ServiceDefaultsEntry = record('ServiceConfigEntry', {
-  Kind: str,
-  Name: str,
-  Protocol: str,
+export const ServiceDefaultsEntry = storedRecord('ServiceConfigEntry', {
+  Kind: shortText,
+  Name: shortText,
+  Protocol: shortText,
   ...MODE_FIELDS,
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
-  ExternalSNI: optional(str),
-  UpstreamConfig: field(pointer(UpstreamConfiguration), { since: '1.10' }),
-  Destination: field(pointer(OutsideDestination), { since: '1.13' }),
+  ExternalSNI: optional(shortText),
+  UpstreamConfig: field(orNull(UpstreamConfiguration), { since: '1.10' }),
+  Destination: field(orNull(OutsideDestination), { since: '1.13' }),
   MaxInboundConnections: field(i64, { since: '1.13' }),
   LocalConnectTimeoutMs: field(i64, { since: '1.14' }),
   LocalRequestTimeoutMs: field(i64, { since: '1.14' }),
-  BalanceInboundConnections: field(str, { since: '1.14' }),
-  EnvoyExtensions: field(slice(EnvoyExtension), { since: '1.15' }),
-  Meta: optional(map(str)),
+  BalanceInboundConnections: field(shortText, { since: '1.14' }),
+  EnvoyExtensions: field(listOf(EnvoyExtension, FEW), { since: '1.15' }),
+  Meta: optional(metadata),
   ...RaftIndex.fields,
   MaxRequestHeadersKB: field(pointer(u32), { since: '1.22' }),
 });
 export type ServiceDefaultsEntry = TypeOf<typeof ServiceDefaultsEntry>;
 
-export const ProxyDefaultsEntry = record('ProxyConfigEntry', {
-  Kind: str,
-  Name: str,
+export const ProxyDefaultsEntry = storedRecord('ProxyConfigEntry', {
+  Kind: shortText,
+  Name: shortText,
   /** The copy of `Config.protocol` that servers of Consul store. */
-  Protocol: field(str, { since: '1.16', internal: true }),
-  Config: opaqueMap,
+  Protocol: field(shortText, { since: '1.16', internal: true }),
+  Config: freeMap,
   ...MODE_FIELDS,
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
-  AccessLogs: field(pointer(AccessLogs), { since: '1.15', usual: AccessLogs.zero() }),
-  EnvoyExtensions: field(slice(EnvoyExtension), { since: '1.15' }),
-  FailoverPolicy: field(pointer(FailoverPolicy), { since: '1.16' }),
-  PrioritizeByLocality: field(pointer(LocalityPolicy), { since: '1.16' }),
-  Meta: optional(map(str)),
+  AccessLogs: field(orNull(AccessLogs), { since: '1.15', usual: AccessLogs.zero() }),
+  EnvoyExtensions: field(listOf(EnvoyExtension, FEW), { since: '1.15' }),
+  FailoverPolicy: field(orNull(FailoverPolicy), { since: '1.16' }),
+  PrioritizeByLocality: field(orNull(LocalityPolicy), { since: '1.16' }),
+  Meta: optional(metadata),
   ...RaftIndex.fields,
 });
 export type ProxyDefaultsEntry = TypeOf<typeof ProxyDefaultsEntry>;

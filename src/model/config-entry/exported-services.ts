@@ -1,23 +1,24 @@
 /** `exported-services`: the one entry that says which peers get which services. */
 
-import { map, slice, str, type TypeOf } from '../../wire/msgpack/schema.ts';
+import type { TypeOf } from '../../wire/msgpack/schema.ts';
 import { RaftIndex } from '../blocks.ts';
 import { CONSUL_SERVICE } from '../catalog/catalog.ts';
+import { listOf, MANY, metadata, SOME, shortText, storedRecord } from '../limits/limits.ts';
 import { PROXY_SUFFIX, peerNameViolation } from '../peering/peering.ts';
-import { optional, record } from '../record.ts';
+import { optional } from '../record.ts';
 
-export const ServiceConsumer = record('ServiceConsumer', { Peer: optional(str) });
-export const ExportedService = record('ExportedService', {
+export const ServiceConsumer = storedRecord('ServiceConsumer', { Peer: optional(shortText) });
+export const ExportedService = storedRecord('ExportedService', {
   /** `*` is every ordinary service, and every name with a router, splitter or resolver. */
-  Name: str,
-  Consumers: optional(slice(ServiceConsumer)),
+  Name: shortText,
+  Consumers: optional(listOf(ServiceConsumer, SOME)),
 });
 
-export const ExportedServicesEntry = record('ExportedServicesConfigEntry', {
-  Kind: str,
-  Name: str,
-  Services: optional(slice(ExportedService)),
-  Meta: optional(map(str)),
+export const ExportedServicesEntry = storedRecord('ExportedServicesConfigEntry', {
+  Kind: shortText,
+  Name: shortText,
+  Services: optional(listOf(ExportedService, MANY)),
+  Meta: optional(metadata),
   ...RaftIndex.fields,
 });
 export type ExportedServicesEntry = TypeOf<typeof ExportedServicesEntry>;

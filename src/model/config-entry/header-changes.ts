@@ -1,18 +1,27 @@
 /** Changes to the headers of requests and responses, in routes, splits and ingress gateways. */
 
-import { map, pointer, slice, str, type TypeOf } from '../../wire/msgpack/schema.ts';
-import { field, optional, record } from '../record.ts';
+import type { TypeOf } from '../../wire/msgpack/schema.ts';
+import {
+  listOf,
+  longText,
+  mapOf,
+  orNull,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
+import { field, optional } from '../record.ts';
 
-const HeaderChanges = record('HTTPHeaderModifiers', {
-  Add: optional(map(str)),
-  Set: optional(map(str)),
-  Remove: optional(slice(str)),
+const HeaderChanges = storedRecord('HTTPHeaderModifiers', {
+  Add: optional(mapOf(longText, SOME)),
+  Set: optional(mapOf(longText, SOME)),
+  Remove: optional(listOf(shortText, SOME)),
 });
 export type HeaderChanges = TypeOf<typeof HeaderChanges>;
 
 export const HEADER_FIELDS = {
-  RequestHeaders: field(pointer(HeaderChanges), { since: '1.11' }),
-  ResponseHeaders: field(pointer(HeaderChanges), { since: '1.11' }),
+  RequestHeaders: field(orNull(HeaderChanges), { since: '1.11' }),
+  ResponseHeaders: field(orNull(HeaderChanges), { since: '1.11' }),
 };
 
 export interface WithHeaderChanges {

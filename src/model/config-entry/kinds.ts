@@ -1,6 +1,5 @@
 /** All kinds of config entries: their fields, normalization and validation. */
 
-import type { Codec } from '../../wire/msgpack/codec.ts';
 import { type MsgpackAny, MsgpackReader } from '../../wire/msgpack/reader.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 import * as api from '../api-gateway/entries.ts';
@@ -19,6 +18,7 @@ import { requirementViolation } from '../intention/jwt.ts';
 import { normalizedSources, sourcesViolation } from '../intention/rules.ts';
 import { isDefaultTenancy } from '../json/default-tenancy.ts';
 import { BOOKKEEPING, isMap, laterPaths, saysNothing } from '../later-fields.ts';
+import type { Limited } from '../limits/limit.ts';
 import { type ConfigEntryRow, configEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './defaults.ts';
 import { proxyDefaultsViolation, serviceDefaultsViolation } from './defaults-rules.ts';
@@ -45,6 +45,7 @@ interface AnyEntry {
 }
 
 interface EntryKind {
+  readonly record: Limited<unknown>;
   /** Returns the entry as it is stored, or the reason why it is refused. */
   readonly prepare: (body: Uint8Array) => PreparedEntry;
   /** Returns the settings of the entry that mobius does not support. */
@@ -57,7 +58,7 @@ export type PreparedEntry =
 
 function kind<Entry extends AnyEntry>(
   Kind: string,
-  codec: Codec<Entry>,
+  codec: Limited<Entry>,
   normalized: (entry: Entry) => Entry,
   violationOf: (entry: Entry) => string | null | undefined,
 ): readonly [string, EntryKind] {
@@ -74,7 +75,7 @@ function kind<Entry extends AnyEntry>(
     const kept = Kind === 'service-intentions' ? laterPaths(entry) : [];
     return [...unknownSettings(new MsgpackReader(body).any(), known), ...kept];
   };
-  return [Kind, { prepare, unknown }];
+  return [Kind, { record: codec, prepare, unknown }];
 }
 
 const unchanged = <Entry>(entry: Entry): Entry => entry;
@@ -120,6 +121,11 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
   kind(api.FILE_CERTIFICATE, api.CertificateEntry, unchanged, certificateViolation),
   kind(JWT_PROVIDER, JwtProviderEntry, normalizedProvider, providerViolation),
 ]);
+
+/** The record of each kind that clients can write. */
+export const ENTRY_RECORDS: ReadonlyMap<string, Limited<unknown>> = new Map(
+  Array.from(KINDS, ([Kind, { record }]) => [Kind, record]),
+);
 
 /** A client's entry in the form in which it is stored, or the reason why it is refused. */
 export function keptEntry(row: ConfigEntryRow): ConfigEntryRow | string {

@@ -1,53 +1,54 @@
 /** `mesh`: the one entry with settings for all sidecars. */
 
-import { bool, map, pointer, slice, str, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { bool, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { RaftIndex } from '../blocks.ts';
-import { field, optional, record } from '../record.ts';
+import { FEW, listOf, metadata, orNull, shortText, storedRecord } from '../limits/limits.ts';
+import { field, optional } from '../record.ts';
 
-const RequestNormalization = record('RequestNormalizationMeshConfig', {
+const RequestNormalization = storedRecord('RequestNormalizationMeshConfig', {
   InsecureDisablePathNormalization: optional(bool),
   MergeSlashes: optional(bool),
-  PathWithEscapedSlashesAction: optional(str),
-  HeadersWithUnderscoresAction: optional(str),
+  PathWithEscapedSlashesAction: optional(shortText),
+  HeadersWithUnderscoresAction: optional(shortText),
 });
 export type RequestNormalization = TypeOf<typeof RequestNormalization>;
 
-const MeshTls = record('MeshDirectionalTLSConfig', {
-  TLSMinVersion: optional(str),
-  TLSMaxVersion: optional(str),
-  CipherSuites: optional(slice(str)),
+const MeshTls = storedRecord('MeshDirectionalTLSConfig', {
+  TLSMinVersion: optional(shortText),
+  TLSMaxVersion: optional(shortText),
+  CipherSuites: optional(listOf(shortText, FEW)),
 });
 export type MeshTls = TypeOf<typeof MeshTls>;
 
-const IncomingHttp = record('MeshDirectionalHTTPConfig', {
-  RequestNormalization: optional(pointer(RequestNormalization)),
+const IncomingHttp = storedRecord('MeshDirectionalHTTPConfig', {
+  RequestNormalization: optional(orNull(RequestNormalization)),
 });
 
-const MeshHttp = record('MeshHTTPConfig', {
+const MeshHttp = storedRecord('MeshHTTPConfig', {
   SanitizeXForwardedClientCert: bool,
-  Incoming: field(pointer(IncomingHttp), { since: '1.20' }),
+  Incoming: field(orNull(IncomingHttp), { since: '1.20' }),
 });
 
-const BothTls = record('MeshTLSConfig', {
-  Incoming: optional(pointer(MeshTls)),
-  Outgoing: optional(pointer(MeshTls)),
+const BothTls = storedRecord('MeshTLSConfig', {
+  Incoming: optional(orNull(MeshTls)),
+  Outgoing: optional(orNull(MeshTls)),
 });
 
-const MeshPeering = record('PeeringMeshConfig', { PeerThroughMeshGateways: bool });
+const MeshPeering = storedRecord('PeeringMeshConfig', { PeerThroughMeshGateways: bool });
 
-export const MeshEntry = record('MeshConfigEntry', {
-  Kind: str,
-  Name: field(str, { internal: true }),
+export const MeshEntry = storedRecord('MeshConfigEntry', {
+  Kind: shortText,
+  Name: field(shortText, { internal: true }),
   /** Restricts transparent proxies. Consul's clients always send it. */
-  TransparentProxy: record('TransparentProxyMeshConfig', { MeshDestinationsOnly: bool }),
+  TransparentProxy: storedRecord('TransparentProxyMeshConfig', { MeshDestinationsOnly: bool }),
   /** Whether defaults may be changed to `MutualTLSMode = "permissive"`. */
   AllowEnablingPermissiveMutualTLS: field(bool, { since: '1.16' }),
   /** Envoy refuses routes to unknown clusters. The routes of mobius always ask for that. */
   ValidateClusters: field(bool, { since: '1.20' }),
-  TLS: optional(pointer(BothTls)),
-  HTTP: optional(pointer(MeshHttp)),
-  Peering: field(pointer(MeshPeering), { since: '1.14' }),
-  Meta: optional(map(str)),
+  TLS: optional(orNull(BothTls)),
+  HTTP: optional(orNull(MeshHttp)),
+  Peering: field(orNull(MeshPeering), { since: '1.14' }),
+  Meta: optional(metadata),
   ...RaftIndex.fields,
 });
 export type MeshEntry = TypeOf<typeof MeshEntry>;

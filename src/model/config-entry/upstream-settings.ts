@@ -4,12 +4,13 @@
  */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import { duration, i64, pointer, slice, str, type TypeOf, u32 } from '../../wire/msgpack/schema.ts';
+import { duration, i64, pointer, type TypeOf, u32 } from '../../wire/msgpack/schema.ts';
 import { MeshGatewayConfig } from '../catalog/service-parts.ts';
+import { fileText, listOf, MANY, orNull, shortText, storedRecord } from '../limits/limits.ts';
 import type { OpaqueMap } from '../opaque.ts';
-import { field, optional, record } from '../record.ts';
+import { field, optional } from '../record.ts';
 
-export const UpstreamLimits = record('UpstreamLimits', {
+export const UpstreamLimits = storedRecord('UpstreamLimits', {
   MaxConnections: optional(pointer(i64)),
   MaxPendingRequests: optional(pointer(i64)),
   MaxConcurrentRequests: optional(pointer(i64)),
@@ -17,7 +18,7 @@ export const UpstreamLimits = record('UpstreamLimits', {
 export type UpstreamLimits = TypeOf<typeof UpstreamLimits>;
 
 /** When a failing instance is ejected for a while. */
-export const PassiveHealthCheck = record('PassiveHealthCheck', {
+export const PassiveHealthCheck = storedRecord('PassiveHealthCheck', {
   Interval: optional(duration),
   MaxFailures: optional(u32),
   EnforcingConsecutive5xx: optional(pointer(u32)),
@@ -31,24 +32,24 @@ export const PassiveHealthCheck = record('PassiveHealthCheck', {
 });
 export type PassiveHealthCheck = TypeOf<typeof PassiveHealthCheck>;
 
-export const UpstreamSettings = record('UpstreamConfig', {
-  Name: optional(str),
-  EnvoyListenerJSON: optional(str),
-  EnvoyClusterJSON: optional(str),
-  Protocol: optional(str),
+export const UpstreamSettings = storedRecord('UpstreamConfig', {
+  Name: optional(shortText),
+  EnvoyListenerJSON: optional(fileText),
+  EnvoyClusterJSON: optional(fileText),
+  Protocol: optional(shortText),
   ConnectTimeoutMs: optional(i64),
-  Limits: optional(pointer(UpstreamLimits)),
-  PassiveHealthCheck: optional(pointer(PassiveHealthCheck)),
+  Limits: optional(orNull(UpstreamLimits)),
+  PassiveHealthCheck: optional(orNull(PassiveHealthCheck)),
   MeshGateway: MeshGatewayConfig,
-  BalanceOutboundConnections: optional(str),
+  BalanceOutboundConnections: optional(shortText),
 });
 export type UpstreamSettings = TypeOf<typeof UpstreamSettings>;
 
-export const UpstreamConfiguration = record('UpstreamConfiguration', {
+export const UpstreamConfiguration = storedRecord('UpstreamConfiguration', {
   /** Each must have a name. */
-  Overrides: optional(slice(UpstreamSettings)),
+  Overrides: optional(listOf(UpstreamSettings, MANY)),
   /** Must not have a name. */
-  Defaults: optional(pointer(UpstreamSettings)),
+  Defaults: optional(orNull(UpstreamSettings)),
 });
 export type UpstreamConfiguration = TypeOf<typeof UpstreamConfiguration>;
 

@@ -1,72 +1,76 @@
 /** Intentions: rows of the older table, sources in config entries, and the requests about them. */
 
-import {
-  bool,
-  bytes,
-  i64,
-  map,
-  pointer,
-  slice,
-  str,
-  struct,
-  type TypeOf,
-} from '../../wire/msgpack/schema.ts';
+import { bool, i64, pointer, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { sequence } from '../../wire/msgpack/sequence.ts';
 import { time } from '../../wire/msgpack/time.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from '../blocks.ts';
 import { ServiceName } from '../catalog/catalog.ts';
 import { keepingLater, openRecord } from '../later-fields.ts';
-import { field, optional, record } from '../record.ts';
+import {
+  FEW,
+  hashBytes,
+  limitedIf,
+  listOf,
+  longText,
+  MANY,
+  metadata,
+  orNull,
+  SOME,
+  shortText,
+  storedRecord,
+} from '../limits/limits.ts';
+import { field, optional } from '../record.ts';
 
 const IntentionHTTPHeaderPermission = keepingLater(
-  record('IntentionHTTPHeaderPermission', {
-    Name: str,
+  storedRecord('IntentionHTTPHeaderPermission', {
+    Name: shortText,
     Present: optional(bool),
-    Exact: optional(str),
-    Prefix: optional(str),
-    Suffix: optional(str),
-    Contains: field(str, { since: '1.20' }),
-    Regex: optional(str),
+    Exact: optional(longText),
+    Prefix: optional(longText),
+    Suffix: optional(longText),
+    Contains: field(longText, { since: '1.20' }),
+    Regex: optional(longText),
     Invert: optional(bool),
     IgnoreCase: field(bool, { since: '1.20' }),
   }),
 );
 
 export const IntentionHTTPPermission = keepingLater(
-  record('IntentionHTTPPermission', {
-    PathExact: optional(str),
-    PathPrefix: optional(str),
-    PathRegex: optional(str),
-    Header: optional(slice(IntentionHTTPHeaderPermission)),
-    Methods: optional(slice(str)),
+  storedRecord('IntentionHTTPPermission', {
+    PathExact: optional(longText),
+    PathPrefix: optional(longText),
+    PathRegex: optional(longText),
+    Header: optional(listOf(IntentionHTTPHeaderPermission, FEW)),
+    Methods: optional(listOf(shortText, FEW)),
   }),
 );
 
 const RequiredProvider = openRecord('IntentionJWTProvider', {
-  Name: optional(str),
+  Name: optional(shortText),
   /** The claim at each `Path` must be the text `Value`. */
   VerifyClaims: optional(
-    slice(
+    listOf(
       openRecord('IntentionJWTClaimVerification', {
-        Path: optional(slice(str)),
-        Value: optional(str),
+        Path: optional(listOf(longText, FEW)),
+        Value: optional(longText),
       }),
+      FEW,
     ),
   ),
 });
 
 /** A request needs a token of one of the providers. */
 const JwtRequirement = openRecord('IntentionJWTRequirement', {
-  Providers: optional(slice(RequiredProvider)),
+  Providers: optional(listOf(RequiredProvider, FEW)),
 });
 export type JwtRequirement = TypeOf<typeof JwtRequirement>;
 
-const JWT = field(pointer(JwtRequirement), { since: '1.16', filter: false });
+const JWT = field(orNull(JwtRequirement), { since: '1.16', filter: false });
 
 export const IntentionPermission = keepingLater(
-  record('IntentionPermission', {
-    Action: str,
-    HTTP: optional(pointer(IntentionHTTPPermission)),
+  storedRecord('IntentionPermission', {
+    Action: shortText,
+    HTTP: optional(orNull(IntentionHTTPPermission)),
     JWT,
   }),
 );
@@ -74,29 +78,29 @@ export type IntentionPermission = TypeOf<typeof IntentionPermission>;
 
 /** In msgpack, only `DefaultAddr` and `DefaultPort` are omitted when zero. */
 export const Intention = keepingLater(
-  record(
+  storedRecord(
     'Intention',
     {
-      ID: optional(str),
-      Description: optional(str),
-      SourceNS: str,
-      SourceName: str,
-      DestinationNS: str,
-      DestinationName: str,
+      ID: optional(shortText),
+      Description: optional(longText),
+      SourceNS: shortText,
+      SourceName: shortText,
+      DestinationNS: shortText,
+      DestinationName: shortText,
       /** The source is a service of this peer. */
-      SourcePeer: field(str, { since: '1.13', filter: false }),
-      SourceType: str,
-      Action: optional(str),
-      Permissions: optional(slice(IntentionPermission), { filter: false }),
+      SourcePeer: field(shortText, { since: '1.13', filter: false }),
+      SourceType: shortText,
+      Action: optional(shortText),
+      Permissions: optional(listOf(IntentionPermission, SOME), { filter: false }),
       /** That of the entry: it applies to all sources. */
       JWT,
-      DefaultAddr: field(str, { internal: true }),
+      DefaultAddr: field(shortText, { internal: true }),
       DefaultPort: field(i64, { internal: true }),
-      Meta: optional(map(str)),
+      Meta: optional(metadata),
       Precedence: i64,
       CreatedAt: optional(time),
       UpdatedAt: optional(time),
-      Hash: optional(bytes),
+      Hash: optional(hashBytes),
       ...RaftIndex.fields,
     },
     { omitEmpty: ['DefaultAddr', 'DefaultPort'] },
@@ -106,31 +110,31 @@ export type Intention = TypeOf<typeof Intention>;
 
 /** One source of a `service-intentions` config entry. */
 export const SourceIntention = keepingLater(
-  record('SourceIntention', {
-    Name: str,
-    Action: optional(str),
-    Permissions: optional(slice(IntentionPermission)),
+  storedRecord('SourceIntention', {
+    Name: shortText,
+    Action: optional(shortText),
+    Permissions: optional(listOf(IntentionPermission, SOME)),
     Precedence: i64,
-    LegacyID: optional(str),
-    Type: str,
-    Description: optional(str),
-    LegacyMeta: optional(map(str)),
+    LegacyID: optional(shortText),
+    Type: shortText,
+    Description: optional(longText),
+    LegacyMeta: optional(metadata),
     LegacyCreateTime: optional(pointer(time)),
     LegacyUpdateTime: optional(pointer(time)),
     /** Empty for a service of this mesh. */
-    Peer: field(str, { since: '1.13' }),
+    Peer: field(shortText, { since: '1.13' }),
   }),
 );
 export type SourceIntention = TypeOf<typeof SourceIntention>;
 
 /** The config entry that holds all intentions to one destination, its `Name`. */
 export const ServiceIntentions = keepingLater(
-  record('ServiceIntentionsConfigEntry', {
-    Kind: str,
-    Name: str,
-    Sources: field(slice(SourceIntention), { neverNull: true }),
+  storedRecord('ServiceIntentionsConfigEntry', {
+    Kind: shortText,
+    Name: shortText,
+    Sources: field(listOf(SourceIntention, MANY), { neverNull: true }),
     JWT,
-    Meta: optional(map(str)),
+    Meta: optional(metadata),
     ...RaftIndex.fields,
   }),
 );
@@ -145,13 +149,16 @@ export const IntentionMutation = struct({
 export type IntentionMutation = TypeOf<typeof IntentionMutation>;
 
 /** `Op`: `create`, `update`, `upsert`, `delete`, `delete-all`. */
-export const IntentionRequest = struct({
-  Datacenter: str,
-  Op: str,
-  Intention: pointer(Intention),
-  Mutation: pointer(IntentionMutation),
-  ...WriteRequest.fields,
-});
+export const IntentionRequest = limitedIf(
+  struct({
+    Datacenter: str,
+    Op: str,
+    Intention: pointer(Intention),
+    Mutation: pointer(IntentionMutation),
+    ...WriteRequest.fields,
+  }),
+  ({ Op }) => Op !== 'delete',
+);
 export type IntentionRequest = TypeOf<typeof IntentionRequest>;
 
 export const IntentionListRequest = struct({

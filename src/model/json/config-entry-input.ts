@@ -14,6 +14,7 @@ import {
 } from '../config-entry/exported-services.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from '../config-entry/gateway-entries.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../config-entry/jwt-provider.ts';
+import { ENTRY_RECORDS } from '../config-entry/kinds.ts';
 import { invalidKey, lackedSettings, whyNoKind } from '../config-entry/lacks.ts';
 import { MeshEntry } from '../config-entry/mesh.ts';
 import {
@@ -21,6 +22,7 @@ import {
   ServiceRouterEntry,
   ServiceSplitterEntry,
 } from '../config-entry/routing.ts';
+import { limitViolation } from '../limits/violation.ts';
 import type { RecordCodec } from '../record.ts';
 import { withoutDefaultTenancy } from './default-tenancy.ts';
 import * as input from './input.ts';
@@ -82,11 +84,15 @@ const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
   [JWT_PROVIDER, inputOf(JwtProviderEntry)],
 ]);
 
-/** Throws a `JsonDecodeError` with Consul's text, which lists every unknown setting. */
+/**
+ * Throws a `JsonDecodeError` with Consul's text, which lists every unknown setting, or with the limit
+ * that the entry exceeds.
+ */
 export function configEntryOf(body: JsonValue): DecodedEntry {
   const kind = kindOf(body);
   const kindInput = INPUTS.get(kind);
-  if (kindInput === undefined) {
+  const record = ENTRY_RECORDS.get(kind);
+  if (kindInput === undefined || record === undefined) {
     throw new JsonDecodeError(`invalid config entry kind: ${kind}${whyNoKind(kind)}`);
   }
   const tooLarge = entrySizeViolation(body);
@@ -99,6 +105,8 @@ export function configEntryOf(body: JsonValue): DecodedEntry {
     ...lackedSettings(entry),
   ];
   if (refused.length > 0) throw new JsonDecodeError(joinedErrors(refused));
+  const excess = limitViolation(record, entry);
+  if (excess !== null) throw new JsonDecodeError(excess);
   return entry;
 }
 

@@ -3,27 +3,33 @@
 import { bigU64, bytes, slice, str, struct, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
 import { sequence } from '../../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, RaftIndex, raftIndex, WriteRequest } from '../blocks.ts';
-import { optional, record } from '../record.ts';
+import { limited, limitedIf, longText, shortText, storedRecord } from '../limits/limits.ts';
+import { optional } from '../record.ts';
+
+const keyValue = limited(bytes, { kind: 'setting', key: 'limits.kv_max_value_size' });
 
 /** `Flags` uses all 64 bits; `Session` is the lock holder. */
-export const DirEntry = record('DirEntry', {
+export const DirEntry = storedRecord('DirEntry', {
   LockIndex: raftIndex,
-  Key: str,
+  Key: longText,
   Flags: bigU64,
-  Value: bytes,
-  Session: optional(str),
+  Value: keyValue,
+  Session: optional(shortText),
   ...RaftIndex.fields,
 });
 export type DirEntry = TypeOf<typeof DirEntry>;
 
 export type KVOp = 'set' | 'delete' | 'delete-cas' | 'delete-tree' | 'cas' | 'lock' | 'unlock';
 
-export const KVSRequest = struct({
-  Datacenter: str,
-  Op: str,
-  DirEnt: DirEntry,
-  ...WriteRequest.fields,
-});
+/** Whether an operation can create a key. The others need one that exists, or only read. */
+export function createsKey(operation: string): boolean {
+  return operation === 'set' || operation === 'cas' || operation === 'lock';
+}
+
+export const KVSRequest = limitedIf(
+  struct({ Datacenter: str, Op: str, DirEnt: DirEntry, ...WriteRequest.fields }),
+  ({ Op }) => createsKey(Op),
+);
 export type KVSRequest = TypeOf<typeof KVSRequest>;
 
 export const KeyRequest = struct({ Datacenter: str, Key: str, ...QueryOptions.fields });

@@ -1,28 +1,29 @@
 /** Sessions: they hold locks, and end by timeout, with their checks or with their node. */
 
-import { duration, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { duration, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { sequence } from '../../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from '../blocks.ts';
-import { optional, record } from '../record.ts';
+import { listOf, longText, SOME, shortText, storedRecord } from '../limits/limits.ts';
+import { optional } from '../record.ts';
 
-const ServiceCheck = record(
+const ServiceCheck = storedRecord(
   'ServiceCheck',
-  { ID: str, Namespace: str },
+  { ID: shortText, Namespace: shortText },
   { unknownKeys: 'refuse values' },
 );
 export type ServiceCheck = TypeOf<typeof ServiceCheck>;
 
 /** `Behavior`: `release` or `delete`. `TTL` is a Go duration or `''`. `Checks` is the old form. */
-export const Session = record('Session', {
-  ID: str,
-  Name: str,
-  Node: str,
+export const Session = storedRecord('Session', {
+  ID: shortText,
+  Name: longText,
+  Node: shortText,
   LockDelay: duration,
-  Behavior: str,
-  TTL: str,
-  NodeChecks: slice(str),
-  ServiceChecks: slice(ServiceCheck),
-  Checks: optional(slice(str)),
+  Behavior: shortText,
+  TTL: shortText,
+  NodeChecks: listOf(shortText, SOME),
+  ServiceChecks: listOf(ServiceCheck, SOME),
+  Checks: optional(listOf(shortText, SOME)),
   ...RaftIndex.fields,
 });
 export type Session = TypeOf<typeof Session>;

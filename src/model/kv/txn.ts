@@ -5,23 +5,31 @@ import { QueryMeta, QueryOptions, WriteRequest } from '../blocks.ts';
 import { Node, NodeService } from '../catalog/catalog.ts';
 import { HealthCheck } from '../catalog/health-check.ts';
 import { IntentionRequest } from '../intention/intention.ts';
+import { limitedIf } from '../limits/limits.ts';
 import { optional, record } from '../record.ts';
-import { DirEntry } from './kv.ts';
+import { createsKey, DirEntry } from './kv.ts';
 import { Session } from './session.ts';
 
 /** Most operations in one transaction, as in Consul since 1.14; the HTTP API refuses more. */
 export const TXN_OPS_MAX = 128;
 
-export const TxnKVOp = struct({ Verb: str, DirEnt: DirEntry });
+const isSet = ({ Verb }: { readonly Verb: string }): boolean => Verb === 'set' || Verb === 'cas';
+
+export const TxnKVOp = limitedIf(struct({ Verb: str, DirEnt: DirEntry }), ({ Verb }) =>
+  createsKey(Verb),
+);
 export type TxnKVOp = TypeOf<typeof TxnKVOp>;
 
-export const TxnNodeOp = record('NodeTxnOp', { Verb: str, Node });
+export const TxnNodeOp = limitedIf(record('NodeTxnOp', { Verb: str, Node }), isSet);
 export type TxnNodeOp = TypeOf<typeof TxnNodeOp>;
 
-export const TxnServiceOp = struct({ Verb: str, Node: str, Service: NodeService });
+export const TxnServiceOp = limitedIf(
+  struct({ Verb: str, Node: str, Service: NodeService }),
+  isSet,
+);
 export type TxnServiceOp = TypeOf<typeof TxnServiceOp>;
 
-export const TxnCheckOp = record('CheckTxnOp', { Verb: str, Check: HealthCheck });
+export const TxnCheckOp = limitedIf(record('CheckTxnOp', { Verb: str, Check: HealthCheck }), isSet);
 export type TxnCheckOp = TypeOf<typeof TxnCheckOp>;
 
 export const TxnSessionOp = struct({ Verb: str, Session });

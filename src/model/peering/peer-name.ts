@@ -5,11 +5,13 @@
 
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { type StructCodec, str, struct } from '../../wire/msgpack/schema.ts';
+import type { Limited } from '../limits/limit.ts';
+import { metadata, shortText, storedRecord } from '../limits/limits.ts';
 import { field } from '../record.ts';
 
 /** The local name of the peer from which a row was imported; empty for a row of this cluster. */
-export const peerName = (protobuf?: number): Codec<string> =>
-  field(str, { since: '1.13', ...(protobuf !== undefined && { protobuf }) });
+export const peerName = (protobuf?: number): Limited<string> =>
+  field(shortText, { since: '1.13', ...(protobuf !== undefined && { protobuf }) });
 
 /**
  * A read request that, with `PeerName`, asks for the imports of that peer instead of the local
@@ -30,3 +32,9 @@ export function ofPeer<Request>(plain: StructCodec<Request>): Codec<OfPeer<Reque
   };
   return struct(fields, { omitEmpty: later }) as Codec<unknown> as Codec<OfPeer<Request>>;
 }
+
+/** What a caller stores with a new peering, on either side. */
+export const PeeringDescription = storedRecord('PeeringDescription', {
+  PeerName: shortText,
+  Meta: metadata,
+});

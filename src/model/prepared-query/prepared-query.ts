@@ -1,53 +1,48 @@
 /** Prepared queries. */
 
-import {
-  bool,
-  i64,
-  map,
-  pointer,
-  slice,
-  str,
-  struct,
-  type TypeOf,
-} from '../../wire/msgpack/schema.ts';
+import { bool, i64, pointer, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { QueryMeta, QueryOptions, QuerySource, RaftIndex, WriteRequest } from '../blocks.ts';
 import { CheckServiceNode } from '../catalog/catalog.ts';
+import { listOf, longText, metadata, SOME, shortText, storedRecord } from '../limits/limits.ts';
 import { field, record } from '../record.ts';
 
-const QueryTemplateOptions = record('QueryTemplateOptions', {
-  Type: str,
-  Regexp: str,
+const QueryTemplateOptions = storedRecord('QueryTemplateOptions', {
+  Type: shortText,
+  Regexp: longText,
   RemoveEmptyTags: bool,
 });
-const QueryFailoverTarget = record('QueryFailoverTarget', { Peer: str, Datacenter: str });
-const QueryFailoverOptions = record('QueryFailoverOptions', {
-  NearestN: i64,
-  Datacenters: slice(str),
-  /** In place of the two others. */
-  Targets: field(slice(QueryFailoverTarget), { since: '1.14' }),
+const QueryFailoverTarget = storedRecord('QueryFailoverTarget', {
+  Peer: shortText,
+  Datacenter: shortText,
 });
-const QueryDNSOptions = record('QueryDNSOptions', { TTL: str });
+const QueryFailoverOptions = storedRecord('QueryFailoverOptions', {
+  NearestN: i64,
+  Datacenters: listOf(shortText, SOME),
+  /** In place of the two others. */
+  Targets: field(listOf(QueryFailoverTarget, SOME), { since: '1.14' }),
+});
+const QueryDNSOptions = storedRecord('QueryDNSOptions', { TTL: shortText });
 
-export const ServiceQuery = record('ServiceQuery', {
-  Service: str,
+export const ServiceQuery = storedRecord('ServiceQuery', {
+  Service: shortText,
   Failover: QueryFailoverOptions,
   OnlyPassing: bool,
-  IgnoreCheckIDs: slice(str),
-  Near: str,
-  Tags: slice(str),
-  NodeMeta: map(str),
-  ServiceMeta: map(str),
+  IgnoreCheckIDs: listOf(shortText, SOME),
+  Near: shortText,
+  Tags: listOf(longText, SOME),
+  NodeMeta: metadata,
+  ServiceMeta: metadata,
   Connect: bool,
   /** Asks for the imports of this peer, in place of local instances. */
-  Peer: field(str, { since: '1.14' }),
+  Peer: field(shortText, { since: '1.14' }),
 });
 export type ServiceQuery = TypeOf<typeof ServiceQuery>;
 
-export const PreparedQuery = record('PreparedQuery', {
-  ID: str,
-  Name: str,
-  Session: str,
-  Token: str,
+export const PreparedQuery = storedRecord('PreparedQuery', {
+  ID: shortText,
+  Name: shortText,
+  Session: shortText,
+  Token: shortText,
   Template: QueryTemplateOptions,
   Service: ServiceQuery,
   DNS: QueryDNSOptions,

@@ -4,9 +4,10 @@
  */
 
 import { QueryMeta, QueryOptions, WriteRequest } from '../../model/blocks.ts';
+import { PeeringDescription } from '../../model/peering/peer-name.ts';
 import { ImportedService, PeerRoute, ResolvedExport } from '../../model/peering/peer-services.ts';
 import { Peering, TrustBundle } from '../../model/peering/peering.ts';
-import { list, map, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { list, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import * as proto from '../../wire/protobuf-message.ts';
 import { ONLY_READS, phrase } from '../effect.ts';
 import type { GrpcForm, RpcMethod } from '../method.ts';
@@ -34,8 +35,7 @@ const WRITES = { rights: () => [['peering:write'] as const] };
 const READS = { rights: () => [['peering:read'] as const] };
 
 const TokenRequest = struct({
-  PeerName: str,
-  Meta: map(str),
+  ...PeeringDescription.fields,
   ServerExternalAddresses: list(str),
   ...WriteRequest.fields,
 });
@@ -63,9 +63,9 @@ export const PEERING_TOKEN: RpcMethod<TokenRequest, { readonly PeeringToken: str
 };
 
 const EstablishRequest = struct({
-  PeerName: str,
+  PeerName: PeeringDescription.fields.PeerName,
   PeeringToken: str,
-  Meta: map(str),
+  Meta: PeeringDescription.fields.Meta,
   ...WriteRequest.fields,
 });
 export type EstablishRequest = TypeOf<typeof EstablishRequest>;

@@ -1,6 +1,12 @@
 /** Goal: everything that is accepted can be read again; too large input is rejected with a text. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import {
+  ConfigEntryRequest,
+  configEntryRow,
+} from '../../../src/model/config-entry/config-entry.ts';
+import { CONFIG_ENTRY_APPLY } from '../../../src/rpc/methods/config-entry.ts';
+import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { sendRequest } from '../../replay/client.ts';
 import { type BoxedServer, startBoxedServer } from '../../replay/in-process.ts';
 
@@ -17,19 +23,28 @@ async function ask(method: string, path: string, json?: string) {
   return { status, text: text.toString() };
 }
 
-it.each([60, 64, 100, 500])('a config entry of %d levels', async (levels) => {
+it.each([60, 64, 100, 500])(
+  'a config entry of %d levels from an agent of Consul',
+  async (levels) => {
+    const config = `${'{"a":'.repeat(levels)}1${'}'.repeat(levels)}`;
+    const entry = `{"Kind":"proxy-defaults","Name":"global","Config":${config}}`;
+    const Entry = configEntryRow(encode(any, JSON.parse(entry)));
+    const request = { ...ConfigEntryRequest.zero(), Kind: Entry.Kind, Op: 'upsert', Entry };
+    expect(await server.rpc.call(CONFIG_ENTRY_APPLY, request)).toBe(true);
+    const read = await ask('GET', '/v1/config/proxy-defaults/global');
+    expect(read.status).toBe(200);
+    expect(read.text).toContain(config);
+  },
+);
+
+it.each([
+  [32, 200],
+  [33, 400],
+  [600, 400],
+])('a config entry of %d levels from a client: %d', async (levels, status) => {
   const config = `${'{"a":'.repeat(levels)}1${'}'.repeat(levels)}`;
   const entry = `{"Kind":"proxy-defaults","Name":"global","Config":${config}}`;
-  expect(await ask('PUT', '/v1/config', entry)).toEqual({ status: 200, text: 'true' });
-  const read = await ask('GET', '/v1/config/proxy-defaults/global');
-  expect(read.status).toBe(200);
-  expect(read.text).toContain(config);
-});
-
-it('a config entry that is nested too deeply to be read is not written', async () => {
-  const config = `${'{"a":'.repeat(600)}1${'}'.repeat(600)}`;
-  const entry = `{"Kind":"proxy-defaults","Name":"global","Config":${config}}`;
-  expect((await ask('PUT', '/v1/config', entry)).status).toBe(400);
+  expect((await ask('PUT', '/v1/config', entry)).status).toBe(status);
 });
 
 it.each([

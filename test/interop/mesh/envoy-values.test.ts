@@ -239,7 +239,7 @@ async function giveRequestRules(): Promise<readonly object[]> {
     ]),
   );
   await write('config', ingress({ RequestHeaders }, [...new Set([...hosts, '*'])]));
-  const sources = [...names, 'x'.repeat(100_000)].filter((name) => !/[*\ud800]/u.test(name));
+  const sources = [...names, 'x'.repeat(1_024)].filter((name) => !/[*\ud800]/u.test(name));
   return [denying('caller', { Header }), ...sources.map((Name) => ({ Name, Action: 'deny' }))];
 }
 

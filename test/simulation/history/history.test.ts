@@ -2,7 +2,8 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { UndoPlan } from '../../../src/model/history/undo.ts';
-import { ROOT } from '../../support/acl/acl-agent.ts';
+import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { beyondLimits } from '../../support/beyond-limits.ts';
 import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
 import { filesAt, historyAt, savedAt } from '../../support/two-datacenters/history.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -120,12 +121,11 @@ describe('reading', () => {
     const since = await mark();
     const long = (middle: string) =>
       `deep/er/${'~'.repeat(100_000)}${middle}${'~'.repeat(100_000)}`;
-    await root(
-      'PUT /v1/txn',
-      [...[...'012345678'].map((last) => `deep/er/${last}`), long('a'), long('b')].map((Key) => ({
-        KV: { Verb: 'set', Key },
-      })),
-    );
+    const keys = [...[...'012345678'].map((last) => `deep/er/${last}`), long('a'), long('b')];
+    const body = keys.map((Key) => ({ KV: { Verb: 'set', Key } }));
+    const { context } = sites.agent('client1').running ?? expect.fail('the agent does not run');
+    const earlier = { context: { ...context, rpc: beyondLimits(context.rpc) } };
+    await sites.simulation.settle(answerOf(earlier, 'PUT', '/v1/txn', { token: ROOT, body }));
     expect(await texts(`kind=key&since=${since}`)).toEqual(['11 keys below deep/er/: created']);
   });
 

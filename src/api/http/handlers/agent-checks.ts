@@ -3,11 +3,13 @@
 import { checkRegistrationInput, ttlUpdateInput } from '../../../agent/local/bodies.ts';
 import { checkDefinition, checkViolation } from '../../../agent/local/check-rules.ts';
 import { NODE_MAINTENANCE_ID } from '../../../agent/local/definitions.ts';
+import { AgentCheckRegistration } from '../../../model/catalog/agent-registration.ts';
 import type { HealthCheck } from '../../../model/catalog/health-check.ts';
 import { HEALTH_CHECK_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import { FilterError } from '../../../model/filter/parse.ts';
 import { map } from '../../../model/json/output.ts';
+import { limitViolation } from '../../../model/limits/violation.ts';
 import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { healthCheckJson } from '../json/objects.ts';
@@ -101,7 +103,7 @@ async function register(http: HttpRequest, { local }: HttpContext): Promise<Http
   const body = await decodedBody(http, checkRegistrationInput);
   if (body.Name === '') throw badRequest('Missing check name');
   if (body.Status !== '' && !STATUSES.has(body.Status)) throw badRequest('Bad check status');
-  const violation = checkViolation(body);
+  const violation = limitViolation(AgentCheckRegistration, body) ?? checkViolation(body);
   if (violation !== null) throw badRequest(`Invalid check: ${violation}`);
   const token = requestToken(http) || body.Token;
   const id = body.ID || body.Name;

@@ -2,6 +2,8 @@
 
 import type { CheckDefinition } from '../../../agent/local/definitions.ts';
 import { parseGoBool } from '../../../base/go/bool.ts';
+import { AgentCheckRegistration } from '../../../model/catalog/agent-registration.ts';
+import { limitViolation } from '../../../model/limits/violation.ts';
 import { badRequest, type HttpRequest } from '../message.ts';
 import { text, withheld } from '../parameters.ts';
 
@@ -22,7 +24,10 @@ export function maintenanceOptions({ query }: HttpRequest): MaintenanceOptions {
   if (enable === null) {
     throw badRequest(`Invalid value for enable: ${JSON.stringify(query.get('enable'))}`);
   }
-  return { enable: enable ? 'yes' : 'no', reason: query.get('reason') };
+  const reason = query.get('reason');
+  const violation = limitViolation(AgentCheckRegistration.fields.Notes, reason, 'reason');
+  if (violation !== null) throw badRequest(violation);
+  return { enable: enable ? 'yes' : 'no', reason };
 }
 
 export function maintenanceCheck(
