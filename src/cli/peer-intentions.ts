@@ -1,37 +1,56 @@
-/**
- * Deletes the intention of a caller in a peer or an untrusted site. The routes for intentions know
- * only local callers, so this changes the config entry of the destination.
- */
+/** What the `intention` commands do for a caller in a peer or an untrusted site alone. */
 
-import type { AgentApi } from './agent-api.ts';
+import { inSentence, mobius } from '../base/shell/command.ts';
+import { type Caller, callerText, isSameCaller } from '../model/intention/caller.ts';
+import { type AgentApi, unlessMissing } from './agent-api.ts';
 import { changeConfigEntry } from './config-entry-change.ts';
 
-export interface PeerCaller {
-  readonly Name: string;
-  readonly Peer: string;
-}
-
 interface Entry {
-  readonly Sources?: readonly Partial<PeerCaller>[];
+  readonly Sources?: readonly { readonly Name: string; readonly Peer?: string }[];
 }
 
-/** Reads `CALLER@PEER`, as `expose` takes it, and `peer:PEER/CALLER`, as listings print it. */
-export function peerCallerIn(text: string): PeerCaller | undefined {
-  const forms = [/^peer:(?<Peer>[^/]+)\/(?<Name>.+)$/, /^(?<Name>.+)@(?<Peer>[^@]+)$/];
-  const { Name, Peer } = forms.map((form) => form.exec(text)).find(Boolean)?.groups ?? {};
-  return Name && Peer ? { Name, Peer } : undefined;
+interface Exports {
+  readonly Services?: readonly {
+    readonly Name: string;
+    readonly Consumers?: readonly { readonly Peer?: string }[];
+  }[];
 }
 
-/** Resolves to `false` if there is no such intention. */
+/**
+ * A line for the operator if the service is not exported to the caller's place, which also shows a
+ * mistyped place. Empty if it is, or if the token may not read the exports.
+ */
+export async function unexportedNote(api: AgentApi, caller: Caller, service: string) {
+  if (caller.Peer === '') return '';
+  const named = { kind: 'exported-services', name: 'default' };
+  const read = unlessMissing(() => api.read('GET /v1/config/{kind}/{name}', named));
+  const exports = await read.then(
+    (entry) => (entry ?? {}) as Exports,
+    () => undefined,
+  );
+  const isExported = exports?.Services?.some(
+    ({ Name, Consumers = [] }) =>
+      (service === '*' || [service, '*'].includes(Name)) &&
+      Consumers.some(({ Peer }) => Peer === caller.Peer),
+  );
+  if (exports === undefined || isExported) return '';
+  const command = mobius('services export', { name: service, 'consumer-peers': caller.Peer });
+  return `This datacenter does not export ${service} to ${caller.Peer}, so ${callerText(caller)} cannot call it here, whatever the intentions say. To export it, run ${inSentence(command)}.\n`;
+}
+
+/**
+ * Changes the config entry, which works with agents of Consul too. Resolves to `false` if there is no
+ * such intention.
+ */
 export function deletePeerIntention(
   api: AgentApi,
-  caller: PeerCaller,
+  caller: Caller,
   destination: string,
 ): Promise<boolean> {
   const named = { kind: 'service-intentions', name: destination };
   return changeConfigEntry<Entry>(api, named, (stored) => {
     const before = stored?.Sources ?? [];
-    const Sources = before.filter(({ Name, Peer }) => Name !== caller.Name || Peer !== caller.Peer);
+    const Sources = before.filter((one) => !isSameCaller(one, caller));
     if (Sources.length === before.length) return 'keep';
     // An entry must have a source.
     return Sources.length === 0 ? 'delete' : { ...stored, Sources };

@@ -109,12 +109,12 @@ it('deletes the intention of a caller in a peer by either of its names, and no o
     (await run('intention match stock')).stdout.match(/\S+(?= => \S*stock)/g)?.sort() ?? [];
 
   expect(await run('intention delete till@shop stock')).toMatchObject({ exit: 0 });
-  expect(await callers()).toEqual(['peer:plant/till', 'till']);
+  expect(await callers()).toEqual(['till', 'till@plant']);
   for (const gone of ['till@shop', 'peer:shop/till']) {
     expect(await run(`intention delete ${gone} stock`)).toMatchObject({ exit: 1 });
   }
   expect(await run('intention delete till stock')).toMatchObject({ exit: 0 });
-  expect(await callers()).toEqual(['peer:plant/till']);
+  expect(await callers()).toEqual(['till@plant']);
   expect(await run('intention delete peer:plant/till stock')).toMatchObject({ exit: 0 });
   expect((await fetch(`${path}/service-intentions/stock`)).status).toBe(404);
 });

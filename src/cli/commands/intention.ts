@@ -3,6 +3,12 @@
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
+import {
+  callerOf,
+  callerText,
+  consulCallerText,
+  parseCaller,
+} from '../../model/intention/caller.ts';
 import type { Disk } from '../../world/world.ts';
 import {
   AGENT_FLAGS,
@@ -25,7 +31,7 @@ import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { deletePeerIntention, peerCallerIn } from '../peer-intentions.ts';
+import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 
 /** Exit code if the check itself failed, since 1 means `Denied`. */
 const NO_ANSWER = 2;
@@ -71,7 +77,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
       path: ['intention', 'check'],
       synopsis: 'Says whether one service may connect to another',
       group: 'Services',
-      examples: ['web db'],
+      examples: ['web db', 'till@shop db'],
       parameters: 'SOURCE DESTINATION',
       argumentKind: 'pair',
       flags: [...flags, FORMAT],
@@ -132,14 +138,15 @@ function createCommand(disk: Disk): Command {
     synopsis: 'Allows or denies connections from one service to another',
     explanation: `
 SOURCE and DESTINATION are names of services, or * for all. An exact name has
-precedence over *. For the destination db, the token needs this rule, which a
-service identity lacks:
+precedence over *. Name a caller in an untrusted site or a peer as CALLER@PEER,
+and all of them as '*@PEER': a plain * covers none of those. For the
+destination db, the token needs this rule, which a service identity lacks:
 
     service "db" { policy = "read" intentions = "write" }
 
 To change an existing intention, add -replace. "mobius intention delete"
 removes one, and leaves the decision to one with * or to the default.`,
-    examples: ['web db', "-deny '*' db", '-replace -deny web db'],
+    examples: ['web db', "-deny '*' db", '-replace -deny web db', '-deny till@shop db'],
     parameters: 'SOURCE DESTINATION | -file FILE...',
     argumentKind: 'pair',
     flags: [
@@ -161,12 +168,14 @@ removes one, and leaves the decision to one with * or to the default.`,
       }
       const intentions = await attempt('Error', () => wanted(flags, terminal, disk));
       for (const intention of intentions) {
-        if (flags.bool('replace') && (await replace(api, intention))) continue;
-        const text = described(intention);
-        await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
-          create(api, intention),
-        );
-        terminal.out(`Created: ${text}\n`);
+        if (!flags.bool('replace') || !(await replace(api, intention))) {
+          const text = described(intention);
+          await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
+            create(api, intention),
+          );
+          terminal.out(`Created: ${text}\n`);
+        }
+        terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
       }
       return 0;
     }),
@@ -175,20 +184,35 @@ removes one, and leaves the decision to one with * or to the default.`,
 
 /**
  * An intention gets an ID where it can. Once `expose`, the web page or `config write` has written
- * those of its destination, it can only be added by its names.
+ * those of its destination, it can only be added by its names, as that of a caller in a peer always is.
  */
 async function create(api: AgentApi, intention: Intention): Promise<void> {
-  const body = JSON.stringify(intention);
   try {
-    await api.send('POST /v1/connect/intentions', {}, body);
+    if (!intention.SourcePeer) {
+      await api.send('POST /v1/connect/intentions', {}, JSON.stringify(intention));
+      return;
+    }
   } catch (cause) {
     if (!textOf(cause).includes('use legacy intention API')) throw cause;
-    const [source, destination] = sidesOf(intention);
-    if ((await found(api, { source, destination })) !== undefined) {
-      throw new Error('these services have an intention already; add -replace', { cause });
-    }
-    await api.send('PUT /v1/connect/intentions/exact', { source, destination }, body);
   }
+  const [source, destination] = sidesOf(intention);
+  if ((await found(api, { source, destination })) !== undefined) {
+    throw new Error('these services have an intention already; add -replace');
+  }
+  await writeByNames(api, intention);
+}
+
+function writeByNames(api: AgentApi, intention: Intention): Promise<unknown> {
+  const [source, destination] = sidesOf(intention);
+  const { SourcePeer: _, ...body } = intention;
+  const names = { source: sentSource(source), destination };
+  return api.send('PUT /v1/connect/intentions/exact', names, JSON.stringify(body));
+}
+
+/** An agent of an earlier release would take `till@shop` for a local service, and refuses this form. */
+function sentSource(source: string): string {
+  const caller = parseCaller(source);
+  return caller.Peer === '' ? source : consulCallerText(caller);
 }
 
 /** The intentions given by arguments or files. */
@@ -204,12 +228,14 @@ async function wanted(flags: Flags, terminal: Terminal, disk: Disk): Promise<rea
     const at = pair.indexOf('=');
     return at < 0 ? [pair, ''] : [pair.slice(0, at), pair.slice(at + 1)];
   });
-  const [SourceNS, SourceName] = nameIn('source', source);
+  const { Name, Peer: SourcePeer } = parseCaller(source);
+  const [SourceNS, SourceName] = nameIn('source', SourcePeer === '' ? source : Name);
   const [DestinationNS, DestinationName] = nameIn('destination', destination);
   return [
     {
       ...(SourceNS && { SourceNS }),
       SourceName,
+      ...(SourcePeer && { SourcePeer }),
       ...(DestinationNS && { DestinationNS }),
       DestinationName,
       Action: flags.bool('deny') ? 'deny' : 'allow',
@@ -253,13 +279,9 @@ async function replace(api: AgentApi, intention: Intention): Promise<boolean> {
   );
   if (old === undefined) return false;
   await attempt(`Error replacing ${names}`, () =>
-    old.ID
+    old.ID && !intention.SourcePeer
       ? api.send('PUT /v1/connect/intentions/{id}', { id: old.ID }, JSON.stringify(intention))
-      : api.send(
-          'PUT /v1/connect/intentions/exact',
-          { source, destination },
-          JSON.stringify(intention),
-        ),
+      : writeByNames(api, intention),
   );
   return true;
 }
@@ -283,10 +305,15 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
     throw new CommandError('Error: command requires exactly two arguments: src and dst');
   }
   const body = await attempt('Error checking the connection', () =>
-    api.send('GET /v1/connect/intentions/check', { source, destination, 'source-type': 'consul' }),
+    api.send('GET /v1/connect/intentions/check', {
+      source: sentSource(source),
+      destination,
+      'source-type': 'consul',
+    }),
   );
   const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(`${formatted(flags, CHECKED, { Allowed }, Allowed ? 'Allowed' : 'Denied')}\n`);
+  if (Allowed) terminal.err(await unexportedNote(api, parseCaller(source), destination));
   return Allowed ? 0 : 1;
 }
 
@@ -399,7 +426,7 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   }
   const table = tableOf(read, ['ID', 'Source', 'Action', 'Destination', 'Precedence'], (one) => [
     one.ID ?? '',
-    inPeer(one.SourcePeer, one.SourceName),
+    callerText(callerOf(one)),
     one.Action ?? '',
     one.DestinationName,
     String(one.Precedence ?? 0),
@@ -420,17 +447,13 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
 }
 
 async function removeByNames(api: AgentApi, source: string, destination: string): Promise<unknown> {
-  const caller = peerCallerIn(source);
-  if (caller && (await deletePeerIntention(api, caller, destination))) return;
-  if (caller && source.startsWith('peer:')) {
+  const caller = parseCaller(source);
+  if (caller.Peer !== '' && (await deletePeerIntention(api, caller, destination))) return;
+  if (caller.Peer !== '' && source.startsWith('peer:')) {
     throw new Error(`there is none from ${source} to ${destination}`);
   }
-  // The name of a local service may contain an @ too.
+  // Earlier releases have stored `till@shop` as the name of a local service.
   return api.send('DELETE /v1/connect/intentions/exact', { source, destination });
-}
-
-function inPeer(peer: string | undefined, source: string): string {
-  return peer ? `peer:${peer}/${source}` : source;
 }
 
 /** Source and destination, with the namespace unless it is the default one. */
@@ -438,7 +461,7 @@ function sidesOf(intention: Intention): readonly [string, string] {
   const side = (namespace: string | undefined, name: string): string =>
     namespace && namespace !== DEFAULT_NAMESPACE ? `${namespace}/${name}` : name;
   return [
-    inPeer(intention.SourcePeer, side(intention.SourceNS, intention.SourceName)),
+    callerText({ ...callerOf(intention), Name: side(intention.SourceNS, intention.SourceName) }),
     side(intention.DestinationNS, intention.DestinationName),
   ];
 }

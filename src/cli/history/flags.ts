@@ -2,8 +2,8 @@
 
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { isDate, momentOf } from '../../model/history/times.ts';
+import { parseCaller, recordedIntention } from '../../model/intention/caller.ts';
 import { UsageError } from '../command.ts';
-import { peerCallerIn } from '../peer-intentions.ts';
 
 const LOCAL_TIME =
   /^(?:(\d{4})-(\d\d)-(\d\d))?[T ]?(?:([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?)?$/i;
@@ -49,10 +49,11 @@ export function objectOf(
     throw new UsageError('-intention is SOURCE,DESTINATION, as in web,db');
   }
   // The history has one name for each, and the `intention` commands take several.
-  const [source = '', destination] = names.map((one) => one.replace(/^default\//, ''));
-  const caller = peerCallerIn(source);
-  const recorded = caller === undefined ? source : `peer:${caller.Peer}/${caller.Name}`;
-  return { kind: 'intention', name: `${recorded} -> ${destination}` };
+  const [source = '', destination = ''] = names;
+  return {
+    kind: 'intention',
+    name: recordedIntention(parseCaller(source), destination.replace(/^default\//, '')),
+  };
 }
 
 /** The `kv` commands drop a leading slash too. */

@@ -1,6 +1,7 @@
 /** `history undo`: shows what would be put back, asks, and has the leader do it. */
 
 import { printable } from '../../base/text/printable.ts';
+import { shownRecordName } from '../../model/intention/caller.ts';
 import type { ReplyOf, ValuesOf } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { World } from '../../world/world.ts';
@@ -119,7 +120,7 @@ function stepsText({ Steps }: Plan, action: string, count: number): string {
   const rows = steps.map(({ Kind, Name, Reason }) => [
     '',
     verb.padEnd(8),
-    `${Kind} ${Name}`,
+    `${Kind} ${shownRecordName(Kind, Name)}`,
     Reason ?? '',
   ]);
   return `${columns(rows)}\n${count > steps.length ? `  … and ${count - steps.length} more\n` : ''}`;

@@ -10,6 +10,7 @@ import type { NodeService } from '../../model/catalog/catalog.ts';
 import { REACH_META } from '../../model/catalog/own-sidecar.ts';
 import { PEER_PLACE } from '../../model/catalog/traffic.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
+import { callerText } from '../../model/intention/caller.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { decidingIntention, type IntentionPair } from '../../state/store/read/intentions.ts';
@@ -133,7 +134,7 @@ function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | unde
 function ofPeerCaller(site: string, pair: RefusedPair, since: string): NamedProblem {
   const { Source, SourceDatacenter, Destination: destination, Reason } = pair;
   const peer = SourceDatacenter.slice(PEER_PLACE.length);
-  const caller = `${Source}@${peer}`;
+  const caller = callerText({ Name: Source, Peer: peer });
   const troubleshoot = mobius('troubleshoot call');
   return namedProblem(
     {

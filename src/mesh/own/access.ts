@@ -18,14 +18,20 @@ import { sidecarId } from '../../agent/local/sidecar.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import {
+  allowPeerCallers,
+  entriesAt,
+  exportToPeerCallers,
+  localCallers,
+} from '../../federation/sites/peer-callers.ts';
+import {
   HostToken,
   type HostUse,
   NO_PERMIT,
   otherIntentionText,
   PermitRequest,
-  peerCallerOf,
 } from '../../model/acl/host-access.ts';
 import { ACLTokenGetRequest } from '../../model/acl/rpc.ts';
+import { type Caller, callerOf, isSameCaller, parseCaller } from '../../model/intention/caller.ts';
 import {
   Intention,
   IntentionQueryRequest,
@@ -38,11 +44,6 @@ import { INTENTION_APPLY, INTENTION_MATCH } from '../../rpc/methods/intention.ts
 import { HOST_PERMIT, HOST_TOKEN } from '../../rpc/methods/permits.ts';
 import { type PeerAnswer, SITE_LOOKUP } from '../../rpc/methods/sites.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
-import {
-  allowPeerCallers,
-  entriesAt,
-  exportToPeerCallers,
-} from '../../server/peering/peer-callers.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -190,10 +191,7 @@ async function onceLinked<T>(clock: Clock, call: () => Promise<T>): Promise<T> {
   }
 }
 
-/**
- * The intentions of a service, the one with the highest precedence first. The source of one for a site
- * or a peer is named `NAME@PEER`, as in `-allow`, so that it never matches a caller of this mesh.
- */
+/** The intentions of a service, the one with the highest precedence first. */
 export async function intentionsTo(
   { rpc, agent }: Host,
   Token: string,
@@ -201,19 +199,18 @@ export async function intentionsTo(
 ): Promise<readonly Intention[]> {
   const Match = { Type: 'destination', Entries: [{ Namespace: 'default', Name }] };
   const request = IntentionQueryRequest.of({ Datacenter: agent.own.datacenter, Token, Match });
-  const all = (await rpc.call(INTENTION_MATCH, request)).Matches?.[0] ?? [];
-  return all.map((one) =>
-    one.SourcePeer ? { ...one, SourceName: `${one.SourceName}@${one.SourcePeer}` } : one,
-  );
+  return (await rpc.call(INTENTION_MATCH, request)).Matches?.[0] ?? [];
 }
 
-function exact(all: readonly Intention[], source: string, destination: string) {
-  return all.find((one) => one.SourceName === source && one.DestinationName === destination);
+function exact(all: readonly Intention[], caller: Caller, destination: string) {
+  return all.find(
+    (one) => isSameCaller(callerOf(one), caller) && one.DestinationName === destination,
+  );
 }
 
 async function allAllowed(host: Host, by: HostToken, service: string, callers: readonly string[]) {
   const all = callers.length === 0 ? [] : await intentionsTo(host, by.SecretID, service);
-  return callers.every((source) => exact(all, source, service)?.Action === 'allow');
+  return callers.every((source) => exact(all, parseCaller(source), service)?.Action === 'allow');
 }
 
 /** Whether `Name` is a site, a hub or a peer. Servers of earlier releases know none for these commands. */
@@ -235,10 +232,11 @@ async function allow(host: Host, Token: string, service: string, callers: readon
   const entries = entriesAt(host.rpc, host.agent.own.datacenter, Token);
   await allowPeerCallers(entries, service, callers);
   await exportToPeerCallers(entries, service, callers);
-  for (const SourceName of callers.filter((one) => peerCallerOf(one) === undefined)) {
-    const known = exact(all, SourceName, service);
+  for (const SourceName of localCallers(callers)) {
+    const caller = { Name: SourceName, Peer: '' };
+    const known = exact(all, caller, service);
     if (known?.Action === 'allow') continue;
-    if (known !== undefined) throw new RpcError(otherIntentionText(SourceName, service));
+    if (known !== undefined) throw new RpcError(otherIntentionText(caller, service));
     const names = { SourceName, DestinationName: service };
     const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
     const { datacenter: Datacenter } = host.agent.own;

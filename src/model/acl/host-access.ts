@@ -5,6 +5,7 @@
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { bool, list, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { type Caller, callerText, parseCaller } from '../intention/caller.ts';
 import { peerNameViolation } from '../peering/peering.ts';
 import { record } from '../record.ts';
 
@@ -33,13 +34,8 @@ export type HostToken = TypeOf<typeof HostToken>;
 export const NO_PERMIT = 'has no permit for';
 export const OTHER_INTENTION = 'is decided by an intention that exists';
 
-export function otherIntentionText(source: string, destination: string): string {
-  if (peerCallerOf(source) !== undefined) {
-    const read = inSentence(
-      mobius('config read', { kind: 'service-intentions', name: destination }),
-    );
-    return `The call ${source} => ${destination} ${OTHER_INTENTION}. To allow it, change the entry that ${read} shows.`;
-  }
+export function otherIntentionText(caller: Caller, destination: string): string {
+  const source = callerText(caller);
   const remove = inSentence(mobius('intention delete', {}, source, destination));
   return `The call ${source} => ${destination} ${OTHER_INTENTION}. To allow it, first run ${remove}.`;
 }
@@ -70,19 +66,13 @@ export function ownNameViolation(name: string): string | undefined {
   return serviceNameViolation(name);
 }
 
-/** Reads `NAME@PEER`, a caller in an untrusted site, a hub or a cluster peer; `undefined` for others. */
-export function peerCallerOf(caller: string): { Name: string; Peer: string } | undefined {
-  const at = caller.indexOf('@');
-  return at < 0 ? undefined : { Name: caller.slice(0, at), Peer: caller.slice(at + 1) };
-}
-
 const CALLERS_MAX = 100;
 
 export function callersViolation(callers: readonly string[]): string | undefined {
   if (callers.length > CALLERS_MAX) return `at most ${CALLERS_MAX} callers can be allowed at once`;
   return callers.flatMap((caller) => {
-    const { Name = caller, Peer } = peerCallerOf(caller) ?? {};
+    const { Name, Peer } = parseCaller(caller);
     const ofName = Name === '*' ? undefined : serviceNameViolation(Name);
-    return ofName ?? (Peer === undefined ? null : peerNameViolation(Peer)) ?? [];
+    return ofName ?? (Peer === '' ? null : peerNameViolation(Peer)) ?? [];
   })[0];
 }

@@ -6,6 +6,7 @@
 
 import { headerConditions } from '../config-entry/http-match-rules.ts';
 import { laterPaths } from '../later-fields.ts';
+import { type Caller, callerOf, callerText, coversCaller } from './caller.ts';
 import type { Intention, IntentionPermission } from './intention.ts';
 import { providersIn } from './jwt.ts';
 
@@ -19,10 +20,47 @@ export function enforcedIntentions(
   return intentions.filter(({ SourcePeer }) => SourcePeer.toLowerCase() === peer).map(enforced);
 }
 
+/** The one that decides on a caller, among the intentions to a service in order of precedence. */
+export function intentionFor(
+  intentions: readonly Intention[],
+  caller: Caller,
+): Intention | undefined {
+  const found = intentions.find((one) => coversCaller(callerOf(one), caller));
+  return found && enforced(found);
+}
+
+/** `otherwise` applies if there is no intention. Permissions for single requests count as a denial. */
+export function allowsConnections(
+  intention: Intention | null | undefined,
+  otherwise: 'allow' | 'deny',
+): boolean {
+  if (!intention) return otherwise === 'allow';
+  return (intention.Permissions ?? []).length === 0 && intention.Action === 'allow';
+}
+
+/** The callers that the intentions to a service let in, as users write them. */
+export function allowedCallers(
+  intentions: readonly Intention[],
+  otherwise: 'allow' | 'deny',
+): readonly string[] {
+  const deciding = new Map<string, Intention>();
+  for (const one of intentions) {
+    const caller = callerText(callerOf(one));
+    if (!deciding.has(caller)) deciding.set(caller, one);
+  }
+  const isOpen = otherwise === 'allow' && !deciding.has('*');
+  const allowed = [...deciding]
+    .filter(([, { Action, SourcePeer }]) => Action === 'allow' && (!isOpen || SourcePeer !== ''))
+    .map(([caller]) => caller);
+  return isOpen ? ['*', ...allowed] : allowed;
+}
+
 /** The unknown fields that make intentions deny: `web => api: Permissions[0].HTTP.Query`. */
 export function unknownConditions(intentions: readonly Intention[]): readonly string[] {
   return intentions.flatMap((one) =>
-    laterPaths(one).map((path) => `${one.SourceName} => ${one.DestinationName}: ${path}`),
+    laterPaths(one).map(
+      (path) => `${callerText(callerOf(one))} => ${one.DestinationName}: ${path}`,
+    ),
   );
 }
 

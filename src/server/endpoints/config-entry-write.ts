@@ -13,6 +13,7 @@ import {
 } from '../../model/config-entry/server-versions.ts';
 import { entryViolation } from '../../model/envoy/entries.ts';
 import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
+import type { Caller } from '../../model/intention/caller.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { providersOfEntry } from '../../model/intention/jwt.ts';
 import { RpcError } from '../../rpc/method.ts';
@@ -66,6 +67,10 @@ export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): vo
 export function warnOfSecretKeys({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
   const text = row.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, row.body));
   if (text) log.warn(text, { kind: row.Kind, name: row.Name });
+}
+
+export function callersOf({ Kind, body }: ConfigEntryRow): readonly Caller[] {
+  return (Kind === SERVICE_INTENTIONS && decode(ServiceIntentions, body).Sources) || [];
 }
 
 export function jwtProvidersOf({ Kind, body }: ConfigEntryRow): readonly string[] {

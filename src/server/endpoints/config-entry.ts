@@ -34,9 +34,11 @@ import {
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import { applyFor } from '../history/authors.ts';
+import { refuseMisreadCallers } from '../peering/misread-callers.ts';
 import { entriesFor } from '../peering/older-members.ts';
 import { bindGateways } from './api-gateway-status.ts';
 import {
+  callersOf,
   jwtProvidersOf,
   preparedEntry,
   refuseUsedProvider,
@@ -146,6 +148,7 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   const Entry = withStoredStatus(prepared, stored);
   requireFeature(deps, featureOfEntry(Entry));
   requirePeersKnown(deps, Entry);
+  refuseMisreadCallers(deps.store.view(), Entry.Name, callersOf(Entry));
   requireJwtProviders(deps, jwtProvidersOf(Entry));
   const violation = isShapeEntry(Entry) ? shapeViolation(Entry, deps.datacenter) : undefined;
   if (violation !== undefined) throw new RpcError(`Bad request: invalid shape: ${violation}`);

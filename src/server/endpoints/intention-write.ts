@@ -7,6 +7,7 @@
 import { featureOfRules } from '../../model/config-entry/server-versions.ts';
 import { permissionViolation } from '../../model/envoy/requests.ts';
 import { aboutEach } from '../../model/envoy/values.ts';
+import { callerOf } from '../../model/intention/caller.ts';
 import {
   Intention,
   IntentionMutation,
@@ -27,6 +28,7 @@ import {
   serviceIntentions,
 } from '../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
+import { refuseMisreadCallers } from '../peering/misread-callers.ts';
 import { requireFeature, requireJwtProviders } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
@@ -60,6 +62,7 @@ export async function applyIntention(
       );
     }
     requireJwtProviders(deps, providersOfIntention(options));
+    refuseMisreadCallers(deps.store.view(), options.DestinationName, [callerOf(options)]);
   }
   requireFeature(deps, featureOfRules(options.Permissions ?? []));
   await intentionsMayChange(deps);

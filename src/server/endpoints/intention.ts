@@ -6,6 +6,7 @@
 import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
+import { allowsConnections } from '../../model/intention/enforced.ts';
 import type { Intention, IntentionQueryRequest } from '../../model/intention/intention.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/intention.ts';
@@ -83,7 +84,7 @@ export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[]
       const pair = { source: Check.SourceName, destination: Check.DestinationName };
       await readable(deps, request);
       const { result } = decidingIntention(deps.store.view(), pair);
-      return { Allowed: isAllowed(result, intentionsDefault(deps)) };
+      return { Allowed: allowsConnections(result, intentionsDefault(deps)) };
     }),
   ];
 }
@@ -93,12 +94,4 @@ function wanted(reader: StoreReader, { IntentionID, Exact }: IntentionQueryReque
   if (Exact === null) throw new RpcError('IntentionID or Exact must be specified');
   const pair = { source: Exact.SourceName, destination: Exact.DestinationName };
   return exactIntention(reader, pair);
-}
-
-/**
- * `otherwise` applies if there is no intention. Permissions for single requests count as a denial.
- */
-function isAllowed(intention: Intention | null, otherwise: 'allow' | 'deny'): boolean {
-  if (intention === null) return otherwise === 'allow';
-  return (intention.Permissions ?? []).length === 0 && intention.Action === 'allow';
 }

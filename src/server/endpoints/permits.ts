@@ -14,6 +14,13 @@ import {
   tokenDescription,
 } from '../../federation/joining/access.ts';
 import {
+  allowPeerCallers,
+  type Entries,
+  entriesAt,
+  exportToPeerCallers,
+  localCallers,
+} from '../../federation/sites/peer-callers.ts';
+import {
   ACLPolicyBatchDeleteRequest,
   type ACLToken,
   ACLTokenBatchDeleteRequest,
@@ -29,7 +36,6 @@ import {
   otherIntentionText,
   ownNameViolation,
   PermitRequest,
-  peerCallerOf,
 } from '../../model/acl/host-access.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
 import { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
@@ -45,12 +51,6 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { serveWrite } from '../history/authors.ts';
 import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
 import type { JoinDeps } from '../joining/host.ts';
-import {
-  allowPeerCallers,
-  type Entries,
-  entriesAt,
-  exportToPeerCallers,
-} from '../peering/peer-callers.ts';
 import { preparedEntry, requireFeature, requirePeersKnown } from './config-entry-write.ts';
 import type { Needs } from './deps.ts';
 import { applyIntention, intentionsMayChange } from './intention-write.ts';
@@ -144,7 +144,7 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
   if (violation !== undefined) throw new RpcError(violation);
   const { policy, own } = stored(deps.store.view(), Use);
   if (policy === null && Renews) throw noPermit(Use);
-  const local = Allow.filter((one) => peerCallerOf(one) === undefined);
+  const local = localCallers(Allow);
   for (const SourceName of missingCallers(deps.store.view(), Use.Service, local)) {
     const names = { SourceName, DestinationName: Use.Service };
     const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
@@ -187,7 +187,7 @@ function missingCallers(reader: StoreReader, destination: string, callers: reado
   return [...new Set(callers)].filter((source) => {
     const known = exactIntention(reader, { source, destination }).result;
     if (known === null || known.Action === 'allow') return known === null;
-    throw new RpcError(otherIntentionText(source, destination));
+    throw new RpcError(otherIntentionText({ Name: source, Peer: '' }, destination));
   });
 }
 

@@ -18,6 +18,7 @@ import { type ConfigEntryRow, configEntryBody } from '../../model/config-entry/c
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
 import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
 import type { StoredChange, Version } from '../../model/history/change.ts';
+import { recordedIntention } from '../../model/intention/caller.ts';
 import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
 import { jsonOf } from '../../model/json/record-output.ts';
@@ -134,10 +135,6 @@ function restOf(entry: ServiceIntentions | undefined): Uint8Array {
   return encode(ServiceIntentions, ServiceIntentions.of({ Meta, JWT: entry?.JWT ?? null }));
 }
 
-export function intentionName({ Name, Peer }: SourceIntention, destination: string): string {
-  return `${Peer === '' ? '' : `peer:${Peer}/`}${Name} -> ${destination}`;
-}
-
 /** What an intention means, without what the servers add to it. */
 export function meaningOf(source: SourceIntention): Uint8Array {
   const added = { Precedence: 0, LegacyID: '', LegacyCreateTime: null, LegacyUpdateTime: null };
@@ -152,7 +149,7 @@ function intentions(
   after: ServiceIntentions | undefined,
 ): readonly Draft[] {
   const byName = (entry: ServiceIntentions | undefined) =>
-    new Map((entry?.Sources ?? []).map((source) => [intentionName(source, Service), source]));
+    new Map((entry?.Sources ?? []).map((source) => [recordedIntention(source, Service), source]));
   const [olds, nows] = [byName(before), byName(after)];
   const version = (source: SourceIntention | undefined, index = 0) =>
     source === undefined ? null : versionOf(encode(SourceIntention, source), index);

@@ -16,6 +16,7 @@ import {
   type Version,
 } from '../../model/history/change.ts';
 import type { UndoRequest } from '../../model/history/undo.ts';
+import { recordedIntention } from '../../model/intention/caller.ts';
 import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import { entryWriteRights } from '../../rpc/permits/config-entry.ts';
@@ -26,7 +27,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
 import type { StoreLimit } from '../quota/limit.ts';
 import { findClaim } from '../shares/records.ts';
-import { entryVersion, intentionName, meaningOf } from './describe.ts';
+import { entryVersion, meaningOf } from './describe.ts';
 import { covers } from './spans.ts';
 import { entryNamed } from './visible.ts';
 
@@ -171,7 +172,7 @@ function presentOf(past: Past, stored: StoreReader): Present {
 }
 
 function intentionIn(entry: ServiceIntentions | null, { name, service }: Past): Version | null {
-  const source = entry?.Sources?.find((one) => intentionName(one, service) === name);
+  const source = entry?.Sources?.find((one) => recordedIntention(one, service) === name);
   if (!entry || !source) return null;
   const Bytes = encode(SourceIntention, source);
   return { Bytes, Flags: 0n, Index: entry.ModifyIndex, Withheld: '' };

@@ -8,6 +8,7 @@ import { refusalText } from '../../acl/refusal.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { type ConfigEntryRow, configEntryRow } from '../../model/config-entry/config-entry.ts';
 import { UndoPlan, type UndoRequest } from '../../model/history/undo.ts';
+import { recordedIntention } from '../../model/intention/caller.ts';
 import {
   Intention,
   IntentionRequest,
@@ -28,7 +29,6 @@ import type { Needs } from '../endpoints/deps.ts';
 import { leadingCurrent } from '../endpoints/read.ts';
 import type { StoreLimit } from '../quota/limit.ts';
 import { authorOf } from './authors.ts';
-import { intentionName } from './describe.ts';
 import { type HistoryReadDeps, readHistory } from './read.ts';
 import { type Rule, rulesIn } from './rules.ts';
 import {
@@ -264,7 +264,9 @@ async function writeIntentions(writing: Writing, batch: Batch): Promise<readonly
   const [{ service }] = batch;
   const stored = writing.deps.store.view();
   const entry = serviceIntentions(stored, service).result;
-  const sources = new Map((entry?.Sources ?? []).map((one) => [intentionName(one, service), one]));
+  const sources = new Map(
+    (entry?.Sources ?? []).map((one) => [recordedIntention(one, service), one]),
+  );
   const index = entry?.ModifyIndex ?? 0;
   // If the undo itself has just written the entry, the indexes of the plan no longer apply.
   const whole = writing.entries.find(({ name }) => name.toLowerCase() === entryNameOf(batch[0]));

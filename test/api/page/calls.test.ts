@@ -54,7 +54,7 @@ it.each([
     `till@${PEER_PLACE}acme`,
     'stock@hub',
     known([{ ...ALLOWED[0], SourcePeer: 'acme' }]),
-    'allowed: allowed by till → *',
+    'allowed: allowed by till@acme → *',
   ],
   ['till@shop', `stock@${PEER_PLACE}acme`, known([]), 'unknown: acme decides'],
 ])('judges %s to %s, case %#', (from, to, facts, wanted) => {

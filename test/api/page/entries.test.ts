@@ -59,7 +59,9 @@ it('an exact destination decides before an exact source', () => {
     return { SourceName, DestinationName };
   });
   const fromPeer = { SourceName: 'web', DestinationName: 'db', SourcePeer: 'other' };
-  expect(covering([fromPeer, ...all], 'web', 'db')).toEqual(all.slice(0, 4).reverse());
+  expect(covering([fromPeer, ...all], { Name: 'web', Peer: '' }, 'db')).toEqual(
+    all.slice(0, 4).reverse(),
+  );
 });
 
 it('a change of one intention keeps the other sources and the metadata of the entry', () => {

@@ -2,9 +2,13 @@
 
 import { expect } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
+import type { CommandClient } from '../../../src/cli/command.ts';
+import { runCommandLine } from '../../../src/cli/run.ts';
 import type { SiteStatus } from '../../../src/model/federation/site.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
+import { createMemoryTerminal } from '../../support/agents/terminal.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { commandClient, commandsIn } from '../everything/simulated/commands.ts';
 
 export const PATH = '/v1/operator/federation';
 const PATIENCE_MS = 300 * SECOND_MS;
@@ -71,6 +75,15 @@ export class SiteScene {
   // biome-ignore lint/suspicious/noExplicitAny: each route has its own JSON
   async own<T = any>(at: InvitedHost, verb: Verb, path: string, body?: unknown): Promise<T> {
     return this.json<T>(at, verb, path, body, await this.tokenOf(at));
+  }
+
+  /** Runs a command line on a host, and returns its exit code and all that it has printed. */
+  async run(at: InvitedHost, line: string, token = this.token) {
+    const connect = (): CommandClient => commandClient(at.client(token));
+    const terminal = { ...createMemoryTerminal(), connect };
+    const running = runCommandLine('mobius', commandsIn(at.host.world), line.split(' '), terminal);
+    const exit = await this.simulation.settle(running, PATIENCE_MS);
+    return { exit, text: terminal.stdout() + terminal.stderr() };
   }
 
   /** Repeats `check` until it no longer throws. */

@@ -2,12 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
-import type { CommandClient } from '../../../src/cli/command.ts';
-import { runCommandLine } from '../../../src/cli/run.ts';
-import { createMemoryTerminal } from '../../support/agents/terminal.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
-import { commandClient, commandsIn } from '../everything/simulated/commands.ts';
 import { PATH, SiteScene } from './scene.ts';
 
 useRepeatableSignatures();
@@ -15,15 +11,6 @@ useSynchronousZlib();
 
 const LONG = { timeout: 600_000 };
 const EXPORTS = '/v1/config/exported-services/default';
-
-async function run(scene: SiteScene, at: InvitedHost, line: string, token = scene.token) {
-  const connect = (): CommandClient => commandClient(at.client(token));
-  const terminal = { ...createMemoryTerminal(), connect };
-  const commands = commandsIn(at.host.world);
-  const running = runCommandLine('mobius', commands, line.split(' '), terminal);
-  const exit = await scene.simulation.settle(running, 300 * SECOND_MS);
-  return { exit, text: terminal.stdout() + terminal.stderr() };
-}
 
 async function tokenWith(scene: SiteScene, Name: string, Rules: string): Promise<string> {
   await scene.json(scene.hub, 'PUT', '/v1/acl/policy', { Name, Rules });
@@ -70,7 +57,7 @@ test('a secondary hub exports its own services, and takes a permission away', LO
     text.includes('scale'),
   );
   for (const caller of ['till@shop', 'scale@shop'])
-    expect(await run(scene, hub, `intention delete ${caller} stock`)).toMatchObject({ exit: 0 });
+    expect(await scene.run(hub, `intention delete ${caller} stock`)).toMatchObject({ exit: 0 });
   await scene.eventually(async () => expect(await scene.call(shop, 15_432)).toBe(''));
 
   const { Warnings } = await scene.json(hub, 'PUT', `${PATH}/remove?plan&name=shop`);
@@ -86,7 +73,7 @@ test('an undo finds an intention by each name, and guesses nothing', LONG, async
   await scene.json(hub, 'PUT', '/v1/config', { Kind: 'service-intentions', Name: 'db', Sources });
   await scene.json(hub, 'PUT', '/v1/config', { Kind: 'service-defaults', Name: 'db' });
   const undo = (object: string, token?: string) =>
-    run(scene, hub, `history undo -plan -force -at=30s ${object}`, token);
+    scene.run(hub, `history undo -plan -force -at=30s ${object}`, token);
   const sources = ['till@shop', 'peer:shop/till', 'till', 'default/till'];
   const objects = [...sources.map((one) => `-intention=${one},db`), '-entry=Service-Defaults/db'];
   for (const object of objects) {
@@ -98,7 +85,7 @@ test('an undo finds an intention by each name, and guesses nothing', LONG, async
 
 test('set-address waits until a move is noticed, and reports only an answer', LONG, async () => {
   const { scene, west } = await withWest();
-  const tell = () => run(scene, west, 'federation set-address hub 10.1.0.99:8443');
+  const tell = () => scene.run(west, 'federation set-address hub 10.1.0.99:8443');
   expect((await tell()).text).toContain('west reaches hub already');
   scene.hub.crash();
   expect(await tell()).toEqual({

@@ -10,6 +10,7 @@ import { apartText } from '../../../federation/paths/view.ts';
 import { readIdentity } from '../../../model/ca/identity.ts';
 import { ConfigEntryQuery } from '../../../model/config-entry/rpc.ts';
 import { areApart, SHAPE_KIND } from '../../../model/federation/shape.ts';
+import { callerOf, callerText } from '../../../model/intention/caller.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
 import { enforcedIntentions } from '../../../model/intention/enforced.ts';
 import { type Intention, IntentionQueryRequest } from '../../../model/intention/intention.ts';
@@ -123,7 +124,10 @@ function decisionOf(intention: Intention | undefined, context: HttpContext) {
   const action = `Action: ${Action.toUpperCase()}${intention.JWT ? ', only Envoy checks its JWT' : ''}`;
   const what = requests > 0 ? `Permissions: ${requests}` : action;
   const id = ID === '' ? '' : `ID: ${ID}, `;
-  const names = `${SourceNS}/${SourceName} => ${DestinationNS}/${DestinationName}`;
+  const source = intention.SourcePeer
+    ? callerText(callerOf(intention))
+    : `${SourceNS}/${SourceName}`;
+  const names = `${source} => ${DestinationNS}/${DestinationName}`;
   return {
     Authorized: requests === 0 && Action === 'allow',
     Reason: `Matched ${requests > 0 ? 'L7' : 'L4'} intention: ${names} (${id}Precedence: ${Precedence}, ${what})`,

@@ -1,5 +1,7 @@
 /** `/v1/connect/intentions…`: which services may connect to each other. */
 
+import { deletePeerIntention, entriesAt } from '../../../federation/sites/peer-callers.ts';
+import { parseCaller } from '../../../model/intention/caller.ts';
 import {
   Intention,
   IntentionQueryRequest,
@@ -25,6 +27,14 @@ import { read, TRUE } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
 import { withErrorHeaders } from '../serve.ts';
 import { decodedText, prefixedBody } from './body.ts';
+import {
+  exactAmong,
+  isPeerCallAllowed,
+  matchOf,
+  type PeerCall,
+  peerCallerIn,
+  writePeerIntention,
+} from './peer-intentions.ts';
 
 const NOT_FOUND = 'Intention not found';
 const NAMESPACE = 'default';
@@ -37,7 +47,7 @@ const decisionJson = object({ Allowed: bool });
 const WRITE = { parameters: DC, rpc: method.INTENTION_APPLY, reply: TRUE };
 const PAIR = {
   ...DC,
-  source: text('The service that connects.'),
+  source: text('The service that connects; `NAME@PEER` for one in an untrusted site or a peer.'),
   destination: text('The service that it connects to.'),
 };
 
@@ -176,17 +186,43 @@ async function exact(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   // An invalid parameter of the read gets its 400 before missing names get Consul's 500.
   if (http.method === 'GET') readOptions(http, context.agent.own);
   const { foreign, ...names } = namesOf(http);
+  const caller = await peerCallerIn(http, context);
+  const call = caller && { caller, destination: names.DestinationName };
   if (http.method === 'GET') {
     refuseForeign(foreign, { source: 'SourceNS', destination: 'DestinationNS' });
-    return one(http, context, { Exact: names });
+    return call ? oneOfPeer(http, context, call) : one(http, context, { Exact: names });
   }
   if (http.method === 'DELETE') {
-    await write(http, context, 'delete', names);
+    const { Datacenter, Token } = written(http, context);
+    const entries = entriesAt(context.rpc, Datacenter, Token);
+    const isDone = call && (await deletePeerIntention(entries, call.destination, call.caller));
+    // Earlier releases have stored `till@shop` as the name of a local service.
+    if (!isDone) await write(http, context, 'delete', names);
     return jsonAnswer('true');
   }
   const body = fieldsOf(await prefixedBody(http, intentionInput));
-  await write(http, context, 'upsert', { ...body, ...names, ID: '' });
+  await (call
+    ? writePeerIntention(http, context, call, body)
+    : write(http, context, 'upsert', { ...body, ...names, ID: '' }));
   return jsonAnswer('true');
+}
+
+function oneOfPeer(http: HttpRequest, context: HttpContext, call: PeerCall) {
+  return answerRead(http, context, {
+    method: method.INTENTION_MATCH,
+    request: ({ datacenter, options }) =>
+      IntentionQueryRequest.of({
+        ...options,
+        Filter: '',
+        Datacenter: datacenter,
+        ...matchOf(call),
+      }),
+    answer: (matches) => {
+      const found = exactAmong(matches, call);
+      if (found === undefined) throw new HttpError(404, NOT_FOUND);
+      return jsonAnswer(intentionJson.text(found));
+    },
+  });
 }
 
 async function one(
@@ -225,6 +261,11 @@ async function match(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   const names = http.query.all('name');
   if (names.length === 0) throw new Error("required query parameter 'name' not set");
   const Entries = names.map((text) => {
+    if (by === 'source' && parseCaller(text).Peer !== '') {
+      throw prefixedBadRequest(
+        `name ${JSON.stringify(text)}: the intentions of a caller in a site or a peer cannot be matched by source. Match the destination, or list all intentions`,
+      );
+    }
     const { name, namespace } = nameIn('name', text);
     if (namespace !== NAMESPACE) {
       const violation = enterpriseOnly('match entry namespace', namespace);
@@ -258,6 +299,11 @@ async function match(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
 async function check(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { foreign, ...names } = namesOf(http);
   refuseForeign(foreign, { source: 'source namespace', destination: 'destination namespace' });
+  const caller = await peerCallerIn(http, context);
+  if (caller !== undefined) {
+    const call = { caller, destination: names.DestinationName };
+    return jsonAnswer(decisionJson.text({ Allowed: await isPeerCallAllowed(http, context, call) }));
+  }
   const request = IntentionQueryRequest.of({
     ...written(http, context),
     Check: { ...names, SourceType: http.query.get('source-type') || 'consul' },
@@ -292,6 +338,7 @@ function namesOf({ query }: HttpRequest) {
     if (values.length !== 1 || values[0] === '') {
       throw new Error(`required query parameter '${side}' not set`);
     }
+    if (side === 'source' && parseCaller(query.get(side)).Peer !== '') return query.get(side);
     const { name, namespace } = nameIn(side, query.get(side));
     if (namespace !== NAMESPACE) foreign[side] = namespace;
     return name;
@@ -310,7 +357,7 @@ function nameIn(parameter: string, text: string) {
   // Taken for a namespace, it would make a write apply to the local service of that name.
   if (/^peer:.*\//.test(text)) {
     throw prefixedBadRequest(
-      `${parameter} ${JSON.stringify(text)}: the sources of peers are only in the config entry service-intentions`,
+      `${parameter} ${JSON.stringify(text)}: only the source of one intention can be in a peer`,
     );
   }
   const [first = '', second, ...more] = text.replace(/^(default)?\/(?=.*\/)/i, '').split('/');

@@ -1,13 +1,13 @@
 /** Checks the names of datacenters, sites and peers in the requests of `expose` and `reach`. */
 
 import { lookUpPeer } from '../../../mesh/own/access.ts';
-import { peerCallerOf } from '../../../model/acl/host-access.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
+import { parseCaller } from '../../../model/intention/caller.ts';
 import { peerNameViolation } from '../../../model/peering/peering.ts';
 import { CATALOG_LIST_DATACENTERS } from '../../../rpc/methods/catalog.ts';
 import type { PeerAnswer } from '../../../rpc/methods/sites.ts';
 import type { HttpContext } from '../context.ts';
-import { badRequest } from '../message.ts';
+import { badRequest, type HttpError } from '../message.ts';
 
 /** `peer` is set unless the name is that of a datacenter of this federation, or empty. */
 export async function placeNamed(
@@ -39,14 +39,18 @@ export async function peerCallerNotes(
   callers: readonly string[],
 ) {
   const notes = new Set<string>();
-  for (const name of new Set(callers.flatMap((one) => peerCallerOf(one)?.Peer ?? []))) {
+  for (const name of new Set(callers.flatMap((one) => parseCaller(one).Peer || []))) {
     const { peer } = await placeNamed(context, token, name);
     if (peer === undefined) {
-      throw badRequest(
-        `${name} is a datacenter of this federation, and an intention applies to callers in all of them: leave out @${name}`,
-      );
+      throw callerInDatacenter(name);
     }
     for (const note of notesOf(peer)) notes.add(note);
   }
   return [...notes];
+}
+
+export function callerInDatacenter(name: string): HttpError {
+  return badRequest(
+    `${name} is a datacenter of this federation, and an intention applies to callers in all of them: leave out @${name}`,
+  );
 }

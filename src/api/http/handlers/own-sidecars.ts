@@ -26,7 +26,6 @@ import {
   type HostToken,
   ownNameViolation,
   PermitRequest,
-  peerCallerOf,
   serviceNameViolation,
 } from '../../../model/acl/host-access.ts';
 import {
@@ -40,6 +39,7 @@ import {
 } from '../../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../../model/catalog/service-rules.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
+import { allowedCallers, intentionFor } from '../../../model/intention/enforced.ts';
 import { ipFamily, isLoopback } from '../../../model/ip.ts';
 import { list, object, str } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
@@ -256,17 +256,8 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     await context.local.registerService(registration, 'replace');
   });
   const intentions = await intentionsTo(context, access.SecretID, Service);
-  const deciding = intentions.filter(
-    (one, at) => intentions.findIndex(({ SourceName }) => SourceName === one.SourceName) === at,
-  );
-  const isOpen =
-    intentionsDefault(context) === 'allow' &&
-    !deciding.some(({ SourceName }) => SourceName === '*');
-  const allowed = deciding.filter(({ Action }) => Action === 'allow').map((one) => one.SourceName);
-  return answer(context, is, access, {
-    Callers: isOpen ? ['*', ...allowed.filter(peerCallerOf)] : allowed,
-    Notes,
-  });
+  const Callers = allowedCallers(intentions, intentionsDefault(context));
+  return answer(context, is, access, { Callers, Notes });
 }
 
 const TURNS = new WeakMap<OwnSidecars, Promise<unknown>>();
@@ -329,7 +320,7 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   if (peer !== undefined) return answer(context, is, access, { Notes: notesOf(peer) });
   // A token of the caller need not read them.
   const intentions = await intentionsTo(context, access.SecretID, Service).catch(() => undefined);
-  const deciding = intentions?.find(({ SourceName }) => [As, '*'].includes(SourceName));
+  const deciding = intentions && intentionFor(intentions, { Name: As, Peer: '' });
   const Denied =
     intentions !== undefined && (deciding?.Action ?? intentionsDefault(context)) !== 'allow';
   return answer(context, is, access, { Denied });

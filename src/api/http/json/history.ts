@@ -8,6 +8,7 @@ import { configEntryRow } from '../../../model/config-entry/config-entry.ts';
 import type { StoredChange, Version } from '../../../model/history/change.ts';
 import { HistoryEntry, HistoryValue } from '../../../model/history/entry.ts';
 import { PAGE_BYTES_MAX } from '../../../model/history/pages.ts';
+import { shownRecordName } from '../../../model/intention/caller.ts';
 import { SourceIntention } from '../../../model/intention/intention.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
@@ -62,7 +63,7 @@ function sentenceOf(change: StoredChange): string {
   const Text = shortened(change.Text, SENTENCE_LENGTH_MAX);
   if (IsFlapping) return `${Text} It is flapping, and earlier changes are left out.`;
   if (!ACTIONS.has(Action)) return Text;
-  return `${NOUNS[Kind]?.[0] ?? Kind} ${shortName(Name)}: ${Text || Action}`;
+  return `${NOUNS[Kind]?.[0] ?? Kind} ${shortName(shownRecordName(Kind, Name))}: ${Text || Action}`;
 }
 
 /** The name of a summary is what the names of its changes begin with. */

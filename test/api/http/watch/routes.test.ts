@@ -360,7 +360,9 @@ describe('what the page of Consul 1.16 needs', () => {
     const put = (source: string) =>
       cluster.ask('leader', `PUT ${exact(source)}`, { token: ROOT, body: { Action: 'allow' } });
     expect((await put('other/default/c')).status).toBe(500);
-    expect((await put('peer:other/c')).status).toBe(400);
+    expect((await put('peer:other/c')).status).toBe(200);
+    const ofPeer = { SourceName: 'c', SourcePeer: 'other' };
+    expect(await cluster.root(`GET ${exact('c@other')}`)).toMatchObject(ofPeer);
   });
 
   it.each([

@@ -15,7 +15,7 @@ export function peerOf(place: string): string {
 
 /** The place is empty for calls to the nearest datacenter that have not reached any. */
 export function placeText(place: string): string {
-  return peerOf(place) === '' ? place || 'no datacenter yet' : `peer ${peerOf(place)}`;
+  return peerOf(place) === '' ? place || 'no datacenter yet' : `@${peerOf(place)}`;
 }
 
 export function keyOf({

@@ -3,10 +3,11 @@
  * another, wherever the two run: intentions name no datacenter, and fifty shops have one arrow.
  */
 
+import { callerText } from '../../../../../model/intention/caller.ts';
 import { type Calls, peerOf, placedElsewhere } from '../../data/calls.ts';
 import { healthOfSummary, type RANK, type ServiceSummary } from '../../data/catalog.ts';
 import { byText } from '../../data/words.ts';
-import { type Action, covering, type Intention } from '../intentions/rules.ts';
+import { type Action, covering, type Intention, sourceText } from '../intentions/rules.ts';
 
 type Health = keyof typeof RANK;
 
@@ -49,7 +50,7 @@ export interface Known {
 function endOf(name: string, place: string, { services }: Known): End {
   // Sidecars of earlier releases name a peer's service by its datacenter.
   const peer = peerOf(place) || (place === '' || services.has(place) ? '' : place);
-  return { id: peer === '' ? name : `${name} of ${peer}`, name, peer };
+  return { id: callerText({ Name: name, Peer: peer }), name, peer };
 }
 
 /** For the place '', which is the nearest datacenter that has the service, the best one counts. */
@@ -74,11 +75,8 @@ function healthIn(
 function decide(from: End, to: End, known: Known): Pick<Arrow, 'verdict' | 'text'> {
   if (to.peer !== '') return { verdict: 'unknown', text: `${to.peer} decides` };
   if (known.intentions === undefined) return { verdict: 'unknown', text: 'intention not known' };
-  const own = known.intentions.flatMap(({ SourcePeer = '', ...one }) =>
-    SourcePeer === from.peer ? one : [],
-  );
-  const [found] = covering(own, from.name, to.name);
-  const by = found ? `by ${found.SourceName} → ${found.DestinationName}` : 'by default';
+  const [found] = covering(known.intentions, { Name: from.name, Peer: from.peer }, to.name);
+  const by = found ? `by ${sourceText(found)} → ${found.DestinationName}` : 'by default';
   const action = found ? found.Action : known.fallback;
   if (!action) return { verdict: 'partly', text: `some requests, ${by}` };
   return action === 'allow'

@@ -2,6 +2,7 @@
 
 import './history.css';
 import { useState } from 'preact/hooks';
+import { shownRecordName } from '../../../../../model/intention/caller.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { ApiError } from '../../data/client.ts';
 import { useRead } from '../../data/live.ts';
@@ -184,7 +185,7 @@ function Line({ entry, startsOpen, onUndo }: LineProps) {
 function objectHref({ Kind, Name, Datacenter: dc }: Entry): string | undefined {
   if (Kind === 'key') return keyHref(Name, { dc });
   if (Kind === 'config') return href(['config', ...Name.split(/\/(.*)/s, 2)]);
-  const ends = Name.split(' -> ');
+  const ends = shownRecordName(Kind, Name).split(' -> ');
   return Kind === 'intention' && ends.length === 2 ? href(['intentions', ...ends]) : undefined;
 }
 

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { shownRecordName } from '../../../../../model/intention/caller.ts';
 import type { ReplyOf } from '../../../../../wire/http/api.ts';
 import { ApiError, send } from '../../data/client.ts';
 import { counted } from '../../data/words.ts';
@@ -137,7 +138,7 @@ function Steps({ plan }: { readonly plan: Plan }) {
             <li key={`${Kind} ${Name}`}>
               <Badge tone={TONES.get(Action) ?? 'plain'}>{Action}</Badge>
               <div>
-                {Name} <span class="muted">{Reason}</span>
+                {shownRecordName(Kind, Name)} <span class="muted">{Reason}</span>
               </div>
             </li>
           ))}

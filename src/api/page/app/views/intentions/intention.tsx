@@ -1,5 +1,6 @@
 /** One intention, and the form that creates or changes it. */
 
+import { parseCaller, recordedIntention } from '../../../../../model/intention/caller.ts';
 import { withQuery } from '../../../../../wire/http/api.ts';
 import { useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
@@ -28,20 +29,22 @@ import {
   intentionIn,
   intentionText,
   matchText,
+  sourceText,
+  withSource,
 } from './rules.ts';
 import { checkIntention, deleteIntention, KIND, versionIn, writeIntention } from './store.ts';
 
 const useIntentionEditing = editingHook<Intention>();
 const trail = () => [{ title: 'Intentions', href: href(['intentions']) }];
-const nameOf = ({ SourceName, DestinationName }: Intention) =>
-  `${serviceName(SourceName)} → ${serviceName(DestinationName)}`;
+const nameOf = (one: Intention) =>
+  `${serviceName(sourceText(one))} → ${serviceName(one.DestinationName)}`;
 
 export function NewIntention() {
-  const [SourceName, DestinationName] = [parameter('from'), parameter('to')];
+  const [source, DestinationName] = [parameter('from'), parameter('to')];
   const editing = useIntentionEditing({
-    id: `new ${SourceName} ${DestinationName}`,
+    id: `new ${source} ${DestinationName}`,
     stored: ABSENT,
-    first: { SourceName, DestinationName, Action: 'allow' },
+    first: withSource({ DestinationName, Action: 'allow' as const }, source),
     check: checkIntention,
     write: writeIntention,
     onSaved({ content }) {
@@ -80,7 +83,7 @@ function proposeDeletion(intention: Intention): void {
         <Difference label="The change" before={intentionText(intention)} after="" />
       </>
     ),
-    command: command('intention delete', {}, intention.SourceName, intention.DestinationName),
+    command: command('intention delete', {}, sourceText(intention), intention.DestinationName),
     done: 'Deleted the intention',
     run: () => deleteIntention(intention).then(() => go(href(['intentions']))),
   });
@@ -125,10 +128,14 @@ export function OneIntention({
     </>
   );
   const service = (name: string) =>
-    name === '*' ? serviceName(name) : <a href={href(['services', name])}>{name}</a>;
+    name === '*' || parseCaller(name).Peer !== '' ? (
+      serviceName(name)
+    ) : (
+      <a href={href(['services', name])}>{name}</a>
+    );
   return (
     <Page
-      title={nameOf({ SourceName: source, DestinationName: destination })}
+      title={nameOf(withSource({ DestinationName: destination }, source))}
       trail={trail()}
       actions={
         editing.draft ? (
@@ -137,7 +144,11 @@ export function OneIntention({
           <>
             <Button
               icon="history"
-              href={historyHref('intention', `${source} -> ${destination}`, settings.primary)}
+              href={historyHref(
+                'intention',
+                recordedIntention(parseCaller(source), destination),
+                settings.primary,
+              )}
             >
               Versions
             </Button>
@@ -258,11 +269,11 @@ function Form({ editing, draft, names }: FormProps) {
       <div class="form-row">
         <TextField
           label="Source"
-          hint="The service that calls; * for all."
+          hint="The service that calls; * for all. NAME@SITE for one in a site or a peer."
           autofocus
           {...{ disabled, suggestions }}
-          value={draft.SourceName}
-          onChange={(SourceName) => set({ ...draft, SourceName })}
+          value={sourceText(draft)}
+          onChange={(text) => set(withSource(draft, text))}
         />
         <TextField
           label="Destination"

@@ -2,15 +2,12 @@ import { counted } from '../../data/words.ts';
 import { Icon } from '../../parts/icon.tsx';
 import { Badge } from '../../parts/marks.tsx';
 import { href } from '../../shell/address.ts';
-import type { Action, Intention } from './rules.ts';
+import { type Action, type Intention, sourceText } from './rules.ts';
 
 export const serviceName = (name: string): string => (name === '*' ? 'All services' : name);
 
-/** Intentions from a peer have no form here; their config entry shows them. */
-export function intentionHref({ SourceName, DestinationName, SourcePeer }: Intention): string {
-  return SourcePeer
-    ? href(['config', 'service-intentions', DestinationName])
-    : href(['intentions', SourceName, DestinationName]);
+export function intentionHref(one: Intention): string {
+  return href(['intentions', sourceText(one), one.DestinationName]);
 }
 
 export function ActionBadge({ action }: { readonly action: Action }) {

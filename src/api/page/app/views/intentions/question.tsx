@@ -1,5 +1,6 @@
 /** "May a call b?", with the intention that decides, those that it overrides, and the default. */
 
+import { parseCaller } from '../../../../../model/intention/caller.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { request } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
@@ -11,7 +12,7 @@ import { Command } from '../../parts/marks.tsx';
 import { Failure, Notice } from '../../parts/states.tsx';
 import { parameter, setParameters } from '../../shell/address.ts';
 import { intentionHref, serviceName, Verdict } from './marks.tsx';
-import { type Action, covering, type Intention, matchText } from './rules.ts';
+import { type Action, covering, type Intention, matchText, sourceText } from './rules.ts';
 
 export function useServiceNames(): readonly string[] {
   const { value = {} } = useLive(api('GET /v1/catalog/services'));
@@ -54,7 +55,7 @@ export function Answer({ source, destination, dc, intentions }: AnswerProps) {
   }, [source, destination, dc, intentions]);
   if (error) return <Failure error={error} />;
   if (value === undefined) return null;
-  const chain = covering(intentions, value.source, value.destination);
+  const chain = covering(intentions, parseCaller(value.source), value.destination);
   const rules = chain[0]?.Permissions ?? [];
   const call = `${value.source} ${value.Allowed ? 'may' : 'may not'} call ${value.destination}`;
   return (
@@ -69,7 +70,7 @@ export function Answer({ source, destination, dc, intentions }: AnswerProps) {
           {chain.map((one, at) => (
             <li key={intentionHref(one)}>
               <a href={intentionHref(one)}>
-                {serviceName(one.SourceName)} → {serviceName(one.DestinationName)}
+                {serviceName(sourceText(one))} → {serviceName(one.DestinationName)}
               </a>
               <Verdict intention={one} />
               <span class="muted">

@@ -1,5 +1,13 @@
 /** Intentions: which one decides, and how a change becomes a change of their config entry. */
 
+import {
+  type Caller,
+  callerOf,
+  callerText,
+  coversCaller,
+  isSameCaller,
+  parseCaller,
+} from '../../../../../model/intention/caller.ts';
 import { type ConfigEntry, settingsOf } from '../config/entry-text.ts';
 
 export type Action = 'allow' | 'deny';
@@ -74,26 +82,37 @@ export function ruleOf({ Action, Permissions, Description }: Rule): Rule {
   };
 }
 
-const isFrom = (name: string) => (source: Source) => source.Name === name && !source.Peer;
+const isFrom = (caller: Caller) => (source: Source) => isSameCaller(source, caller);
+
+/** The source as users write it, such as `till@shop`. */
+export const sourceText = (one: Intention): string => callerText(callerOf(one));
+
+/** The intention with the source that a user has written. */
+export function withSource<Rest extends object>(intention: Rest, text: string) {
+  const { Name, Peer } = parseCaller(text);
+  const { SourcePeer: _, ...rest } = { SourcePeer: '', ...intention };
+  return { ...rest, SourceName: Name, ...(Peer && { SourcePeer: Peer }) };
+}
 
 export function intentionIn(entry: IntentionsEntry | null, source: string): Intention | null {
-  const found = entry?.Sources.find(isFrom(source));
+  const found = entry?.Sources.find(isFrom(parseCaller(source)));
   if (entry === null || found === undefined) return null;
-  return { SourceName: source, DestinationName: entry.Name, ...ruleOf(found) };
+  return withSource({ DestinationName: entry.Name, ...ruleOf(found) }, source);
 }
 
 /** The entry with this rule for the source, or without the source if the rule is `null`. */
 export function entryWith(
   entry: IntentionsEntry | null,
-  { SourceName, DestinationName }: Intention,
+  intention: Intention,
   rule: Rule | null,
 ): ConfigEntry {
   // The server refuses this field in an entry.
   const sources = (entry?.Sources ?? []).map(({ LegacyMeta: _, ...source }): Source => source);
-  const at = sources.findIndex(isFrom(SourceName));
-  const changed = rule === null ? [] : [{ Name: SourceName, ...ruleOf(rule) }];
+  const { Name, Peer } = callerOf(intention);
+  const at = sources.findIndex(isFrom({ Name, Peer }));
+  const changed = rule === null ? [] : [{ Name, ...(Peer && { Peer }), ...ruleOf(rule) }];
   return settingsOf({
-    ...(entry ?? { Kind: 'service-intentions', Name: DestinationName }),
+    ...(entry ?? { Kind: 'service-intentions', Name: intention.DestinationName }),
     Sources: at < 0 ? [...sources, ...changed] : sources.toSpliced(at, 1, ...changed),
   });
 }
@@ -101,13 +120,13 @@ export function entryWith(
 /** The intentions that cover a call; the first decides. An exact destination counts most. */
 export function covering(
   all: readonly Intention[],
-  source: string,
+  caller: Caller,
   destination: string,
 ): readonly Intention[] {
   const rank = (one: Intention): number =>
     (one.DestinationName === '*' ? 2 : 0) + (one.SourceName === '*' ? 1 : 0);
   return all
-    .filter((one) => !one.SourcePeer && [source, '*'].includes(one.SourceName))
+    .filter((one) => coversCaller(callerOf(one), caller))
     .filter((one) => [destination, '*'].includes(one.DestinationName))
     .sort((a, b) => rank(a) - rank(b));
 }
@@ -127,10 +146,10 @@ export function matchText({ HTTP = {} }: Permission): string {
 
 /** The intention as lines, for a difference. */
 export function intentionText(intention: Intention): string {
-  const { SourceName, DestinationName, Action, Permissions = [], Description } = intention;
+  const { DestinationName, Action, Permissions = [], Description } = intention;
   const rules = Permissions.map((one) => `${one.Action} ${matchText(one)}`);
   return [
-    `${SourceName} → ${DestinationName}`,
+    `${sourceText(intention)} → ${DestinationName}`,
     ...(rules.length > 0 ? rules : [`${Action} all connections`]),
     ...(Description ? [`description: ${Description}`] : []),
   ].join('\n');

@@ -3,10 +3,17 @@
  * of another source of that entry is no conflict: the write is repeated on top of it.
  */
 
+import { callerOf, isSameCaller } from '../../../../../model/intention/caller.ts';
 import { ApiError, messageOf, send } from '../../data/client.ts';
 import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
 import { deleteEntry, readEntry, tryEntry, writeEntry } from '../config/store.ts';
-import { entryWith, type Intention, type IntentionsEntry, intentionIn } from './rules.ts';
+import {
+  entryWith,
+  type Intention,
+  type IntentionsEntry,
+  intentionIn,
+  sourceText,
+} from './rules.ts';
 
 export const KIND = 'service-intentions';
 const ATTEMPTS_MAX = 5;
@@ -40,10 +47,10 @@ export async function writeIntention({
 }: Write<Intention>): Promise<Outcome<Intention>> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const entry = await entryOf(draft);
-    const stored = versionIn(entry, draft.SourceName);
+    const stored = versionIn(entry, sourceText(draft));
     if (!isSame(base, stored)) return { written: false, stored };
     if (await writeEntry(JSON.stringify(entryWith(entry, draft, draft)), stored.index)) {
-      return { written: true, stored: versionIn(await entryOf(draft), draft.SourceName) };
+      return { written: true, stored: versionIn(await entryOf(draft), sourceText(draft)) };
     }
   }
   throw new Error(BUSY);
@@ -52,7 +59,7 @@ export async function writeIntention({
 export async function deleteIntention(shown: Intention): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const entry = await entryOf(shown);
-    const stored = versionIn(entry, shown.SourceName);
+    const stored = versionIn(entry, sourceText(shown));
     if (entry === null || !isSame(stored, { content: shown, index: 0 })) {
       throw new Error('Another client has changed this intention. Cancel to see it.');
     }
@@ -63,7 +70,7 @@ export async function deleteIntention(shown: Intention): Promise<void> {
 
 function removeFrom(entry: IntentionsEntry, intention: Intention): Promise<boolean> {
   if (entry.Sources.length === 1) return deleteEntry(entry);
-  const id = entry.Sources.find(({ Name }) => Name === intention.SourceName)?.LegacyID;
+  const id = entry.Sources.find((one) => isSameCaller(one, callerOf(intention)))?.LegacyID;
   // Only this route, which has no `cas`, leaves the other intentions their IDs.
   if (id) return send('DELETE /v1/connect/intentions/{id}', { id });
   return writeEntry(JSON.stringify(entryWith(entry, intention, null)), entry.ModifyIndex ?? 0);

@@ -15,7 +15,7 @@ import { go, href, parameter, place } from '../../shell/address.ts';
 import { NewIntention, OneIntention } from './intention.tsx';
 import { intentionHref, serviceName, Verdict } from './marks.tsx';
 import { Answer, Question, useServiceNames } from './question.tsx';
-import { type Intention, matchText, ruleOf } from './rules.ts';
+import { type Intention, matchText, ruleOf, sourceText } from './rules.ts';
 
 const ROUTE = api('GET /v1/connect/intentions') as Target<readonly Intention[]>;
 
@@ -50,8 +50,7 @@ function columnsOf(parts: readonly Part<unknown>[]): readonly Column<Copied<Inte
   return [
     {
       title: 'Source',
-      cell: ({ row }) =>
-        serviceName(row.SourceName) + (row.SourcePeer ? ` of ${row.SourcePeer}` : ''),
+      cell: ({ row }) => serviceName(sourceText(row)),
     },
     { title: 'Action', width: '100px', cell: ({ row }) => <Verdict intention={row} /> },
     { title: 'Destination', cell: ({ row }) => serviceName(row.DestinationName) },
@@ -89,7 +88,7 @@ function List() {
   const [source, destination] = [parameter('from').trim(), parameter('to').trim()];
   const rows = all.filter(
     ({ id, row, copies }) =>
-      `${id} ${row.Description ?? ''}`.toLowerCase().includes(text) &&
+      `${id} ${sourceText(row)} ${row.Description ?? ''}`.toLowerCase().includes(text) &&
       (dc === '' || copies.has(dc)),
   );
   const asked = parts.find((part) => part.dc === (dc || settings.datacenter));

@@ -1,7 +1,8 @@
 /** What built-in sidecars and gateways have counted of the calls from and to a service. */
 
+import { callerText } from '../../../../../model/intention/caller.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
-import { type Calls, joinedCalls, keyOf, placeText } from '../../data/calls.ts';
+import { type Calls, joinedCalls, keyOf, peerOf, placeText } from '../../data/calls.ts';
 import { useEverywhere } from '../../data/live.ts';
 import { counted } from '../../data/words.ts';
 import { Status } from '../../parts/marks.tsx';
@@ -30,6 +31,7 @@ export function callsText({ Connections, Refused, BytesSent, BytesReceived }: Ca
 }
 
 function End({ name, dc }: { readonly name: string; readonly dc: string }) {
+  if (peerOf(dc) !== '') return <>{callerText({ Name: name, Peer: peerOf(dc) })}</>;
   return (
     <TwoLines below={placeText(dc)}>
       {name} <small class="muted wide">{placeText(dc)}</small>

@@ -1,6 +1,7 @@
 /** Callers and upstreams of a service in all datacenters, each with the intention that decides. */
 
 import type { ComponentChildren } from 'preact';
+import { callerOf, callerText, coversCaller } from '../../../../../model/intention/caller.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Calls, peerOf, placedElsewhere, placeText } from '../../data/calls.ts';
 import {
@@ -74,11 +75,10 @@ function decisionOf(
   if (all === undefined) return { health: 'unknown', text: 'intention not known' };
   const found = all.find(
     (one) =>
-      (one.SourcePeer ?? '') === peer &&
-      [source, '*'].includes(one.SourceName) &&
+      coversCaller(callerOf(one), { Name: source, Peer: peer }) &&
       [destination, '*'].includes(one.DestinationName),
   );
-  const by = found ? `by ${found.SourceName} → ${found.DestinationName}` : 'by default';
+  const by = found ? `by ${callerText(callerOf(found))} → ${found.DestinationName}` : 'by default';
   const action = found ? found.Action : settings.defaultPolicy;
   if (!action) return { health: 'warning', text: `some requests, ${by}` };
   return action === 'allow'

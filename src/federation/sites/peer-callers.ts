@@ -4,7 +4,7 @@
  * service in the config entry `exported-services` of the datacenter that has the service.
  */
 
-import { otherIntentionText, peerCallerOf } from '../../model/acl/host-access.ts';
+import { otherIntentionText } from '../../model/acl/host-access.ts';
 import {
   ConfigEntryRequest,
   type ConfigEntryRow,
@@ -13,6 +13,12 @@ import {
 } from '../../model/config-entry/config-entry.ts';
 import { EXPORTS_NAME, ExportedServicesEntry } from '../../model/config-entry/exported-services.ts';
 import { ConfigEntryQuery } from '../../model/config-entry/rpc.ts';
+import {
+  type Caller,
+  callerText,
+  isSameCaller,
+  parseCaller,
+} from '../../model/intention/caller.ts';
 import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
 import { type RpcCaller, RpcError } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
@@ -30,10 +36,15 @@ export interface Entries {
   write(row: ConfigEntryRow): Promise<boolean>;
 }
 
-type Callers = readonly { readonly Name: string; readonly Peer: string }[];
+type Callers = readonly Caller[];
+
+interface RemoteEntries extends Entries {
+  /** Like `write`, but deletes the entry. */
+  remove(row: ConfigEntryRow): Promise<boolean>;
+}
 
 /** The config entries of a datacenter, with the rights of a token. */
-export function entriesAt(rpc: RpcCaller, Datacenter: string, Token: string): Entries {
+export function entriesAt(rpc: RpcCaller, Datacenter: string, Token: string): RemoteEntries {
   const requestOf = (Op: string, Entry: ConfigEntryRow) => ({
     ...ConfigEntryRequest.zero(),
     ...{ Datacenter, Kind: Entry.Kind, Op, Entry, Token },
@@ -47,11 +58,50 @@ export function entriesAt(rpc: RpcCaller, Datacenter: string, Token: string): En
       return (await rpc.call(method.CONFIG_ENTRY_DRY_RUN, tried)).Current.Entry;
     },
     write: (row) => rpc.call(method.CONFIG_ENTRY_APPLY, requestOf('upsert-cas', row)),
+    remove: async (row) =>
+      (await rpc.call(method.CONFIG_ENTRY_DELETE, requestOf('delete-cas', row))).Deleted === true,
   };
 }
 
 function ofPeersIn(callers: readonly string[]): Callers {
-  return [...new Set(callers)].flatMap((one) => peerCallerOf(one) ?? []);
+  return distinct(callers).filter(({ Peer }) => Peer !== '');
+}
+
+/** The names of those of `callers` that are services of this federation. */
+export function localCallers(callers: readonly string[]): readonly string[] {
+  return distinct(callers).flatMap(({ Name, Peer }) => (Peer === '' ? Name : []));
+}
+
+function distinct(callers: readonly string[]): Callers {
+  return [...new Map(callers.map(parseCaller).map((one) => [callerText(one), one])).values()];
+}
+
+/** Writes the intention of a caller in a peer, in place of the one that it has. */
+export function setPeerIntention(entries: Entries, service: string, source: SourceIntention) {
+  return change(entries, INTENTIONS, service, (row) => {
+    const entry = intentionsIn(row, service);
+    const others = (entry.Sources ?? []).filter((one) => !isSameCaller(one, source));
+    return encode(ServiceIntentions, { ...entry, Sources: [...withoutIds(others), source] });
+  });
+}
+
+/** Resolves with `false` if the caller has no intention to the service. */
+export async function deletePeerIntention(
+  entries: RemoteEntries,
+  service: string,
+  caller: Caller,
+): Promise<boolean> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const stored = await entries.read(INTENTIONS, service, tries === 0 ? 'copy' : 'original');
+    const entry = intentionsIn(stored, service);
+    const Sources = (entry.Sources ?? []).filter((one) => !isSameCaller(one, caller));
+    if (stored === null || Sources.length === entry.Sources?.length) return false;
+    const row = configEntryRow(encode(ServiceIntentions, { ...entry, Sources }));
+    // An entry must have a source.
+    const act = Sources.length === 0 ? entries.remove : entries.write;
+    if (await act({ ...row, ModifyIndex: stored.ModifyIndex })) return true;
+  }
+  throw contended(INTENTIONS, service);
 }
 
 /** Writes the missing intentions for those of `callers` that name a peer. None is ever replaced. */
@@ -91,25 +141,37 @@ async function change(
     if (body === undefined || (await entries.write({ ...configEntryRow(body), ModifyIndex })))
       return;
   }
-  throw new RpcError(`others keep changing the config entry ${kind}/${name}: try again`);
+  throw contended(kind, name);
+}
+
+function contended(kind: string, name: string): RpcError {
+  return new RpcError(`others keep changing the config entry ${kind}/${name}: try again`);
+}
+
+function intentionsIn(row: ConfigEntryRow | null, service: string): ServiceIntentions {
+  return row
+    ? decodeKeeping(ServiceIntentions, row.body)
+    : ServiceIntentions.of({ Kind: INTENTIONS, Name: service });
+}
+
+/** An entry cannot mix intentions that have an ID with others, so those lose it, as in any write by name. */
+function withoutIds(sources: readonly SourceIntention[]): readonly SourceIntention[] {
+  const legacy = { LegacyID: '', LegacyMeta: null, LegacyCreateTime: null, LegacyUpdateTime: null };
+  return sources.map((one) => ({ ...one, ...legacy }));
 }
 
 function withSources(row: ConfigEntryRow | null, service: string, callers: Callers) {
-  const entry = row
-    ? decodeKeeping(ServiceIntentions, row.body)
-    : ServiceIntentions.of({ Kind: INTENTIONS, Name: service });
+  const entry = intentionsIn(row, service);
   const sources = entry.Sources ?? [];
   const added = callers.flatMap(({ Name, Peer }) => {
-    const known = sources.find((one) => one.Name === Name && one.Peer === Peer);
+    const known = sources.find((one) => isSameCaller(one, { Name, Peer }));
     if (known === undefined)
       return SourceIntention.of({ Name, Peer, Action: 'allow', Type: 'consul' });
     if (known.Action === 'allow') return [];
-    throw new RpcError(otherIntentionText(`${Name}@${Peer}`, service));
+    throw new RpcError(otherIntentionText({ Name, Peer }, service));
   });
   if (added.length === 0) return undefined;
-  // An entry cannot mix intentions that have an ID with others, so those lose it, as in any write by name.
-  const legacy = { LegacyID: '', LegacyMeta: null, LegacyCreateTime: null, LegacyUpdateTime: null };
-  const Sources = [...sources.map((one) => ({ ...one, ...legacy })), ...added];
+  const Sources = [...withoutIds(sources), ...added];
   return encode(ServiceIntentions, { ...entry, Sources });
 }
 

@@ -1,0 +1,41 @@
+/**
+ * Finds intentions whose source is a local service named like `till@shop`, although `shop` is a site
+ * or a peer and no such service exists. They have no effect on the caller that their author meant.
+ */
+
+import { hubIn, sitesIn } from '../../federation/sites/records.ts';
+import { type Caller, callerText, parseCaller } from '../../model/intention/caller.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { exactIntention } from '../../state/store/index.ts';
+import { peeringByName } from '../../state/store/read/peering.ts';
+import { nameKey } from '../../state/store/table.ts';
+import { servicesTable } from '../../state/store/tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+
+/** The caller that was probably meant by this source; `undefined` if the source is what it says. */
+function meantCaller(reader: StoreReader, { Name, Peer }: Caller): Caller | undefined {
+  const meant = parseCaller(Name);
+  if (Peer !== '' || meant.Peer === '') return undefined;
+  const isPlace =
+    peeringByName(reader, meant.Peer) !== undefined ||
+    hubIn(reader)?.name === meant.Peer ||
+    sitesIn(reader).some(({ name }) => name === meant.Peer);
+  const isService = reader.lookup(servicesTable.by.name, nameKey(Name)).length > 0;
+  return isPlace && !isService ? meant : undefined;
+}
+
+/** Throws an `RpcError` for a new source of that kind. A stored one must not block other changes. */
+export function refuseMisreadCallers(
+  reader: StoreReader,
+  destination: string,
+  sources: readonly Caller[],
+): void {
+  for (const source of sources) {
+    const meant = meantCaller(reader, source);
+    if (!meant || exactIntention(reader, { source: source.Name, destination }).result) continue;
+    throw new RpcError(
+      `Bad request: no local service is named ${JSON.stringify(source.Name)}, so this intention would have no effect on ${callerText(meant)}. ` +
+        `In the entry service-intentions, write Name = ${JSON.stringify(meant.Name)} and Peer = ${JSON.stringify(meant.Peer)}; or use PUT /v1/connect/intentions/exact`,
+    );
+  }
+}

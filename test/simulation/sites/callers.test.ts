@@ -1,0 +1,130 @@
+/**
+ * Goal: `intention check`, the web page and a real call agree for callers of every kind of place,
+ * after every way to allow and deny.
+ */
+
+import { expect, test } from 'vitest';
+import { covering, type Intention } from '../../../src/api/page/app/views/intentions/rules.ts';
+import { parseCaller } from '../../../src/model/intention/caller.ts';
+import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { SiteScene } from './scene.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const LONG = { timeout: 600_000 };
+const EXACT = '/v1/connect/intentions/exact';
+
+interface Call {
+  readonly caller: string;
+  readonly service: string;
+  readonly from: InvitedHost;
+  readonly port: number;
+  /** The host of the service, where its intentions are written. */
+  readonly at: InvitedHost;
+}
+
+async function expectVerdict(scene: SiteScene, call: Call, verdict: string, way: string) {
+  const { caller, service, at } = call;
+  const token = await scene.tokenOf(at);
+  const what = `${caller} after ${way}`;
+  const checked = await scene.run(at, `intention check ${caller} ${service}`, token);
+  expect(checked.text, what).toBe(verdict === 'allow' ? 'Allowed\n' : 'Denied\n');
+  const all = await scene.own<Intention[]>(at, 'GET', '/v1/connect/intentions');
+  expect(covering(all, parseCaller(caller), service)[0]?.Action ?? 'deny', what).toBe(verdict);
+  await scene.eventually(async () =>
+    expect(await scene.call(call.from, call.port), what).toBe(verdict === 'allow' ? at.name : ''),
+  );
+}
+
+/** Each way with the verdict that holds after it. The call is allowed at first, and denied at last. */
+function ways(scene: SiteScene, { caller, service, at }: Call) {
+  const { Name, Peer } = parseCaller(caller);
+  const [all, consuls] = Peer ? [`*@${Peer}`, `peer:${Peer}/${Name}`] : ['*', `default/${Name}`];
+  const command = (line: string) => async () =>
+    expect(await scene.run(at, `intention ${line} ${service}`, await scene.tokenOf(at))).toEqual({
+      exit: 0,
+      text: expect.not.stringContaining('export'),
+    });
+  const route = (verb: 'PUT' | 'DELETE', Action?: string) => () =>
+    scene.own(at, verb, `${EXACT}?source=${caller}&destination=${service}`, Action && { Action });
+  return [
+    ['a replacing deny', 'deny', command(`create -replace -deny ${caller}`)],
+    ["an allow in Consul's spelling", 'allow', command(`create -replace ${consuls}`)],
+    ['a delete', 'deny', command(`delete ${caller}`)],
+    ['an allow for all of its place', 'allow', command(`create ${all}`)],
+    ['a new deny', 'deny', command(`create -deny ${caller}`)],
+    ['a delete by the route', 'allow', route('DELETE')],
+    ['a deny by the route', 'deny', route('PUT', 'deny')],
+    ['a delete of the star', 'deny', command(`delete ${all}`)],
+    ['an allow by the route', 'allow', route('PUT', 'allow')],
+    ['the last delete', 'deny', route('DELETE')],
+  ] as const;
+}
+
+test('the check, the page and a call agree for callers of every kind of place', LONG, async () => {
+  const scene = await SiteScene.of(1);
+  const { hub } = scene;
+  const west = await scene.add(scene.host('west-1', 'dials out'), 'name=west');
+  const [shop, plant] = [await scene.site('shop'), await scene.site('plant')];
+  await scene.serve(hub, 5432);
+  await scene.connectBothWays(shop, 'shop', 1631);
+  await scene.json(hub, 'PUT', '/v1/agent/expose/stock', { Port: 5432, Allow: ['till'] });
+  const stock = { As: 'till', Service: 'stock', Datacenter: 'hub' };
+  await scene.eventually(() => scene.json(west, 'PUT', '/v1/agent/reach/15432', stock));
+  await scene.own(shop, 'PUT', '/v1/agent/expose/printer', { Port: 631, Allow: ['office@plant'] });
+  const printer = { As: 'office', Service: 'printer', Datacenter: 'shop' };
+  await scene.own(plant, 'PUT', '/v1/agent/reach/1631', printer);
+  const calls: readonly Call[] = [
+    { caller: 'till@shop', service: 'stock', from: shop, port: 15_432, at: hub },
+    { caller: 'till', service: 'stock', from: west, port: 15_432, at: hub },
+    { caller: 'office@hub', service: 'printer', from: hub, port: 1631, at: shop },
+    { caller: 'office@plant', service: 'printer', from: plant, port: 1631, at: shop },
+  ];
+  for (const [at, call] of calls.entries()) {
+    await expectVerdict(scene, call, 'allow', 'expose');
+    for (const [way, verdict, act] of ways(scene, call)) {
+      await act();
+      await expectVerdict(scene, call, verdict, way);
+      // A caller of the same name in another place keeps its verdict.
+      const namesake = calls[at ^ 1] as Call;
+      await expectVerdict(scene, namesake, at % 2 === 0 ? 'allow' : 'deny', `${way} of another`);
+    }
+  }
+});
+
+test("a name that could mean a site's caller is never taken for a local one", LONG, async () => {
+  const scene = await SiteScene.of(1);
+  const { hub } = scene;
+  await scene.site('shop');
+  const Sources = [{ Name: 'till@shop', Action: 'deny' }];
+  const writes = [
+    ['PUT', '/v1/config', { Kind: 'service-intentions', Name: 'db', Sources }],
+    [
+      'POST',
+      '/v1/connect/intentions',
+      { SourceName: 'till@shop', DestinationName: 'db', Action: 'deny' },
+    ],
+  ] as const;
+  for (const [verb, path, body] of writes) {
+    const { text } = await hub.ask(scene.token, verb, path, JSON.stringify(body));
+    expect(text).toContain('write Name = "till" and Peer = "shop"');
+  }
+  const said = async (line: string) => (await scene.run(hub, `intention ${line}`)).text;
+  expect(await said('create -deny till@hub db')).toContain('leave out @hub');
+  expect(await said('check till@hub db')).toContain('leave out @hub');
+  expect(await said('match -source till@shop')).toContain('cannot be matched by source');
+  expect(await said('create -deny till@shpo db')).toContain('does not export db to shpo');
+  expect(await said('create till@shpo db')).toContain('add -replace');
+  expect(await said('get till@shpo db')).toMatch(/^Source: +till@shpo\n/);
+
+  await scene.json(hub, 'PUT', '/v1/agent/service/register', { Name: 'ann@work' });
+  await scene.eventually(async () =>
+    expect(await said('create ann@work db')).toContain('write default/ann@work'),
+  );
+  expect(await said('create default/ann@work web')).toBe(
+    'Created: default/ann@work => web (allow)\n',
+  );
+  expect(await said('check default/ann@work web')).toBe('Allowed\n');
+});
