@@ -1,10 +1,10 @@
-/** What `kv shares` and `kv unshare` say about the answers of an agent. */
+/** What `kv shares` says about the answers of an agent. */
 
 import { expect, test } from 'vitest';
 import type { CommandClient } from '../../src/cli/command.ts';
 import { kvShareCommands } from '../../src/cli/commands/kv-share.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import { KeyReplicaStatus, KeyShareStatus } from '../../src/model/kv/key-share.ts';
+import type { KeyShareStatus } from '../../src/model/kv/key-share.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { createMemoryTerminal } from '../support/agents/terminal.ts';
 
@@ -33,19 +33,3 @@ test('only a token that may read all keys is told that nothing is shared', async
     expect.stringContaining('ACLs may have emptied this list: the token may not read all keys.'),
   ]);
 });
-
-test.each([
-  ['', '  p/ with c++\n  p/ with shop\n'],
-  [' sh*', '  p/ with shop\n'],
-  [' c++', '  p/ with c++\n'],
-])(
-  '"kv unshare p/q/%s" names the shares that still give those datacenters the keys',
-  async (to, left) => {
-    const shares = ['p/', 'p/q/'].map((Prefix) => {
-      const Replicas = ['c++', 'shop'].map((Replica) => KeyReplicaStatus.of({ Prefix, Replica }));
-      return KeyShareStatus.of({ Prefix, Replicas });
-    });
-    const [text] = await run(`kv unshare p/q/${to}`, shares);
-    expect(text?.split('until you end these shares too:\n')[1]).toBe(left);
-  },
-);

@@ -14,11 +14,16 @@ import { type Command, type Terminal, UsageError } from '../command.ts';
 import { agrees } from '../federation-change/session.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
 import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { mayStartWider, type ShareChange, shareEffect, unshareEffect } from '../share-effect.ts';
 
-/** How long `kv share` waits for the first report of a replica, and for a transfer that has begun. */
-const WAIT_MS = { report: 10 * SECOND_MS, transfer: 60 * SECOND_MS };
+/**
+ * How long `kv share` waits for the first report of a replica, for a transfer that has begun, and for
+ * a replica to look again at a wider share that waits, which it does every five seconds.
+ */
+const WAIT_MS = { report: 10 * SECOND_MS, transfer: 60 * SECOND_MS, wider: 7 * SECOND_MS };
 const LOOK_EVERY_MS = 100;
 const HELD = ['own-keys', 'empty-source', 'refused', 'failing'];
+const NOT_SHARED = 'Error sharing the keys';
 const NOT_ENDED = 'Error ending the share';
 
 const FLAGS: readonly FlagSpec[] = [
@@ -50,7 +55,9 @@ refuse writes to them. A pattern such as 'shop-*' also covers datacenters that
 join later.
 
 A datacenter that has other keys under the prefix keeps them, and replicates
-nothing, until you agree. The exit code is 1 if a replica waits for you.
+nothing, until you agree. The exit code is 1 if a replica waits for you. With
+-yes or -allow-empty, a datacenter that a pattern of the share covers already is
+not added by name. The last lines say who now gets how many keys.
 
 The token must be global, and needs operator = "write" and the right to write
 the whole prefix.`,
@@ -78,31 +85,36 @@ the whole prefix.`,
 async function share(api: AgentApi, clock: Clock, flags: Flags, terminal: Terminal) {
   const { prefix, to } = argumentsOf(flags);
   const allowEmpty = flags.bool('allow-empty');
-  const store = async (overwrite: readonly string[]): Promise<readonly Replica[]> => {
+  const { Shared: before } = await list(api, NOT_SHARED);
+  const store = async (overwrite: readonly string[]) => {
     const values = {
       prefix,
       to: to.join(),
       overwrite: overwrite.join(),
       'allow-empty': allowEmpty,
     };
-    await attempt('Error sharing the keys', () => api.send('PUT /v1/operator/kv-shares', values));
+    await attempt(NOT_SHARED, () => api.send('PUT /v1/operator/kv-shares', values));
     const agreed = [
       ...(overwrite.length > 0 ? ['own-keys'] : []),
       ...(allowEmpty ? ['empty-source'] : []),
     ];
-    return settledReplicas(api, clock, { prefix, to, agreed });
+    return settledReplicas(api, clock, { before, prefix, to, agreed });
   };
-  let replicas = await store(flags.bool('yes') ? to : []);
-  const occupied = replicas.filter(({ State }) => State === 'own-keys').map((one) => one.Replica);
+  const first = await store(flags.bool('yes') ? to : []);
+  const occupied = first.replicas
+    .filter(({ State }) => State === 'own-keys')
+    .map((one) => one.Replica);
   const question = `Replace the keys under ${printable(prefix)} in ${occupied.join(', ')}?`;
-  if (occupied.length > 0 && !flags.bool('yes') && (await agrees(terminal, question))) {
-    replicas = await store(occupied);
-  }
+  const isAgreed = occupied.length > 0 && !flags.bool('yes') && (await agrees(terminal, question));
+  const { replicas, after } = isAgreed ? await store(occupied) : first;
+  const effect = shareEffect({ before, after, prefix, to });
   if (replicas.length === 0) {
-    terminal.out(`No datacenter matches yet. One that joins will get ${printable(prefix)}.\n`);
+    terminal.out(
+      `No datacenter matches yet. One that joins will get ${printable(prefix)}.\n${effect}`,
+    );
     return 0;
   }
-  terminal.out(table(replicas));
+  terminal.out(table(replicas) + effect);
   if (replicas.some(({ State }) => State === 'unknown' || State === 'behind')) {
     terminal.out(
       `The share is stored. ${inSentence(mobius('kv shares'))} shows when all have it.\n`,
@@ -115,12 +127,18 @@ async function share(api: AgentApi, clock: Clock, flags: Flags, terminal: Termin
 async function settledReplicas(
   api: AgentApi,
   clock: Clock,
-  { prefix, to, agreed }: ReturnType<typeof argumentsOf> & { readonly agreed: readonly string[] },
-): Promise<readonly Replica[]> {
+  {
+    before,
+    prefix,
+    to,
+    agreed,
+  }: Omit<ShareChange, 'after'> & { readonly agreed: readonly string[] },
+) {
   const beganMs = clock.monotonic();
+  let settledAtMs: number | undefined;
   for (;;) {
-    const { Shared } = await list(api);
-    const all = Shared.find(({ Prefix }) => Prefix === prefix)?.Replicas ?? [];
+    const { Shared: after } = await list(api);
+    const all = after.find(({ Prefix }) => Prefix === prefix)?.Replicas ?? [];
     const replicas = all.filter(({ Replica: name }) => isFor({ to }, name));
     const waitedMs = clock.monotonic() - beganMs;
     const isAwaited = ({ State, Problem }: Replica): boolean =>
@@ -128,7 +146,13 @@ async function settledReplicas(
         ? Problem === '' && waitedMs < WAIT_MS.transfer
         : (agreed.includes(State) || (State === 'unknown' && Problem === '')) &&
           waitedMs < WAIT_MS.report;
-    if (!replicas.some(isAwaited)) return replicas;
+    // The consent to an empty prefix counts for all its replicas.
+    const others = all.filter(({ State }) => State === 'empty-source' && agreed.includes(State));
+    if (![...replicas, ...others].some(isAwaited)) {
+      settledAtMs ??= waitedMs;
+      const isOver = waitedMs - settledAtMs > WAIT_MS.wider;
+      if (isOver || !mayStartWider({ before, after, prefix, to })) return { replicas, after };
+    }
     await pause(clock, LOOK_EVERY_MS);
   }
 }
@@ -175,7 +199,8 @@ function unshareCommand({ disk }: Needs): Command {
     explanation: `
 Run this in the source, with the names or patterns that "mobius kv share" got,
 or without any to end the share with all. The keys stay in the former replicas
-as ordinary keys, which can be written and deleted there.
+as ordinary keys, which can be written and deleted there. The command names all
+that still get keys under the prefix, by this share or by another.
 
 If a source is lost for good, run this with -source in each of its replicas.`,
     examples: ['prices/ shop', 'prices/', '-source=hub'],
@@ -206,20 +231,15 @@ async function giveUp(api: AgentApi, source: string): Promise<string> {
 
 /** Resolves with the text for the operator. A shorter or longer prefix may still give the keys away. */
 async function unshare(api: AgentApi, { prefix, to }: ReturnType<typeof argumentsOf>) {
-  const before = (await list(api, NOT_ENDED)).Shared.flatMap(({ Replicas }) => Replicas);
+  const { Shared: before } = await list(api, NOT_ENDED);
   await attempt(NOT_ENDED, () =>
     api.send('DELETE /v1/operator/kv-shares', { prefix, to: to.join() }),
   );
-  const former = new Set(before.flatMap((one) => (one.Prefix === prefix ? one.Replica : [])));
-  const remaining = before
-    .filter(({ Replica: name }) => former.has(name) && (to.length === 0 || isFor({ to }, name)))
-    .filter(({ Prefix }) => Prefix !== prefix)
-    .filter(({ Prefix }) => Prefix.startsWith(prefix) || prefix.startsWith(Prefix))
-    .map(({ Prefix, Replica: name }) => `  ${printable(Prefix)} with ${printable(name)}\n`);
-  const whom = to.length > 0 ? ` with ${to.join(', ')}` : '';
-  return remaining.length === 0
-    ? `${printable(prefix)} is no longer shared${whom}. The keys stay in the former replicas, and become writable there.\n`
-    : `The share of ${printable(prefix)}${whom} has ended, but keys under it are still replicated until you end these shares too:\n${remaining.join('')}`;
+  const { Shared: after } = await list(
+    api,
+    'The share has ended, but who still gets the keys is not known',
+  );
+  return unshareEffect({ before, after, prefix, to });
 }
 
 function argumentsOf({ rest: [prefix = '', ...to] }: Flags) {

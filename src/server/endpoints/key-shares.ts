@@ -160,5 +160,6 @@ function share(deps: KeyShareDeps, { Prefix, To, Overwrite, AllowEmpty }: ShareR
     .others()
     .filter((name) => isFor({ to: To }, name) && isFor({ to: Overwrite }, name));
   const mayEmpty = AllowEmpty && !deps.store.view().hasUnder(kvsTable, Prefix);
-  return deps.change('share', { prefix: Prefix, to: To, overwrite, mayEmpty });
+  const isConsent = Overwrite.length > 0 || AllowEmpty;
+  return deps.change('share', { prefix: Prefix, to: To, overwrite, mayEmpty, isConsent });
 }

@@ -29,8 +29,11 @@ interface OfSource {
 
 /** The changes that resolve with a text resolve with their refusal, or with an empty one. */
 export interface ShareChanges {
-  /** Adds datacenters and consents to the share of a prefix. */
-  share(added: Share): Promise<string>;
+  /**
+   * Adds datacenters and consents to the share of a prefix. With `isConsent`, a name that a pattern
+   * of the share covers is not added, since it would then outlast the pattern.
+   */
+  share(added: Share & { readonly isConsent?: boolean }): Promise<string>;
   /** Removes these names and patterns from a share, or all if there are none. */
   unshare(details: Pick<Share, 'prefix' | 'to'>): Promise<string>;
   /** Withdraws consents that have served their purpose. */
@@ -61,10 +64,11 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
   return {
     async share(added) {
       const before = stored(added.prefix);
+      const isNew = (name: string) => !added.isConsent || !before || !isFor(before, name);
       const share = {
         ...before,
         prefix: added.prefix,
-        to: union(before?.to, added.to),
+        to: union(before?.to, added.to.filter(isNew)),
         overwrite: union(before?.overwrite, added.overwrite),
         mayEmpty: added.mayEmpty || (before?.mayEmpty ?? false),
       };

@@ -98,18 +98,19 @@ export function overlaps(one: string, other: string): boolean {
 const GRANTS = new WeakMap<readonly Share[], Map<string, readonly Share[]>>();
 const GRANTS_KEPT_MAX = 10_000;
 
-/** The shares that a datacenter gets. One that lies within another of them is left out. */
+/** The shares that are for a datacenter. One that lies within another comes before it. */
 export function sharesFor(reader: StoreReader, datacenter: string): readonly Share[] {
   const all = sharesIn(reader);
   const byName = GRANTS.get(all) ?? new Map<string, readonly Share[]>();
   const known = byName.get(datacenter);
   if (known !== undefined) return known;
   const own = all.filter((share) => isFor(share, datacenter));
-  const outermost = own.filter(
-    (share) => !own.some((other) => other !== share && share.prefix.startsWith(other.prefix)),
-  );
-  if (byName.size < GRANTS_KEPT_MAX) GRANTS.set(all, byName.set(datacenter, outermost));
-  return outermost;
+  own.sort(({ prefix: one }, { prefix: other }) => {
+    if (overlaps(one, other)) return other.length - one.length;
+    return one < other ? -1 : 1;
+  });
+  if (byName.size < GRANTS_KEPT_MAX) GRANTS.set(all, byName.set(datacenter, own));
+  return own;
 }
 
 /** The first claim for which `fits` holds, with its source. */

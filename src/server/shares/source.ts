@@ -63,6 +63,8 @@ interface Contact {
   reports: ReadonlyMap<string, ReplicaReport>;
 }
 
+const NO_REPORTS: Contact['reports'] = new Map();
+
 export class ShareSource {
   readonly #deps: SourceDeps;
   readonly #feeds = new Map<string, { feed: Feed; waiting: Set<() => void> }>();
@@ -133,8 +135,10 @@ export class ShareSource {
     const names = new Set([...known, ...share.to.filter((name) => !name.includes('*'))]);
     const replicas = [...names].filter((name) => isFor(share, name)).sort();
     return replicas.map((Replica) => {
-      const within = this.#sharesFor(Replica).find(({ prefix }) => share.prefix.startsWith(prefix));
-      const report = this.#contacts.get(Replica)?.reports.get(within?.prefix ?? '');
+      const reports = this.#contacts.get(Replica)?.reports ?? NO_REPORTS;
+      const offered = offeredAmong(this.#sharesFor(Replica), reports);
+      const within = offered.find(({ prefix }) => share.prefix.startsWith(prefix));
+      const report = reports.get(within?.prefix ?? '');
       const feed = this.#feeds.get(within?.prefix ?? '')?.feed;
       const named = { Prefix: share.prefix, Source, Replica };
       const Problem = this.#deps.silenceCause(Replica);
@@ -188,7 +192,7 @@ export class ShareSource {
     contact.reports = reports;
     await this.#spendConsents(replica, reports);
     for (;;) {
-      const shares = this.#sharesFor(replica);
+      const shares = offeredAmong(this.#sharesFor(replica), reports);
       // The watch begins first, so that a write during the next step is not missed.
       const watch = this.#watch(shares, Math.min(endMs - clock.monotonic(), LOOK_EVERY_MS), signal);
       try {
@@ -213,8 +217,10 @@ export class ShareSource {
 
   /** A yes is for what the operator saw at the time, and must not cover a later accident. */
   async #spendConsents(replica: string, reports: Contact['reports']): Promise<void> {
+    const claimed = [...reports.values()].flatMap((one) => (one.Claimed ? one.Prefix : []));
     for (const { prefix, ...share } of this.#sharesFor(replica)) {
-      const isUsed = share.overwrite.includes(replica) && reports.get(prefix)?.Claimed === true;
+      const isUsed =
+        share.overwrite.includes(replica) && claimed.some((one) => prefix.startsWith(one));
       const mayEmpty = share.mayEmpty && (await this.#feedOf(prefix).feed.current()).keys > 0;
       if (!isUsed && !mayEmpty) continue;
       await this.#deps.change('spend', { prefix, overwrite: isUsed ? replica : null, mayEmpty });
@@ -270,6 +276,20 @@ export class ShareSource {
     }
     if (shares.length === 0) this.#contacts.clear();
   }
+}
+
+/**
+ * The shares that a replica is offered. One within another is left out only while the replica follows
+ * the wider one: as long as that waits for a yes, is refused or fails, the narrower one goes on.
+ */
+function offeredAmong(shares: readonly Share[], reports: Contact['reports']): readonly Share[] {
+  const followed = shares.filter(({ prefix }) => {
+    const report = reports.get(prefix);
+    return report?.Claimed === true && report.Hold === '';
+  });
+  return shares.filter(
+    (share) => !followed.some((other) => other !== share && share.prefix.startsWith(other.prefix)),
+  );
 }
 
 /** The prefix may have changed and changed back while the replica took the state in between. */

@@ -82,14 +82,14 @@ test.each([[{}], [{ source: 'hub', claims: [{ prefix: 'p/' }] }]])(
   },
 );
 
-test('a datacenter gets its own shares, without those that lie within another of them', () => {
+test('a datacenter gets its own shares, each before those that it lies within', () => {
   const hub = new Datacenter().shares(
     share('a/', 'shop'),
     share('a/b/', 'shop plant'),
     share('b/a/', 'sh*'),
   );
   const prefixes = (name: string) => sharesFor(hub.view, name).map(({ prefix }) => prefix);
-  expect(['shop', 'plant', 'other'].map(prefixes)).toEqual([['a/', 'b/a/'], ['a/b/'], []]);
+  expect(['shop', 'plant', 'other'].map(prefixes)).toEqual([['a/b/', 'a/', 'b/a/'], ['a/b/'], []]);
   hub.shares(share('c/'));
   expect(prefixes('shop')).toEqual(['c/']);
 });

@@ -43,8 +43,10 @@ test('kv unshare names the shares by which the keys are still replicated', LONG,
   for (const prefix of ['prices/', 'prices/cost/', 'prices/cost/milk/', 'offers/'])
     await run(`kv share ${prefix} shop`);
   expect(await run('kv unshare prices/cost/ shop')).toMatch(
-    /still replicated.*\n {2}prices\/ with shop\n {2}prices\/cost\/milk\/ with shop\n$/,
+    /still replicated in shop.\n.*\n {2}prices\/ \(0 keys\) with shop\n {2}prices\/cost\/milk\/ \(0 keys\) with shop\n$/,
   );
-  expect(await run('kv unshare prices/')).toMatch(/too:\n {2}prices\/cost\/milk\/ with shop\n$/);
+  expect(await run('kv unshare prices/')).toMatch(
+    /away:\n {2}prices\/cost\/milk\/ \(0 keys\) with shop\n$/,
+  );
   expect(await run('kv unshare prices/cost/milk/ shop')).toContain('is no longer shared with shop');
 });
