@@ -1,11 +1,12 @@
 /**
- * Logs writes that the ACLs of this agent's tokens, or the quota of the store, do not allow: once, and
+ * Logs writes that the ACLs of this agent's tokens, or the servers' limits, do not allow: once, and
  * again only if the write was allowed in between.
  * The log names the accessor ID of the token, never its secret.
  */
 
 import { ANONYMOUS_ACCESSOR } from '../../src/acl/builtin.ts';
 import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../src/acl/errors.ts';
+import type { Obstacle } from '../../src/agent/local/definitions.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { ACLTokenGetRequest } from '../../src/model/acl/rpc.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -41,12 +42,14 @@ export class BlockedCalls {
     this.#deps.log.warn(`${what} blocked by ACLs`, { ...fields, accessorID });
   }
 
-  /** For a write that the store of the servers has no room for. */
-  crowdedOut(what: string, fields: LogFields, error: unknown): void {
+  /** For a write that the servers have no room for, or find invalid. */
+  refused(what: string, fields: LogFields, { cause, text: error }: Obstacle): void {
     const key = keyOf(what, fields);
     if (this.#blocked.has(key)) return;
     this.#blocked.add(key);
-    this.#deps.log.error(`${what} waits until the store has room`, { ...fields, error });
+    const outcome =
+      cause === 'invalid' ? 'is refused as invalid' : 'waits until the store has room';
+    this.#deps.log.error(`${what} ${outcome}`, { ...fields, error });
   }
 
   isWaiting(what: string, fields: LogFields): boolean {

@@ -1,7 +1,10 @@
 /** Writes changes of this agent's services and checks to the catalog. */
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import type { SyncWrite } from '../../src/agent/local/sync.ts';
+import { subjectsOf } from '../../src/agent/local/absences.ts';
+import { absenceKey, type Obstacle } from '../../src/agent/local/definitions.ts';
+import type { SyncWrite, TriedWrite } from '../../src/agent/local/sync.ts';
+import { invalidInputStatus } from '../../src/api/http/invalid-input.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
 import { STORE_FULL } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -18,36 +21,67 @@ export interface CatalogWritesDeps {
 }
 
 export interface WriteOutcome {
-  readonly written: readonly SyncWrite[];
+  readonly written: readonly TriedWrite[];
   /** The error that stopped the remaining writes. */
   readonly error: Error | null;
 }
 
 /**
- * A write refused by ACLs or by the quota of the store is not retried until the next full comparison.
- * It does not stop the others, among which are the states of checks and all removals.
+ * A write that the servers refuse is not retried until the next full comparison. It does not stop
+ * the others, among which are the states of checks and all removals. Its refusal is logged, unless a
+ * caller gets it as the answer; `awaited` is the result of `awaitedOf` for those callers.
  */
 export async function writeAll(
   deps: CatalogWritesDeps,
   writes: readonly SyncWrite[],
+  awaited: ReadonlyMap<string, string>,
 ): Promise<WriteOutcome> {
-  const written: SyncWrite[] = [];
+  const written: TriedWrite[] = [];
+  const refused = new Set<string | undefined>();
   for (const write of writes) {
     const { what, fields } = described(write);
+    const key = keyOf(write);
+    // A refused registration must not remove the checks that it was to replace.
+    if (awaited.has(key) && refused.has(awaited.get(key))) {
+      if (write.kind === 'register') written.push(write);
+      continue;
+    }
     const token = tokenOf(write, deps.tokens);
     try {
       await send(deps, write, token);
       deps.blocked.allowed(what, fields);
       deps.log.debug(`${what} is in the catalog`, fields);
+      written.push(write);
     } catch (error) {
-      if (isBlocked(error)) await deps.blocked.blocked(what, fields, token);
-      else if (textOf(error).includes(STORE_FULL)) deps.blocked.crowdedOut(what, fields, error);
-      else if (!isGone(write, error) && !awaitsService(deps, write, error))
-        return { written, error: toError(error) };
+      const refusal = refusalIn(error);
+      if (refusal === undefined) {
+        if (!isGone(write, error) && !awaitsService(deps, write, error)) {
+          return { written, error: toError(error) };
+        }
+      } else if (write.kind === 'register' && awaited.has(key)) refused.add(awaited.get(key));
+      else if (refusal.cause === 'denied') await deps.blocked.blocked(what, fields, token);
+      else deps.blocked.refused(what, fields, refusal);
+      written.push(refusal === undefined ? write : { refusal, ...write });
     }
-    written.push(write);
   }
   return { written, error: null };
+}
+
+/** `undefined` for an error that says nothing about this one write, such as a missing leader. */
+function refusalIn(error: unknown): Obstacle | undefined {
+  const text = textOf(error);
+  if (isBlocked(error)) return { cause: 'denied', text };
+  if (text.includes(STORE_FULL)) return { cause: 'store full', text };
+  return invalidInputStatus(text) === undefined ? undefined : { cause: 'invalid', text };
+}
+
+/** The key of the service or check that a write is about; empty for the node. */
+function keyOf(write: SyncWrite): string {
+  if (write.kind === 'register') return subjectsOf(write).map(absenceKey)[0] ?? '';
+  return absenceKey({
+    kind: write.kind === 'deregister check' ? 'check' : 'service',
+    id: write.id,
+  });
 }
 
 async function send({ rpc, tokens }: CatalogWritesDeps, write: SyncWrite, Token: string) {

@@ -31,6 +31,7 @@ import { child } from '../assembly/child.ts';
 import type { Bus } from '../bus.ts';
 import { answer, refuse } from '../replies.ts';
 import { tell } from '../tell.ts';
+import { AbsenceReports } from './absence-reports.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
 import type { LocalStore } from './local-store.ts';
@@ -64,9 +65,19 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   const writing = { rpc: given.rpc, tokens, blocked, log };
   const deps = { ...given, rpc: callerWithToken(given.rpc, () => tokens.own()) };
   const upkeep = new LocalUpkeep({ ...deps, datacenter });
+  const reports = new AbsenceReports({
+    rpc: deps.rpc,
+    clock: deps.world.clock,
+    log,
+    datacenter,
+    node: deps.facts.name,
+  });
   return localServicesMachine.provide({
     actors: {
-      upkeep: fromCallback(() => () => upkeep.stop()),
+      upkeep: fromCallback(() => () => {
+        upkeep.stop();
+        reports.stop();
+      }),
     },
     actions: {
       readRemote: ({ self }) => {
@@ -75,8 +86,8 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
           (error) => tell(self, { type: 'remote.failed', error: toError(error) }),
         );
       },
-      write: ({ self }, { writes }) => {
-        writeAll(writing, writes).then(
+      write: ({ self }, { writes, awaited }) => {
+        writeAll(writing, writes, awaited).then(
           (outcome) => tell(self, { type: 'writes.done', ...outcome }),
           (error) => tell(self, { type: 'writes.done', written: [], error: toError(error) }),
         );
@@ -86,8 +97,23 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
       armOutputs: ({ self }, delay) => {
         if (!upkeep.waitsFor('outputs.due')) upkeep.sendLater('outputs.due', delay, self);
       },
+      armVerdict: ({ self }, delay) => {
+        if (!upkeep.waitsFor('verdict.overdue')) upkeep.sendLater('verdict.overdue', delay, self);
+      },
+      disarmVerdict: () => upkeep.cancel('verdict.overdue'),
+      conclude: (_, { view, accepted, refused }) => {
+        for (const reply of accepted) answerAfter(store.save(view), reply);
+        // The commit of another caller may have stored what is now taken back.
+        for (const { reply, error } of refused) {
+          store.save(view).then(
+            () => refuse(reply, error),
+            (cause) => refuse(reply, toError(cause)),
+          );
+        }
+      },
       publish: ({ self, context }, { view }) => {
         upkeep.reconcile(view, self);
+        reports.follow(view);
         deps.remember(context);
         deps.post.send('local-view', { type: 'local-view.changed', view });
         deps.post.send('checks', { type: 'local-view.changed', view });

@@ -15,22 +15,15 @@ import {
   type LocalService,
   type LocalView,
 } from '../../src/agent/local/definitions.ts';
+import { storedRegistrations } from '../../src/agent/local/loading.ts';
 import type { CheckResult } from '../../src/agent/local/state.ts';
-import {
-  CHECK_FILE,
-  FedState,
-  SERVICE_FILE,
-  type StoredCheck,
-} from '../../src/agent/local/stored.ts';
+import { CHECKS, FedState, SERVICES, type StoredCheck } from '../../src/agent/local/stored.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { WorkQueue } from '../../src/base/work-queue.ts';
 import { HealthCheck } from '../../src/model/catalog/health-check.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Disk } from '../../src/world/world.ts';
 import { adoptFromConsul } from './consul-registrations.ts';
-
-const SERVICES = 'services';
-const CHECKS = 'checks';
 
 type Ports = readonly (readonly [id: string, port: number])[];
 
@@ -67,6 +60,8 @@ export interface LocalStoreDeps {
   /** The agent's data directory. */
   readonly folder: string;
   readonly log: Log;
+  /** The size of the heap, of which a share is loaded; absent: everything is loaded. */
+  readonly heapBytes?: number | undefined;
 }
 
 export function createLocalStore(deps: LocalStoreDeps): LocalStore {
@@ -79,13 +74,15 @@ class FolderStore implements LocalStore {
   readonly #log: Log;
   readonly #folder: string;
   readonly #files: CheckedFiles;
+  readonly #heapBytes: number;
   readonly #fed: string;
   readonly #portsFile: string;
   #ports: Ports = [];
   #saved: LocalView = EMPTY_LOCAL_VIEW;
   readonly #writes = new WorkQueue();
 
-  constructor({ disk, clock, folder, log }: LocalStoreDeps) {
+  constructor({ disk, clock, folder, log, heapBytes = Infinity }: LocalStoreDeps) {
+    this.#heapBytes = heapBytes;
     this.#disk = disk;
     this.#clock = clock;
     this.#log = log;
@@ -109,16 +106,11 @@ class FolderStore implements LocalStore {
         result: (state) => this.#writeFed(state),
       },
     );
-    const services = new Map<string, LocalService>();
-    for (const name of await this.#files.namesIn(SERVICES)) {
-      const local = await this.#files.read(name, SERVICE_FILE);
-      if (local !== undefined) services.set(local.service.ID, local);
-    }
+    const found = await storedRegistrations(this.#files, this.#log, this.#heapBytes);
+    const services = new Map(found.services.map((local) => [local.service.ID, local]));
     const fed = await this.#loadFed();
     const checks = new Map<string, LocalCheck>();
-    for (const name of await this.#files.namesIn(CHECKS)) {
-      const stored = await this.#files.read(name, CHECK_FILE);
-      if (stored === undefined) continue;
+    for (const [name, stored] of found.checks) {
       const { definition } = stored;
       const { id, serviceId } = definition;
       // Such a check would fail every sync with the servers.
@@ -132,7 +124,7 @@ class FolderStore implements LocalStore {
       const check = HealthCheck.of({ CheckID: id, Status: status, Output: output });
       checks.set(id, { definition, check });
     }
-    this.#saved = { ...EMPTY_LOCAL_VIEW, services, checks };
+    this.#saved = { ...EMPTY_LOCAL_VIEW, services, checks, absent: found.absent };
     this.#ports = await this.#loadPorts();
     return { ...this.#saved, fed: [...fed.values()], sidecarPorts: new Map(this.#ports) };
   }

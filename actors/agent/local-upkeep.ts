@@ -22,7 +22,7 @@ export interface Recipient {
   send(event: LocalServicesEvent): void;
 }
 
-type TimerEvent = 'full-sync.due' | 'early-sync.due' | 'outputs.due';
+type TimerEvent = 'full-sync.due' | 'early-sync.due' | 'outputs.due' | 'verdict.overdue';
 
 export interface Delay {
   readonly afterMs: number;
@@ -46,13 +46,19 @@ export class LocalUpkeep {
   /** Sends the event after the delay; replaces a running timer for it. */
   sendLater(type: TimerEvent, { afterMs, spreadMs }: Delay, machine: Recipient): void {
     const { clock, random } = this.#deps.world;
-    const armed = this.#timers.get(type);
-    if (armed !== undefined) clock.clearTimeout(armed);
+    this.cancel(type);
     const due = (): void => {
       this.#timers.delete(type);
       machine.send({ type });
     };
-    this.#timers.set(type, clock.setTimeout(due, afterMs + random.float() * spreadMs));
+    const spread = spreadMs === 0 ? 0 : random.float() * spreadMs;
+    this.#timers.set(type, clock.setTimeout(due, afterMs + spread));
+  }
+
+  cancel(type: TimerEvent): void {
+    const armed = this.#timers.get(type);
+    if (armed !== undefined) this.#deps.world.clock.clearTimeout(armed);
+    this.#timers.delete(type);
   }
 
   /** Follows the central settings of the view's proxies. */

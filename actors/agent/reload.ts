@@ -63,6 +63,11 @@ export function reloadSpec({ bus, log, readAgain, planAccepted, actors }: Reload
         const question = { type: 'configuration.reloaded', plan: input.plan } as const;
         await post.ask(input.to, question, { timeoutMs: DELIVERY_TIMEOUT_MS });
       }),
+      confirm: fromPromise<void, Reading | null>(async ({ input }) => {
+        if (input === null) return;
+        const question = { type: 'definitions.confirm' } as const;
+        await post.ask('local-services', question, { timeoutMs: DELIVERY_TIMEOUT_MS });
+      }),
     },
     actions: {
       accept: (_, { reading }) => {

@@ -12,6 +12,7 @@ import {
   instancesOf,
   withChosenPorts,
 } from '../../src/agent/local/file-definitions.ts';
+import { admittedBytes } from '../../src/agent/local/share.ts';
 import { localView } from '../../src/agent/local/state.ts';
 import { type CatalogIdentity, catalogMeta } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
@@ -43,7 +44,8 @@ export interface LocalParts {
 export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<LocalParts> {
   const { plan, world, bus } = base;
   const log = base.log.child('local-services');
-  const store = storeFor(base, base.log.child('data-directory'));
+  const heapBytes = (await world.memory?.())?.limits.heapBytes;
+  const store = storeFor(base, base.log.child('data-directory'), heapBytes);
   const settings = checkSettings(base);
   const facts = nodeFacts(base);
   const asking = {
@@ -65,6 +67,7 @@ export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<Local
   const input = {
     ...{ facts, restored, fed, checks: settings, sidecarPorts: plan.ports.sidecar },
     exposedPorts: plan.ports.expose,
+    bytesMax: heapBytes && admittedBytes(heapBytes),
     defined: withChosenPorts(defined, sidecarPorts, restored.services.values(), plan.ports.sidecar),
   };
   // Reports invalid definitions before any actor starts.
@@ -127,9 +130,13 @@ function replicatesAcls({ plan, role, raft }: AgentBase): boolean {
   return plan.acls.enabled && !role.isPrimary && raft()?.role === 'leader';
 }
 
-function storeFor({ plan, world: { disk, clock } }: Foundation, log: Log): LocalStore {
+function storeFor(
+  { plan, world: { disk, clock } }: Foundation,
+  log: Log,
+  heapBytes: number | undefined,
+): LocalStore {
   if (plan.dataDir === undefined) return forgetfulStore;
-  return createLocalStore({ disk, clock, folder: plan.dataDir, log });
+  return createLocalStore({ disk, clock, folder: plan.dataDir, log, heapBytes });
 }
 
 /** Drops restored script checks of clients if the settings no longer allow them. */

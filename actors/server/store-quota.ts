@@ -3,6 +3,7 @@
 import { fromCallback, fromPromise } from 'xstate';
 import { storeQuotaMachine } from '../../machines/server/store-quota.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
+import { bytesText } from '../../src/base/text/bytes.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import type { Publish } from '../../src/base/views.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -15,7 +16,7 @@ import {
   type QuotaLevel,
   type QuotaView,
 } from '../../src/server/quota/limit.ts';
-import { bytesText, fillingWarning, kindsText } from '../../src/server/quota/texts.ts';
+import { fillingWarning, kindsText } from '../../src/server/quota/texts.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
@@ -62,22 +63,29 @@ export function createStoreQuotaActor(deps: StoreQuotaDeps): typeof storeQuotaMa
     actions: {
       publish: ({ context }, { level }) => deps.publish({ level, ...context, limit: deps.limit() }),
       announce: (_, { level }) => announce(deps, level),
-      reconfigure: (_, message) => applyReloaded(message, deps.reconfigure),
+      reconfigure: ({ self }, message) => {
+        applyReloaded(message, deps.reconfigure);
+        // The same reload goes on to register its services, for which the new limit counts.
+        self.send(measurement(deps));
+      },
     },
   });
+}
+
+function measurement(deps: StoreQuotaDeps) {
+  const { size, restores } = deps.store.view();
+  const limit = deps.limit();
+  const percent = Math.floor(percentOf(size, limit));
+  const epoch = deps.isLeading() ? `${limit.heapBytes} ${limit.totalBytes} ${restores}` : '';
+  return { type: 'store.measured', percent, epoch } as const;
 }
 
 function measure(deps: StoreQuotaDeps, send: (event: { type: string }) => void): () => void {
   const { store, clock, log } = deps;
   const run = (): void => {
-    const { size, restores } = store.view();
-    const limit = deps.limit();
-    const percent = Math.floor(percentOf(size, limit));
-    const epoch = deps.isLeading() ? `${limit.heapBytes} ${limit.totalBytes} ${restores}` : '';
-    const known = deps.published();
-    if (known.percent === percent && known.limit === limit && known.epoch === epoch) return;
-    const event = { type: 'store.measured', percent, epoch };
-    send(event);
+    const event = measurement(deps);
+    const { percent, limit, epoch } = deps.published();
+    if (event.percent !== percent || deps.limit() !== limit || event.epoch !== epoch) send(event);
   };
   const failed = (error: unknown): void => log.error('failed to measure the store', { error });
   const unfollow = store.follow(run);

@@ -1,6 +1,15 @@
 /** How each event changes the agent's services and checks: the pure part of their machine. */
 
 import {
+  hasUnwrittenDefinitions,
+  refusedDefinitions,
+  withoutEnded,
+  withoutFound,
+  withRetry,
+  withUnanswered,
+  withVerdicts,
+} from '../../src/agent/local/absences.ts';
+import {
   type CentralSettings,
   type CheckSettings,
   type FileDefinitions,
@@ -11,9 +20,11 @@ import {
 import {
   DefinitionError,
   fileDefinitions,
+  instancesOf,
   withFileDefinitions,
 } from '../../src/agent/local/file-definitions.ts';
 import { proxyResult, withProxyCheck } from '../../src/agent/local/proxy-check.ts';
+import { shareRefusal } from '../../src/agent/local/share.ts';
 import {
   type CheckResult,
   emptyLocalState,
@@ -34,12 +45,19 @@ import {
   type CatalogIdentity,
   catalogMeta,
   type RemoteCopy,
-  type SyncWrite,
+  type TriedWrite,
   withNodeMeta,
   withRemote,
   withWritten,
 } from '../../src/agent/local/sync.ts';
-import type { Message } from '../messages.ts';
+import {
+  checkChanges,
+  type Settled,
+  serviceChanges,
+  settled,
+  type Waiter,
+} from '../../src/agent/local/waiters.ts';
+import type { Message, Reply } from '../messages.ts';
 
 export interface LocalServicesInput {
   readonly facts: CatalogIdentity;
@@ -54,6 +72,8 @@ export interface LocalServicesInput {
   /** Ports on which proxies expose the checks of their services; `null`: none are exposed. */
   readonly exposedPorts: PortRange | null;
   readonly checks: CheckSettings;
+  /** The room for registrations of clients, in bytes; absent: no limit is known. */
+  readonly bytesMax?: number | undefined;
   /** The last context of a machine that failed; its replacement continues from it. */
   readonly last?: LocalServicesContext | undefined;
 }
@@ -65,6 +85,7 @@ export type LocalServicesEvent =
   | Message<'local-service.register'>
   | Message<'local-service.deregister'>
   | Planned
+  | Message<'definitions.confirm'>
   | Message<'local-check.register'>
   | Message<'local-check.deregister'>
   | Message<'local-check.feed'>
@@ -79,11 +100,13 @@ export type LocalServicesEvent =
   | { readonly type: 'full-sync.due' }
   | { readonly type: 'early-sync.due' }
   | { readonly type: 'outputs.due' }
+  /** The callers have waited long enough for the catalog. */
+  | { readonly type: 'verdict.overdue' }
   | { readonly type: 'remote.read'; readonly copy: RemoteCopy }
   | { readonly type: 'remote.failed'; readonly error: Error }
   | {
       readonly type: 'writes.done';
-      readonly written: readonly SyncWrite[];
+      readonly written: readonly TriedWrite[];
       readonly error: Error | null;
     };
 
@@ -100,6 +123,12 @@ export interface LocalServicesContext {
   readonly fullSync: 'wanted' | 'running' | 'none';
   /** Size of the LAN pool. The larger it is, the rarer full comparisons are. */
   readonly nodes: number;
+  readonly bytesMax: number | undefined;
+  readonly waiters: readonly Waiter<Reply<null>>[];
+  /** Whether the call to the servers that is under way has outlasted the patience of a waiter. */
+  readonly isOverdue: boolean;
+  /** The answers that are due, and a view to publish. Set only within one step. */
+  readonly verdicts: Pick<Settled<Reply<null>>, 'accepted' | 'refused'> | null;
 }
 
 /** The initial state. Throws a DefinitionError when a file contains an invalid definition. */
@@ -111,7 +140,7 @@ export function startingState({
   sidecarPorts,
   exposedPorts,
 }: LocalServicesInput): LocalState {
-  let state = emptyLocalState(facts.name);
+  let state = { ...emptyLocalState(facts.name), absent: restored.absent };
   for (const service of restored.services.values()) state = withService(state, service, [], 'keep');
   for (const { definition, check } of restored.checks.values()) {
     state = withResults(withCheck(state, definition), [
@@ -120,14 +149,16 @@ export function startingState({
   }
   const complete = withFileDefinitions(state, defined, sidecarPorts);
   if (complete instanceof Error) throw complete;
-  return restoredState(withExposedChecks(withResults(complete, fed), exposedPorts));
+  return restoredState(withExposedChecks(withResults(withoutEnded(complete), fed), exposedPorts));
 }
 
+const NOBODY_WAITS = { waiters: [], isOverdue: false, verdicts: null } as const;
+
 export function start(input: LocalServicesInput): LocalServicesContext {
-  const { facts, sidecarPorts, exposedPorts, checks, last } = input;
-  const unwritten = { revision: 1, tried: 0, fullSync: 'wanted' } as const;
+  const { facts, sidecarPorts, exposedPorts, checks, bytesMax, last } = input;
+  const unwritten = { revision: 1, tried: 0, fullSync: 'wanted', ...NOBODY_WAITS } as const;
   if (last !== undefined) return { ...last, ...unwritten, state: restoredState(last.state) };
-  const settings = { facts, sidecarPorts, exposedPorts, checks };
+  const settings = { facts, sidecarPorts, exposedPorts, checks, bytesMax };
   return { ...settings, nodes: 1, ...unwritten, state: startingState(input) };
 }
 
@@ -164,7 +195,9 @@ const RESULTS: ReadonlySet<LocalServicesEvent['type']> = new Set([
 /** The state after an event; the same object when nothing changes. */
 export function nextState(context: LocalServicesContext, event: LocalServicesEvent): LocalState {
   const next = changedState(context, event);
-  return RESULTS.has(event.type) ? next : withExposedChecks(next, context.exposedPorts);
+  return RESULTS.has(event.type)
+    ? next
+    : withExposedChecks(withoutEnded(next), context.exposedPorts);
 }
 
 function changedState(context: LocalServicesContext, event: LocalServicesEvent): LocalState {
@@ -198,20 +231,93 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
     case 'outputs.due':
       return withDueOutputs(state);
     case 'remote.read':
-      return withRemote(state, facts, event.copy);
+      return withoutFound(withRemote(state, facts, event.copy));
     case 'writes.done':
-      return withWritten(state, facts, event.written);
+      return withVerdicts(withWritten(state, facts, event.written), event.written);
+    case 'definitions.confirm':
+      return withRetry(state, refusedDefinitions(state));
     default:
       return state;
   }
 }
 
-export function sidecarRefusal(
-  { state, sidecarPorts }: LocalServicesContext,
-  { registration }: Message<'local-service.register'>,
+export type Registering = Message<'local-service.register' | 'local-check.register'>;
+
+/** Why the agent itself refuses a registration; `null` if it does not. */
+export function registrationRefusal(
+  context: LocalServicesContext,
+  event: Registering,
 ): Error | null {
-  const port = portForSidecar(state, registration, sidecarPorts);
-  return typeof port === 'number' ? null : port;
+  const { state, sidecarPorts, bytesMax } = context;
+  if (event.type === 'local-service.register') {
+    const port = portForSidecar(state, event.registration, sidecarPorts);
+    if (typeof port !== 'number') return port;
+  } else {
+    const { serviceId } = event.definition;
+    if (serviceId !== '' && !state.services.get(serviceId)?.local) {
+      return new Error(`ServiceID ${JSON.stringify(serviceId)} does not exist`);
+    }
+  }
+  if (bytesMax === undefined) return null;
+  return shareRefusal(state, changedState(context, event), bytesMax);
+}
+
+/** Whether the catalog has yet to accept a definition of the files, or has refused one. */
+export function hasOpenDefinitions({ state }: LocalServicesContext): boolean {
+  return hasUnwrittenDefinitions(state) || refusedDefinitions(state).length > 0;
+}
+
+/** Applies the event, and makes its caller wait for the write that follows. */
+export function withWaiter(
+  context: LocalServicesContext,
+  event: Registering | Message<'definitions.confirm'>,
+): Partial<LocalServicesContext> {
+  const state = nextState(context, event);
+  const revision = context.revision + 1;
+  const waiter = { reply: event.reply, revision, changes: changesOf(context.state, state, event) };
+  return { state, revision, waiters: [...context.waiters, waiter] };
+}
+
+function changesOf(
+  before: LocalState,
+  after: LocalState,
+  event: Registering | Message<'definitions.confirm'>,
+): Waiter<unknown>['changes'] {
+  if (event.type === 'definitions.confirm') return null;
+  if (event.type === 'local-check.register') {
+    return checkChanges(before, after, event.definition.id);
+  }
+  const ids = instancesOf(event.registration).map(({ service }) => service.ID);
+  return serviceChanges(before, after, ids);
+}
+
+/** Marks what was written, and decides the waiters whose registrations were part of it. */
+export function afterWrites(
+  context: LocalServicesContext,
+  event: Extract<LocalServicesEvent, { readonly type: 'writes.done' }>,
+): Partial<LocalServicesContext> {
+  const written = nextState(context, event);
+  const noted = event.error === null ? written : withUnanswered(written, event.error.message);
+  const round = { revision: context.tried, writes: event.written };
+  const { state, waiters, accepted, refused } = settled(noted, context.waiters, round);
+  const isNews = waiters.length < context.waiters.length || state.absent !== context.state.absent;
+  const isTakenBack = refused.length > 0;
+  return {
+    state: isTakenBack ? withExposedChecks(state, context.exposedPorts) : state,
+    revision: context.revision + Number(isTakenBack),
+    waiters,
+    isOverdue: false,
+    verdicts: isNews ? { accepted, refused } : null,
+  };
+}
+
+/** Acknowledges all that waits. The agent goes on trying, and reports what the catalog lacks. */
+export function withoutWaiters({ state, waiters }: LocalServicesContext) {
+  return {
+    state: withUnanswered(state, 'no server has answered in time'),
+    waiters: [],
+    verdicts: { accepted: waiters.map(({ reply }) => reply), refused: [] },
+  };
 }
 
 export function definitionRefusal(context: LocalServicesContext, event: Planned): Error | null {

@@ -3,30 +3,41 @@
  * at once; at intervals everything is compared with the catalog. The agent is authoritative: what
  * differs is overwritten, and what it has not registered is deleted. A failed write is retried with
  * the next change or the next full comparison.
+ *
+ * Whoever registers gets the catalog's verdict as the answer. Only if the servers do not answer in
+ * time does the agent acknowledge a registration by itself.
  */
 
 import { fromCallback, setup } from 'xstate';
 import type { LocalCheck, LocalView } from '../../src/agent/local/definitions.ts';
 import { isDirty, type LocalState, localView } from '../../src/agent/local/state.ts';
 import { pendingWrites, type SyncWrite } from '../../src/agent/local/sync.ts';
+import { awaitedOf, type Settled } from '../../src/agent/local/waiters.ts';
 import type { MembersView } from '../../src/model/cluster/member.ts';
 import type { Reply } from '../messages.ts';
 import {
+  afterWrites,
   definitionRefusal,
+  hasOpenDefinitions,
   type LocalServicesContext,
   type LocalServicesEvent,
   type LocalServicesInput,
   nextState,
   type Planned,
+  type Registering,
+  registrationRefusal,
   reloadedMeta,
-  sidecarRefusal,
   start,
+  withoutWaiters,
+  withWaiter,
 } from './local-services.steps.ts';
 
 /** Time between full comparisons; up to the same time is added at random. */
 export const FULL_SYNC_MS = 60_000;
 /** The same after a failed comparison. */
 const FULL_SYNC_RETRY_MS = 15_000;
+/** How long a registration waits for the catalog. It is below the timeouts of common clients. */
+const VERDICT_MS = 3_000;
 /**
  * After a server joins or becomes leader, each agent compares within this time for each node of the
  * pool, at random. The servers then get forty comparisons a second, and a small pool is compared at
@@ -49,6 +60,10 @@ function serverJoined(view: MembersView, datacenter: string): boolean {
   );
 }
 
+function isRegistering(event: LocalServicesEvent): event is Registering {
+  return event.type === 'local-service.register' || event.type === 'local-check.register';
+}
+
 const localSetup = setup({
   types: {
     context: {} as LocalServicesContext,
@@ -61,13 +76,27 @@ const localSetup = setup({
     /** Read the catalog's copy of this node. */
     readRemote: () => {},
     /** Write to the catalog, in order. Stops at the first error that is not a refusal. */
-    write: (_, _params: { readonly writes: readonly SyncWrite[] }) => {},
+    write: (
+      _,
+      _params: {
+        readonly writes: readonly SyncWrite[];
+        readonly awaited: ReadonlyMap<string, string>;
+      },
+    ) => {},
     /** Send `full-sync.due` after `afterMs` and up to `spreadMs` more; replaces a running timer. */
     armFullSync: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
     /** The same for `early-sync.due`, whose own timer a comparison that ends does not replace. */
     armEarlySync: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
     /** Send `outputs.due` after `afterMs` and up to `spreadMs` more; keeps a running timer. */
     armOutputs: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
+    /** The same for `verdict.overdue`. */
+    armVerdict: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
+    disarmVerdict: () => {},
+    /** Store the registrations on disk, then answer or refuse the callers that have waited. */
+    conclude: (
+      _,
+      _params: { readonly view: LocalView } & Pick<Settled<Reply<null>>, 'accepted' | 'refused'>,
+    ) => {},
     /** Publish the view, to the API and to the pool of checks. */
     publish: (_, _params: { readonly view: LocalView }) => {},
     /** Store the registrations on disk, then answer. */
@@ -84,23 +113,24 @@ const localSetup = setup({
     announceDoom: (_, _params: { readonly id: string }) => {},
   },
   guards: {
-    sidecarFits: ({ context, event }) =>
-      event.type === 'local-service.register' && sidecarRefusal(context, event) === null,
+    registrationFits: ({ context, event }) =>
+      isRegistering(event) && registrationRefusal(context, event) === null,
     definitionsFit: ({ context, event }) =>
       'plan' in event && definitionRefusal(context, event) === null,
     changesState: ({ context, event }) => nextState(context, event) !== context.state,
-    serviceKnown: ({ context, event }) => {
-      if (event.type !== 'local-check.register') return false;
-      const { serviceId } = event.definition;
-      return serviceId === '' || (context.state.services.get(serviceId)?.local ?? null) !== null;
-    },
+    definitionsOpen: ({ context }) => hasOpenDefinitions(context),
+    callerWaits: ({ context }) => context.waiters.length > 0,
+    waitsInVain: ({ context }) => context.isOverdue && context.waiters.length > 0,
+    allDecided: ({ context }) => context.verdicts !== null && context.waiters.length === 0,
+    someDecided: ({ context }) => context.verdicts !== null,
     hasTtl: ({ context, event }) =>
       event.type === 'local-check.feed' &&
       context.state.checks.get(event.id)?.local?.definition.run.kind === 'ttl',
     serverJoined: ({ context, event }) =>
       event.type === 'lan-members.changed' && serverJoined(event.view, context.facts.datacenter),
     fullSyncWanted: ({ context }) => context.fullSync === 'wanted',
-    newsToWrite: ({ context }) => context.revision !== context.tried && isDirty(context.state),
+    newsToWrite: ({ context }) =>
+      context.revision !== context.tried && (context.waiters.length > 0 || isDirty(context.state)),
     failed: ({ event }) => event.type === 'writes.done' && event.error !== null,
     fullSyncRunning: ({ context }) => context.fullSync === 'running',
     fullSyncFailed: ({ context, event }) =>
@@ -117,9 +147,17 @@ const takeMeta = localSetup.assign(({ context: { facts }, event }) =>
   event.type === 'configuration.reloaded' ? { facts: { ...facts, meta: reloadedMeta(event) } } : {},
 );
 
-/** Marking entries as written does not change the published view. */
+const takeAndWait = localSetup.assign(({ context, event }) =>
+  isRegistering(event) || event.type === 'definitions.confirm' ? withWaiter(context, event) : {},
+);
+
+const noteOverdue = localSetup.assign({ isOverdue: true });
+const noteAnswered = localSetup.assign({ isOverdue: false });
+const stopWaiting = localSetup.assign(({ context }) => withoutWaiters(context));
+const forgetVerdicts = localSetup.assign({ verdicts: null });
+
 const takeWritten = localSetup.assign(({ context, event }) => ({
-  state: nextState(context, event),
+  ...(event.type === 'writes.done' && afterWrites(context, event)),
   fullSync: context.fullSync === 'running' ? ('none' as const) : context.fullSync,
 }));
 
@@ -155,6 +193,25 @@ const commit = {
 const answer = {
   type: 'answer',
   params: ({ event }: { event: WithReply }) => ({ reply: event.reply }),
+} as const;
+
+const armVerdict = { type: 'armVerdict', params: { afterMs: VERDICT_MS, spreadMs: 0 } } as const;
+
+const conclude = {
+  type: 'conclude',
+  params: ({ context: { state, verdicts } }: { context: LocalServicesContext }) => ({
+    view: localView(state),
+    accepted: verdicts?.accepted ?? [],
+    refused: verdicts?.refused ?? [],
+  }),
+} as const;
+
+const refuseRegistration = {
+  type: 'refuse',
+  params: ({ context, event }: { context: LocalServicesContext; event: Registering }) => ({
+    reply: event.reply,
+    error: registrationRefusal(context, event) ?? new Error('a registration that does not fit'),
+  }),
 } as const;
 
 const refusePlan = {
@@ -207,18 +264,18 @@ export const localServicesMachine = localSetup.createMachine({
   initial: 'idle',
   invoke: { id: 'upkeep', src: 'upkeep' },
   entry: [publish],
+  always: [
+    { guard: 'waitsInVain', actions: stopWaiting },
+    { guard: 'allDecided', actions: [publish, conclude, forgetVerdicts, 'disarmVerdict'] },
+    {
+      guard: 'someDecided',
+      actions: [publish, conclude, forgetVerdicts, 'disarmVerdict', armVerdict],
+    },
+  ],
   on: {
     'local-service.register': [
-      { guard: 'sidecarFits', actions: [take, publish, commit] },
-      {
-        actions: {
-          type: 'refuse',
-          params: ({ context, event }) => ({
-            reply: event.reply,
-            error: sidecarRefusal(context, event) ?? new Error('no port for the sidecar'),
-          }),
-        },
-      },
+      { guard: 'registrationFits', actions: [takeAndWait, publish, armVerdict] },
+      { actions: refuseRegistration },
     ],
     'local-service.deregister': { actions: [take, publish, commit] },
     'configuration.proposed': [
@@ -229,19 +286,14 @@ export const localServicesMachine = localSetup.createMachine({
       { guard: 'definitionsFit', actions: [take, takeMeta, publish, commit] },
       { actions: refusePlan },
     ],
+    'definitions.confirm': [
+      { guard: 'definitionsOpen', actions: [takeAndWait, armVerdict] },
+      { actions: answer },
+    ],
+    'verdict.overdue': { guard: 'callerWaits', actions: noteOverdue },
     'local-check.register': [
-      { guard: 'serviceKnown', actions: [take, publish, commit] },
-      {
-        actions: {
-          type: 'refuse',
-          params: ({ event }) => ({
-            reply: event.reply,
-            error: new Error(
-              `ServiceID ${JSON.stringify(event.definition.serviceId)} does not exist`,
-            ),
-          }),
-        },
-      },
+      { guard: 'registrationFits', actions: [takeAndWait, publish, armVerdict] },
+      { actions: refuseRegistration },
     ],
     'local-check.deregister': { actions: [take, publish, commit] },
     'local-check.feed': [
@@ -309,11 +361,12 @@ export const localServicesMachine = localSetup.createMachine({
       description: 'Reads what the catalog has for this node, to find every difference.',
       entry: [beginFullSync, 'readRemote'],
       on: {
-        'remote.read': { target: 'writing', actions: [take, publish] },
+        'remote.read': { target: 'writing', actions: [take, noteAnswered, publish] },
         'remote.failed': {
           target: 'idle',
           actions: [
             endFullSync,
+            noteAnswered,
             {
               type: 'announceFailure',
               params: ({ event }) => ({ what: 'failed to sync remote state', error: event.error }),
@@ -329,7 +382,10 @@ export const localServicesMachine = localSetup.createMachine({
         noteTried,
         {
           type: 'write',
-          params: ({ context }) => ({ writes: pendingWrites(context.state, context.facts) }),
+          params: ({ context }) => ({
+            writes: pendingWrites(context.state, context.facts),
+            awaited: awaitedOf(context.waiters),
+          }),
         },
       ],
       on: {

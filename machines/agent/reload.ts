@@ -63,6 +63,8 @@ const s = setup({
     useCertificates: fromPromise<void, Reading | null>(async () => {}),
     /** Sends `configuration.reloaded` and waits for the answer. */
     deliver: fromPromise<void, Delivery | undefined>(async () => {}),
+    /** Sends `definitions.confirm` and waits for the answer. */
+    confirm: fromPromise<void, Reading | null>(async () => {}),
   },
   actions: {
     /** Applies the settings of the process, and tells the duties that wait for new certificates. */
@@ -201,7 +203,7 @@ export const reloadMachine = s.createMachine({
     choosing: {
       description: 'The reload goes on to the next actor, or ends if none is left.',
       always: [
-        { guard: 'allApplied', target: 'idle.applied', actions: [announce, settle] },
+        { guard: 'allApplied', target: 'confirming', actions: announce },
         { target: 'applying' },
       ],
     },
@@ -212,6 +214,17 @@ export const reloadMachine = s.createMachine({
         src: 'deliver',
         input: ({ context }) => context.deliveries[0],
         onDone: { target: 'choosing', actions: noteDelivered },
+        onError: { target: 'failing', actions: noteFailure },
+      },
+    },
+    confirming: {
+      description:
+        'The reload is applied, and waits for the catalog to accept its services and checks.',
+      invoke: {
+        id: 'confirm',
+        src: 'confirm',
+        input: ({ context }) => context.reading,
+        onDone: { target: 'idle.applied', actions: settle },
         onError: { target: 'failing', actions: noteFailure },
       },
     },

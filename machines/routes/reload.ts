@@ -16,6 +16,8 @@ export interface ReloadMessages {
   'configuration.proposed': { readonly plan: Concealed<AgentPlan>; readonly reply: Reply<null> };
   /** The receiver answers when it has applied its settings. A refusal ends the reload. */
   'configuration.reloaded': { readonly plan: Concealed<AgentPlan>; readonly reply: Reply<null> };
+  /** Refused if the catalog refuses a service or check of the files. */
+  'definitions.confirm': { readonly reply: Reply<null> };
 }
 
 /** The receivers of `configuration.reloaded` get it one after the other, in this order. */
@@ -75,5 +77,11 @@ export const RELOAD_ROUTES = [
     type: 'configuration.reloaded',
     to: 'dns-listener',
     why: 'the settings of DNS answers, and the recursors',
+  },
+  {
+    from: 'reload',
+    type: 'definitions.confirm',
+    to: 'local-services',
+    why: 'a reload reports the services and checks that the catalog refuses',
   },
 ] as const satisfies readonly RouteShape[];

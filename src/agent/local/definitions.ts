@@ -160,18 +160,41 @@ export interface LocalCheck {
   readonly definition: CheckDefinition;
 }
 
+/** Why the catalog lacks a registration. */
+export interface Obstacle {
+  /** `not loaded`: its file did not fit into the heap when the agent started. */
+  readonly cause: 'store full' | 'denied' | 'invalid' | 'unanswered' | 'not loaded';
+  /** The error. It may name what only the token of the registration may read. */
+  readonly text: string;
+}
+
+/** A service or check that the agent has acknowledged, and that the catalog lacks. */
+export interface Absence extends Obstacle {
+  readonly kind: 'service' | 'check';
+  readonly id: string;
+  /** The name of the service; empty for a check of the node. */
+  readonly service: string;
+}
+
+export function absenceKey({ kind, id }: Pick<Absence, 'kind' | 'id'>): string {
+  return `${kind} ${id}`;
+}
+
 /** Everything registered with this agent. Immutable: each change creates a new view. */
 export interface LocalView {
   readonly services: ReadonlyMap<string, LocalService>;
   readonly checks: ReadonlyMap<string, LocalCheck>;
   /** Checks that go through the proxy of their service. */
   readonly exposed: ExposedChecks;
+  /** By `absenceKey`. */
+  readonly absent: ReadonlyMap<string, Absence>;
 }
 
 export const EMPTY_LOCAL_VIEW: LocalView = {
   services: new Map(),
   checks: new Map(),
   exposed: new Map(),
+  absent: new Map(),
 };
 
 /** Maximum number of bytes that this agent keeps of a check's output. */

@@ -52,6 +52,7 @@ export interface LocalState {
   readonly checks: ReadonlyMap<string, CheckEntry>;
   readonly nodeSynced: boolean;
   readonly exposed: ExposedChecks;
+  readonly absent: LocalView['absent'];
 }
 
 export function emptyLocalState(node: string): LocalState {
@@ -61,6 +62,7 @@ export function emptyLocalState(node: string): LocalState {
     checks: new Map(),
     nodeSynced: false,
     exposed: NO_EXPOSED_CHECKS,
+    absent: new Map(),
   };
 }
 
@@ -78,7 +80,7 @@ export function localView(state: LocalState): LocalView {
   const checks = new Map<string, LocalCheck>();
   for (const [id, { local }] of state.services) if (local !== null) services.set(id, local);
   for (const [id, { local }] of state.checks) if (local !== null) checks.set(id, local);
-  return { services, checks, exposed: state.exposed };
+  return { services, checks, exposed: state.exposed, absent: state.absent };
 }
 
 /** Must be called after changes of services, checks or central settings. */
@@ -260,7 +262,7 @@ export function withDueOutputs(state: LocalState): LocalState {
 }
 
 /** Updates the alias checks from the checks behind them. */
-function withAliases(state: LocalState): LocalState {
+export function withAliases(state: LocalState): LocalState {
   const results: CheckResult[] = [];
   for (const [id, { local }] of state.checks) {
     if (local === null || local.definition.run.kind !== 'alias') continue;

@@ -6,6 +6,10 @@ import { completed } from '../../model/completed.ts';
 import type { FileKind } from '../data/checked-files.ts';
 import type { CheckDefinition, LocalService } from './definitions.ts';
 
+/** The directories of these files, in the data directory. */
+export const SERVICES = 'services';
+export const CHECKS = 'checks';
+
 export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;

@@ -16,6 +16,7 @@ import {
 import { type HealthCheck, SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
 import { isVirtualTag } from '../../model/catalog/virtual-ip.ts';
 import { effectiveService } from './central-settings.ts';
+import type { Obstacle } from './definitions.ts';
 import type { CheckEntry, LocalState, ServiceEntry } from './state.ts';
 
 const CONSUL_SERVICE_ID = 'consul';
@@ -179,6 +180,9 @@ export type SyncWrite =
       readonly id: string;
       readonly request: DeregisterRequest;
     };
+
+/** A write that the servers have answered. One with a `refusal` waits for the next full comparison. */
+export type TriedWrite = SyncWrite & { readonly refusal?: Obstacle };
 
 /** The pending writes in order: the node, services with their checks, other checks, removals. */
 export function pendingWrites(state: LocalState, facts: CatalogIdentity): readonly SyncWrite[] {

@@ -108,8 +108,11 @@ export function guardedLocal(
 
 /** Only the services and checks that a token may read. */
 export function visibleLocal(local: LocalServices, may: Authorizer, node: string): LocalServices {
-  const shown = ({ services, checks, exposed }: LocalView): LocalView => ({
+  const sees = (service: string): boolean =>
+    service === '' ? may.allows('node:read', node) : may.allows('service:read', service);
+  const shown = ({ services, checks, exposed, absent }: LocalView): LocalView => ({
     exposed,
+    absent: new Map([...absent].filter(([, { service }]) => sees(service))),
     services: new Map(
       [...services].filter(([, { service }]) => may.allows('service:read', service.Service)),
     ),

@@ -10,11 +10,12 @@ export interface LocalServices {
   /**
    * Adds or replaces a service with its checks and its sidecar. `replace` also removes all other
    * checks of the service. Rejects with a SidecarPortError when the sidecar cannot get a port.
+   * Also rejects, with nothing changed, when the catalog refuses it or the agent has no room for it.
    */
   registerService(registration: Registration, others: 'keep' | 'replace'): Promise<void>;
   /** Removes a service with its checks and its sidecar, if it exists. */
   deregisterService(id: string): Promise<void>;
-  /** Rejects when the check's service does not exist. */
+  /** Rejects when the check's service does not exist, and as `registerService` does. */
   registerCheck(definition: CheckDefinition): Promise<void>;
   deregisterCheck(id: string): Promise<void>;
   /** Called when a proxy has opened its listeners: its checks run at once. */

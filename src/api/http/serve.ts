@@ -5,6 +5,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { isRefusal } from '../../acl/errors.ts';
+import { AGENT_FULL } from '../../agent/local/share.ts';
 import { textOf, toError } from '../../base/errors/text.ts';
 import { Indenter } from '../../base/json/indent.ts';
 import { partOf } from '../../base/text/detached.ts';
@@ -373,7 +374,8 @@ function errorAnswer(raw: RawRequest, error: unknown, options: ServeOptions): Ht
   const headers = errorHeaders(error);
   if (isRefusal(text)) return textAnswer(403, text, headers);
   // Consul's clients repeat a request after 500, and proxies after 429 and 503.
-  if (text.includes(STORE_FULL)) return textAnswer(507, text, headers);
+  if (text.includes(STORE_FULL) || text.startsWith(AGENT_FULL))
+    return textAnswer(507, text, headers);
   if (text.includes(RPC_RATE_EXCEEDED)) return emptyAnswer(429, headers);
   if (text.includes(SERVER_RATE_EXCEEDED)) return textAnswer(429, text, headers);
   if (text.includes(LEADER_RATE_EXCEEDED)) return textAnswer(503, text, headers);

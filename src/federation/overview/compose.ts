@@ -86,6 +86,19 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
   };
 }
 
+/** Adds the critical problems that only the asked agent knows. */
+export function withOwnProblems(overview: Overview, own: readonly Problem[]): Overview {
+  const known = new Set(overview.Problems.map(({ Key }) => Key));
+  const added = own.filter(({ Key }) => !known.has(Key) && known.add(Key));
+  if (added.length === 0) return overview;
+  const critical = overview.Problems.filter(({ Health }) => Health === 'critical');
+  const Problems = [...critical, ...added, ...overview.Problems.slice(critical.length)];
+  const Sites = overview.Sites.map((row) => ({ ...row, Health: healthOf(row, Problems) }));
+  const isAnswered = Sites.some(({ State }) => State === 'online');
+  const Summary = isAnswered ? summaryOf(Problems, Sites) : overview.Summary;
+  return { ...overview, Health: worstOf(Problems), Summary, Problems, Sites };
+}
+
 function knownOf(
   { status: sources, views, last }: OverviewSources,
   status: DatacenterStatus,

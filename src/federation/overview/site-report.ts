@@ -29,6 +29,7 @@ import { type PeerStream, peerRows } from './peers.ts';
 import { counted, namedProblem, rankOf, type Severity, worstOf } from './problems.ts';
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
+import type { UnregisteredReports } from './unregistered.ts';
 
 /** What one datacenter has answered. */
 export interface Reports {
@@ -64,6 +65,7 @@ export interface SiteSources {
   readonly views: OverviewViews;
   readonly changes: Pick<ChangeLog, 'all' | 'index'>;
   readonly refusals: Pick<RecentRefusals, 'pairs' | 'total'>;
+  readonly unregistered: Pick<UnregisteredReports, 'problems'>;
   readonly byDefault: IntentionPolicy;
 }
 
@@ -90,8 +92,9 @@ export class SiteReporter {
       declared,
       status.leading() ? refusals.pairs() : [],
     );
+    const absent = status.leading() ? this.#sources.unregistered.problems(datacenter) : [];
     const Accepted = acceptedIn(reader);
-    const all = [...peers.flatMap((peer) => peer.problems), ...problems, ...calls];
+    const all = [...peers.flatMap((peer) => peer.problems), ...problems, ...calls, ...absent];
     return {
       ...columns,
       Calls: status.leading() ? refusals.total() : null,

@@ -151,5 +151,18 @@ export const AcceptRequest = struct({
 });
 export type AcceptRequest = TypeOf<typeof AcceptRequest>;
 
+/** A service or check that an agent holds and the catalog lacks; see `Absence` of the agent. */
+const Unregistered = struct({ Kind: str, ID: str, Service: str, Cause: str, Text: str });
+export type Unregistered = TypeOf<typeof Unregistered>;
+
+/** Replaces the previous report of that node. */
+export const UnregisteredReport = struct({
+  Datacenter: str,
+  Token: str,
+  Node: str,
+  Items: list(Unregistered),
+});
+export type UnregisteredReport = TypeOf<typeof UnregisteredReport>;
+
 /** Each refusal of an `AcceptRequest` for its key begins with this. */
 export const NOT_ACCEPTED = 'The warning was not accepted';

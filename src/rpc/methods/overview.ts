@@ -14,6 +14,7 @@ import {
   PackedReports,
   type SiteReport,
   SiteReportReply,
+  UnregisteredReport,
 } from '../../model/federation/overview.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS } from '../effect.ts';
@@ -90,11 +91,21 @@ export const OPERATOR_STORE_ACCEPTANCE: RpcMethod<AcceptRequest, boolean> = {
   routing: { to: 'leader', access: 'write' },
 };
 
+/** An agent names its services that the catalog lacks. The leader keeps that in memory. */
+export const OPERATOR_REPORT_UNREGISTERED: RpcMethod<UnregisteredReport, boolean> = {
+  name: 'Operator.ReportUnregistered',
+  request: UnregisteredReport,
+  reply: bool,
+  effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
+  feature: 'status',
+  needs: { rights: ({ Node }) => [['node:write', Node]] },
+  routing: { to: 'leader', access: 'read' },
+};
+
 /** A problem of a node or service that the token may not read is still reported, without names. */
 function readablePart(report: SiteReport, may: Authorizer): SiteReport {
   const seesNode = (name: string): boolean => may.allows('node:read', name);
-  const sees = ({ Nodes, Services }: NamedProblem): boolean =>
-    Nodes.every(seesNode) && Services.every((name) => may.allows('service:read', name));
+  const sees = (problem: NamedProblem): boolean => seesProblem(may, problem);
   const seesKey = ({ Key }: { readonly Key: string }): boolean =>
     !/^(node|service|calls)\./.test(Key) ||
     (may.allows('node:read-all') && may.allows('service:read-all')) ||
@@ -108,6 +119,18 @@ function readablePart(report: SiteReport, may: Authorizer): SiteReport {
     Releases: report.Releases.map((one) => ({ ...one, Names: one.Names.filter(seesNode) })),
     Accepted: report.Accepted.filter(seesKey),
   };
+}
+
+function seesProblem(may: Authorizer, { Nodes, Services }: NamedProblem): boolean {
+  return (
+    Nodes.every((name) => may.allows('node:read', name)) &&
+    Services.every((name) => may.allows('service:read', name))
+  );
+}
+
+/** A problem that cannot be accepted, as this token may see it. */
+export function readableProblem(problem: NamedProblem, may: Authorizer | undefined): NamedProblem {
+  return may === undefined || seesProblem(may, problem) ? problem : nameless(problem, '');
 }
 
 function nameless({ Problem }: NamedProblem, acceptedAt: string): NamedProblem {

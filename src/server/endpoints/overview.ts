@@ -24,6 +24,7 @@ import {
   SiteReporter,
 } from '../../federation/overview/site-report.ts';
 import { LinkTrials } from '../../federation/overview/trials.ts';
+import { UnregisteredReports } from '../../federation/overview/unregistered.ts';
 import { ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { packed } from '../../federation/status/brief.ts';
 import {
@@ -74,7 +75,8 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
   const { status, overview: views, refusals, changes } = deps;
   if (!status || !views || !refusals || !changes) return [];
   const byDefault = intentionsDefault(deps);
-  const reporter = new SiteReporter({ status, views, changes, refusals, byDefault });
+  const unregistered = new UnregisteredReports(deps.clock);
+  const reporter = new SiteReporter({ status, views, changes, refusals, unregistered, byDefault });
   const gathered = <Part, Whole>(how: (token: string) => Gathering<Part, Whole>) => {
     const gather = sharedGathering(how);
     return async ({ Token, MinQueryIndex, MaxQueryTime }: Waiting, { signal }: RpcOrigin) => {
@@ -107,6 +109,10 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
         deps.rpc.call(method.OPERATOR_STORE_ACCEPTANCE, { ...request, Datacenter }, origin.signal),
       );
       return (await Promise.all(stored)).includes(true);
+    }),
+    serve(method.OPERATOR_REPORT_UNREGISTERED, (report) => {
+      unregistered.note(report);
+      return true;
     }),
     serve(method.OPERATOR_STORE_ACCEPTANCE, (request) => storeAcceptance(deps, request)),
   ];

@@ -44,6 +44,8 @@ const TRIED_SHARE_MAX = 1 / 4;
 const NEEDED_BYTES_MAX = 64 * 1024;
 /** A kind above this percentage of the limit is a cause of the shortage, and is rationed. */
 const LARGE_KIND_PERCENT = 4;
+/** A catalog that is this share of all data is what fills the store, and has no reserve to grow in. */
+const FILLING_CATALOG_SHARE = 1 / 2;
 const RATION = { rate: 1, burst: 10 };
 /** Beyond this many sources, the one that has waited longest is forgotten. */
 const SOURCES_MAX = 4_096;
@@ -135,8 +137,10 @@ export class Admission {
     if (rationed === undefined) return true;
     const { store, quota } = this.#deps;
     const { kind, source } = rationed;
-    const isLarge = percentOf(kindSize(store.view(), kind), quota().limit) > LARGE_KIND_PERCENT;
-    return !isLarge || this.#takeRation(`${kind} ${source}`);
+    const percent = percentOf(kindSize(store.view(), kind), quota().limit);
+    const isCause = percent >= FILLING_CATALOG_SHARE * this.#percentWith(NO_SIZE);
+    if (reserve === 'registration' && isCause) return false;
+    return percent <= LARGE_KIND_PERCENT || this.#takeRation(`${kind} ${source}`);
   }
 
   #isInReserve(reserve: Need['reserve'], growth: StoreSize): boolean {

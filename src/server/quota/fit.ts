@@ -4,6 +4,7 @@
  */
 
 import { FatalError } from '../../base/errors/fatal.ts';
+import { bytesText } from '../../base/text/bytes.ts';
 import { MINUTE_MS } from '../../base/time.ts';
 import { RpcError, STORE_FULL } from '../../rpc/errors.ts';
 import { type StoreSize, sumOf } from '../../state/store/size.ts';
@@ -17,7 +18,6 @@ import {
   roomOf,
   TOTAL_SHARE,
 } from './limit.ts';
-import { bytesText } from './texts.ts';
 
 /**
  * The memory is looked at only if the data take this percentage of its room. A server that has

@@ -20,6 +20,7 @@ import type { DataKind } from './kinds.ts';
 /** How far each need may fill the store beyond its limit, in percent of the limit. */
 export const RESERVE_PERCENT = {
   replication: 8,
+  registration: 14,
   coordination: 18,
   repair: 22,
   health: 25,
@@ -122,7 +123,9 @@ function transactionNeed(reader: StoreReader, { Ops }: TxnRequest): Need | undef
     if (KV !== null && !KEY_WRITES.has(KV.Verb)) continue;
     if ((Check ?? Node ?? Service ?? Session)?.Verb.startsWith('delete')) continue;
     if (Check !== null && storedCheck(reader, Check.Check.Node, Check.Check)) continue;
-    const need = KV === null ? undefined : keyNeed(reader, KV.Verb, KV.DirEnt);
+    const node = Node?.Node.Node ?? Service?.Node ?? Check?.Check.Node ?? '';
+    const name = Service?.Service.Service ?? Check?.Check.ServiceName;
+    const need = KV === null ? newRegistration(node, name) : keyNeed(reader, KV.Verb, KV.DirEnt);
     if (need === undefined) return undefined;
     if (RESERVE_PERCENT[need.reserve] < RESERVE_PERCENT[least.reserve]) least = need;
   }
@@ -133,23 +136,29 @@ function transactionNeed(reader: StoreReader, { Ops }: TxnRequest): Need | undef
  * An agent sends the status of a check together with its node and its service. If those have grown
  * meanwhile, they are taken too, because a refusal would hide the status.
  */
-function registrationNeed(reader: StoreReader, request: RegisterRequest): Need | undefined {
+function registrationNeed(reader: StoreReader, request: RegisterRequest): Need {
   const { Node, Service } = request;
   const node = nameKey(Node);
-  if (reader.first(nodesTable, node) === undefined) return undefined;
+  const ordinary = newRegistration(Node, Service?.Service);
+  if (reader.first(nodesTable, node) === undefined) return ordinary;
   if (Service?.Kind === 'mesh-gateway') return rationed('repair', 'catalog', node);
   const checks = [...(request.Check ? [request.Check] : []), ...(request.Checks ?? [])];
   if (Service && !reader.first(servicesTable, compoundKey(node, nameKey(Service.ID)))) {
-    return undefined;
+    return ordinary;
   }
   const added = checks.filter((check) => storedCheck(reader, Node, check) === undefined);
-  if (added.some(({ CheckID }) => !MAINTENANCE_ID.test(CheckID))) return undefined;
+  if (added.some(({ CheckID }) => !MAINTENANCE_ID.test(CheckID))) return ordinary;
   if (added.length > 0) return rationed('repair', 'catalog', node);
   const isNews = (check: HealthCheck): boolean => {
     const stored = storedCheck(reader, Node, check);
     return stored?.Status !== check.Status || stored.Output !== check.Output;
   };
-  return checks.some(isNews) ? HEALTH : undefined;
+  return checks.some(isNews) ? HEALTH : ordinary;
+}
+
+/** Each service has its own ration on each node, so an agent that restarts gets all of them back. */
+function newRegistration(node: string, service = ''): Need {
+  return rationed('registration', 'catalog', compoundKey(nameKey(node), nameKey(service)));
 }
 
 function storedCheck(reader: StoreReader, node: string, { CheckID }: HealthCheck) {

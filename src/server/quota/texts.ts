@@ -1,6 +1,7 @@
 /** The errors and warnings about a store that is filling or full. */
 
 import { advice, type Remedy, remedyText } from '../../base/shell/remedy.ts';
+import { bytesText } from '../../base/text/bytes.ts';
 import type { Fault } from '../../federation/diagnosis/fault.types.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
 import { STORE_FULL } from '../../rpc/errors.ts';
@@ -14,13 +15,6 @@ const KINDS_NAMED_MAX = 3;
 const NAMED_SHARE_MIN = 0.02;
 /** The last words of a refusal, after which `users.ts` adds the names that the caller may read. */
 export const REFUSAL_END = 'Writes are then accepted again without a restart.';
-
-export function bytesText(bytes: number): string {
-  if (bytes < 2 ** 10) return `${bytes} bytes`;
-  const [size, unit] =
-    bytes >= 2 ** 30 ? [2 ** 30, 'GiB'] : bytes >= 2 ** 20 ? [2 ** 20, 'MiB'] : [2 ** 10, 'KiB'];
-  return `${Math.round((10 * bytes) / size) / 10} ${unit}`;
-}
 
 function limitText({ part, node, limitBytes }: Bottleneck): string {
   return `the ${bytesText(limitBytes)} that the server ${node} allows${part === 'heap' ? ' in its heap' : ''}`;

@@ -5,6 +5,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { bytesText } from '../../base/text/bytes.ts';
 import { RpcError, STORE_FULL } from '../../rpc/errors.ts';
 import type { Guard } from '../../rpc/guard.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
@@ -15,7 +16,7 @@ import type { StoreView } from '../../state/store/view.ts';
 import { inTurns, type Steps } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import { entryBytes } from './growth.ts';
-import { bytesText, REFUSAL_END } from './texts.ts';
+import { REFUSAL_END } from './texts.ts';
 
 /** More are kept than named, because a caller may not read all of them. */
 const KEPT_MAX = 16;

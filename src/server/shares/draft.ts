@@ -4,6 +4,7 @@
  * state that its source once had.
  */
 
+import { bytesText } from '../../base/text/bytes.ts';
 import {
   type PageRequest,
   SHARE_BYTES_MAX,
@@ -17,7 +18,6 @@ import { DirEntry } from '../../model/kv/kv.ts';
 import { TxnOp } from '../../model/kv/txn.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { GroupLimit } from '../quota/limit.ts';
-import { bytesText } from '../quota/texts.ts';
 import { isInBuckets, isSameKey, Summing, sizeOfKey, type Tally } from './tally.ts';
 
 /** A transfer may delete a whole share and bring another. */

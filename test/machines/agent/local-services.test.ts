@@ -88,6 +88,10 @@ const CENTRAL: CentralSettings = {
 };
 
 const RELOADED = reloaded();
+/** It has a check under the ID that clients use too, so the model gains few situations. */
+const RELOADED_CHECK = reloaded({
+  checks: [{ ...checkRegistrationInput.zero(), Name: 'ttl', TTL: 10e9 }],
+});
 /** The service of this check is not defined. */
 const RELOADED_ORPHAN = reloaded({
   checks: [{ ...checkRegistrationInput.zero(), Name: 'orphan', ServiceID: 'nope', TTL: 10e9 }],
@@ -137,15 +141,19 @@ const FEED = {
   reply,
 } as const;
 
+const FULL = { cause: 'store full', text: 'no room' } as const;
+
 it('reaches every state and transition', () => {
   modelTest(localServicesMachine, {
     inputs: [BEGINNING],
-    key: ({ state, revision, tried, fullSync }: LocalServicesContext) => [
+    key: ({ state, revision, tried, fullSync, waiters }: LocalServicesContext) => [
       [...state.services.values()].map((entry) => entry.sync),
       [...state.checks.values()].map((entry) => [entry.sync, entry.local?.check.Status]),
       state.nodeSynced,
       revision !== tried,
       fullSync,
+      // Only a reload without a registration before it can wait for the definitions of files.
+      state.services.size === 0 && waiters.length > 0,
     ],
     situationsMax: 4000,
     events: ({ context }) => {
@@ -156,6 +164,7 @@ it('reaches every state and transition', () => {
         REGISTER_WITH_SIDECAR,
         { type: 'local-service.deregister', id: 'web', reply },
         RELOADED,
+        RELOADED_CHECK,
         RELOADED_ORPHAN,
         { ...RELOADED, type: 'configuration.proposed' },
         { ...RELOADED_ORPHAN, type: 'configuration.proposed' },
@@ -173,6 +182,8 @@ it('reaches every state and transition', () => {
         { type: 'central.changed', id: 'web', settings: CENTRAL },
         { type: 'service.doomed', id: 'web' },
         { type: 'outputs.due' },
+        { type: 'definitions.confirm', reply },
+        { type: 'verdict.overdue' },
         { type: 'full-sync.due' },
         { type: 'early-sync.due' },
         { type: 'tokens.changed' },
@@ -182,6 +193,11 @@ it('reaches every state and transition', () => {
         { type: 'remote.read', copy: EMPTY_COPY },
         { type: 'remote.failed', error: new Error('No known Consul servers') },
         { type: 'writes.done', written, error: null },
+        {
+          type: 'writes.done',
+          written: written.map((one) => ({ ...one, refusal: FULL })),
+          error: null,
+        },
         { type: 'writes.done', written: [], error: new Error('No cluster leader') },
       ];
       return events;
@@ -190,7 +206,16 @@ it('reaches every state and transition', () => {
       const { before, snapshot, event, effects } = step;
       // Each request is answered once, and one that is refused changes nothing.
       const answers = effects.filter(({ type }) => /^(answer|refuse|commit|commitFed)$/.test(type));
-      expect(answers.length).toBe('reply' in event ? 1 : 0);
+      const concluded = effects
+        .filter(({ type }) => type === 'conclude')
+        .flatMap(({ params }) => {
+          const { accepted, refused } = params as NonNullable<LocalServicesContext['verdicts']>;
+          return [...accepted, ...refused];
+        });
+      const waiting = snapshot.context.waiters.length - before.context.waiters.length;
+      expect(answers.length + concluded.length + waiting).toBe('reply' in event ? 1 : 0);
+      // Nobody waits for a call that is not under way.
+      if (snapshot.matches('idle')) expect(snapshot.context.waiters).toEqual([]);
       if (did(step, 'refuse')) expect(snapshot.context.state).toBe(before.context.state);
       // A registration is on disk before its caller learns of the success.
       if (/register$/.test(event.type)) expect(did(step, 'answer')).toBe(false);

@@ -39,6 +39,8 @@ it('reaches every state and transition', () => {
     { type: 'xstate.error.actor.useCertificates', error },
     { type: 'xstate.done.actor.deliver' },
     { type: 'xstate.error.actor.deliver', error },
+    { type: 'xstate.done.actor.confirm' },
+    { type: 'xstate.error.actor.confirm', error },
   ];
   modelTest(reloadMachine, {
     inputs: [input],

@@ -255,7 +255,8 @@ it('takes for routine only the changes that agents and servers make by themselve
     ({ effect }) => effect.does === 'change' && isRoutine(effect),
   );
   expect(routine.map(({ name }) => name).sort()).toEqual([
-    ...['Coordinate.Update', 'FederationState.Push', 'Membership.Exchange', 'Secrets.Exchange'],
+    ...['Coordinate.Update', 'FederationState.Push', 'Membership.Exchange'],
+    ...['Operator.ReportUnregistered', 'Secrets.Exchange'],
     ...['Session.Renew', 'Site.Report', 'Traffic.Report'],
   ]);
 });

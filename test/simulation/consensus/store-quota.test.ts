@@ -91,9 +91,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
 
     for (const [line, body] of [
       ['PUT /v1/kv/secret/jobs/0', `${VALUE}more`],
-      ['PUT /v1/catalog/register', instance('second')],
       ['PUT /v1/txn', [setKey('a', 'a')]],
-      ['PUT /v1/txn', [{ Node: { Verb: 'set', Node: { Node: 'new', Address: '10.1.1.1' } } }]],
       ['POST /v1/query', { Name: 'q', Service: { Service: 'job' } }],
     ] as const) {
       expect((await ask(line, body)).status, line).toBe(507);
@@ -101,6 +99,10 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     await ok('PUT /v1/kv/secret/jobs/0', VALUE.replaceAll('x', 'y'));
     await ok('PUT /v1/txn', [{ KV: { Verb: 'delete', Key: 'secret/jobs/1' } }, setKey('a', 'a')]);
     await ok('PUT /v1/catalog/register', check('critical', 'a much longer output'));
+    await ok('PUT /v1/catalog/register', instance('second'));
+    await ok('PUT /v1/txn', [
+      { Node: { Verb: 'set', Node: { Node: 'new', Address: '10.1.1.1' } } },
+    ]);
     const session = JSON.parse(await ok('PUT /v1/session/create', { TTL: '60s' })).ID;
     await ok(`PUT /v1/session/renew/${session}`);
     expect(await ok(`PUT /v1/kv/lock?acquire=${session}`, 'me')).toMatch(/true/);
@@ -109,7 +111,6 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     await ok('PUT /v1/acl/policy', { Name: 'deny', Rules: 'key_prefix "" { policy = "deny" }' });
     await ok('PUT /v1/config', { Kind: 'service-defaults', Name: 'job', Protocol: 'http' });
 
-    // A service that the catalog refuses must not hold back the other checks of its agent.
     await ok('PUT /v1/agent/service/register', { Name: 'late', Check: { TTL: '1h' } });
     await simulation.run(2_000);
     await ok('PUT /v1/agent/check/pass/service:late');

@@ -1,15 +1,25 @@
 /** `/v1/overview`: whether everything is well, and the warnings that operators accept. */
 
+import type { Authorizer } from '../../../acl/authorizer.ts';
 import { isRefusal } from '../../../acl/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { SECOND_MS } from '../../../base/time.ts';
+import { withOwnProblems } from '../../../federation/overview/compose.ts';
 import { unansweredOverview } from '../../../federation/overview/unanswered.ts';
+import {
+  reportedAbsences,
+  unregisteredProblem,
+} from '../../../federation/overview/unregistered.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
 import { NOT_ACCEPTED, Overview } from '../../../model/federation/overview.ts';
 import { bool } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { isUnknownMethod, NO_PATH_TO_DATACENTER, reasonOf } from '../../../rpc/errors.ts';
-import { OPERATOR_ACCEPT_WARNING, OPERATOR_OVERVIEW } from '../../../rpc/methods/overview.ts';
+import {
+  OPERATOR_ACCEPT_WARNING,
+  OPERATOR_OVERVIEW,
+  readableProblem,
+} from '../../../rpc/methods/overview.ts';
 import { STATUS_PING } from '../../../rpc/methods/status.ts';
 import { pauseUnless } from '../../../world/pause.ts';
 import { within } from '../../../world/within.ts';
@@ -55,12 +65,16 @@ export const OVERVIEW_ROUTES = routesOf({
 
 async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { clock, agent, acls } = context;
+  const isOwn = datacenterOf(http, agent) === agent.own.datacenter;
+  const rights = () => Promise.resolve(acls?.resolve(tokenOf(http, agent))).catch(() => null);
+  const ownRights = isOwn && context.local.view().absent.size > 0 ? await rights() : null;
   const answer = answerRead(http, context, {
     method: OPERATOR_OVERVIEW,
     // The overview is read from the memory of servers, and needs no leader.
     request: ({ datacenter: Datacenter, options: { Token, MinQueryIndex, MaxQueryTime } }) =>
       DCSpecificRequest.of({ Datacenter, Token, MinQueryIndex, MaxQueryTime, AllowStale: true }),
-    answer: ({ Status }, headers) => jsonAnswer(overviewJson.text(Status), headers),
+    answer: ({ Status }, headers) =>
+      jsonAnswer(overviewJson.text(withAbsences(Status, context, ownRights)), headers),
   });
   const answered = new AbortController();
   try {
@@ -70,19 +84,30 @@ async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAn
   } catch (error) {
     const said = textOf(error);
     if (isUnknownMethod(said)) throw new HttpError(501, NOT_OURS);
-    const isOwn = datacenterOf(http, agent) === agent.own.datacenter;
     const isAnswer =
       error instanceof HttpError || isRefusal(said) || said.endsWith(NO_PATH_TO_DATACENTER);
     if (isAnswer || !isOwn || http.signal.aborted) throw error;
     // That no server answers is the most important thing that an agent can report.
-    const may = await Promise.resolve(acls?.resolve(tokenOf(http, agent))).catch(() => null);
+    const may = await rights();
     if (may === null || may?.allows('operator:read') === false) throw error;
-    return jsonAnswer(
-      overviewJson.text(unansweredOverview(agent.own, reasonOf(error), clock.now())),
-    );
+    const alone = unansweredOverview(agent.own, reasonOf(error), clock.now());
+    return jsonAnswer(overviewJson.text(withAbsences(alone, context, may)));
   } finally {
     answered.abort();
   }
+}
+
+/** Adds the services of this agent that the catalog lacks. `null`: the caller's rights are not known. */
+function withAbsences(
+  overview: Overview,
+  { agent, local }: HttpContext,
+  may: Authorizer | undefined | null,
+): Overview {
+  if (may === null) return overview;
+  const own = reportedAbsences(local.view().absent.values()).map(
+    (one) => readableProblem(unregisteredProblem(agent.own, one), may).Problem,
+  );
+  return withOwnProblems(overview, own);
 }
 
 /**

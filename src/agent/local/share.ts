@@ -1,0 +1,70 @@
+/**
+ * The share of its heap that an agent gives to its own services and checks. The quota of the store
+ * does not protect an agent: it also holds what the catalog has not taken, as during an outage.
+ */
+
+import { bytesText } from '../../base/text/bytes.ts';
+import { objectBytes } from '../../state/store/size.ts';
+import type { CheckDefinition, LocalService } from './definitions.ts';
+import type { LocalState } from './state.ts';
+
+/** The beginning of the refusal; the HTTP server responds with 507. */
+export const AGENT_FULL = 'This agent has no room for this registration';
+
+/** A server's store takes up to two thirds of the heap, for a moment. */
+const ADMITTED_SHARE = 1 / 8;
+/** A start loads more than is admitted: earlier releases had no limit, and the heap may be smaller now. */
+const LOADED_SHARE = 1 / 4;
+/** What the agent holds for a service besides its description. */
+const SERVICE_BYTES = 1024;
+/** The same for a check: its actor, its row and an output of the usual largest size. */
+const CHECK_BYTES = 8 * 1024;
+
+export function admittedBytes(heapBytes: number): number {
+  return ADMITTED_SHARE * heapBytes;
+}
+
+export function loadedBytes(heapBytes: number): number {
+  return LOADED_SHARE * heapBytes;
+}
+
+/** Descriptions are immutable, so each is measured once. */
+const MEASURED = new WeakMap<object, number>();
+
+function measured(description: object): number {
+  const bytes = MEASURED.get(description) ?? objectBytes(description);
+  MEASURED.set(description, bytes);
+  return bytes;
+}
+
+export function serviceBytes({ service }: LocalService): number {
+  return SERVICE_BYTES + measured(service);
+}
+
+/** A maintenance with a short reason is free, so that an operator can always begin one. */
+export function checkBytes(definition: CheckDefinition): number {
+  const bytes = measured(definition);
+  return definition.run.kind === 'maintenance' && bytes < 2 * SERVICE_BYTES
+    ? 0
+    : CHECK_BYTES + bytes;
+}
+
+function heldBytes({ services, checks }: LocalState): number {
+  let bytes = 0;
+  for (const { local } of services.values()) if (local) bytes += serviceBytes(local);
+  for (const { local } of checks.values()) if (local) bytes += checkBytes(local.definition);
+  return bytes;
+}
+
+/** The refusal of a change that grows beyond the share; `null` if it fits, or does not grow. */
+export function shareRefusal(
+  before: LocalState,
+  after: LocalState,
+  bytesMax: number,
+): Error | null {
+  const bytes = heldBytes(after);
+  if (bytes <= bytesMax || bytes <= heldBytes(before)) return null;
+  return new Error(
+    `${AGENT_FULL}: its services and checks would take more than the ${bytesText(bytesMax)} that it allows them, an eighth of its heap. Deregister what is not needed, or restart the agent with a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>).`,
+  );
+}

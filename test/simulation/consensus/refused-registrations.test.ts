@@ -1,0 +1,242 @@
+/**
+ * Registrations at an agent whose catalog is full, refuses their token, or does not answer: each one
+ * reaches the catalog, is refused without an effect, or is named by the status.
+ */
+
+import { expect, it } from 'vitest';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import type { Overview } from '../../../src/model/federation/overview.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
+import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import { answerOf, ROOT, startAclAgent, startOn } from '../../support/acl/acl-agent.ts';
+import { LONE_SERVER, startReloadingAgent } from '../../support/agents/reloading-agent.ts';
+
+const SLOW = { timeout: 120_000 };
+const LIMIT_BYTES = 400_000;
+const VALUE = 'x'.repeat(8_000);
+const MIB = 2 ** 20;
+
+type Ask = (line: string, body?: unknown) => Promise<{ status: number; text: string }>;
+
+/** A server and a client agent. */
+async function datacenter() {
+  const simulation = createSimulation({ seed: 1 });
+  const node = (name: string, address: string, more: string) => {
+    const host = simulation.host({ name, addresses: [address] });
+    const log = createMemoryLog();
+    const config = `node_name = "${name}"\ndata_dir = "/data"\nbind_addr = "${address}"\nports { http = -1, dns = -1 }\n${more}`;
+    let running: RunningAgent;
+    const ask: Ask = (line, body) => {
+      const [method = '', target = ''] = line.split(' ');
+      return simulation.settle(answerOf(running, method, target, { body }));
+    };
+    return {
+      log,
+      ask,
+      /** Sends all at once, and returns their statuses. */
+      register: async (...bodies: object[]) => {
+        const path = '/v1/agent/service/register?replace-existing-checks';
+        const asked = bodies.map((body) => answerOf(running, 'PUT', path, { body }));
+        return (await simulation.settle(Promise.all(asked))).map(({ status }) => status);
+      },
+      names: async (path: string) => Object.keys(JSON.parse((await ask(`GET ${path}`)).text)),
+      async start({ settings = '', heapBytes = 4096 * MIB } = {}) {
+        const limits = { heapBytes, totalBytes: 16_384 * MIB };
+        const memory = async () => ({ limits, isNearlyExhausted: () => false });
+        const starting = startOn({ ...host.world, memory }, log, [config, settings]);
+        running = await simulation.settle(starting);
+        await simulation.run(15_000);
+      },
+      leave: () => simulation.settle(running.context.agent.leave().then(() => running.ended)),
+      kill: () => host.kill(),
+    };
+  };
+  const limit = `limits { store_max_bytes = ${LIMIT_BYTES} }`;
+  const server = node('one', '10.0.0.1', `server = true\nbootstrap = true\n${limit}`);
+  const client = node('app', '10.0.0.2', 'retry_join = ["10.0.0.1"]');
+  await server.start();
+  return { simulation, server, client };
+}
+
+async function fill(ask: Ask, write: (at: number) => Parameters<Ask>): Promise<string> {
+  for (let at = 0; at < 1_000; at++) {
+    const { status, text } = await ask(...write(at));
+    if (status === 507) return text;
+    expect(status, text).toBe(200);
+  }
+  throw new Error('no write was refused');
+}
+
+const keys = (at: number): Parameters<Ask> => [`PUT /v1/kv/job/${at}`, VALUE];
+const instances = (at: number): Parameters<Ask> => [
+  'PUT /v1/catalog/register',
+  { Node: 'far', Address: '10.9.9.9', Service: { Service: `job-${at}`, Tags: tags(4) } },
+];
+
+function tags(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, at) => `${at}`.padEnd(200, 'x'));
+}
+
+async function unregistered(ask: Ask): Promise<readonly string[]> {
+  const { Problems }: Overview = JSON.parse((await ask('GET /v1/overview')).text);
+  return Problems.filter(({ Kind }) => Kind === 'service.unregistered').map(({ Cause }) => Cause);
+}
+
+async function listed(ask: Ask, service: string) {
+  const rows: { Service: { ID: string; Port: number }; Checks: { CheckID: string }[] }[] =
+    JSON.parse((await ask(`GET /v1/health/service/${service}`)).text);
+  return rows.map(({ Service, Checks }) =>
+    [Service.ID, Service.Port, ...Checks.map(({ CheckID }) => CheckID).sort()].join(' '),
+  );
+}
+
+it('a store full of keys takes a deployment, and a client agent that restarts', SLOW, async () => {
+  const { server, client } = await datacenter();
+  const names = Array.from({ length: 12 }, (_, at) => `filed-${at}`);
+  const settings = names.map((name) => `services { name = "${name}" }`).join('\n');
+  await client.start({ settings });
+  expect(await client.register({ Name: 'shop', ID: 'v1', Port: 1 })).toEqual([200]);
+  await fill(server.ask, keys);
+  expect(await client.register({ Name: 'shop', ID: 'v2', Port: 2 })).toEqual([200]);
+  expect(await listed(server.ask, 'shop')).toEqual(['v1 1 serfHealth', 'v2 2 serfHealth']);
+
+  await client.leave();
+  client.kill();
+  expect(await server.names('/v1/catalog/services')).toEqual(['consul']);
+  await client.start({ settings });
+  expect(await server.names('/v1/catalog/services')).toEqual(['consul', ...names.sort(), 'shop']);
+
+  // The reserve of registrations ends before that of sessions.
+  await fill(server.ask, instances);
+  expect((await server.ask('PUT /v1/session/create', {})).status).toBe(200);
+});
+
+it('a registration that the catalog refuses fails, and changes nothing', SLOW, async () => {
+  const { simulation, server, client } = await datacenter();
+  await client.start();
+  const shop = { Name: 'shop', Port: 1, Check: { CheckID: 'old', TTL: '1h', Status: 'passing' } };
+  expect(await client.register(shop)).toEqual([200]);
+  await fill(server.ask, instances);
+
+  const larger = { ...shop, Port: 2, Tags: tags(5), Check: { CheckID: 'new', TTL: '1h' } };
+  const late = { Name: 'late', Check: { TTL: '1h' }, Connect: { SidecarService: {} } };
+  const refused = await client.ask('PUT /v1/agent/service/register', late);
+  expect(refused.text).toMatch(/^The catalog has refused the registration: .*no room/);
+  expect(await client.register(larger, late, { ...larger, Port: 3 }, larger, late)).toEqual(
+    Array(5).fill(507),
+  );
+  const check = { Name: 'more', ServiceID: 'shop', TTL: '1h' };
+  expect((await client.ask('PUT /v1/agent/check/register', check)).status).toBe(507);
+  expect(await client.register(shop)).toEqual([200]);
+
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) {
+      client.kill();
+      await client.start();
+    }
+    await simulation.run(2_000);
+    expect(await client.names('/v1/agent/services')).toEqual(['shop']);
+    expect(await client.names('/v1/agent/checks')).toEqual(['old']);
+    expect(await listed(server.ask, 'shop')).toEqual(['shop 1 old serfHealth']);
+    expect(await unregistered(client.ask)).toEqual([]);
+  }
+  // Each refusal was answered, so none is logged.
+  expect(JSON.stringify(client.log.lines)).not.toContain('no room');
+});
+
+it('what is acknowledged in an outage is named until the catalog has it', SLOW, async () => {
+  const { simulation, server, client } = await datacenter();
+  await client.start();
+  await fill(server.ask, instances);
+  server.kill();
+  const beganMs = simulation.nowMs;
+  expect(await client.register({ Name: 'shop', ID: 'v2' })).toEqual([200]);
+  expect(simulation.nowMs - beganMs).toBeLessThan(3_500);
+  const missing =
+    'The instance v2 of the service shop on app is not in the catalog of dc1, because';
+  expect(await unregistered(client.ask)).toEqual([
+    expect.stringContaining(`${missing} the agent could not write it yet: `),
+  ]);
+
+  await server.start();
+  await simulation.run(150_000);
+  for (const { ask } of [client, server]) {
+    expect(await unregistered(ask)).toEqual([`${missing} the store has no room for it.`]);
+  }
+  await server.ask('PUT /v1/catalog/deregister', { Node: 'far' });
+  await simulation.run(125_000);
+  expect(await listed(server.ask, 'shop')).toEqual(['v2 0 serfHealth']);
+  for (const { ask } of [client, server]) expect(await unregistered(ask)).toEqual([]);
+});
+
+it('a reload names what the catalog refuses, and applies the rest', SLOW, async () => {
+  const settings = (bytes: number, ...services: object[]) => ({
+    ...LONE_SERVER,
+    limits: { store_max_bytes: bytes },
+    services,
+  });
+  const agent = await startReloadingAgent(1, settings(LIMIT_BYTES));
+  const ask: Ask = (line, body) => agent.ask(...(line.split(' ') as [string, string]), body);
+  await agent.simulation.run(10_000);
+  await fill(ask, instances);
+  for (const _ of ['first', 'again']) {
+    expect(await agent.reload(settings(LIMIT_BYTES, { name: 'shop' }))).toMatchObject({
+      status: 507,
+      text: expect.stringContaining('in force, but the catalog has refused the service "shop"'),
+    });
+  }
+  expect(await unregistered(ask)).toEqual([expect.stringContaining('The service shop on one')]);
+  expect((await agent.reload(settings(4 * LIMIT_BYTES, { name: 'shop' }))).status).toBe(200);
+  expect(await listed(ask, 'shop')).toEqual(['shop 0 serfHealth']);
+});
+
+it('a service of a file without a token is named only to those who may read it', SLOW, async () => {
+  const agent = await startAclAgent('service { name = "vault" }');
+  const made = async (path: string, body: object) =>
+    JSON.parse((await agent.ask('PUT', path, { token: ROOT, body })).text);
+  await made('/v1/acl/policy', { Name: 'watch', Rules: 'operator = "read"' });
+  const { SecretID } = await made('/v1/acl/token', { Policies: [{ Name: 'watch' }] });
+  const seenBy = (token: string) => unregistered(() => agent.ask('GET', '/v1/overview', { token }));
+  expect(await seenBy(ROOT)).toEqual([
+    'The service vault on one is not in the catalog of dc1, because its token may not write it.',
+  ]);
+  expect(await seenBy(SecretID)).toEqual([expect.not.stringContaining('vault')]);
+  await agent.stop();
+});
+
+it('an agent keeps its services within a share of its heap, also at a start', SLOW, async () => {
+  const { server, client } = await datacenter();
+  server.kill();
+  await client.start({ heapBytes: 2 * MIB });
+  const small = { Name: 'shop', Check: { TTL: '1h' } };
+  expect(await client.register(small)).toEqual([200]);
+  const refusal = await fill(client.ask, (at) => [
+    'PUT /v1/agent/service/register',
+    { Name: 'job', ID: `job-${at}`, Tags: tags(100), Check: { TTL: '1h' } },
+  ]);
+  expect(refusal).toMatch(/^This agent has no room .* 256 KiB .*max-old-space-size/);
+  const all = await client.names('/v1/agent/services');
+  expect(all).toHaveLength(8);
+  expect(await client.register(small)).toEqual([200]);
+  expect((await client.ask('PUT /v1/agent/maintenance?enable=true')).status).toBe(200);
+
+  client.kill();
+  await client.start({ heapBytes: MIB / 4 });
+  expect(await client.names('/v1/agent/services')).toEqual([expect.stringMatching(/^job/), 'shop']);
+  const left = client.log.lines.filter(({ text }) => text.includes('does not fit into the heap'));
+  expect(left.map(({ fields }) => fields['files'])).toEqual(
+    Array(6).fill(
+      expect.stringMatching(/^\/data\/services\/\w+\.json, \/data\/checks\/\w+\.json$/),
+    ),
+  );
+  expect(await unregistered(client.ask)).toEqual([
+    expect.stringContaining('because it did not fit into the heap'),
+  ]);
+
+  // Later writes have left those files alone.
+  await client.register(small);
+  client.kill();
+  await client.start({ heapBytes: 2 * MIB });
+  expect(await client.names('/v1/agent/services')).toEqual(all);
+  expect(await client.names('/v1/agent/checks')).toHaveLength(all.length + 1);
+});
