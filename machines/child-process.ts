@@ -235,6 +235,7 @@ export const childProcessMachine = childProcess.createMachine({
         },
         silent: {
           description: 'The answer is late, so the system is asked whether the process can run.',
+          tags: 'trouble',
           entry: 'look',
           after: { lookInterval: { target: 'silent', reenter: true } },
           on: {
@@ -249,6 +250,7 @@ export const childProcessMachine = childProcess.createMachine({
     },
     frozen: {
       description: 'The process exists but does no work, so it is given up.',
+      tags: 'trouble',
       after: { 0: 'replaced' },
     },
     replaced: {

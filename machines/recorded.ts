@@ -45,7 +45,7 @@ const contexts: Readonly<Record<string, readonly string[]>> = {
   'gateway-locator': [...under('choices', CHOICES), 'leading', 'failures', 'faults.*.error'],
   'gateway-registration': ['failures'],
   'gossip-pool': ['pool.nodes.size', 'pool.health', 'pool.incarnation'],
-  link: ['to', 'failed', ...under('fault', FAULT), ...under('dialFault', FAULT)],
+  link: ['to', 'failed', 'lastFailure', ...under('fault', FAULT), ...under('dialFault', FAULT)],
   links: ['recorded', 'passive'],
   'local-services': ['fullSync', 'nodes'],
   membership: ['failures', 'servers'],

@@ -190,6 +190,7 @@ export const supervisorMachine = supervisor.createMachine({
     },
     pausing: {
       description: 'It waits before a restart, longer with each recent failure.',
+      tags: 'trouble',
       after: { backoff: { target: 'deciding', actions: endPause } },
     },
     starting: {
@@ -208,6 +209,7 @@ export const supervisorMachine = supervisor.createMachine({
     failed: {
       description:
         'Its children failed too often or beyond repair, so it has stopped them and passed the failure up.',
+      tags: 'trouble',
       type: 'final',
       entry: { type: 'escalate', params: ({ context }) => ({ failure: context.failure }) },
     },

@@ -178,6 +178,7 @@ export const autoConfigMachine = s.createMachine({
         },
         backingOff: {
           description: 'No server has answered, so the agent pauses before it asks again.',
+          tags: 'trouble',
           after: { backoff: 'asking' },
         },
         checking: {
@@ -248,6 +249,7 @@ export const autoConfigMachine = s.createMachine({
     failed: {
       description:
         'The settings could not be read, checked or stored, so the agent does not start.',
+      tags: 'trouble',
     },
   },
 });

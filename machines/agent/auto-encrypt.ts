@@ -178,6 +178,7 @@ export const autoEncryptMachine = s.createMachine({
         },
         backingOff: {
           description: 'The renewal has failed, and is tried again after a pause.',
+          tags: 'trouble',
           entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
           after: { renewBackoff: 'renewing' },
         },
@@ -217,6 +218,7 @@ export const autoEncryptMachine = s.createMachine({
         },
         backingOff: {
           description: 'The query has failed, and is tried again after a pause.',
+          tags: 'trouble',
           after: { pollBackoff: 'polling' },
         },
       },

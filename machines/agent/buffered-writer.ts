@@ -108,11 +108,13 @@ export const bufferedWriterMachine = writerSetup.createMachine({
     failing: {
       description:
         'The disk is full, fails or hangs, so the records stay in memory until the next attempt.',
+      tags: 'trouble',
       always: { guard: 'isStopping', target: 'retrying' },
       after: { retry: 'retrying' },
     },
     retrying: {
       description: 'It repeats the step that has failed.',
+      tags: 'trouble',
       always: [{ guard: 'isOpen', target: 'writing' }, { target: 'opening' }],
     },
     stopped: { description: 'The agent has stopped, and nothing more is written.', type: 'final' },

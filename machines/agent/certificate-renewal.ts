@@ -109,8 +109,12 @@ export const certificateRenewalMachine = s.createMachine({
     },
     backingOff: {
       description: 'The renewal has failed, and is tried again after a pause.',
+      tags: 'trouble',
       after: { backoff: 'looking' },
     },
-    expelled: { description: 'This node is expelled, and never renews its certificate again.' },
+    expelled: {
+      description: 'This node is expelled, and never renews its certificate again.',
+      tags: 'trouble',
+    },
   },
 });

@@ -229,6 +229,7 @@ export const checkMachine = s.createMachine({
         critical: {
           description:
             'The check is critical, and its service is deregistered if that lasts longer than its definition allows.',
+          tags: 'trouble',
           on: { 'sweep.due': { guard: 'criticalTooLong', actions: 'deregisterService' } },
         },
       },

@@ -126,6 +126,7 @@ export const checksMachine = s.createMachine({
             },
             backingOff: {
               description: 'The batch was not stored, and is sent again after a pause.',
+              tags: 'trouble',
               after: { reportRetry: 'reporting' },
             },
           },

@@ -132,6 +132,7 @@ export const directoryUpkeepMachine = s.createMachine({
         },
         failed: {
           description: 'The servers could not be written, and the write is repeated soon.',
+          tags: 'trouble',
           after: { retry: 'saving' },
         },
       },
@@ -156,6 +157,7 @@ export const directoryUpkeepMachine = s.createMachine({
         },
         failed: {
           description: 'The gossip key could not be written, and the write is repeated soon.',
+          tags: 'trouble',
           after: { retry: 'saving' },
         },
       },
@@ -211,6 +213,7 @@ export const directoryUpkeepMachine = s.createMachine({
         },
         failed: {
           description: 'The CAs could not be copied, and the attempt is repeated soon.',
+          tags: 'trouble',
           always: { guard: 'hasNoLeader', target: 'withoutLeader' },
           after: { retry: 'saving' },
         },

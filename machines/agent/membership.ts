@@ -241,6 +241,7 @@ export const membershipMachine = s.createMachine({
         },
         backingOff: {
           description: 'A step has failed, and the node reads the record again after a pause.',
+          tags: 'trouble',
           after: { backoff: 'waiting' },
         },
       },

@@ -98,6 +98,7 @@ export const ownExpulsionMachine = s.createMachine({
     expelled: {
       description:
         'A server has said that this node is expelled, which is logged every ten minutes.',
+      tags: 'trouble',
       after: { repeat: 'waiting' },
     },
   },

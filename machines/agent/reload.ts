@@ -168,7 +168,7 @@ export const reloadMachine = s.createMachine({
       states: {
         asStarted: { description: 'The agent has the configuration with which it started.' },
         applied: { description: 'The last reload was applied completely.' },
-        failed: { description: 'The last reload has failed.' },
+        failed: { description: 'The last reload has failed.', tags: 'trouble' },
       },
     },
     reading: {
@@ -230,6 +230,7 @@ export const reloadMachine = s.createMachine({
     },
     failing: {
       description: 'The failure is answered to the callers, or logged if none waits.',
+      tags: 'trouble',
       always: [
         { guard: 'nobodyWaits', target: 'idle.failed', actions: announceFailure },
         { target: 'idle.failed', actions: settle },

@@ -246,10 +246,12 @@ export const rollingRestartMachine = s.createMachine({
     notBegun: {
       type: 'final',
       description: 'The next node could not be restarted, so it and the rest were left alone.',
+      tags: 'trouble',
     },
     notBack: {
       type: 'final',
       description: 'A node has not come back healthy in time, so the rest were left alone.',
+      tags: 'trouble',
     },
   },
 });

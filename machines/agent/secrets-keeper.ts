@@ -143,6 +143,7 @@ export const secretsKeeperMachine = s.createMachine({
     },
     recovering: {
       description: 'The node may have missed a rotation, and asks every host that may be a server.',
+      tags: 'trouble',
       on: { 'lan-stream.undecryptable': { actions: noteCaller } },
       invoke: {
         id: 'recover',

@@ -165,6 +165,9 @@ const note = s.assign(({ context, event }) => {
 const countFailure = s.assign(({ context, event }) =>
   event.type === 'probe.failed' ? { failed: context.failed + 1, fault: event.fault } : {},
 );
+const noteCause = s.assign(({ context }) => ({
+  lastFailure: (context.fault ?? silenceFault(context)).cause,
+}));
 const forgetProbes = s.assign({ started: 0, failed: 0, fault: null });
 
 /** Probes every second, and at once when gateways change. */
@@ -196,6 +199,7 @@ export const linkMachine = s.createMachine({
     answer: null,
     roundTrips: [],
     fault: null,
+    lastFailure: '',
     dissent: 0,
     dialFault: null,
     started: 0,
@@ -300,6 +304,7 @@ export const linkMachine = s.createMachine({
             },
             degraded: {
               description: 'Calls work, but new connections fail or a remote server is lost.',
+              tags: 'trouble',
               entry: publish('degraded'),
               on: republish('degraded'),
               always: { guard: 'flawless', target: 'up' },
@@ -334,11 +339,13 @@ export const linkMachine = s.createMachine({
     },
     down: {
       description: 'No server of the datacenter answers.',
+      tags: 'trouble',
       ...probing,
-      entry: ['dropSilent', publish('down')],
+      entry: ['dropSilent', noteCause, publish('down')],
+      exit: s.assign({ lastFailure: '' }),
       on: {
         answered: { target: 'reachable', actions: [note, 'dropSilent', 'announceRecovery'] },
-        'probe.failed': { actions: [note, publish('down')] },
+        'probe.failed': { actions: [note, noteCause, publish('down')] },
         'path.replaced': { actions: probeNewPath },
         'gossip.changed': [
           { guard: 'hasJoined', target: 'unknown', actions: note },

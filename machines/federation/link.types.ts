@@ -24,6 +24,8 @@ export interface LinkContext extends LinkInput {
   readonly roundTrips: readonly number[];
   /** Why the datacenter does not answer. */
   readonly fault: Fault | null;
+  /** The cause that is reported while the link is down, also before any probe has failed; else empty. */
+  readonly lastFailure: string;
   /** Probes in a row that failed for another reason than `fault`. */
   readonly dissent: number;
   /** Why new connections fail while the one in use works. */

@@ -360,6 +360,7 @@ export const retryJoinMachine = s.createMachine({
         lost: {
           description:
             'A watched datacenter is not known to be alive, so joining begins again after a pause.',
+          tags: 'trouble',
           on: {
             'wan-members.changed': changes.inLost,
             'primary-path.changed': changes.inLost,
@@ -375,6 +376,7 @@ export const retryJoinMachine = s.createMachine({
     },
     exhausted: {
       description: 'All allowed attempts have failed, which ends the agent.',
+      tags: 'trouble',
       type: 'final',
       entry: { type: 'giveUp', params: variantOf },
     },

@@ -295,6 +295,7 @@ export const admissionMachine = s.createMachine({
         copy: {
           description:
             'Another host is the original, so this one has no tunnels until the primary accepts it again.',
+          tags: 'trouble',
           always: { guard: 'isOriginal', target: 'original', actions: reportVerdict },
         },
       },

@@ -94,6 +94,7 @@ export const gatewayRegistrationMachine = s.createMachine({
     blocked: {
       description:
         "The gateway's token lacks rights, so it is registered as critical if the token allows that.",
+      tags: 'trouble',
       entry: 'registerBlocked',
       on: {
         'gateway.blocked': { actions: 'registerBlocked' },
@@ -119,6 +120,7 @@ export const gatewayRegistrationMachine = s.createMachine({
     },
     pausing: {
       description: 'The agent has not taken the registration, which is sent again after a pause.',
+      tags: 'trouble',
       after: { retry: 'registering' },
       on: { shutdown: 'deregistering' },
     },

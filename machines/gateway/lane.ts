@@ -80,6 +80,7 @@ export const laneMachine = s.createMachine({
           states: {
             down: {
               description: 'The tunnel is admitted, but the lane does not answer.',
+              tags: 'trouble',
               on: { 'lane.heard': 'up', 'tunnel.closed': 'suspended' },
               initial: 'waiting',
               states: {

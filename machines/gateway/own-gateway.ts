@@ -136,6 +136,7 @@ export const ownGatewayMachine = s.createMachine({
         failed: {
           description:
             'The gateway has given up, or its process is lost again and again; both are started again.',
+          tags: 'trouble',
         },
       },
     },

@@ -95,6 +95,7 @@ export const pathMachine = s.createMachine({
   states: {
     none: {
       description: 'No path to the datacenter is known to work.',
+      tags: 'trouble',
       always: [
         { guard: 'isApart', target: 'apart' },
         { guard: 'hasDirect', target: 'direct' },

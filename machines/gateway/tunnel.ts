@@ -131,6 +131,7 @@ export const tunnelMachine = s.createMachine({
   states: {
     down: {
       description: 'The other gateway does not answer at this address, or has not been dialed yet.',
+      tags: 'trouble',
       on: {
         'dial.succeeded': { target: 'up', actions: [replaceTunnel, report] },
         'tunnel.heard': { guard: 'isCurrentTunnel', target: 'up', actions: report },

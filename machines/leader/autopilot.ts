@@ -62,6 +62,7 @@ export const autopilotMachine = s.createMachine({
     },
     pausing: {
       description: 'The configuration could not be written, and is tried again in two seconds.',
+      tags: 'trouble',
       after: { updateInterval: 'preparing' },
     },
     updating: {

@@ -225,6 +225,7 @@ export const backupStoreMachine = s.createMachine({
     },
     failed: {
       description: 'The store lacks the backup, and all its old backups stay.',
+      tags: 'trouble',
       type: 'final',
       entry: ends(failed),
     },

@@ -237,6 +237,10 @@ export const backupMachine = s.createMachine({
       invoke: { src: 'writeLedger', input: (given) => ledgerOf(given, 'after'), onDone: 'done' },
     },
     done: { description: 'Every store has the backup, or a reason why not.', type: 'final' },
-    failed: { description: 'There is no verified snapshot, so no store was used.', type: 'final' },
+    failed: {
+      description: 'There is no verified snapshot, so no store was used.',
+      tags: 'trouble',
+      type: 'final',
+    },
   },
 });

@@ -233,6 +233,7 @@ export const backupsMachine = s.createMachine({
     },
     failed: {
       description: 'The backup could not be begun or recorded, and is tried again in ten seconds.',
+      tags: 'trouble',
       entry: { type: 'waitFor', params: 'the next try; lastFailure has the cause' },
       after: { afterFailure: 'looking' },
     },

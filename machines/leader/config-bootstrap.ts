@@ -47,6 +47,7 @@ export const configBootstrapMachine = s.createMachine({
     },
     backingOff: {
       description: 'An entry was refused, and is tried again after a pause.',
+      tags: 'trouble',
       after: { backoff: 'writing' },
     },
     written: {

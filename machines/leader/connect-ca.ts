@@ -190,6 +190,7 @@ export const connectCaMachine = s.createMachine({
     backingOff: {
       description:
         'The last step has failed, and is tried again after a pause or when the primary is back.',
+      tags: 'trouble',
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
       exit: s.assign({ retryDue: false }),
       always: { guard: 'isRetryDue', target: 'choosing' },

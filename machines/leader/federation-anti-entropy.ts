@@ -144,6 +144,7 @@ export const federationAntiEntropyMachine = s.createMachine({
     backingOff: {
       description:
         'A read or write has failed, and is tried again after a pause or when the primary is back.',
+      tags: 'trouble',
       entry: { type: 'announceFailure', params: ({ context }) => ({ error: context.error }) },
       exit: s.assign({ retryDue: false }),
       always: { guard: 'isRetryDue', target: 'reading' },

@@ -256,6 +256,7 @@ export const keyReplicatorMachine = s.createMachine({
     },
     backingOff: {
       description: 'Something has failed, and the replica keeps its keys until the next attempt.',
+      tags: 'trouble',
       after: { backoff: 'watching' },
     },
   },

@@ -95,6 +95,7 @@ export const leaderDutiesMachine = s.createMachine({
     },
     pausing: {
       description: 'The wait for the store has failed, and is repeated after a pause.',
+      tags: 'trouble',
       after: { barrierPause: 'preparing' },
     },
     leading: {
@@ -147,6 +148,7 @@ export const leaderDutiesMachine = s.createMachine({
         },
         resting: {
           description: 'The duties have failed too often, and all start again after a pause.',
+          tags: 'trouble',
           after: { dutiesPause: 'working' },
         },
       },

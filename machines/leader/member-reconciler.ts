@@ -113,6 +113,7 @@ export const memberReconcilerMachine = s.createMachine({
         },
         pausing: {
           description: 'The comparison has failed, and is repeated in a second.',
+          tags: 'trouble',
           after: { retryPause: 'reconciling' },
         },
       },

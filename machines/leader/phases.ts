@@ -247,10 +247,12 @@ export function phaseMachine<Phase extends string, Trait extends string>(
       outOfOrder: {
         description:
           'The store names a phase that cannot follow the last one, so another leader must have written it: this leader stops its work, and then resumes as a new leader would.',
+        tags: 'trouble',
         after: { outOfOrder: 'resuming' },
       },
       unreadable: {
         description: 'The stored record is damaged, and nothing is done until it is replaced.',
+        tags: 'trouble',
       },
     },
   });

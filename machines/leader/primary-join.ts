@@ -118,6 +118,7 @@ export const primaryJoinMachine = s.createMachine({
     stopped: {
       description:
         'What answers as the primary is not the one that was joined, so nothing is replicated.',
+      tags: 'trouble',
       entry: 'reportConflict',
       invoke: {
         src: 'resolved',
@@ -146,6 +147,7 @@ export const primaryJoinMachine = s.createMachine({
     backingOff: {
       description:
         'The last step has failed, and is tried again after a pause or when the primary is back.',
+      tags: 'trouble',
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
       always: { guard: 'isRetryDue', target: 'comparing' },
       after: { backoff: 'comparing' },

@@ -206,6 +206,7 @@ export const replicatorMachine = s.createMachine({
     backingOff: {
       description:
         'The round has failed, and everything is compared again after a pause or when the primary is back.',
+      tags: 'trouble',
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
       invoke: { src: 'retryEarlier', onDone: 'waiting' },
       always: { guard: 'isRetryDue', target: 'waiting' },

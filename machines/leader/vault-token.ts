@@ -104,6 +104,7 @@ export const vaultTokenMachine = s.createMachine({
     },
     backingOff: {
       description: 'The renewal has failed, and is tried again after a pause.',
+      tags: 'trouble',
       after: { backoff: 'renewing' },
     },
   },

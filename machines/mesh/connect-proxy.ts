@@ -145,6 +145,7 @@ export const connectProxyMachine = s.createMachine({
             incomplete: {
               description:
                 'A listener could not be opened and is tried again, while the others work.',
+              tags: 'trouble',
               after: { retry: 'opening' },
               on: followSettings,
             },

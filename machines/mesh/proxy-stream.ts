@@ -170,6 +170,7 @@ export const proxyStreamMachine = s.createMachine({
         lacking: {
           description:
             'The proxy has refused a part of its configuration, and runs without that change.',
+          tags: 'trouble',
           always: { guard: 'lacksNothing', target: 'complete' },
         },
       },

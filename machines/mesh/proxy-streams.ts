@@ -103,6 +103,7 @@ export const proxyStreamsMachine = s.createMachine({
     },
     unbound: {
       description: 'A port could not be opened, and is tried again after a pause.',
+      tags: 'trouble',
       after: { reopen: 'bound' },
     },
   },

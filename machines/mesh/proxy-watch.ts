@@ -183,6 +183,7 @@ export const proxyWatchMachine = s.createMachine({
         outdated: {
           description:
             'An invalid setting prevents a new configuration, so the proxy keeps its last one.',
+          tags: 'trouble',
         },
       },
     },

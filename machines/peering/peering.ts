@@ -248,6 +248,7 @@ export const peeringMachine = s.createMachine({
     pausing: {
       description:
         'The stream has ended or could not be opened, and the next dial follows after a pause.',
+      tags: 'trouble',
       entry: publish('pausing'),
       after: { pause: 'dialing' },
     },
@@ -303,6 +304,7 @@ export const peeringMachine = s.createMachine({
     },
     broken: {
       description: 'The stream has ended, and the side that dials will open a new one.',
+      tags: 'trouble',
       always: [{ guard: 'mayDial', target: 'pausing' }, { target: 'awaiting' }],
     },
     terminating: {
@@ -330,6 +332,7 @@ export const peeringMachine = s.createMachine({
     },
     unfinished: {
       description: 'A write that ends the peering has failed, and is repeated in five seconds.',
+      tags: 'trouble',
       entry: publish('unconnected'),
       after: { again: [{ guard: 'hasEnded', target: 'clearing' }, { target: 'terminating' }] },
     },

@@ -81,6 +81,7 @@ export const alpnListenerMachine = s.createMachine({
     },
     failed: {
       description: 'The port could not be bound, which ends the agent.',
+      tags: 'trouble',
     },
   },
 });

@@ -190,10 +190,12 @@ export const raftMachine = s.createMachine({
         },
         canvassing: {
           description: 'It asks which servers would vote for it, without beginning a new term.',
+          tags: 'trouble',
           always: left('canvassing'),
         },
         candidate: {
           description: 'It has begun a new term, and asks the other servers for their votes.',
+          tags: 'trouble',
           always: left('candidate'),
         },
         leader: {
@@ -215,6 +217,7 @@ export const raftMachine = s.createMachine({
             hung: {
               description:
                 'Its disk does not finish a write, so it hands over as soon as the other servers can commit without it.',
+              tags: 'trouble',
               always: left('leading-hung'),
             },
           },
@@ -222,16 +225,19 @@ export const raftMachine = s.createMachine({
         hung: {
           description:
             'Its disk does not finish a write, so it does not stand for election until the write ends.',
+          tags: 'trouble',
           always: left('hung'),
         },
         stalled: {
           description: 'The disk rejects writes, so it promises nothing until they succeed again.',
+          tags: 'trouble',
           always: left('stalled'),
         },
       },
     },
     failed: {
       description: 'Its files could not be read, so it refuses all requests.',
+      tags: 'trouble',
       on: {
         shutdown: 'closing',
         'raft.accepted': { actions: refuseStream },

@@ -178,6 +178,7 @@ export const rpcRouterMachine = s.createMachine({
         doubted: {
           description:
             'Calls have failed or gossip has lost the leader, so it pings servers until one answers.',
+          tags: 'trouble',
           after: {
             doubt: [
               { guard: 'hasDoubts', target: 'doubted', reenter: true, actions: askDoubtful },

@@ -96,6 +96,7 @@ export const backupMirrorMachine = s.createMachine({
         },
         incomplete: {
           description: 'A server did not answer or a copy was not fetched, so it is tried again.',
+          tags: 'trouble',
           after: { retry: '#backup-mirror.comparing' },
         },
       },

@@ -268,6 +268,7 @@ export const bootstrapMachine = bootstrapSetup.createMachine({
     },
     pausing: {
       description: 'A server has not answered, and all are asked again after a pause.',
+      tags: 'trouble',
       // If a server has gone during the pause, the others may be too few to form a cluster.
       after: {
         askAgain: [{ guard: 'candidatesChanged', target: 'awaitingServers' }, { target: 'asking' }],
@@ -280,6 +281,7 @@ export const bootstrapMachine = bootstrapSetup.createMachine({
     resting: {
       description:
         'Several rounds of questions have failed, and the next follows after a longer pause or a change of the members.',
+      tags: 'trouble',
       after: { askAgain: 'awaitingServers' },
       on: { 'lan-members.changed': { target: 'awaitingServers', actions: noteCandidates } },
     },

@@ -204,6 +204,7 @@ export const restoreMachine = s.createMachine({
     },
     failed: {
       description: 'The restore was refused or has failed, and the same command can be run again.',
+      tags: 'trouble',
       type: 'final',
       output: ({ context }) => ({ kind: 'failed', error: context.error }),
     },

@@ -97,6 +97,7 @@ export const serverCertificateMachine = s.createMachine({
     },
     backingOff: {
       description: 'Signing has failed, and is tried again after a pause.',
+      tags: 'trouble',
       after: { backoff: 'signing' },
     },
   },

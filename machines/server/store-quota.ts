@@ -106,6 +106,7 @@ export const storeQuotaMachine = s.createMachine({
     full: {
       description:
         'The data have reached the limit, so a leader refuses writes that add data until a tenth of the limit is free again.',
+      tags: 'trouble',
       entry: publish('full'),
       invoke: { src: 'reapTombstones' },
       on: { 'store.measured': { actions: [note, publish('full')] } },

@@ -148,6 +148,7 @@ export const siteLinkMachine = s.createMachine({
     },
     awaiting: {
       description: 'The hub waits for the site to dial.',
+      tags: 'trouble',
       on: { 'link.offered': { target: 'linked', actions: note } },
       after: {
         grace: {
@@ -173,6 +174,7 @@ export const siteLinkMachine = s.createMachine({
     pausing: {
       description:
         'The hub has not answered or has refused the site, which dials again after a pause.',
+      tags: 'trouble',
       entry: publish('offline'),
       after: { pause: 'dialing' },
     },
@@ -200,6 +202,7 @@ export const siteLinkMachine = s.createMachine({
             alone: { description: 'No other host has dialed with the key of the site lately.' },
             contested: {
               description: 'Another host has dialed with the key of the site, and was refused.',
+              tags: 'trouble',
               after: {
                 rivalGone: {
                   target: 'alone',
@@ -211,6 +214,7 @@ export const siteLinkMachine = s.createMachine({
         },
         silent: {
           description: 'Nothing has arrived for some seconds, so a new link may replace this one.',
+          tags: 'trouble',
           entry: publish('offline'),
           on: {
             // The timer that forgets the rivals has ended with `contested`.

@@ -101,6 +101,7 @@ export const sitesMachine = s.createMachine({
     },
     pausing: {
       description: 'A write has failed, and is repeated in five seconds.',
+      tags: 'trouble',
       after: { again: 'settling' },
     },
   },

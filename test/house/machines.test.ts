@@ -3,6 +3,7 @@ import { parseAst } from 'vitest/node';
 import { type AnyStateMachine, type AnyStateNode, createMachine, StateMachine } from 'xstate';
 import { ALL_MACHINES } from '../../machines/all.ts';
 import { chartOf } from '../../src/api/inspector/chart.ts';
+import { statesBelow } from '../../src/api/inspector/drawing/states.ts';
 import { sourcesIn } from './sources.ts';
 
 interface Found {
@@ -84,6 +85,26 @@ it('a state without a sentence is found', () => {
   const states = { open: { description: 'The door is open.' }, shut: { description: 'shut' } };
   const { root } = createMachine({ id: 'door', initial: 'open', states });
   expect(undescribed(root)).toEqual(['door', 'door.shut']);
+});
+
+/** Names that say that an actor cannot do its job. */
+const BAD_NAME =
+  /^(failed|failing|backingOff|down|blocked|stalled|hung|frozen|broken|lost|unreadable|expelled)$/;
+
+/** States with such a name in which nothing is wrong any more, each with the reason. */
+const NO_TROUBLE: Readonly<Record<string, string>> = {
+  'federation-change.failed': 'it is the outcome of the last change, and lasts until the next one',
+  'expulsion.failed': 'it is the outcome of the last expulsion, and lasts until the next one',
+};
+
+it('a state whose name says that something is wrong is tagged as trouble', () => {
+  const untagged = ALL_MACHINES.flatMap((machine) => statesBelow(chartOf(machine).root)).filter(
+    ({ key, isTrouble }) => BAD_NAME.test(key) && !isTrouble,
+  );
+  expect(
+    untagged.map(({ id }) => id),
+    "Give it `tags: 'trouble'`, so that the inspector shows it in red, or list it in NO_TROUBLE",
+  ).toEqual(Object.keys(NO_TROUBLE));
 });
 
 /** The machines that guard neither data nor access, each with the reason. */

@@ -26,6 +26,7 @@ function stateOf(node: AnyStateNode, transitions: ChartTransition[]): ChartState
     key: node.key,
     kind: node.type,
     description: node.description ?? '',
+    isTrouble: node.tags.includes('trouble'),
     initial: initial === undefined ? null : pathOf(initial),
     invokes: node.invoke.map(invokedName),
     entry: node.entry.map(nameOf).filter((name) => name !== ''),

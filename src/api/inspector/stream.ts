@@ -180,6 +180,8 @@ export interface ChartState {
   readonly kind: 'atomic' | 'compound' | 'parallel' | 'final' | 'history';
   /** What the state means, as written in the chart; empty if the chart does not say. */
   readonly description: string;
+  /** Whether the chart tags the state as `trouble`: in it, the actor cannot do its job. */
+  readonly isTrouble: boolean;
   readonly initial: string | null;
   /** Names of the actors that run while the state is active. */
   readonly invokes: readonly string[];

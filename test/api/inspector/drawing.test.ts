@@ -131,8 +131,12 @@ it('shows times, lengths of time and empty values of a context in words', () => 
 it('says what an actor waits for and what has failed, but not an error that is over', () => {
   const stores = { local: { lastFailure: '' }, s3: { lastFailure: 'access denied' } };
   const context = { waitsFor: 'the upload', stores, error: 'no path' };
+  const states = { working: {}, backingOff: { tags: 'trouble' } };
+  const chart = chartOf(createMachine({ initial: 'working', states }));
   const notices = (value: string) =>
-    noticesOf({ status: 'active', value, context }).map(({ where, text }) => `${where}: ${text}`);
+    noticesOf({ status: 'active', value, context }, chart).map(
+      ({ where, text }) => `${where}: ${text}`,
+    );
   expect(notices('working')).toEqual([
     'stores › s3 › last failure: access denied',
     'waits for: the upload',

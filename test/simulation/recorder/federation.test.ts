@@ -8,6 +8,7 @@ import { ALL_MACHINES } from '../../../machines/all.ts';
 import { RECORDED } from '../../../machines/recorded.ts';
 import { ROUTES } from '../../../machines/routes.ts';
 import { chartOf } from '../../../src/api/inspector/chart.ts';
+import { actorGroups } from '../../../src/api/inspector/drawing/actor-groups.ts';
 import { stateText } from '../../../src/api/inspector/drawing/process-model.ts';
 import { Replay } from '../../../src/api/inspector/recorded/replay.ts';
 import { isRoutine, type Step } from '../../../src/api/inspector/recorded/steps.ts';
@@ -148,6 +149,25 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       replay.goToTime(cutAtMs + afterMs);
       for (const name of ['east-1.east', 'west-1.west'])
         expect(linkIn(name), `${name} ${afterMs}`).toMatch(state);
+    }
+
+    // The outage is one incident of the link on each side, with its cause, and red while it lasts.
+    for (const node of ['east-1.east', 'west-1.west']) {
+      const [link, ...more] = replay.incidents.filter(
+        (one) => one.node === node && one.actor.includes('link.') && one.from >= cutAtMs,
+      );
+      expect([link?.cause, link?.end, more]).toEqual([
+        expect.stringMatching(/\w/),
+        'recovered',
+        [],
+      ]);
+      replay.goToTime(link?.from ?? 0);
+      const { model } = replay.nodes.find(({ name }) => name === node) ?? {};
+      const rows = model ? actorGroups(model).flatMap(({ actors }) => actors) : [];
+      expect(rows.find(({ key }) => key === link?.actor)).toMatchObject({
+        tone: 'failed',
+        notices: expect.arrayContaining([expect.objectContaining({ text: link?.cause })]),
+      });
     }
 
     // Walking back to a step shows what walking forward to it has shown.

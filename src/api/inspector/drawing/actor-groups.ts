@@ -34,7 +34,8 @@ export function actorGroups(model: ProcessModel): readonly ActorGroup[] {
     const actor = model.actors.get(row.id);
     const key = actor ? keyOf(actor, model) : row.name;
     const isSupervisor = model.supervisions.has(row.id);
-    const listed = { ...row, key, actor, notices: isSupervisor ? [] : noticesOf(actor?.snapshot) };
+    const notices = isSupervisor ? [] : noticesOf(actor?.snapshot, model.chartOf(actor));
+    const listed = { ...row, key, actor, notices };
     above.length = row.depth;
     let { group, indent = 0 } = above.at(-1) ?? {};
     if (group === undefined || isSupervisor) {

@@ -333,7 +333,7 @@ const ANY = '*';
 /** The box at which the arrows begin that lead from a whole group to one of its own states. */
 function anyStateIn({ id }: ChartState): ChartState {
   const nothing = { description: '', initial: null, invokes: [], entry: [], exit: [], states: [] };
-  return { id: `${id}.${ANY}`, key: ANY, kind: 'atomic', ...nothing };
+  return { id: `${id}.${ANY}`, key: ANY, kind: 'atomic', isTrouble: false, ...nothing };
 }
 
 /**

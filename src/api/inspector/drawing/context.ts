@@ -1,14 +1,13 @@
 /** Turns the context of an actor, or the fields of a message, into names and values that read well. */
 
-import type { ActorSnapshot, Json } from '../stream.ts';
+import type { ActorSnapshot, Chart, Json } from '../stream.ts';
 import { durationWords, wordsOf } from '../words.ts';
+import { troubleIn } from './states.ts';
 
 /** Fields that say what an actor waits for; the charts empty them when the wait is over. */
 const WAIT = /^(waits for|waiting)$/;
+/** Many actors keep their last error after they have recovered, so these count only during trouble. */
 const FAILURE = /\b(failure|error|problem|fault|trouble|refusal)$/;
-/** Many actors keep their last error after they have recovered, so it counts only in these states. */
-const HELD_UP =
-  /fail|back(ing)? ?off|retry|paus|down|block|stall|degraded|refus|unreadable|damaged/;
 /** Fields by which an item of a list is known, the best first. */
 const NAMING = ['name', 'Name', 'store', 'datacenter', 'node', 'id', 'ID', 'type'];
 /** Numbers in this range are taken for a time in ms since 1970: the years 2001 to 2286. */
@@ -86,8 +85,11 @@ export interface Notice {
 }
 
 /** What an actor waits for, and what has failed; failures first. */
-export function noticesOf(snapshot: ActorSnapshot | undefined): readonly Notice[] {
-  const isHeldUp = HELD_UP.test(wordsOf(JSON.stringify(snapshot?.value ?? '')));
+export function noticesOf(
+  snapshot: ActorSnapshot | undefined,
+  chart: Chart | undefined,
+): readonly Notice[] {
+  const isHeldUp = troubleIn(chart, snapshot?.value).length > 0;
   const find = (fields: readonly Field[], path: readonly string[]): Notice[] =>
     fields.flatMap(({ name, value: text, isText, fields: inner }): Notice[] => {
       const where = [...path, name].join(' › ');

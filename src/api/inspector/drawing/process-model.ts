@@ -3,6 +3,7 @@
 import type {
   ActorAppeared,
   ActorSnapshot,
+  Chart,
   EventReceived,
   ForPage,
   Hello,
@@ -15,10 +16,11 @@ import type {
   Totals,
 } from '../stream.ts';
 import { eventWords, stateWords, wordsOf } from '../words.ts';
+import { troubleIn } from './states.ts';
 
 /** Maximum number of entries that the page keeps of each kind. */
 export const SHOWN_EVENTS_MAX = 1000;
-/** Of a larger pool, the children whose state changed last are listed, the others counted. */
+/** Of a larger pool, the children in trouble and those that changed last are listed, the others counted. */
 const LISTED_CHILDREN_MAX = 12;
 
 export interface KnownActor {
@@ -80,6 +82,7 @@ export class ProcessModel {
   rate = 0;
   /** The words that the charts have for XState's own events, by event type. */
   #triggers = new Map<string, string>();
+  #charts = new Map<string | null, Chart>();
 
   apply(batch: readonly ForPage[]): void {
     for (const route of this.traffic) route.recent = 0;
@@ -107,6 +110,23 @@ export class ProcessModel {
   byName(name: string): KnownActor | undefined {
     for (const actor of this.actors.values()) if (actor.name === name) return actor;
     return undefined;
+  }
+
+  chartOf(actor: KnownActor | undefined): Chart | undefined {
+    return this.#charts.get(actor?.machine ?? null);
+  }
+
+  /** Whether the actor has failed, or is in a state that its chart marks as trouble. */
+  isInTrouble(actor: KnownActor): boolean {
+    const { status, value } = actor.snapshot;
+    return status === 'error' || troubleIn(this.chartOf(actor), value).length > 0;
+  }
+
+  /** The actors in trouble first, and then those whose state has changed last. */
+  byUrgency(actors: readonly KnownActor[]): readonly KnownActor[] {
+    const troubled = new Set(actors.filter((actor) => this.isInTrouble(actor)));
+    const rank = (actor: KnownActor): number => Number(troubled.has(actor));
+    return actors.toSorted((a, b) => rank(b) - rank(a) || b.movedAt - a.movedAt);
   }
 
   #applyOne(one: ForPage): void {
@@ -163,6 +183,7 @@ export class ProcessModel {
     this.routine = [];
     this.innerEvents = [];
     this.totals = null;
+    this.#charts = new Map(hello.charts.map((chart) => [chart.id, chart]));
     const transitions = hello.charts.flatMap((chart) => chart.transitions);
     this.#triggers = new Map(transitions.map(({ event, trigger }) => [event, trigger]));
     this.traffic = hello.routes.map(() => ({ count: 0, recent: 0, rate: 0 }));
@@ -319,7 +340,7 @@ export function treeRows(model: ProcessModel): readonly TreeRow[] {
   const rows: TreeRow[] = [];
   const add = (actor: KnownActor, depth: number, child: SupervisedChild | undefined): void => {
     const supervision = model.supervisions.get(actor.sessionId);
-    rows.push(liveRow(actor, depth, child, supervision));
+    rows.push(liveRow(model, actor, depth, child));
     const below = children.get(actor.sessionId) ?? [];
     const supervised = supervision?.children ?? [];
     for (const spec of supervised) {
@@ -327,8 +348,8 @@ export function treeRows(model: ProcessModel): readonly TreeRow[] {
       if (live) add(live, depth + 1, spec);
       else rows.push(ghostRow(actor.sessionId, spec, depth + 1));
     }
-    const others = below.filter(({ name }) => !supervised.some(({ id }) => id === name));
-    if (others.length > LISTED_CHILDREN_MAX) others.sort((a, b) => b.movedAt - a.movedAt);
+    const pool = below.filter(({ name }) => !supervised.some(({ id }) => id === name));
+    const others = pool.length > LISTED_CHILDREN_MAX ? model.byUrgency(pool) : pool;
     for (const other of others.slice(0, LISTED_CHILDREN_MAX)) add(other, depth + 1, undefined);
     const hidden = others.slice(LISTED_CHILDREN_MAX);
     if (hidden.length > 0) rows.push(moreRow(actor.sessionId, hidden, depth + 1));
@@ -338,11 +359,12 @@ export function treeRows(model: ProcessModel): readonly TreeRow[] {
 }
 
 function liveRow(
+  model: ProcessModel,
   actor: KnownActor,
   depth: number,
   child: SupervisedChild | undefined,
-  supervision: Supervision | undefined,
 ): TreeRow {
+  const supervision = model.supervisions.get(actor.sessionId);
   const { status } = actor.snapshot;
   const value = stateText(actor.snapshot.value);
   const notes = [
@@ -354,7 +376,7 @@ function liveRow(
     depth,
     name: actor.name,
     state: value === '' ? status : value,
-    tone: status === 'error' ? 'failed' : status === 'active' ? 'live' : 'quiet',
+    tone: model.isInTrouble(actor) ? 'failed' : status === 'active' ? 'live' : 'quiet',
     restarts: child?.restarts ?? 0,
     note: notes.filter((note) => note !== '').join(' · '),
   };

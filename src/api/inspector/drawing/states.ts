@@ -27,6 +27,18 @@ export function activeStates(machine: string, value: unknown): ReadonlySet<strin
   return ids;
 }
 
+/** The active states that the chart marks as trouble, and the active states within them, the outer first. */
+export function troubleIn(chart: Chart | undefined, value: unknown): readonly ChartState[] {
+  if (chart === undefined) return [];
+  const active = activeStates(chart.id, value);
+  const find = (state: ChartState, isInTrouble: boolean): readonly ChartState[] => {
+    if (!active.has(state.id)) return [];
+    const isBad = isInTrouble || state.isTrouble;
+    return [...(isBad ? [state] : []), ...state.states.flatMap((inner) => find(inner, isBad))];
+  };
+  return find(chart.root, false);
+}
+
 /** When a transition is taken: `failed`, `done, if it has joined`, `done, otherwise`. */
 export function labelOf(transition: ChartTransition, chart: Chart): string {
   const { trigger, guard } = transition;

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { actorGroups, keyOf } from '../drawing/actor-groups.ts';
 import type { KnownActor } from '../drawing/process-model.ts';
 import { drawChart } from '../drawing/statechart.ts';
-import { activeStates, statesBelow } from '../drawing/states.ts';
+import { activeStates, isWithin, statesBelow, troubleIn } from '../drawing/states.ts';
 import type { Chart } from '../stream.ts';
 import { Canvas } from './canvas.tsx';
 import { ActorDetails, StateDetails, StateList } from './details.tsx';
@@ -110,12 +110,15 @@ function ChartDrawing(props: {
   const [isWhole, setWhole] = useState(false);
   const show = isWhole ? 'everything' : 'legible';
   const active = actor ? activeStates(chart.id, actor.snapshot.value) : new Set<string>();
+  // A bad state may be folded into its parent, so the states around it are marked too.
+  const bad = troubleIn(chart, actor?.snapshot.value);
+  const trouble = new Set([...active].filter((id) => bad.some((one) => isWithin(one.id, id))));
   return (
     <Canvas
       title={`The statechart ${chart.id}`}
       subject={`${chart.id} ${show}`}
       draw={(room) => drawChart(chart, { room, show }, TOOLS)}
-      marks={{ active, chosen }}
+      marks={{ active, trouble, chosen }}
       onChoose={(id) => onChoose(id.replace(/\.\*$/, ''))}
     >
       <label>

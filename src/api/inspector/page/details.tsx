@@ -11,7 +11,7 @@ import { ShortNotices } from './overview.tsx';
 import { linkTo } from './place.ts';
 import type { Process } from './source.ts';
 
-/** How many children of a pool are listed; those whose state changed last come first. */
+/** How many children of a pool are listed; those in trouble, and those that changed last, come first. */
 const CHILDREN_MAX = 40;
 
 const HEADINGS = {
@@ -42,12 +42,12 @@ export function ActorDetails(props: {
         .filter(({ id }) => active.has(id))
         .slice(1)
     : [];
-  const children = [...model.actors.values()]
-    .filter(
+  const children = model.byUrgency(
+    [...model.actors.values()].filter(
       ({ parentId, machine, systemId }) =>
         parentId === actor.sessionId && (machine ?? systemId) !== null,
-    )
-    .sort((a, b) => b.movedAt - a.movedAt);
+    ),
+  );
   const crash = model.supervisions
     .get(actor.parentId ?? '')
     ?.children.find(({ id }) => id === actor.name);
@@ -62,8 +62,8 @@ export function ActorDetails(props: {
   return (
     <>
       <h2>{HEADINGS[process.status]}</h2>
-      <p class="now">{valueWords(value) || status}</p>
-      {noticesOf(actor.snapshot).map(({ where, text, kind }) => (
+      <p class={model.isInTrouble(actor) ? 'now trouble' : 'now'}>{valueWords(value) || status}</p>
+      {noticesOf(actor.snapshot, chart).map(({ where, text, kind }) => (
         <p key={where} class={`callout ${kind}`}>
           <b>{where}</b> {text}
         </p>
@@ -82,8 +82,10 @@ export function ActorDetails(props: {
           href={linkTo({ process: process.name, actor: keyOf(child, model) })}
         >
           <span class="name">{child.name}</span>
-          <span class="state">{valueWords(child.snapshot.value)}</span>
-          <ShortNotices notices={noticesOf(child.snapshot)} />
+          <span class={model.isInTrouble(child) ? 'state trouble' : 'state'}>
+            {valueWords(child.snapshot.value)}
+          </span>
+          <ShortNotices notices={noticesOf(child.snapshot, model.chartOf(child))} />
         </a>
       ))}
       {children.length > CHILDREN_MAX && (

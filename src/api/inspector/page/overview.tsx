@@ -57,7 +57,7 @@ function ActorRow({
   readonly process: Process;
 }) {
   const { key, actor, name, state, tone, restarts, notices, depth, id, note } = listed;
-  const chart = process.model.hello?.charts.find((one) => one.id === actor?.machine);
+  const chart = process.model.chartOf(actor);
   const active = activeStates(chart?.id ?? '', actor?.snapshot.value);
   const states = chart ? statesBelow(chart.root).filter((one) => active.has(one.id)) : [];
   const hasFailure = notices.some(({ kind }) => kind === 'failure');
@@ -69,7 +69,9 @@ function ActorRow({
         {name}
         {restarts > 0 && <span class="warning"> restarted {restarts}×</span>}
       </span>
-      <span class="state">{valueWords(actor?.snapshot.value) || state}</span>
+      <span class={tone === 'failed' ? 'state trouble' : 'state'}>
+        {valueWords(actor?.snapshot.value) || state}
+      </span>
       {actor === undefined && note !== '' && <span class="notice failure">{note}</span>}
       <ShortNotices notices={notices} />
     </>

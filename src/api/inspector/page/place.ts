@@ -1,5 +1,10 @@
 /** What the reader looks at. It is kept in the address after `#`, so links and Back work. */
 
+import { useEffect } from 'preact/hooks';
+
+/** Browsers limit how often an address may change, and a drag in the time line has many moments. */
+const ADDRESS_PAUSE_MS = 300;
+
 export interface Place {
   readonly view: 'actors' | 'charts' | 'routes';
   /** Empty for the first process, or for all of them where a view can show all. */
@@ -30,4 +35,23 @@ export function linkTo({ view = 'actors', process, actor, machine }: Partial<Pla
 
 export function goTo(place: Partial<Place>): void {
   location.hash = linkTo(place);
+}
+
+/** The moment of a recording that the address names, as `?at=2026-12-29T18:16:00.000Z`. */
+export function momentInAddress(): number | undefined {
+  const at = Date.parse(new URLSearchParams(location.search).get('at') ?? '');
+  return Number.isNaN(at) ? undefined : at;
+}
+
+/** Keeps the moment in the address, before the `#`, so that every link of the page keeps it too. */
+export function useMomentInAddress(at: number | undefined): void {
+  useEffect(() => {
+    if (at === undefined) return;
+    const timer = setTimeout(() => {
+      const address = new URL(location.href);
+      address.searchParams.set('at', new Date(Math.ceil(at)).toISOString());
+      history.replaceState(null, '', address.href.replaceAll('%3A', ':'));
+    }, ADDRESS_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [at, location.hash]);
 }

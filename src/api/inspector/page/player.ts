@@ -3,9 +3,11 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { Replay } from '../recorded/replay.ts';
 import { isRoutine, type Step, textOfStep } from '../recorded/steps.ts';
-import { goTo } from './place.ts';
+import { goTo, useMomentInAddress } from './place.ts';
 
 export interface Choices {
+  /** What the column beside the recording lists. */
+  readonly list: 'incidents' | 'steps' | 'history';
   readonly filter: string;
   readonly hasRoutine: boolean;
   readonly hasLog: boolean;
@@ -35,22 +37,26 @@ export interface Player {
   move(side: 'before' | 'after'): void;
 }
 
-const FIRST_CHOICES: Choices = { filter: '', hasRoutine: false, hasLog: true, opensCharts: false };
+const FIRST_CHOICES = { filter: '', hasRoutine: false, hasLog: true, opensCharts: false };
 const TEXTS = new WeakMap<Step, string>();
 
 /** `undefined` for running processes. */
 export function usePlayer(replay: Replay | undefined, shown: Shown): Player | undefined {
-  const [choices, setChoices] = useState(FIRST_CHOICES);
-  const [, setMoves] = useState(0);
+  const [choices, setChoices] = useState<Choices>(() => ({
+    ...FIRST_CHOICES,
+    list: firstList(replay),
+  }));
+  const [moves, setMoves] = useState(0);
   const says = (type: string): string => replay?.nodes[0]?.model.says(type) ?? type;
   const fits = useMemo(() => filterOf(choices, says), [choices]);
+  useMomentInAddress(moves > 0 ? replay?.at : undefined);
   if (replay === undefined) return undefined;
   const nameOf = (step: Step): string => replay.nodes[step.node]?.name ?? '';
   const isWanted = (step: Step): boolean =>
     (choices.opensCharts || concerns(step, nameOf(step), shown)) && fits(step);
   const moveTo = (step: Step): void => {
     replay.goToStep(step);
-    setMoves((moves) => moves + 1);
+    setMoves((count) => count + 1);
   };
   const open = (step: Step): void => {
     moveTo(step);
@@ -62,7 +68,7 @@ export function usePlayer(replay: Replay | undefined, shown: Shown): Player | un
     choose: (changed) => setChoices({ ...choices, ...changed }),
     goToTime: (at) => {
       replay.goToTime(at);
-      setMoves((moves) => moves + 1);
+      setMoves((count) => count + 1);
     },
     move: (side) => {
       const [next] = replay.near(side, isWanted, 1);
@@ -71,13 +77,27 @@ export function usePlayer(replay: Replay | undefined, shown: Shown): Player | un
   };
 }
 
+/** A reader who has asked for a moment gets its steps. The others begin with what went wrong. */
+function firstList(replay: Replay | undefined): Choices['list'] {
+  return replay?.flight.openAt === null && replay.incidents.length > 0 ? 'incidents' : 'steps';
+}
+
 function filterOf({ filter, hasRoutine, hasLog }: Choices, says: (type: string) => string) {
-  const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
+  const fits = textFilter(filter);
   return (step: Step): boolean => {
     if ((!hasRoutine && isRoutine(step)) || (!hasLog && step.entry.kind === 'log')) return false;
-    if (words.length === 0) return true;
+    if (filter === '') return true;
     const text = TEXTS.get(step) ?? textOfStep(step, says);
     TEXTS.set(step, text);
+    return fits(text);
+  };
+}
+
+/** Whether a text has every word of the filter, in any case. `-word` excludes texts with that word. */
+export function textFilter(filter: string): (text: string) => boolean {
+  const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
+  return (given) => {
+    const text = given.toLowerCase();
     return words.every((word) =>
       word.startsWith('-') && word.length > 1 ? !text.includes(word.slice(1)) : text.includes(word),
     );

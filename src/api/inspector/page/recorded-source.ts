@@ -2,11 +2,13 @@
 
 import type { Flight } from '../recorded/flight.ts';
 import { Replay } from '../recorded/replay.ts';
+import { momentInAddress } from './place.ts';
 import type { Process, Source } from './source.ts';
 
 export async function recordedSource(): Promise<Source> {
   const answer = await fetch('recording.json');
-  const replay = new Replay((await answer.json()) as Flight);
+  const flight = (await answer.json()) as Flight;
+  const replay = new Replay({ ...flight, openAt: momentInAddress() ?? flight.openAt });
   // The command serves no recording without a node.
   const processes = replay.nodes as unknown as readonly [Process, ...Process[]];
   return { processes: () => processes, watch: () => () => {}, replay };

@@ -16,6 +16,8 @@ const CORNER = 7;
 export interface Marks {
   /** IDs of boxes and arrows. */
   readonly active: ReadonlySet<string>;
+  /** Those of the active boxes that are red. */
+  readonly trouble?: ReadonlySet<string>;
   readonly chosen: string;
 }
 
@@ -25,7 +27,13 @@ export function SceneView({ scene, marks }: { readonly scene: Scene; readonly ma
     return isFailure ? 'failure' : 'usual';
   };
   const classOf = (id: string): string =>
-    `${marks.active.has(id) ? 'active' : ''} ${id === marks.chosen ? 'chosen' : ''}`;
+    [
+      marks.active.has(id) && 'active',
+      marks.trouble?.has(id) && 'trouble',
+      id === marks.chosen && 'chosen',
+    ]
+      .filter(Boolean)
+      .join(' ');
   // Texts come last, so that no arrow is painted over one.
   return (
     <>

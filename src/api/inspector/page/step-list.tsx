@@ -1,16 +1,20 @@
-/** The column beside a recording: the steps around the position, or the lines of the stored history. */
+/** The column beside a recording: its incidents, the steps around the position, or the stored history. */
 
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { fieldsOf } from '../drawing/context.ts';
+import { type Incident, lengthWords } from '../recorded/incidents.ts';
 import { isTrouble, type Step, wordsOfStep } from '../recorded/steps.ts';
 import { useKeys } from './canvas.tsx';
 import { Fields } from './fields.tsx';
-import { type Choices, type Player, timeText } from './player.ts';
+import { goTo } from './place.ts';
+import { type Choices, type Player, textFilter, timeText } from './player.ts';
 
 /** Rows on each side of the position. */
 const ROWS_MAX = 40;
-/** Lines of the history that are listed at a time. */
+/** Incidents, or lines of the history, that are listed at a time. */
 const LINES_MAX = 500;
+
+const LISTS = { incidents: 'Incidents', steps: 'Steps', history: 'History' } as const;
 
 const OPTIONS = {
   hasRoutine: 'routine',
@@ -19,7 +23,6 @@ const OPTIONS = {
 } as const satisfies Partial<Record<keyof Choices, string>>;
 
 export function StepList({ player }: { readonly player: Player }) {
-  const [showsHistory, setShowsHistory] = useState(false);
   const { choices, choose, replay } = player;
   const field = useRef<HTMLInputElement>(null);
   useKeys((key, event) => {
@@ -31,17 +34,21 @@ export function StepList({ player }: { readonly player: Player }) {
   });
   const jump = (at: number): void => {
     player.goToTime(at);
-    setShowsHistory(false);
+    choose({ list: 'steps' });
   };
   return (
     <section class="history steps" aria-label="Steps">
       <div class="bar">
-        <button type="button" aria-pressed={!showsHistory} onClick={() => setShowsHistory(false)}>
-          Steps
-        </button>
-        <button type="button" aria-pressed={showsHistory} onClick={() => setShowsHistory(true)}>
-          History
-        </button>
+        {(Object.keys(LISTS) as Choices['list'][]).map((list) => (
+          <button
+            key={list}
+            type="button"
+            aria-pressed={list === choices.list}
+            onClick={() => choose({ list })}
+          >
+            {LISTS[list]}
+          </button>
+        ))}
         <input
           ref={field}
           type="search"
@@ -51,7 +58,7 @@ export function StepList({ player }: { readonly player: Player }) {
           onInput={(event) => choose({ filter: event.currentTarget.value })}
         />
       </div>
-      {!showsHistory && (
+      {choices.list === 'steps' && (
         <div class="bar options">
           {(Object.keys(OPTIONS) as (keyof typeof OPTIONS)[]).map((name) => (
             <label key={name}>
@@ -65,7 +72,9 @@ export function StepList({ player }: { readonly player: Player }) {
           ))}
         </div>
       )}
-      {showsHistory ? <HistoryLines player={player} jump={jump} /> : <Rows player={player} />}
+      {choices.list === 'incidents' && <Incidents player={player} jump={jump} />}
+      {choices.list === 'steps' && <Rows player={player} />}
+      {choices.list === 'history' && <HistoryLines player={player} jump={jump} />}
     </section>
   );
 }
@@ -137,15 +146,44 @@ function PresentStep({ step, player }: { readonly step: Step; readonly player: P
   );
 }
 
+function Incidents({ player, jump }: { readonly player: Player; jump(at: number): void }) {
+  const fits = textFilter(player.choices.filter);
+  const incidents = player.replay.incidents.filter(({ node, actor, what, cause }) =>
+    fits(`${node} ${actor} ${what} ${cause}`),
+  );
+  const hidden = incidents.length - LINES_MAX;
+  const open = ({ from, node, actor }: Incident): void => {
+    jump(from);
+    goTo({ process: node, actor });
+  };
+  return (
+    <div class="scrolls">
+      {incidents.length === 0 && <p class="empty">The recording has no incident that fits.</p>}
+      {hidden > 0 && <p class="empty">{hidden} earlier incidents are found by the filter only.</p>}
+      {incidents.slice(-LINES_MAX).map((incident, place) => (
+        <button
+          key={`${incident.from} ${place}`}
+          type="button"
+          class="step incident"
+          onClick={() => open(incident)}
+        >
+          <time title={new Date(incident.from).toString()}>{timeText(incident.from)}</time>
+          <span>
+            <span class="what">{incident.what}</span>
+            <span class="muted">
+              {[incident.node, lengthWords(incident), incident.cause].filter(Boolean).join(' · ')}
+            </span>
+          </span>
+        </button>
+      ))}
+    </div>
+  );
+}
+
 function HistoryLines({ player, jump }: { readonly player: Player; jump(at: number): void }) {
   const { flight, whole } = player.replay;
-  const words = player.choices.filter.toLowerCase().split(/\s+/).filter(Boolean);
-  const lines = flight.history.filter(({ datacenter, text }) =>
-    words.every((word) => {
-      const has = (part: string): boolean => `${datacenter} ${text}`.toLowerCase().includes(part);
-      return word.startsWith('-') && word.length > 1 ? !has(word.slice(1)) : has(word);
-    }),
-  );
+  const fits = textFilter(player.choices.filter);
+  const lines = flight.history.filter(({ datacenter, text }) => fits(`${datacenter} ${text}`));
   const hidden = lines.length - LINES_MAX;
   return (
     <div class="scrolls">

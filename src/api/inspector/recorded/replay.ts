@@ -7,6 +7,7 @@ import type { Entry, RecordedActor } from '../../../agent/recording/format.ts';
 import { ProcessModel } from '../drawing/process-model.ts';
 import { type ForPage, PROTOCOL_VERSION, type SupervisedChild } from '../stream.ts';
 import type { Flight, FlightNode } from './flight.ts';
+import { type Incident, incidentsOf } from './incidents.ts';
 import { type Span, type Step, spansOf, stepsOf } from './steps.ts';
 
 /** Nodes are collected one after another. Those whose recordings end this close ran to the end. */
@@ -30,6 +31,7 @@ export class Replay {
   readonly flight: Flight;
   readonly nodes: readonly ReplayedNode[];
   readonly steps: readonly Step[];
+  readonly incidents: readonly Incident[];
   readonly whole: Span;
   /** The moment that is shown. */
   at = 0;
@@ -42,6 +44,7 @@ export class Replay {
     this.flight = flight;
     this.nodes = flight.nodes.map((node) => new ReplayedNode(node, flight));
     this.steps = stepsOf(flight.nodes);
+    this.incidents = incidentsOf(flight);
     const ends = this.nodes.map(({ spans }) => spans.at(-1)?.to ?? 0);
     const to = Math.max(...ends);
     this.whole = { from: Math.min(...this.nodes.map(({ spans }) => spans[0]?.from ?? to)), to };

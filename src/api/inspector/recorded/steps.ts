@@ -34,18 +34,20 @@ export function stepsOf(nodes: readonly FlightNode[]): readonly Step[] {
   return nodes.flatMap(stepsOfNode).sort((a, b) => a.entry.at - b.entry.at);
 }
 
+/** How the page names a recorded actor. `known` has the actors before it, by their IDs. */
+export function stepActorOf(
+  { name, isNamed, parent = -1 }: RecordedActor,
+  known: ReadonlyMap<number, StepActor>,
+): StepActor {
+  const above = isNamed ? undefined : known.get(parent);
+  return { name, key: above ? `${above.key}/${name}` : name, sender: above?.sender ?? name };
+}
+
 function stepsOfNode({ entries }: FlightNode, node: number): readonly Step[] {
   const steps: Step[] = [];
   const actors = new Map<number, StepActor>();
   let run: number | undefined;
-  const add = ({ id, name, isNamed, parent = -1 }: RecordedActor): void => {
-    const above = isNamed ? undefined : actors.get(parent);
-    actors.set(id, {
-      name,
-      key: above ? `${above.key}/${name}` : name,
-      sender: above?.sender ?? name,
-    });
-  };
+  const add = (actor: RecordedActor) => actors.set(actor.id, stepActorOf(actor, actors));
   for (const [index, entry] of entries.entries()) {
     if (entry.kind === 'actor') add(entry);
     if (entry.kind === 'begin') for (const actor of entry.actors) add(actor);
