@@ -64,7 +64,8 @@ it.skipIf(CHROMIUM === undefined)(
     const red = 'rgb(185, 42, 54)';
     expect(await page.evaluate(`getComputedStyle(document.querySelector('.now')).color`)).toBe(red);
     expect(await page.locator('.callout.failure').textContent()).toContain(CAUSE);
-    await page.keyboard.press('Escape');
+    expect(await page.getByLabel('Position').textContent()).toMatch(/:00\.000 [A-Z]{3}/);
+  await page.keyboard.press('Escape');
     await page.locator('.actor:has-text("link.west") .dot.failed').waitFor();
     expect(faults).toEqual([]);
   },

@@ -3,7 +3,7 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { fieldsOf } from '../drawing/context.ts';
 import { type Incident, lengthWords } from '../recorded/incidents.ts';
-import { isTrouble, type Step, wordsOfStep } from '../recorded/steps.ts';
+import { type Step, wordsOfStep } from '../recorded/steps.ts';
 import { useKeys } from './canvas.tsx';
 import { Fields } from './fields.tsx';
 import { goTo } from './place.ts';
@@ -115,7 +115,7 @@ function Row(props: { readonly step: Step; readonly player: Player; go(step: Ste
     <button type="button" class={`step ${step.entry.kind}-step`} onClick={() => go(step)}>
       <time>{timeText(step.entry.at)}</time>
       <span>
-        <span class={isTrouble(step) ? 'what warning' : 'what'}>{what}</span>
+        <span class={player.replay.isTrouble(step) ? 'what warning' : 'what'}>{what}</span>
         <span class="muted">{[node, detail].filter((part) => part !== '').join(' · ')}</span>
       </span>
     </button>

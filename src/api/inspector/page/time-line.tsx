@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { FlightNode } from '../recorded/flight.ts';
-import { isTrouble, type Span } from '../recorded/steps.ts';
+import type { Span } from '../recorded/steps.ts';
 import { durationWords } from '../words.ts';
 import { useKeys } from './canvas.tsx';
 import { linkTo } from './place.ts';
@@ -145,7 +145,8 @@ function Notes({ notes }: { readonly notes: readonly string[] }) {
 
 function momentText(at: number): string {
   const day = new Date(at).toLocaleDateString('en-GB', { dateStyle: 'medium' });
-  const zone = new Date(at).toLocaleTimeString('en-GB', { timeZoneName: 'short' }).slice(9);
+  const parts = new Intl.DateTimeFormat('en-GB', { timeZoneName: 'short' }).formatToParts(at);
+  const zone = parts.find(({ type }) => type === 'timeZoneName')?.value ?? '';
   return `${day}, ${timeText(at)} ${zone}`;
 }
 
@@ -161,7 +162,7 @@ function barsOf({ replay, fits }: Player, { from, to }: Span) {
   }));
   for (const step of replay.steps.slice(replay.stepsUntil(from - 1), replay.stepsUntil(to))) {
     const counts = fits(step)
-      ? lanes[step.node]?.[isTrouble(step) ? 'trouble' : 'news']
+      ? lanes[step.node]?.[replay.isTrouble(step) ? 'trouble' : 'news']
       : undefined;
     const x = Math.min(
       Math.floor(((step.entry.at - from) / (to - from || 1)) * COLUMNS),

@@ -8,7 +8,7 @@ import { ProcessModel } from '../drawing/process-model.ts';
 import { type ForPage, PROTOCOL_VERSION, type SupervisedChild } from '../stream.ts';
 import type { Flight, FlightNode } from './flight.ts';
 import { type Incident, incidentsOf } from './incidents.ts';
-import { type Span, type Step, spansOf, stepsOf } from './steps.ts';
+import { isTrouble, type Span, type Step, spansOf, stepsOf } from './steps.ts';
 
 /** Nodes are collected one after another. Those whose recordings end this close ran to the end. */
 const SAME_END_MS = 60_000;
@@ -49,6 +49,10 @@ export class Replay {
     const to = Math.max(...ends);
     this.whole = { from: Math.min(...this.nodes.map(({ spans }) => spans[0]?.from ?? to)), to };
     this.goToTime(flight.openAt ?? Math.min(...ends.filter((end) => to - end < SAME_END_MS)));
+  }
+
+  isTrouble(step: Step): boolean {
+    return isTrouble(step, this.flight.charts.find(({ id }) => id === step.actor?.machine));
   }
 
   /** The number of steps up to and including that time. */

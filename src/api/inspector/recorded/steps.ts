@@ -3,6 +3,8 @@
 import type { Entry, RecordedActor } from '../../../agent/recording/format.ts';
 import { isFailure } from '../../../agent/recording/routine.ts';
 import { stateText } from '../drawing/process-model.ts';
+import { troubleIn } from '../drawing/states.ts';
+import type { Chart } from '../stream.ts';
 import { durationWords, valueWords, wordsOf } from '../words.ts';
 import type { FlightNode } from './flight.ts';
 
@@ -13,6 +15,7 @@ export interface StepActor {
   readonly key: string;
   /** The name under which it sends messages: its own, or that of the nearest actor above it. */
   readonly sender: string;
+  readonly machine?: string;
 }
 
 export interface Step {
@@ -36,11 +39,11 @@ export function stepsOf(nodes: readonly FlightNode[]): readonly Step[] {
 
 /** How the page names a recorded actor. `known` has the actors before it, by their IDs. */
 export function stepActorOf(
-  { name, isNamed, parent = -1 }: RecordedActor,
+  { name, isNamed, parent = -1, machine = '' }: RecordedActor,
   known: ReadonlyMap<number, StepActor>,
 ): StepActor {
   const above = isNamed ? undefined : known.get(parent);
-  return { name, key: above ? `${above.key}/${name}` : name, sender: above?.sender ?? name };
+  return { name, machine, key: above ? `${above.key}/${name}` : name, sender: above?.sender ?? name };
 }
 
 function stepsOfNode({ entries }: FlightNode, node: number): readonly Step[] {
@@ -86,9 +89,10 @@ export function isRoutine({ entry }: Step): boolean {
   return entry.kind === 'log' && entry.level === 'debug';
 }
 
-export function isTrouble({ entry }: Step): boolean {
+/** `chart` is that of the step's actor. */
+export function isTrouble({ entry }: Step, chart: Chart | undefined): boolean {
   if (entry.kind === 'log') return entry.level === 'warn' || entry.level === 'error';
-  if (entry.kind === 'state') return isFailure(entry.cause);
+  if (entry.kind === 'state') return isFailure(entry.cause) || troubleIn(chart, entry.value).length > 0;
   return entry.kind === 'end' ? entry.error !== undefined : entry.kind === 'gap';
 }
 
