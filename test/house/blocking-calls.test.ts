@@ -41,6 +41,8 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('packed-launcher'), /^writeFileSync$/, 'at the exit of a trial run of the packaging'],
   [node('standard-outputs'), /^fstatSync$/, 'once, when the log is opened'],
   [node('socket-claim'), /^existsSync$/, 'asks /proc, which is in memory'],
+  [node('own-program'), /^existsSync$/, 'asks /proc, which is in memory'],
+  [node('process-start'), /^writeFileSync$/, 'once, to /proc, which is in memory'],
   [node('program-start'), /^existsSync$/, 'once, in the child process for programs'],
   [node('syslog'), /^existsSync$/, 'once, when the log is opened'],
   [node('process-end'), /^Atomics\.wait$/, 'at the exit, and with a time limit'],
@@ -75,6 +77,8 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('syslog|unix-datagrams'), /^spawn$/, 'starts logger or perl, which then stay'],
   [node('direct/worker'), /^spawn$/, 'starts this program, which is loaded already'],
   [node('child-processes'), /^(spawn|readFileSync)$/, 'starts this program; reads /proc'],
+  [node('pipes'), /^spawn$/, 'starts /bin/sh and /bin/cat, wherever programs are run'],
+  [node('process-family'), /^spawn$/, 'starts ps, in the command lock'],
   [node('process-groups'), /^spawn$/, 'starts /bin/sh, once for each child process'],
   [
     node('programs'),

@@ -1,6 +1,8 @@
 /** Goal: programs get their input, and end in time with all processes that they have started. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { nodePrograms } from '../../src/world/node/programs.ts';
 import type { ProgramRequest } from '../../src/world/world.ts';
@@ -52,6 +54,32 @@ it('ends even if a process that it leaves behind keeps its output open', async (
   const end = await run('sleep 600 & echo $!');
   expect(end.code).toBe(0);
   process.kill(Number(end.output));
+});
+
+it.runIf(process.platform === 'linux').each([
+  ['echo a >/dev/stderr; echo b >/dev/stdout; echo c | tee /dev/stderr', 'a\nb\nc\nc\n'],
+  ['cat /dev/stdin', 'given'],
+  ['sleep 0.05; cat /dev/stdin; cat /dev/stdin', 'given'],
+  ['echo 1; echo 2 >&2; echo 3; echo 4 >&2', '1\n2\n3\n4\n'],
+  ['test -p /dev/stdin -a -p /dev/stdout && echo pipes', 'pipes\n'],
+])('gets real pipes: %s', async (script, output) => {
+  expect(await run(script, { input: 'given' })).toMatchObject({ code: 0, output });
+});
+
+it.runIf(process.platform === 'linux')('keeps the outputs of many programs apart', async () => {
+  const texts = Array.from({ length: 20 }, (_, at) => `text ${at}`);
+  const ends = await Promise.all(texts.map((input) => run('cat /dev/stdin', { input })));
+  expect(ends.map(({ output }) => output)).toEqual(texts);
+  expect((await run('readlink /proc/self/fd/0')).output).toBe('/dev/null\n');
+});
+
+it('lets a background job print more than a pipe holds, long after its program has ended', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'mobius-job-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const job = 'until test -e go; do sleep 0.02; done; head -c 1000000 /dev/zero && touch done';
+  expect(await run(`cd ${folder}; (${job}) &`)).toMatchObject({ code: 0, output: '' });
+  writeFileSync(join(folder, 'go'), '');
+  await expect.poll(() => existsSync(join(folder, 'done'))).toBe(true);
 });
 
 it('rejects when there is no such program', async () => {

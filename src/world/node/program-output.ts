@@ -18,6 +18,8 @@ const PAUSE_MS_MIN = 5;
 let paidAtMs = 0;
 
 export class ProgramOutput {
+  /** Resolves when the last writer has gone, and all is read. */
+  readonly ended: Promise<unknown>;
   readonly #last: LastBytes;
   readonly #onOutput: ProgramRequest['onOutput'];
   readonly #complaint: Complaint | undefined;
@@ -29,7 +31,9 @@ export class ProgramOutput {
     this.#last = new LastBytes(request.outputBytesMax);
     this.#onOutput = request.onOutput;
     this.#complaint = complaint;
+    this.ended = Promise.all(pipes.map((pipe) => new Promise((end) => pipe.once('close', end))));
     for (const pipe of pipes) {
+      pipe.on('error', () => {});
       pipe.on('data', (chunk: Buffer) => {
         const taken = this.#add(complaint?.pass(chunk) ?? chunk);
         if (taken === undefined) return;

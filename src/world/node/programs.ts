@@ -3,17 +3,19 @@
  * killed with it. Commands do that themselves; an agent leaves it to a child process.
  */
 
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { pipeline, Readable } from 'node:stream';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { close } from 'node:fs';
+import { pipeline, Readable, type Writable } from 'node:stream';
 import { systemErrorFrom } from '../errors.ts';
 import type { ProgramEnd, ProgramRequest, Programs } from '../world.ts';
+import { drain, newPipes, type Pipes } from './pipes.ts';
 import { killGroup } from './process-groups.ts';
 import { ProgramOutput } from './program-output.ts';
 import { directStart, type ProgramStart, startThroughEnv } from './program-start.ts';
 
 /**
  * How long to wait for the last output of a program that has exited. A child process that it left
- * running may keep the output open for longer.
+ * running may keep the output open for longer; what that prints later is discarded.
  */
 const LAST_OUTPUT_MS = 200;
 /** How long to wait for the end of a killed program. One that waits for a disk may not end. */
@@ -26,7 +28,7 @@ export interface GroupListener {
 }
 
 export const nodePrograms: Programs = {
-  run: (request) => run(request, directStart(request.args), undefined),
+  run: async (request) => run(request, directStart(request.args), await newPipes(), undefined),
 };
 
 /** For a process that runs many programs at once, of which none may hold up the others. */
@@ -52,39 +54,80 @@ export function manyPrograms(groups: GroupListener): Programs {
         stuck.delete(line);
         groups.ended(id);
       };
-      const end = await run(request, startThroughEnv(request.args), { ...groups, ended });
+      const program = startThroughEnv(request.args);
+      const end = await run(request, program, await newPipes(), { ...groups, ended });
       if (!isOver) stuck.add(line);
       return end;
     },
   };
 }
 
+interface Started {
+  readonly child: ChildProcess;
+  readonly input: Writable | null;
+  readonly outputs: readonly Readable[];
+}
+
+/**
+ * Both outputs share one pipe, so that their lines keep their order. Without `pipes`, the program
+ * gets sockets. A program without input reads `/dev/null`.
+ */
+function start(
+  request: ProgramRequest,
+  { file, argv0, args }: ProgramStart,
+  pipes: Pipes | undefined,
+): Started {
+  const options = { argv0, detached: true, env: { ...process.env, ...request.environment } };
+  const input = request.input === undefined ? 'ignore' : (pipes?.input.far ?? 'pipe');
+  const output = pipes?.output.far ?? 'pipe';
+  let child: ChildProcess | undefined;
+  try {
+    child = spawn(file, args, { ...options, stdio: [input, output, output] });
+  } finally {
+    for (const { near, far } of pipes ? [pipes.input, pipes.output] : []) {
+      close(far, () => {});
+      if (child?.pid === undefined) near.destroy();
+    }
+  }
+  if (pipes !== undefined) return { child, input: pipes.input.near, outputs: [pipes.output.near] };
+  return {
+    child,
+    input: child.stdin,
+    outputs: [child.stdout, child.stderr].filter((one) => !!one),
+  };
+}
+
 function run(
   request: ProgramRequest,
-  { file, argv0, args, complaint }: ProgramStart,
+  program: ProgramStart,
+  pipes: Pipes | undefined,
   groups: GroupListener | undefined,
 ): Promise<ProgramEnd> {
-  const { environment, timeoutMs, signal } = request;
+  const { timeoutMs, signal } = request;
+  const { complaint } = program;
   return new Promise((resolve, reject) => {
     const fail = (error: Error): void =>
       reject(systemErrorFrom(error, `exec ${request.args[0] ?? ''}`));
-    const env = { ...process.env, ...environment };
-    const child = spawn(file, args, { argv0, detached: true, env, stdio: 'pipe' });
+    const { child, input, outputs } = start(request, program, pipes);
     child.once('error', fail);
     const { pid } = child;
     if (pid === undefined) return;
     groups?.started(pid);
-    const output = new ProgramOutput([child.stdout, child.stderr], request, complaint);
-    feed(child, request.input);
+    const output = new ProgramOutput(outputs, request, complaint);
+    if (input !== null) feed(input, request.input);
     let timedOut = false;
     let timer: NodeJS.Timeout | undefined;
+    let hasFinished = false;
     const finish = (): void => {
+      if (hasFinished) return;
+      hasFinished = true;
       clearTimeout(timer);
       signal?.removeEventListener('abort', kill);
       const failure = complaint?.failure(child.exitCode);
       if (failure === undefined) resolve({ code: child.exitCode, timedOut, ...output.close() });
       else fail(failure);
-      for (const pipe of child.stdio) pipe?.destroy();
+      for (const open of outputs.filter(({ destroyed }) => !destroyed)) drain(open);
+      for (const stream of [input, ...outputs]) stream?.destroy();
     };
     const after = (ms: number, then: () => void): void => {
       clearTimeout(timer);
@@ -109,15 +152,15 @@ function run(
       signal?.removeEventListener('abort', kill);
       output.hurry();
       look();
-      child.once('close', finish);
+      void output.ended.then(finish);
     });
   });
 }
 
 /** A program may exit without reading its input, so errors are ignored. */
-function feed({ stdin }: ChildProcessWithoutNullStreams, input: ProgramRequest['input']): void {
+function feed(stdin: Writable, input: ProgramRequest['input']): void {
   stdin.on('error', () => {});
   if (typeof input === 'object' && Symbol.asyncIterator in input) {
     pipeline(Readable.from(input, { highWaterMark: 1 }), stdin, () => {});
-  } else stdin.end(input);
+  } else stdin.end(input ?? '');
 }
