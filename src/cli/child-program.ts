@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { fileErrorText } from '../base/errors/file.ts';
+import { type Family, familyOf, hasTerminal } from '../world/node/process-family.ts';
 
 export interface ChildRequest {
   readonly args: readonly string[];
@@ -11,11 +12,11 @@ export interface ChildRequest {
   readonly input: 'passed on' | 'none';
 }
 
-export interface ChildProgram {
+/** Its `Family` is the program with all processes that it has started. */
+export interface ChildProgram extends Family {
   readonly pid: number;
   /** `exit status 3` or `signal: killed`; `undefined` after exit code 0. */
   readonly ended: Promise<string | undefined>;
-  signal(signal: 'SIGTERM' | 'SIGKILL'): void;
 }
 
 export type StartChild = (request: ChildRequest) => Promise<ChildProgram>;
@@ -31,20 +32,25 @@ export function shellArgs(
 }
 
 /** Rejects if the program cannot be started. */
-export function startChild({ args, environment, input }: ChildRequest): Promise<ChildProgram> {
+export async function startChild({
+  args,
+  environment,
+  input,
+}: ChildRequest): Promise<ChildProgram> {
   const [program = '', ...rest] = args;
+  // Node gives a new group a new session too, in which `sudo` or `ssh` could not ask for a password.
+  const group = (await hasTerminal()) ? 'shared' : 'own';
   return new Promise((resolve, reject) => {
     const child = spawn(program, rest, {
       env: environment,
+      detached: group === 'own',
       stdio: [input === 'none' ? 'ignore' : 'inherit', 'inherit', 'inherit'],
     });
     child.once('error', (error) => reject(new Error(fileErrorText('exec', program, error))));
     child.once('spawn', () => {
-      resolve({
-        pid: child.pid as number,
-        ended: endOf(child),
-        signal: (signal) => void child.kill(signal),
-      });
+      const pid = child.pid as number;
+      const family = familyOf(pid, group);
+      resolve({ pid, ended: endOf(child, family), ...family });
     });
   });
 }
@@ -70,8 +76,10 @@ export function openBrowser(
   });
 }
 
-function endOf(child: ChildProcess): Promise<string | undefined> {
-  const forward = FORWARDED.map((signal) => [signal, (): void => void child.kill(signal)] as const);
+function endOf(child: ChildProcess, family: Family): Promise<string | undefined> {
+  const forward = FORWARDED.map(
+    (signal) => [signal, (): void => void family.signal(signal)] as const,
+  );
   for (const [signal, pass] of forward) process.on(signal, pass);
   return new Promise((resolve) => {
     child.once('exit', (code, signal) => {

@@ -28,6 +28,8 @@ export interface LockSurroundings {
 
 /** Time between SIGTERM and SIGKILL. Lock delays are longer. */
 const GRACE_MS = 5_000;
+/** How often to look whether all processes have ended; only the program's own end is reported. */
+const LOOK_MS = 50;
 const CHILD_FAILED = 2;
 
 export function lockCommand(surroundings: LockSurroundings): Command {
@@ -42,7 +44,8 @@ export function lockCommand(surroundings: LockSurroundings): Command {
 Waits for the lock at a key prefix, runs the program, and releases the lock.
 Locks are shared with "consul lock".
 
-If the lock is lost, the program gets SIGTERM, and SIGKILL five seconds later.
+If the lock is lost, the program and all that it has started get SIGTERM, and
+SIGKILL five seconds later.
 With -child-exit-code, the command exits with 2 if the program fails.
 
 To elect a leader, run the same command on several hosts of a datacenter: one
@@ -206,16 +209,22 @@ async function follow(
     }
     say(first.why === 'lost' ? 'Lock lost, killing child' : 'Shutdown triggered, killing child');
     say(`Terminating child pid ${child.pid}`);
-    child.signal('SIGTERM');
+    await child.signal('SIGTERM');
+    const allEnded = ended.then(async (end) => {
+      while (!over.signal.aborted && child.isRunning())
+        await pauseUnless(over.signal, clock, LOOK_MS);
+      return end;
+    });
     const grace = pauseUnless(over.signal, clock, GRACE_MS);
-    if ((await Promise.race([ended, grace])) === undefined) {
+    if ((await Promise.race([allEnded, grace])) === undefined) {
       say('Child did not exit after grace period of 5s');
       say(`Killing child pid ${child.pid}`);
-      child.signal('SIGKILL');
+      await child.signal('SIGKILL');
       await ended;
     } else say('Child terminated');
     return false;
   } finally {
     over.abort();
+    child.release();
   }
 }

@@ -1,0 +1,91 @@
+/**
+ * Signals a program together with the processes that it has started. A script's shell ends at a
+ * signal without passing it on, so signalling only the program would leave the script's work running.
+ */
+
+import { execFile } from 'node:child_process';
+import { constants } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { ProcessGroups } from './process-groups.ts';
+
+const PS_MS = 2_000;
+
+export interface Family {
+  signal(signal: NodeJS.Signals): Promise<void>;
+  /** Whether any of the processes that were signalled is left. */
+  isRunning(): boolean;
+  /** From now on, what is left may outlive this process. */
+  release(): void;
+}
+
+/** Whether this process has a controlling terminal. */
+export function hasTerminal(): Promise<boolean> {
+  return open('/dev/tty', constants.O_RDONLY | constants.O_NONBLOCK).then(
+    (file) => file.close().then(() => true),
+    () => false,
+  );
+}
+
+/** `group` says whether the program leads a process group, or is in that of this process. */
+export function familyOf(pid: number, group: 'own' | 'shared'): Family {
+  return group === 'own' ? groupOf(pid) : descendantsOf(pid);
+}
+
+/** Until it is released, the group is killed if this process is, by whatever signal. */
+function groupOf(id: number): Family {
+  const guarded = new ProcessGroups();
+  guarded.add(id);
+  return {
+    signal: async (signal) => void send(-id, signal),
+    isRunning: () => send(-id, 0),
+    release: () => {
+      guarded.remove(id);
+      guarded.end();
+    },
+  };
+}
+
+/** A process that has lost its parent before the first signal is not found. */
+function descendantsOf(pid: number): Family {
+  const known = new Set([pid]);
+  const forgetEnded = (): void => {
+    for (const id of known) if (!send(id, 0)) known.delete(id);
+  };
+  return {
+    signal: async (signal) => {
+      const children = await childrenByParent();
+      forgetEnded();
+      for (const id of known) for (const child of children.get(id) ?? []) known.add(child);
+      for (const id of known) send(id, signal);
+    },
+    isRunning: () => {
+      forgetEnded();
+      return known.size > 0;
+    },
+    release: () => {},
+  };
+}
+
+/** Empty on a host without `ps`. */
+function childrenByParent(): Promise<ReadonlyMap<number, readonly number[]>> {
+  return new Promise((resolve) => {
+    execFile('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { timeout: PS_MS }, (_, table) => {
+      const children = new Map<number, number[]>();
+      for (const line of table.trim().split('\n')) {
+        const [id = 0, parent = 0] = line.trim().split(/ +/).map(Number);
+        if (!children.has(parent)) children.set(parent, []);
+        if (id > 1) children.get(parent)?.push(id);
+      }
+      resolve(children);
+    });
+  });
+}
+
+/** Whether a process was there to get the signal. The signal 0 only looks. */
+function send(id: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(id, signal);
+  } catch {
+    return false;
+  }
+}
