@@ -25,9 +25,14 @@ export interface ProbeAnswer {
   readonly body: Buffer;
 }
 
-const HEAD_BYTES_MAX = 64 * 1024;
+const HEAD_BYTES_MAX = 1024 * 1024;
+/** The headers of a request that sets none of them itself. */
+export const DEFAULT_HEADERS = {
+  'User-Agent': 'Consul Health Check',
+  Accept: 'text/plain, text/*, */*',
+} as const;
 /** The rest of a longer body is not read. */
-const BODY_BYTES_MAX = 1024 * 1024;
+export const BODY_BYTES_MAX = 1024 * 1024;
 /** Strict servers refuse these methods without a length, even of 0 (RFC 9110, 8.6). */
 const WITH_CONTENT = ['POST', 'PUT', 'PATCH'];
 /** Answers that may come before the final one; 101 is final itself. */
@@ -74,8 +79,7 @@ export function requestText({ method, target, host, header, body }: ProbeRequest
     if (!given.has(name.toLowerCase())) lines.push(`${name}: ${value}`);
   };
   add('Host', host);
-  add('User-Agent', 'Consul Health Check');
-  add('Accept', 'text/plain, text/*, */*');
+  for (const [name, value] of Object.entries(DEFAULT_HEADERS)) add(name, value);
   add('Connection', 'close');
   if (body !== '' || WITH_CONTENT.includes(method))
     add('Content-Length', String(Buffer.byteLength(body)));

@@ -30,7 +30,7 @@ export class TimeLimit {
   readonly over: Promise<never>;
   readonly end: () => void;
   passed = false;
-  #stream: ByteStream | null = null;
+  #stream: Pick<ByteStream, 'destroy'> | null = null;
 
   constructor(world: World, timeoutMs: number, text: string) {
     let timer: ReturnType<World['clock']['setTimeout']> | null = null;
@@ -47,7 +47,7 @@ export class TimeLimit {
     };
   }
 
-  watch(stream: ByteStream): ByteStream {
+  watch<Stream extends Pick<ByteStream, 'destroy'>>(stream: Stream): Stream {
     this.#stream = stream;
     if (this.passed) stream.destroy();
     return stream;

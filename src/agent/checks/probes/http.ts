@@ -1,10 +1,12 @@
 /** One run of an HTTP check: a request, and the requests that follow redirects. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { type ProbeAnswer, probeHttp } from '../../../wire/http/probe.ts';
+import { type ProbeAnswer, type ProbeRequest, probeHttp } from '../../../wire/http/probe.ts';
+import { probeHttp2 } from '../../../wire/http/probe-http2.ts';
 import { openRoute, type Route } from '../../../wire/http/route.ts';
 import { endpointText } from '../../../world/errors.ts';
 import { pause } from '../../../world/pause.ts';
+import type { ByteStream } from '../../../world/world.ts';
 import type { ProbeRun } from '../../local/definitions.ts';
 import { dial, type ProbeWorld, secured, TimeLimit } from './connect.ts';
 import type { ProbeResult } from './result.ts';
@@ -78,7 +80,7 @@ async function follow(
     const route = await connect(deps, run, url, limit);
     const header = { ...route.header, ...credentialsOf(url), ...given };
     const request = { method, target: route.target, host: url.host, header, body };
-    const answer = await probeHttp(limit.watch(route.stream), request, outputBytesMax);
+    const answer = await ask(deps, limit.watch(route.stream), request, outputBytesMax, limit);
     const redirected = [301, 302, 303, 307, 308].includes(answer.status);
     if (!redirected || answer.location === null || run.redirects === 'report') return answer;
     if (limit.passed) throw new Error(TOO_LATE);
@@ -91,6 +93,20 @@ async function follow(
       body = '';
     }
   }
+}
+
+/** In the version of HTTP that the server has chosen during the handshake. */
+async function ask(
+  { world }: ProbeWorld,
+  stream: ByteStream,
+  request: ProbeRequest,
+  outputBytesMax: number,
+  limit: TimeLimit,
+): Promise<ProbeAnswer> {
+  if (stream.tls?.alpn !== 'h2') return probeHttp(stream, request, outputBytesMax);
+  const client = await world.network.http2Client(stream);
+  limit.watch({ destroy: () => client.close() });
+  return probeHttp2(client, request, outputBytesMax);
 }
 
 /** Whether `host` is `first` or a subdomain of it. */
@@ -123,6 +139,6 @@ async function connect(deps: ProbeWorld, run: HttpRun, url: URL, limit: TimeLimi
     timeoutMs,
     dial: async (address, port) =>
       limit.watch(await dial(deps.world, endpointText({ address, port }), timeoutMs)),
-    secure: (stream, host) => secured(deps, stream, host, run),
+    secure: (stream, host) => secured(deps, stream, host, run, ['h2', 'http/1.1']),
   });
 }
