@@ -107,8 +107,21 @@ describe('memory', () => {
 describe('writes near missing keys', () => {
   const COUNT = NEAR_WAKES.burst + 200;
 
+  it('wake no query for a single key, which sleeps until that key is written', async () => {
+    const store = new Waiting();
+    store.kv('set', 'app/busy');
+    store.follow((reader) => kvGet(reader, 'app/missing'));
+    await store.clock.advance(0);
+    const before = store.answers;
+    for (const key of ['app/busy', 'app/missing-too', 'app/missing/x']) store.kv('set', key);
+    await store.clock.advance(10_000);
+    expect(store.answers).toBe(before);
+    store.kv('set', 'app/missing');
+    await store.clock.advance(0);
+    expect(store.answers).toBe(before + 1);
+  });
+
   it.each<[string, (key: string) => StoreQuery<unknown>]>([
-    ['keys', (key) => (r) => kvGet(r, key)],
     ['folders', (key) => (r) => kvList(r, `${key}/`)],
     ['lists of keys', (key) => (r) => kvKeys(r, `${key}/`, '/')],
   ])('wake queries for %s at a fixed rate; a created key still wakes at once', async (_, of) => {

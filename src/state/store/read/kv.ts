@@ -9,10 +9,10 @@ import { keyBehind } from '../sorted-tree.ts';
 import { kvsTable, tombstonesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 
-/** One key. */
+/** One key. A query for one that does not exist waits until just that key is written. */
 export function kvGet(reader: StoreReader, key: string): Indexed<DirEntry | null> {
   const entry = reader.first(kvsTable, key);
-  if (entry === undefined) return { index: indexWithout(reader, key), result: null };
+  if (entry === undefined) return { index: tableIndex(reader.unwatched), result: null };
   return { index: entry.ModifyIndex, result: entry };
 }
 
@@ -96,8 +96,8 @@ export function newestTombstone(reader: StoreReader): number {
 }
 
 /**
- * Returns the index for a key or prefix that does not exist: that of the table. As in Consul, it
- * watches the longest beginning that the key shares with other keys, so that writes near the key
+ * Returns the index for a prefix that has no keys: that of the table. As in Consul, it
+ * watches the longest beginning that the prefix shares with keys, so that writes near the prefix
  * wake the query. Spring Cloud needs this: it waits for its folders in turn, and most of them do
  * not exist.
  */
