@@ -1,14 +1,16 @@
-/** Finds out whether an event that tells this node to restart comes from an operator. */
+/** Finds out whether an event that tells this node to restart comes from an operator, and can be obeyed. */
 
 import { RestartRequest } from '../../src/model/cluster/restart.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { RESTART_IS_ORDERED } from '../../src/rpc/methods/restart.ts';
 import type { Foundation } from '../assembly/foundation.ts';
+import type { ReloadDeps } from './reload.ts';
 
 /** Never rejects: without an answer the node goes on, and the command repeats its order. */
 export async function isRestartOrdered(
   { plan, run, log }: Pick<Foundation, 'plan' | 'run' | 'log'>,
   rpc: RpcCaller,
+  readAgain: ReloadDeps['readAgain'],
 ): Promise<boolean> {
   const request = RestartRequest.of({
     Datacenter: plan.datacenter,
@@ -16,12 +18,20 @@ export async function isRestartOrdered(
     Run: run,
   });
   try {
-    const isOrdered = await rpc.call(RESTART_IS_ORDERED, request);
-    if (isOrdered) log.info('restarting, as an operator has ordered');
-    else log.warn('ignoring an event to restart: the leader has no such order');
-    return isOrdered;
+    if (!(await rpc.call(RESTART_IS_ORDERED, request))) {
+      log.warn('ignoring an event to restart: the leader has no such order');
+      return false;
+    }
   } catch (error) {
     log.warn('ignoring an event to restart: the leader cannot confirm it', { error });
     return false;
   }
+  try {
+    await readAgain?.();
+  } catch (error) {
+    log.error('refusing to restart: the next start would fail; mend the configuration', { error });
+    return false;
+  }
+  log.info('restarting, as an operator has ordered');
+  return true;
 }

@@ -92,7 +92,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     events,
     services: () => [...local.services.view().services.values()].map(({ service }) => service),
     runJob: jobRunner(base, caller),
-    isRestartOrdered: () => isRestartOrdered(base, caller),
+    isRestartOrdered: () => isRestartOrdered(base, caller, control.readAgain),
     leave: () => leavePools(base, server?.consensus),
     handOver: () => handOver(base, server?.consensus),
     reconfigure: (read) => {
