@@ -6,10 +6,18 @@ import type { World } from './world.ts';
 
 export const CORES_MAX = 256;
 const DEFAULT_CORES_MAX = 8;
+/** The memory that a busy worker takes. Each core but the first is a worker. */
+const WORKER_BYTES = 50 * 2 ** 20;
+/**
+ * The share of all memory for the workers of the gateway, and again for those of the sidecars. In a
+ * full container the kernel ends the largest process, and that is the server.
+ */
+const WORKERS_SHARE = 1 / 16;
 
-/** The other half is left to the system, which does most of the work for a packet, and to the agent. */
-function defaultCores(available: number): number {
-  return Math.min(Math.ceil(available / 2), DEFAULT_CORES_MAX);
+/** Half of the cores are left to the system, which does most of the work for a packet, and to the agent. */
+function defaultCores(available: number, memoryBytes: number): number {
+  const workers = Math.floor((WORKERS_SHARE * memoryBytes) / WORKER_BYTES);
+  return Math.min(Math.ceil(available / 2), 1 + workers, DEFAULT_CORES_MAX);
 }
 
 /** `given` is the value of a flag, which comes before the environment. */
@@ -25,8 +33,8 @@ export function trafficCores(world: Pick<World, 'hostCores'>, log: Log, given?: 
 }
 
 function countOf({ hostCores }: Pick<World, 'hostCores'>, log: Log): number {
-  const { available = 1, wanted = '' } = hostCores?.() ?? {};
-  const [usual, count] = [defaultCores(available), Number(wanted)];
+  const { available = 1, memoryBytes = 0, wanted = '' } = hostCores?.() ?? {};
+  const [usual, count] = [defaultCores(available, memoryBytes), Number(wanted)];
   if (wanted === '') return usual;
   if (Number.isInteger(count) && count >= 1 && count <= CORES_MAX) return count;
   log.warn(`MOBIUS_TRAFFIC_CORES must be a number from 1 to ${CORES_MAX}, and is not used`, {

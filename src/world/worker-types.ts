@@ -9,6 +9,8 @@ import type { ByteStream, TlsClientOptions, TlsServerOptions } from './stream-ty
 export interface HostCores {
   /** The cores that this process and its children may use. */
   readonly available: number;
+  /** The memory of the host, or the limit of the container if that is lower. */
+  readonly memoryBytes: number;
   /** The value of `MOBIUS_TRAFFIC_CORES`, or ''. */
   readonly wanted: string;
 }

@@ -64,7 +64,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'cores',
     kind: 'int',
-    help: 'Cores that may forward bytes under load; by default half of those of the host, up to 8. Also MOBIUS_TRAFFIC_CORES.',
+    help: 'Cores that may forward bytes under load; by default half of those of the host, up to 8, and fewer with little memory. Also MOBIUS_TRAFFIC_CORES.',
   },
   {
     name: 'prometheus-address',

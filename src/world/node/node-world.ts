@@ -4,6 +4,7 @@ import type { Disk, Network, Programs, World } from '../world.ts';
 import { nodeClock } from './clock.ts';
 import type { WorkerSettings } from './direct/spreading.ts';
 import { interfaces } from './interfaces.ts';
+import { memoryLimits, nodeMemory } from './memory.ts';
 import { createNodeRandom } from './random.ts';
 
 /** `workers`: how the processes are started that let joined streams use more cores. */
@@ -27,9 +28,10 @@ export function createNodeWorld(workers?: WorkerSettings): World {
     children: async () => ({ start: (await import('./child-processes.ts')).startChildProcess }),
     hostCores: () => ({
       available: process.getBuiltinModule('node:os').availableParallelism(),
+      memoryBytes: memoryLimits().totalBytes,
       wanted: process.env['MOBIUS_TRAFFIC_CORES'] ?? '',
     }),
-    memory: async () => (await import('./memory.ts')).nodeMemory(),
+    memory: async () => nodeMemory(),
     proxies: {
       http: variable('HTTP_PROXY'),
       https: variable('HTTPS_PROXY'),
