@@ -16,7 +16,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     healthcheck:
-      test: [CMD-SHELL, "curl -fsS http://127.0.0.1:8500/v1/status/leader | grep -q :"]
+      test: [CMD-SHELL, "curl -fsS --noproxy '*' http://127.0.0.1:8500/v1/status/leader | grep -q :"]
       interval: 10s
       start_period: 60s
 

@@ -32,7 +32,7 @@ spec:
           args: [start, -address=127.0.0.1, -join=@/invitation/invitation]
           readinessProbe:
             exec:
-              command: [sh, -c, "curl -fsS http://127.0.0.1:8500/v1/status/leader | grep -q :"]
+              command: [sh, -c, "curl -fsS --noproxy '*' http://127.0.0.1:8500/v1/status/leader | grep -q :"]
             periodSeconds: 5
             timeoutSeconds: 5
           # A limit on CPU time would delay heartbeats, so there is none.

@@ -116,6 +116,9 @@ function sameContext(a: TlsServerOptions, b: TlsServerOptions | undefined): bool
   );
 }
 
+/** Node 20 and 22 cut a longer path, and so would listen under another name, even in another directory. */
+const SOCKET_PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
+
 export async function listen(server: Server, at: Endpoint | SocketFile): Promise<Endpoint> {
   // Later errors mean that a connection could not be accepted, for example because there are too
   // many open files. The server stays open.
@@ -133,6 +136,11 @@ export async function listen(server: Server, at: Endpoint | SocketFile): Promise
     );
     const { address, port } = server.address() as AddressInfo;
     return { address: isUnspecified(address) ? at.address : address, port };
+  }
+  if (Buffer.byteLength(at.path) > SOCKET_PATH_BYTES_MAX) {
+    throw new Error(
+      `listen unix ${at.path}: the path of a socket can have ${SOCKET_PATH_BYTES_MAX} bytes on this system; choose a shorter one`,
+    );
   }
   await removeOldSocket(at.path);
   await open({ path: at.path }, `unix ${at.path}`);

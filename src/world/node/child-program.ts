@@ -3,6 +3,8 @@
  * file of the program since this process started, so nothing is read from where they were.
  */
 
+import { lastingExecutable } from './own-program.ts';
+
 /** A script with the text of `commands/child-process.cjs`. The whole bundle and its children have it; see `src/build.mjs`. */
 declare const CHILD_PROGRAM: string;
 
@@ -17,8 +19,7 @@ export interface ChildProgram {
 }
 
 export function childProgram(kind: string, form: 'single executable' | 'script'): ChildProgram {
-  // Linux has the running executable under this name, also after it was replaced or removed.
-  const file = process.platform === 'linux' ? '/proc/self/exe' : process.execPath;
+  const file = lastingExecutable();
   if (form === 'single executable') return { file, args: [WORD, kind], input: '' };
   const input = builtProgram();
   return { file, args: [...(input === '' ? fromSources() : ['-']), WORD, kind], input };

@@ -24,6 +24,7 @@ import { crc32 } from 'node:zlib';
 import { firstWord, refusalOf, shortFileOf } from './command-files.ts';
 import { fitHeapToContainer } from './container-heap.ts';
 import { setOptimizer, tuneForRequests, tuneForStart } from './engine.ts';
+import { prepareProcess } from './process-start.ts';
 
 /** Digest of the bundle, for the name of the cache file: V8 itself only compares source lengths. */
 declare const BUNDLE_DIGEST: string;
@@ -36,10 +37,8 @@ const STARTED_MS = 5_000;
 /** A cache file ends with a CRC-32. V8 does not check its content, and crashes on a damaged one. */
 const CHECKSUM_BYTES = 4;
 
-// As in `main.ts`, but before the time that the bundle takes to compile.
-process.on('SIGUSR1', () => {});
-
 const word = firstWord();
+prepareProcess(word);
 const short = join(__dirname, shortFileOf(word));
 const refusal = refusalOf(word);
 if (refusal !== undefined) {

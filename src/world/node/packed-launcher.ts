@@ -10,6 +10,7 @@ import { Script } from 'node:vm';
 import { firstWord, shortFileOf } from './command-files.ts';
 import { fitHeapToContainer } from './container-heap.ts';
 import { setOptimizer, tuneForRequests, tuneForStart } from './engine.ts';
+import { prepareProcess } from './process-start.ts';
 
 /** The names of the assets, as JSON. */
 declare const ASSETS: string;
@@ -21,13 +22,12 @@ const INSPECTOR_FILE = 'inspector.page.cjs';
 /** By then an agent has compiled all code that its start needs. */
 const STARTED_MS = 5_000;
 
-// As in `main.ts`, but before the time that the bundle takes to compile.
-process.on('SIGUSR1', () => {});
 // Node puts the name here as it was typed. `own-program.ts` recognizes the executable by this value.
 process.argv[1] = process.execPath;
 
 const assets = new Set<string>(JSON.parse(ASSETS));
 const word = firstWord();
+prepareProcess(word);
 const short = shortFileOf(word);
 if (assets.has(short)) run(short);
 else runWhole();

@@ -65,7 +65,7 @@ it.skipIf(CHROMIUM === undefined)(
     expect(await page.evaluate(`getComputedStyle(document.querySelector('.now')).color`)).toBe(red);
     expect(await page.locator('.callout.failure').textContent()).toContain(CAUSE);
     expect(await page.getByLabel('Position').textContent()).toMatch(/:00\.000 [A-Z]{3}/);
-  await page.keyboard.press('Escape');
+    await page.keyboard.press('Escape');
     await page.locator('.actor:has-text("link.west") .dot.failed').waitFor();
     expect(faults).toEqual([]);
   },

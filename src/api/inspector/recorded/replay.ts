@@ -52,7 +52,10 @@ export class Replay {
   }
 
   isTrouble(step: Step): boolean {
-    return isTrouble(step, this.flight.charts.find(({ id }) => id === step.actor?.machine));
+    return isTrouble(
+      step,
+      this.flight.charts.find(({ id }) => id === step.actor?.machine),
+    );
   }
 
   /** The number of steps up to and including that time. */

@@ -43,7 +43,12 @@ export function stepActorOf(
   known: ReadonlyMap<number, StepActor>,
 ): StepActor {
   const above = isNamed ? undefined : known.get(parent);
-  return { name, machine, key: above ? `${above.key}/${name}` : name, sender: above?.sender ?? name };
+  return {
+    name,
+    machine,
+    key: above ? `${above.key}/${name}` : name,
+    sender: above?.sender ?? name,
+  };
 }
 
 function stepsOfNode({ entries }: FlightNode, node: number): readonly Step[] {
@@ -92,7 +97,8 @@ export function isRoutine({ entry }: Step): boolean {
 /** `chart` is that of the step's actor. */
 export function isTrouble({ entry }: Step, chart: Chart | undefined): boolean {
   if (entry.kind === 'log') return entry.level === 'warn' || entry.level === 'error';
-  if (entry.kind === 'state') return isFailure(entry.cause) || troubleIn(chart, entry.value).length > 0;
+  if (entry.kind === 'state')
+    return isFailure(entry.cause) || troubleIn(chart, entry.value).length > 0;
   return entry.kind === 'end' ? entry.error !== undefined : entry.kind === 'gap';
 }
 

@@ -62,7 +62,7 @@ export class ForwardingWorker implements Worker, StreamHome {
       argv0: process.execPath,
       stdio: [input ? 'pipe' : 'ignore', 'ignore', 'pipe', 'ipc'],
       serialization: 'advanced',
-      env: opensslVariables(),
+      env: libraryVariables(),
     });
     this.#child.stdin?.on('error', () => {}).end(input);
     // An inherited pipe would become blocking, also for the log of this process.
@@ -245,6 +245,8 @@ export class ForwardingWorker implements Worker, StreamHome {
 }
 
 /** A worker's TLS must follow the same policy as that of its parent. */
-function opensslVariables(): Readonly<Record<string, string | undefined>> {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => /^OPENSSL_/.test(name)));
+function libraryVariables(): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => /^(OPENSSL_|LD_LIBRARY_PATH$)/.test(name)),
+  );
 }
