@@ -1,6 +1,6 @@
 /** The metrics of an agent, under Consul's names where Consul has them. */
 
-import { memoryUsage } from 'node:process';
+import { getHeapStatistics } from 'node:v8';
 import { textOf } from '../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { CONSUL_VERSION } from '../../src/base/version.ts';
@@ -13,6 +13,7 @@ import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { caught } from '../../src/world/maybe-promise.ts';
 import type { GaugeNaming } from '../../src/world/metrics/gauge-names.ts';
 import { Metrics } from '../../src/world/metrics/metrics.ts';
+import { residentBytes } from '../../src/world/resident-memory.ts';
 import type { Clock } from '../../src/world/world.ts';
 import type { AgentViews } from '../assembly/views.ts';
 
@@ -39,8 +40,8 @@ export function createAgentMetrics(
     const [own] = configuredLifetimes(tls.configured());
     return own === undefined ? null : Math.floor((own.untilMs - clock.now()) / SECOND_MS);
   });
-  metrics.gauge('runtime.alloc_bytes', () => memoryUsage().heapUsed);
-  metrics.gauge('runtime.sys_bytes', () => memoryUsage.rss());
+  metrics.gauge('runtime.alloc_bytes', () => getHeapStatistics().used_heap_size);
+  metrics.gauge('runtime.sys_bytes', residentBytes);
   metrics.gauge('version', () => 1, { version: CONSUL_VERSION, pre_release: '' });
   return metrics;
 }

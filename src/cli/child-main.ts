@@ -7,6 +7,7 @@ import { createNodeWorld } from '../world/node/node-world.ts';
 import { isSingleExecutable } from '../world/node/own-program.ts';
 import { joinParent } from '../world/node/parent-process.ts';
 import { manyPrograms } from '../world/node/programs.ts';
+import { residentBytes } from '../world/resident-memory.ts';
 
 /** A child loads only the modules of its kind. */
 const SPECS: Readonly<Record<KindName, () => Promise<ChildSpecs>>> = {
@@ -36,7 +37,7 @@ async function serve(kind: string): Promise<void> {
     world: { ...createNodeWorld(workers), programs: manyPrograms(parent.groups) },
     specs: await SPECS[kind as KindName](),
     channel: parent.channel,
-    memoryBytes: () => process.memoryUsage.rss(),
+    memoryBytes: residentBytes,
     failed: fail,
   });
 }

@@ -80,21 +80,20 @@ function start(
   const options = { argv0, detached: true, env: { ...process.env, ...request.environment } };
   const input = request.input === undefined ? 'ignore' : (pipes?.input.far ?? 'pipe');
   const output = pipes?.output.far ?? 'pipe';
-  let child: ChildProcess | undefined;
+  const both = pipes ? [pipes.input, pipes.output] : [];
+  let isStarted = false;
   try {
-    child = spawn(file, args, { ...options, stdio: [input, output, output] });
+    const child = spawn(file, args, { ...options, stdio: [input, output, output] });
+    isStarted = child.pid !== undefined;
+    if (pipes) return { child, input: pipes.input.near, outputs: [pipes.output.near] };
+    const outputs = [child.stdout, child.stderr].filter((one) => !!one);
+    return { child, input: child.stdin, outputs };
   } finally {
-    for (const { near, far } of pipes ? [pipes.input, pipes.output] : []) {
+    for (const { near, far } of both) {
       close(far, () => {});
-      if (child?.pid === undefined) near.destroy();
+      if (!isStarted) near.destroy();
     }
   }
-  if (pipes !== undefined) return { child, input: pipes.input.near, outputs: [pipes.output.near] };
-  return {
-    child,
-    input: child.stdin,
-    outputs: [child.stdout, child.stderr].filter((one) => !!one),
-  };
 }
 
 function run(

@@ -114,6 +114,32 @@ test.runIf(hasNamespaces)(
   },
 );
 
+test.runIf(hasNamespaces)('a node and its gateway start without /proc', async () => {
+  const address = `${NETWORK}.9.3`;
+  const hidden = [
+    '--user',
+    '--map-root-user',
+    '--mount',
+    'sh',
+    '-c',
+    'mount -t tmpfs none /proc && exec "$@"',
+    'sh',
+  ];
+  const flags = [`-address=${address}`, `-wan-address=${address}:8443`, `-data-dir=${folder}/bare`];
+  const node = startCommand('unshare', [
+    ...hidden,
+    process.execPath,
+    BUNDLE,
+    'start',
+    '-datacenter=east',
+    ...flags,
+  ]);
+  onTestFinished(() => killProgram(node));
+  await until('its ready line', LIMIT_MS, () =>
+    node.lines.some((line) => line.includes('"msg":"ready"')),
+  );
+});
+
 test('a node whose configuration has got an error refuses an order to restart', async () => {
   const config = serverConfig(2);
   const args = withConfig(config);
