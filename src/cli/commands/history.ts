@@ -221,7 +221,7 @@ far, also its present one, are overwritten in the history of every server of
 the datacenter. The lines stay, with time and author. The store, Raft's log
 and backups are not changed.
 
-The token needs operator:write, and the right to write the keys.`,
+The token needs operator:write, and the right to write the keys or the entry.`,
     examples: ['-key=app/password', '-prefix=secrets/ -yes'],
     parameters: '',
     flags: [

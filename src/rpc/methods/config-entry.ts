@@ -20,9 +20,16 @@ import {
   entryWriteRights,
   mayGetEntry,
   mayReadEntry,
+ mayReadSettings,
+ mayReplaceEntry,
 } from '../permits/config-entry.ts';
+import type { Needs } from '../needs.ts';
 
 const staysLocal = (request: ConfigEntryRequest): boolean => !isShared(request);
+const WRITES: Needs<ConfigEntryRequest, never> = {
+ rights: ({ Entry }) => entryWriteRights(Entry),
+ permits: ({ Entry }, may, stored) => mayReplaceEntry(Entry, may, stored),
+};
 const entryOf = ({ Entry }: ConfigEntryRequest): string => `${Entry.Kind}/${Entry.Name}`;
 const hasPrivateKey = (entry: { readonly Kind: string } | null): boolean =>
   entry?.Kind === 'inline-certificate';
@@ -38,7 +45,7 @@ export const CONFIG_ENTRY_APPLY: RpcMethod<ConfigEntryRequest, boolean> = {
     op: ({ Op }) => Op,
     failure: (_, isApplied) => (isApplied ? undefined : NOT_APPLIED),
   },
-  needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
+  needs: WRITES,
   routing: { to: 'primary', access: 'write', staysLocal },
 };
 
@@ -52,7 +59,7 @@ export const CONFIG_ENTRY_DELETE: RpcMethod<ConfigEntryRequest, ConfigEntryDelet
     op: ({ Op }) => Op,
     failure: ({ Op }, { Deleted }) => (Op === 'delete-cas' && !Deleted ? NOT_APPLIED : undefined),
   },
-  needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
+  needs: WRITES,
   routing: { to: 'primary', access: 'write', staysLocal },
 };
 
@@ -68,6 +75,7 @@ export const CONFIG_ENTRY_DRY_RUN: RpcMethod<ConfigEntryRequest, ConfigEntryDryR
   },
   needs: {
     rights: ({ Entry }) => [...entryWriteRights(Entry), ...entryReadRights(Entry.Kind, Entry.Name)],
+ permits: ({ Entry }, may, stored) => mayReplaceEntry(Entry, may, stored),
   },
   routing: { to: 'primary', access: 'read', staysLocal },
 };
@@ -129,5 +137,5 @@ export const CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG: RpcMethod<
   request: ServiceConfigRequest,
   reply: ServiceConfigResponse,
   effect: { does: 'read', object: ({ Name }) => Name },
-  needs: { rights: ({ Name }) => [['service:read', Name]] },
+  needs: { rights: ({ Name }) => [['service:read', Name]], permits: mayReadSettings },
 };

@@ -7,7 +7,10 @@ import { Exclusions, RuleRequest, UndoPlan, UndoRequest } from '../../model/hist
 import { ONLY_READS, phrase, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
-import { entryReadRights } from '../permits/config-entry.ts';
+import { entryReadRights, nameWriteRights } from '../permits/config-entry.ts';
+import { entryNamed } from '../../model/history/names.ts';
+import { configEntry } from '../../state/store/read/small-tables.ts';
+import { nameKey } from '../../state/store/table.ts';
 
 /**
  * It needs no leader, because it is read during outages. Its handler leaves out what the token may
@@ -55,8 +58,8 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
       if (Kind === 'key') return [['key:write', Name || Prefix]];
       if (Name === '') return [];
       if (Kind === 'intention') return [['intention:write', Name.split(' -> ').at(-1) ?? '']];
-      const slash = Name.indexOf('/');
-      return entryReadRights(Name.slice(0, slash).toLowerCase(), Name.slice(slash + 1));
+      const entry = entryNamed(Name);
+      return entryReadRights(entry.Kind, entry.Name);
     },
   },
   feature: 'status',
@@ -84,7 +87,7 @@ export const HISTORY_SET_RULE: RpcMethod<RuleRequest, EmptyReply> = {
     command: ({ Op, Kind, Name }) => ({
       Name: `history ${Op}`,
       words: [Name],
-      ...(Kind === 'key' ? { Key: Name } : { Service: Name.slice(Name.indexOf('/') + 1) }),
+      ...(Kind === 'key' ? { Key: Name } : { Service: entryNamed(Name).Name }),
     }),
   },
   needs: {
@@ -92,8 +95,16 @@ export const HISTORY_SET_RULE: RpcMethod<RuleRequest, EmptyReply> = {
       if (Kind === 'key') {
         return [['operator:write'], [IsPrefix ? 'key:write-prefix' : 'key:write', Name]];
       }
-      const slash = Name.indexOf('/');
-      return [['operator:write'], ...entryReadRights(Name.slice(0, slash), Name.slice(slash + 1))];
+      const entry = entryNamed(Name);
+      return [['operator:write'], ...nameWriteRights(entry.Kind, entry.Name)];
+    },
+    // The rule is about the name in any letter case, also after its entry was deleted.
+    permits({ Kind, Name }, may, stored) {
+      if (Kind === 'key') return true;
+      const entry = entryNamed(Name);
+      const known = configEntry(stored, entry.Kind, entry.Name).result?.Name;
+      const rights = nameWriteRights(entry.Kind, known ?? nameKey(entry.Name));
+      return rights.every(([right, name]) => may.allows(right, name));
     },
   },
   feature: 'status',

@@ -8,6 +8,7 @@ import { idBeginning, ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';
 import { seesSession } from '../visible.ts';
+import { allowsOnNode } from '../permits/stored-names.ts';
 
 /** Returns the ID of the session. */
 export const SESSION_APPLY: RpcMethod<SessionRequest, string> = {
@@ -21,7 +22,7 @@ export const SESSION_APPLY: RpcMethod<SessionRequest, string> = {
   },
   needs: {
     permits: ({ Op, Session }, may, stored) => {
-      if (Op !== 'destroy') return may.allows('session:write', Session.Node);
+      if (Op !== 'destroy') return allowsOnNode(may, 'session:write', stored, Session.Node);
       const node = sessionById(stored, Session.ID).result?.Node;
       return node === undefined || may.allows('session:write', node);
     },

@@ -8,15 +8,14 @@ import type { Authorizer } from '../../acl/authorizer.ts';
 import type { NodeService } from '../../model/catalog/catalog.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
 import { uuidViolation } from '../../model/uuid.ts';
-import { nodeById, nodeByName } from '../../state/store/read/catalog.ts';
+import { nodeById } from '../../state/store/read/catalog.ts';
 import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { isStarted, lacksGatewayRight } from './gateway.ts';
+import { allowsOnNode } from './stored-names.ts';
 
 export function mayWriteNode(name: string, may: Authorizer, stored: StoreReader): boolean {
-  if (!may.allows('node:write', name)) return false;
-  const known = nodeByName(stored, name);
-  return known === undefined || may.allows('node:write', known.Node);
+  return allowsOnNode(may, 'node:write', stored, name);
 }
 
 /**

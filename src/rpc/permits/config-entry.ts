@@ -20,6 +20,7 @@ import { isShapeEntry } from '../../model/federation/shape.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Demand } from '../needs.ts';
+import { allowsOnEntries, otherSpelling } from './stored-names.ts';
 
 /**
  * Kinds that control the traffic to a service. The writer must be able to read all services that
@@ -30,6 +31,7 @@ const CHAIN_KINDS: ReadonlySet<string> = new Set([
   'service-splitter',
   'service-resolver',
 ]);
+const SETTINGS_KINDS = ['service-defaults', ...CHAIN_KINDS];
 const GATEWAY_KINDS: ReadonlySet<string> = new Set([
   'ingress-gateway',
   'terminating-gateway',
@@ -56,8 +58,11 @@ export function entryReadRights(kind: string, name: string): readonly Demand[] {
 }
 
 export function mayReadEntry(may: Authorizer, entry: ConfigEntryRow): boolean {
-  const rights = entryReadRights(entry.Kind, entry.Name);
-  return rights.every(([right, name]) => may.allows(right, name)) && hasOneRight(may, entry);
+  return hasAll(may, entryReadRights(entry.Kind, entry.Name)) && hasOneRight(may, entry);
+}
+
+function hasAll(may: Authorizer, rights: readonly Demand[]): boolean {
+  return rights.every(([right, name]) => may.allows(right, name));
 }
 
 /**
@@ -88,6 +93,8 @@ export function mayGetEntry(
   may: Authorizer,
   stored: StoreReader,
 ): boolean {
+  const Name = otherSpelling(stored, asked.Kind, asked.Name);
+  if (Name !== undefined && !hasAll(may, entryReadRights(asked.Kind, Name))) return false;
   if (hasOneRight(may, asked)) return true;
   return configEntries(stored, API_GATEWAY)
     .result.flatMap((row) => entryIn(ApiGatewayEntry, row))
@@ -96,11 +103,35 @@ export function mayGetEntry(
 }
 
 export function entryWriteRights(entry: ConfigEntryRow): readonly Demand[] {
-  if (isShapeEntry(entry)) return [['operator:write']];
-  const { Kind, Name } = entry;
+  const own = nameWriteRights(entry.Kind, entry.Name);
+  if (isShapeEntry(entry) || !CHAIN_KINDS.has(entry.Kind)) return own;
+  const others = linkedServices(entry).filter((service) => service !== entry.Name);
+  return [...own, ...others.map((name): Demand => ['service:read', name])];
+}
+
+/** The rights to write an entry, whatever it contains. */
+export function nameWriteRights(Kind: string, Name: string): readonly Demand[] {
+  if (isShapeEntry({ Kind, Name })) return [['operator:write']];
   if (Kind === 'service-intentions') return [['intention:write', Name]];
-  if (Kind === 'service-defaults') return [['service:write', Name]];
-  if (!CHAIN_KINDS.has(Kind)) return [['mesh:write']];
-  const others = linkedServices(entry).filter((service) => service !== Name);
-  return [['service:write', Name], ...others.map((name): Demand => ['service:read', name])];
+  const isOfService = Kind === 'service-defaults' || CHAIN_KINDS.has(Kind);
+  return [isOfService ? ['service:write', Name] : ['mesh:write']];
+}
+
+/** Whether the token may also write the stored entry that this name finds. */
+export function mayReplaceEntry(
+  { Kind, Name }: Pick<ConfigEntryRow, 'Kind' | 'Name'>,
+  may: Authorizer,
+  stored: StoreReader,
+): boolean {
+  const other = otherSpelling(stored, Kind, Name);
+  return other === undefined || hasAll(may, nameWriteRights(Kind, other));
+}
+
+/** Whether the token may read the stored entries from which the settings of this service follow. */
+export function mayReadSettings(
+  { Name }: { readonly Name: string },
+  may: Authorizer,
+  stored: StoreReader,
+): boolean {
+  return allowsOnEntries(may, 'service:read', stored, SETTINGS_KINDS, Name);
 }

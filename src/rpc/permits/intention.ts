@@ -8,6 +8,7 @@ import type { IntentionRequest } from '../../model/intention/intention.ts';
 import { uuidKeyViolation } from '../../model/uuid.ts';
 import { intentionById } from '../../state/store/read/intentions.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { allowsOnEntries } from './stored-names.ts';
 
 /**
  * Whether the token may make this change of an intention. A change by ID is checked against the
@@ -26,5 +27,5 @@ export function mayApplyIntention(
   }
   const byId = Intention.ID !== '' && (Op === 'update' || Op === 'delete');
   if (!byId) names.push(Intention.DestinationName);
-  return names.every((name) => may.allows('intention:write', name));
+  return names.every((name) => may.allows('intention:write', name) && allowsOnEntries(may, 'intention:write', stored, ['service-intentions'], name));
 }

@@ -29,7 +29,7 @@ import type { StoreLimit } from '../quota/limit.ts';
 import { findClaim } from '../shares/records.ts';
 import { entryVersion, meaningOf } from './describe.ts';
 import { covers } from './spans.ts';
-import { entryNamed } from './visible.ts';
+import { entryNamed } from '../../model/history/names.ts';
 
 /** The plan is in the leader's memory, and is carried out within one call. */
 const OBJECTS_MAX = 100_000;

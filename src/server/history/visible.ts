@@ -6,6 +6,7 @@ import type { Author } from '../../model/history/change.ts';
 import { mayReadEntry } from '../../rpc/permits/config-entry.ts';
 import { seesOnNode, seesService } from '../../rpc/visible.ts';
 import type { Draft } from './describe.ts';
+import { entryNamed } from '../../model/history/names.ts';
 
 /** The beginning of the name of a command that was sent to an untrusted site. */
 export const AT_SITE = 'sent to the site';
@@ -60,12 +61,6 @@ export function seesChange(reader: Reader, { Kind, Name, Node, Service, Key }: D
         (Key === '' || seesKey(reader, Key))
       );
   }
-}
-
-/** Kind and name in `KIND/NAME`. */
-export function entryNamed(name: string): { readonly Kind: string; readonly Name: string } {
-  const slash = name.indexOf('/');
-  return { Kind: name.slice(0, slash), Name: name.slice(slash + 1) };
 }
 
 /** Tokens are objects of the ACL system: a reader sees those of others only with `acl:read`. */

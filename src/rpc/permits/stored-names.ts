@@ -1,0 +1,42 @@
+/**
+ * Rules compare names exactly, while the store finds nodes and config entries in any letter case. So a
+ * request for `PAYMENTS` needs its right on `payments` too, if that is the name of what it would reach.
+ */
+
+import type { Authorizer, Right } from '../../acl/authorizer.ts';
+import { nodeByName } from '../../state/store/read/catalog.ts';
+import { configEntry } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+
+/** The name as the stored entry spells it; `undefined` if there is none, or it is spelled the same. */
+export function otherSpelling(stored: StoreReader, kind: string, name: string): string | undefined {
+  const known = configEntry(stored, kind, name).result?.Name;
+  return known === name ? undefined : known;
+}
+
+/** Whether the token has the right on the stored names of the entries of these kinds that `name` finds. */
+export function allowsOnEntries(
+  may: Authorizer,
+  right: Right,
+  stored: StoreReader,
+  kinds: Iterable<string>,
+  name: string,
+): boolean {
+  for (const kind of kinds) {
+    const other = otherSpelling(stored, kind, name);
+    if (other !== undefined && !may.allows(right, other)) return false;
+  }
+  return true;
+}
+
+/** Whether the token has the right on this name, and on that of the node which it finds. */
+export function allowsOnNode(
+  may: Authorizer,
+  right: Right,
+  stored: StoreReader,
+  name: string,
+): boolean {
+  if (!may.allows(right, name)) return false;
+  const known = nodeByName(stored, name);
+  return known === undefined || may.allows(right, known.Node);
+}
