@@ -16,6 +16,7 @@ type Plan = ReplyOf<'PUT /v1/history/undo'>;
 
 const LISTED_MAX = 10;
 const CONFLICT = 409;
+const PARTIAL = 2;
 
 const PLAN = jsonForm('One object: the plan, or what was done.', {
   Applied: 'Whether the plan was carried out.',
@@ -25,7 +26,8 @@ const PLAN = jsonForm('One object: the plan, or what was done.', {
   Kept: 'The number of objects that stay as they are now.',
   Forcible: 'How many of those -force would replace.',
   Unchanged: 'The number of objects that are already as they were.',
-  Steps: 'Up to a hundred objects of each action, with `Kind`, `Name`, `Action` and `Reason`.',
+  Steps:
+    'The objects that are kept, and up to a hundred of each other action, with `Kind`, `Name`, `Action` and `Reason`.',
   Warnings: 'What the undo cannot know.',
 });
 
@@ -40,7 +42,8 @@ below a prefix, back as they were at that time.
 
 It shows a plan and asks. An object that was written or created since is kept
 and named, unless -force is given. The token needs the right to write each
-object. The exit code is 1 if something differs and nothing can be put back.
+object. The exit code is 0 if all is as it was, 2 if some objects were kept or
+are not known, and 1 if something differs and nothing can be put back.
 
 ${TIME_HELP}`,
     examples: ['4711', '-prefix=app/ -at=02:10', '-key=app/mode -at=2h -force -yes'],
@@ -79,7 +82,8 @@ ${TIME_HELP}`,
       const finish = (plan: Plan): number => {
         if (wantsJson(flags)) printJson(output, PLAN, plan);
         if (plan.Refusal) throw new CommandError(printable(plan.Refusal));
-        return 0;
+        const isWhole = plan.Kept === 0 && (plan.Warnings ?? []).length === 0;
+        return isWhole || flags.bool('plan') ? 0 : PARTIAL;
       };
       const plan = await request(api, { ...asked, 'dry-run': true });
       terminal.out(planText(plan));

@@ -47,7 +47,7 @@ export const UndoPlan = record('UndoPlan', {
   Forcible: u64,
   /** Objects that are already as they were. */
   Unchanged: u64,
-  /** At most a hundred of each action. */
+  /** At most a hundred that are put back, a hundred that are deleted, and a mebibyte of those that are kept. */
   Steps: list(UndoStep),
   Warnings: optional(list(str)),
 });

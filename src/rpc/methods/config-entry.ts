@@ -15,20 +15,20 @@ import {
 import { bool } from '../../wire/msgpack/schema.ts';
 import { NOT_APPLIED } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
+import type { Needs } from '../needs.ts';
 import {
   entryReadRights,
   entryWriteRights,
   mayGetEntry,
   mayReadEntry,
- mayReadSettings,
- mayReplaceEntry,
+  mayReadSettings,
+  mayReplaceEntry,
 } from '../permits/config-entry.ts';
-import type { Needs } from '../needs.ts';
 
 const staysLocal = (request: ConfigEntryRequest): boolean => !isShared(request);
 const WRITES: Needs<ConfigEntryRequest, never> = {
- rights: ({ Entry }) => entryWriteRights(Entry),
- permits: ({ Entry }, may, stored) => mayReplaceEntry(Entry, may, stored),
+  rights: ({ Entry }) => entryWriteRights(Entry),
+  permits: ({ Entry }, may, stored) => mayReplaceEntry(Entry, may, stored),
 };
 const entryOf = ({ Entry }: ConfigEntryRequest): string => `${Entry.Kind}/${Entry.Name}`;
 const hasPrivateKey = (entry: { readonly Kind: string } | null): boolean =>
@@ -75,7 +75,7 @@ export const CONFIG_ENTRY_DRY_RUN: RpcMethod<ConfigEntryRequest, ConfigEntryDryR
   },
   needs: {
     rights: ({ Entry }) => [...entryWriteRights(Entry), ...entryReadRights(Entry.Kind, Entry.Name)],
- permits: ({ Entry }, may, stored) => mayReplaceEntry(Entry, may, stored),
+    permits: ({ Entry }, may, stored) => mayReplaceEntry(Entry, may, stored),
   },
   routing: { to: 'primary', access: 'read', staysLocal },
 };

@@ -10,8 +10,8 @@ import {
 import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING, rowsOf } from '../needs.ts';
-import { seesNode } from '../visible.ts';
 import { allowsOnNode } from '../permits/stored-names.ts';
+import { seesNode } from '../visible.ts';
 
 export const COORDINATE_LIST_DATACENTERS: RpcMethod<EmptyReply, readonly DatacenterMap[] | null> = {
   name: 'Coordinate.ListDatacenters',
@@ -35,7 +35,10 @@ export const COORDINATE_NODE: RpcMethod<NodeSpecificRequest, IndexedCoordinates>
   request: NodeSpecificRequest,
   reply: IndexedCoordinates,
   effect: { does: 'read', object: ({ Node }) => Node },
-  needs: { rights: ({ Node }) => [['node:read', Node]], permits: ({ Node }, may, stored) => allowsOnNode(may, 'node:read', stored, Node) },
+  needs: {
+    rights: ({ Node }) => [['node:read', Node]],
+    permits: ({ Node }, may, stored) => allowsOnNode(may, 'node:read', stored, Node),
+  },
 };
 
 export const COORDINATE_UPDATE: RpcMethod<CoordinateUpdateRequest, EmptyReply> = {
@@ -47,5 +50,8 @@ export const COORDINATE_UPDATE: RpcMethod<CoordinateUpdateRequest, EmptyReply> =
     object: ({ Node }) => Node,
     isRoutine: true,
   },
-  needs: { rights: ({ Node }) => [['node:write', Node]], permits: ({ Node }, may, stored) => allowsOnNode(may, 'node:write', stored, Node) },
+  needs: {
+    rights: ({ Node }) => [['node:write', Node]],
+    permits: ({ Node }, may, stored) => allowsOnNode(may, 'node:write', stored, Node),
+  },
 };

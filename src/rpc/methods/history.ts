@@ -3,14 +3,14 @@
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { HistoryPage, HistoryQuery } from '../../model/history/change.ts';
 import { CopyReply, CopyRequest } from '../../model/history/copy.ts';
+import { entryNamed } from '../../model/history/names.ts';
 import { Exclusions, RuleRequest, UndoPlan, UndoRequest } from '../../model/history/undo.ts';
+import { configEntry } from '../../state/store/read/small-tables.ts';
+import { nameKey } from '../../state/store/table.ts';
 import { ONLY_READS, phrase, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 import { entryReadRights, nameWriteRights } from '../permits/config-entry.ts';
-import { entryNamed } from '../../model/history/names.ts';
-import { configEntry } from '../../state/store/read/small-tables.ts';
-import { nameKey } from '../../state/store/table.ts';
 
 /**
  * It needs no leader, because it is read during outages. Its handler leaves out what the token may

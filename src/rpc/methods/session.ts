@@ -7,8 +7,8 @@ import { str } from '../../wire/msgpack/schema.ts';
 import { idBeginning, ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';
-import { seesSession } from '../visible.ts';
 import { allowsOnNode } from '../permits/stored-names.ts';
+import { seesSession } from '../visible.ts';
 
 /** Returns the ID of the session. */
 export const SESSION_APPLY: RpcMethod<SessionRequest, string> = {

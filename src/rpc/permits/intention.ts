@@ -27,5 +27,9 @@ export function mayApplyIntention(
   }
   const byId = Intention.ID !== '' && (Op === 'update' || Op === 'delete');
   if (!byId) names.push(Intention.DestinationName);
-  return names.every((name) => may.allows('intention:write', name) && allowsOnEntries(may, 'intention:write', stored, ['service-intentions'], name));
+  return names.every(
+    (name) =>
+      may.allows('intention:write', name) &&
+      allowsOnEntries(may, 'intention:write', stored, ['service-intentions'], name),
+  );
 }

@@ -47,6 +47,7 @@ type Describer<Row> = (
 
 const HIDDEN = '<hidden>';
 const PRIVATE_KEY = Buffer.from('PRIVATE KEY-----');
+const NO_BYTES = new Uint8Array(0);
 const UUID_LENGTH = 36;
 /** The flags by which Consul's clients mark the keys of locks and of semaphores. */
 const LOCK_FLAGS: readonly bigint[] = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n];
@@ -84,7 +85,19 @@ function keyVersion(row: DirEntry | undefined, stored: StoreReader): Version | n
   return hides ? secretOf(ModifyIndex, Flags) : versionOf(Value, ModifyIndex, Flags);
 }
 
-/** `isLocking`: the command takes or releases a lock, or ends a session. */
+/** What is said of a key that has ended with the session that held it. */
+export const ENDED_WITH_SESSION = 'deleted, because its session has ended';
+
+/** Whether the write leaves value and flags as they were, or only adds or removes an empty key. */
+function keepsContent(before: DirEntry | undefined, after: DirEntry | undefined): boolean {
+  const [old, now] = [before?.Value ?? NO_BYTES, after?.Value ?? NO_BYTES];
+  return sameBytes(old, now) && (!before || !after || before.Flags === after.Flags);
+}
+
+/**
+ * `isLocking`: the command takes or releases a lock, or ends a session. Locks are listed only on request,
+ * and are kept for a shorter time. So a write that changes the content is never one, however it is made.
+ */
 export function keyDraft(
   before: DirEntry | undefined,
   after: DirEntry | undefined,
@@ -94,15 +107,17 @@ export function keyDraft(
   const { Key, Flags } = (after ?? before) as DirEntry;
   const held = before?.Session ?? '';
   const holds = after?.Session ?? '';
-  const isLock =
+  const isOfLock =
     isLocking ||
     (after !== undefined && held !== holds) ||
-    (Flags !== 0n && LOCK_FLAGS.includes(Flags)) ||
-    Key.startsWith(REMOTE_EXEC_PREFIX);
+    (Flags !== 0n && LOCK_FLAGS.includes(Flags));
+  const isLock = (isOfLock && keepsContent(before, after)) || Key.startsWith(REMOTE_EXEC_PREFIX);
   const kind = isLock ? 'lock' : 'key';
   const draft = draftOf(kind, Key, keyVersion(before, stored), keyVersion(after, stored));
-  if (after === undefined || held === holds) return draft;
-  return { ...draft, Text: holds === '' ? 'released' : 'acquired' };
+  if (held === holds) return draft;
+  if (after === undefined) return isLocking ? { ...draft, Text: ENDED_WITH_SESSION } : draft;
+  const step = holds === '' ? 'released' : 'acquired';
+  return { ...draft, Text: isLock ? step : `${draft.Action} and ${step}` };
 }
 
 /** Without its indexes, so that equal settings have equal bytes. */

@@ -45,12 +45,12 @@ interface Origin {
   readonly seenBy: string;
 }
 
-export function kindsOf({ Kinds, All, Name }: HistoryQuery): ReadonlySet<string> {
-  if (Kinds.length === 0) {
-    return new Set(HISTORY_KINDS.filter((kind) => All || Name !== '' || !ROUTINE.has(kind)));
-  }
-  // The versions of a key include those that came with a lock.
-  return new Set(Kinds.includes('key') && (All || Name !== '') ? [...Kinds, 'lock'] : Kinds);
+export function kindsOf({ Kinds, All, Name, Prefix }: HistoryQuery): ReadonlySet<string> {
+  const isWhole = All || Name !== '';
+  const asked =
+    Kinds.length > 0 ? Kinds : HISTORY_KINDS.filter((kind) => isWhole || !ROUTINE.has(kind));
+  // What has happened to a key, or below a prefix, includes its locks.
+  return new Set(asked.includes('key') && (isWhole || Prefix !== '') ? [...asked, 'lock'] : asked);
 }
 
 export class Selection {

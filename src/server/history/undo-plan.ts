@@ -15,6 +15,7 @@ import {
   type StoredChange,
   type Version,
 } from '../../model/history/change.ts';
+import { entryNamed } from '../../model/history/names.ts';
 import type { UndoRequest } from '../../model/history/undo.ts';
 import { recordedIntention } from '../../model/intention/caller.ts';
 import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
@@ -27,9 +28,8 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
 import type { StoreLimit } from '../quota/limit.ts';
 import { findClaim } from '../shares/records.ts';
-import { entryVersion, meaningOf } from './describe.ts';
+import { ENDED_WITH_SESSION, entryVersion, meaningOf } from './describe.ts';
 import { covers } from './spans.ts';
-import { entryNamed } from '../../model/history/names.ts';
 
 /** The plan is in the leader's memory, and is carried out within one call. */
 const OBJECTS_MAX = 100_000;
@@ -49,7 +49,7 @@ export interface Past {
   /** Its first change among those that are undone, whose `Old` it gets back. */
   readonly first: StoredChange;
   readonly changes: number;
-  /** Whether all its changes came with locks. */
+  /** Whether its last change was the taking or the end of a lock. */
   readonly isLock: boolean;
 }
 
@@ -92,7 +92,9 @@ export async function pastOf(
       const key = `${kind} ${identityOf(change)}`;
       const known = objects.get(key);
       const first = known === undefined || change.Index < known.first.Index ? change : known.first;
-      const isLock = change.Kind === 'lock' && (known?.isLock ?? true);
+      // The newest change comes first.
+      const isLock =
+        known?.isLock ?? (change.Kind === 'lock' || change.Text === ENDED_WITH_SESSION);
       const changes = (known?.changes ?? 0) + 1;
       objects.set(key, { kind, name: first.Name, service: first.Service, first, changes, isLock });
       bytes += bytesOf(first) - bytesOf(known?.first);
@@ -102,12 +104,22 @@ export async function pastOf(
     }
     if (page.Next === null) break;
   }
-  const found = [...objects.values()].filter((one) => !one.isLock && !isInWholeEntry(one, objects));
-  if (found.length === 0 && objects.size > 0 && Index === 0) {
-    return 'Since that time there were only writes with locks, which an undo does not take back.';
-  }
+  const found = [...objects.values()].filter((one) => !isInWholeEntry(one, objects));
   if (found.length > 0 || Index === 0) return found.sort((a, b) => (a.name < b.name ? -1 : 1));
-  return 'This ID names no change of a key, a config entry or an intention that the token may read.';
+  const other = await read({ ...query, Kinds: [], Prefix: '', Values: false, Limit: 1 });
+  return whyNothing(
+    request,
+    other.Changes.find(({ Kind }) => Kind !== 'gap'),
+  );
+}
+
+/** `change` is one that the ID names, of any kind, if the token may read one. */
+function whyNothing({ Prefix }: UndoRequest, change: StoredChange | undefined): string {
+  if (change === undefined) {
+    return 'The history has no change with this ID, or none that the token may read. Each datacenter has its own IDs.';
+  }
+  if (Prefix !== '') return 'This ID names no change of a key with that prefix.';
+  return `This ID names a change of the kind ${change.Kind}, and only keys, config entries and intentions can be put back. Its earlier value is there to be read.`;
 }
 
 /** The name of an entry ignores case, and so does a destination. Keys and sources do not. */
@@ -229,6 +241,9 @@ export function stepFor(
   if (request.Planned > 0 && index > request.Planned) {
     return step('keep', 'it was written after the plan was made');
   }
+  if (isHeld && past.isLock && Old === null) {
+    return step('keep', 'a session holds its lock, which a deletion would break');
+  }
   const isAsLeft = isSame(past.kind, New, version);
   const conflict = isHeld
     ? 'a session holds its lock'
@@ -272,12 +287,12 @@ export function isAsInEntry(past: Past, { first }: Past, stored: StoreReader): b
  * When a time is named, so is an object that did not exist then; and nothing is lost if none exists now.
  */
 function conflictOf(
-  { first }: Past,
+  { first, isLock }: Past,
   { Index }: UndoRequest,
   now: Version | null,
   isAsLeft: boolean,
 ) {
-  if (Index === 0 && now === null) return '';
+  if (Index === 0 && now === null) return isLock ? 'it was deleted when its lock ended' : '';
   if (Index === 0 && first.Old === null) return 'it was created since';
   if (isAsLeft) return '';
   return now === null ? 'it was deleted since' : `it was written since, by #${now.Index}`;

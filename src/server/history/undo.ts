@@ -30,7 +30,6 @@ import { leadingCurrent } from '../endpoints/read.ts';
 import type { StoreLimit } from '../quota/limit.ts';
 import { authorOf } from './authors.ts';
 import { type HistoryReadDeps, readHistory } from './read.ts';
-import { type Rule, rulesIn } from './rules.ts';
 import {
   earlierEntry,
   entryNameOf,
@@ -43,8 +42,10 @@ import {
   UNDONE_KINDS,
   withEntriesHeldBack,
 } from './undo-plan.ts';
+import { isWhollyExcluded, warningsOf } from './undo-warnings.ts';
 
-const LISTED_STEPS_MAX = 100;
+/** What is kept needs a decision, so all of it is named, as far as a reply has room. */
+const LISTED = { dueMax: 100, keptLengthMax: 2 ** 20 };
 /** Of one transaction: well below the size from which Raft's entries should be split. */
 const BATCH = { keysMax: 1_000, bytesMax: 256 * 1024 };
 
@@ -82,12 +83,7 @@ export async function undo(
         );
   if (typeof past === 'string') return UndoPlan.of({ Index, Refusal: past });
   // An empty plan would say that nothing differs, which is not known.
-  if (
-    past.length === 0 &&
-    exclusionsSince(deps, request).some(({ name }) =>
-      (request.Name || request.Prefix).startsWith(name),
-    )
-  ) {
+  if (past.length === 0 && isWhollyExcluded(stored, request)) {
     const Refusal =
       'These keys were excluded from the history, so it does not know what they were.';
     return UndoPlan.of({ Index, Refusal });
@@ -104,8 +100,8 @@ export async function undo(
     if (turns.over) await turns.next();
   }
   const steps = withEntriesHeldBack(each);
-  const seesAll = may === undefined || may.readsKeysUnder?.(request.Prefix) === true;
-  const about = { Index, Warnings: warningsOf(deps, request, seesAll) };
+  const reader = { may, accessor: (await authorOf(deps, request, origin)).Token };
+  const about = { Index, Warnings: warningsOf(stored, request, past, reader) };
   const planned = planOf(steps, about);
   if (request.DryRun || planned.Refusal !== '') return planned;
   const entries = steps.filter((step) => step.kind === 'config' && isDue(step));
@@ -113,27 +109,6 @@ export async function undo(
   const writing = { deps, caller, signal: origin.signal, entries };
   const done = planOf(await carriedOut(writing, steps), about);
   return { ...done, Applied: done.Refusal === '' };
-}
-
-/** The rules that have kept changes of keys out of the history since the time of the request. */
-function exclusionsSince({ store }: UndoDeps, { Kind, Index, AtMs }: UndoRequest): readonly Rule[] {
-  if (Index === 0 && Kind !== 'key') return [];
-  return rulesIn(store.view()).filter(({ excluded = 0 }) => excluded === 'now' || excluded > AtMs);
-}
-
-function warningsOf(deps: UndoDeps, request: UndoRequest, seesAll: boolean): readonly string[] {
-  const { Kind, Name, Prefix, Index } = request;
-  if (Index === 0 && Kind !== 'key') return [];
-  const start = Name || Prefix;
-  const isUnrecorded = exclusionsSince(deps, request).some(
-    ({ name }) => start.startsWith(name) || (Name === '' && name.startsWith(start)),
-  );
-  return [
-    ...(isUnrecorded ? ['Keys that were excluded from the history are not put back.'] : []),
-    ...(seesAll || Name !== '' || Index > 0
-      ? []
-      : ['Keys that the token may not read are not put back.']),
-  ];
 }
 
 function planOf(steps: readonly Step[], about: Pick<UndoPlan, 'Index' | 'Warnings'>): UndoPlan {
@@ -150,14 +125,22 @@ function planOf(steps: readonly Step[], about: Pick<UndoPlan, 'Index' | 'Warning
     Kept: kept.length,
     Forcible,
     Unchanged: of('none').length,
-    Steps: [restored, deleted, kept]
-      .flatMap((some) => some.slice(0, LISTED_STEPS_MAX))
+    Steps: [restored.slice(0, LISTED.dueMax), deleted.slice(0, LISTED.dueMax), fitting(kept)]
+      .flat()
       .map(({ kind, name, action, reason }) => ({
         Kind: kind,
         Name: name,
         Action: action,
         Reason: reason,
       })),
+  });
+}
+
+function fitting(steps: readonly Step[]): readonly Step[] {
+  let length = 0;
+  return steps.filter(({ name, reason }) => {
+    length += name.length + reason.length;
+    return length <= LISTED.keptLengthMax;
   });
 }
 

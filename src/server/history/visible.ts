@@ -3,10 +3,10 @@
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
 import type { Author } from '../../model/history/change.ts';
+import { entryNamed } from '../../model/history/names.ts';
 import { mayReadEntry } from '../../rpc/permits/config-entry.ts';
 import { seesOnNode, seesService } from '../../rpc/visible.ts';
 import type { Draft } from './describe.ts';
-import { entryNamed } from '../../model/history/names.ts';
 
 /** The beginning of the name of a command that was sent to an untrusted site. */
 export const AT_SITE = 'sent to the site';

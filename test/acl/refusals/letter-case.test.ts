@@ -58,9 +58,10 @@ it.each<[string, unknown?]>([
   expect((await ask(line, body)).status).toBe(403);
 });
 
-it.each(['GET config/service-defaults/open', 'GET discovery-chain/OPEN', `${ERASE}Service-Defaults/open`])(
-  'allows %s, where the token has the right to both spellings',
-  async (line) => {
-    expect((await ask(line)).status).toBe(200);
-  },
-);
+it.each([
+  'GET config/service-defaults/open',
+  'GET discovery-chain/OPEN',
+  `${ERASE}Service-Defaults/open`,
+])('allows %s, where the token has the right to both spellings', async (line) => {
+  expect((await ask(line)).status).toBe(200);
+});

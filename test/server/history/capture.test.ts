@@ -95,17 +95,17 @@ describe('a write', () => {
     ]);
   });
 
-  it('is of the kind lock if it takes or releases one, or ends a session', async () => {
+  it('is of the kind lock if it takes or releases one, and keeps the value', async () => {
     const server = await started();
     server.node('n');
     const Session = sessionId(1);
     server.session('create', { ID: Session, Node: 'n', Behavior: 'delete' });
-    for (const [at, op] of ['lock', 'lock', 'set', 'unlock', 'lock'].entries())
-      server.kv(op, 'a', { Session, text: `${at}` });
+    for (const [at, op] of ['lock', 'set', 'unlock', 'lock'].entries())
+      server.kv(op, 'a', { Session, text: at < 1 ? '' : 'v' });
     server.session('destroy', { ID: Session });
     const ofKey = server.pending().filter(({ Name }) => Name === 'a');
     const kinds = ofKey.sort((a, b) => a.Index - b.Index).map(({ Kind }) => Kind);
-    expect(kinds).toEqual(['lock', 'lock', 'key', 'lock', 'lock', 'lock']);
+    expect(kinds).toEqual(['lock', 'key', 'lock', 'lock', 'key']);
   });
 
   it('that cannot be described is a gap, and only the first one is logged', async () => {

@@ -70,12 +70,22 @@ describe('a key', () => {
   const held = () => row('1', { Session: 's' });
   it.each([
     ['is acquired', row('1'), held(), 'lock', 'acquired'],
-    ['is created with a lock', undefined, held(), 'lock', 'acquired'],
+    ['is created with a lock', undefined, row(null, { Session: 's' }), 'lock', 'acquired'],
+    ['gets a value with a lock', undefined, held(), 'key', 'created and acquired'],
+    ['is changed with a release', held(), row('2'), 'key', 'changed and released'],
+    [
+      'is changed with the flags of a lock',
+      row('1'),
+      row('2', { Flags: 0x2ddccbc058a50c18n }),
+      'key',
+      '',
+    ],
+    ['gets the flags of a lock', row('1'), row('1', { Flags: 0x2ddccbc058a50c18n }), 'key', ''],
     ['is released', held(), row('1'), 'lock', 'released'],
     ['is written while it is held', held(), held(), 'key', ''],
     ['is deleted while it is held', held(), undefined, 'key', ''],
-    ['has the flags of a lock', undefined, row('1', { Flags: 0x2ddccbc058a50c18n }), 'lock', ''],
-    ['had those of a semaphore', row('1', { Flags: 0xe0f69a2baa414de0n }), undefined, 'lock', ''],
+    ['has the flags of a lock', undefined, row(null, { Flags: 0x2ddccbc058a50c18n }), 'lock', ''],
+    ['had those of a semaphore', row(null, { Flags: 0xe0f69a2baa414de0n }), undefined, 'lock', ''],
     ['belongs to a remote command', undefined, row('1', { Key: '_rexec/x' }), 'lock', ''],
   ])('that %s has its kind and text', (_, before, after, Kind, Text) => {
     expect(of(before, after)).toMatchObject({ Kind, Text });

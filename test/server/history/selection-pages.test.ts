@@ -46,6 +46,7 @@ it.each([
   [{ All: true }, HISTORY_KINDS],
   [{ Name: 'a' }, HISTORY_KINDS],
   [{ Kinds: ['key', 'login'] }, ['key', 'login']],
+  [{ Kinds: ['key'], Prefix: 'a/' }, ['key', 'lock']],
   [{ Kinds: ['key'], All: true }, ['key', 'lock']],
   [{ Kinds: ['key'], Name: 'a' }, ['key', 'lock']],
   [{ Kinds: ['acl'], All: true }, ['acl']],

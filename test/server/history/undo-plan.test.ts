@@ -64,7 +64,7 @@ describe('reading the past', () => {
       AllowStale: true,
       Limit: 10_000,
     };
-    expect((await past({ ...asked, Token: 't' }, [[], []])).queries).toMatchObject([
+    expect((await past({ ...asked, Token: 't' }, [[], []])).queries.slice(0, 2)).toMatchObject([
       { ...query, Before: null },
       { ...query, Before: position(1) },
     ]);
@@ -84,27 +84,20 @@ describe('reading the past', () => {
     expect(shown).toEqual(['key A #7', 'key a #3', 'key b #9', 'key c #6']);
     expect(found).toMatchObject([
       { changes: 1 },
-      { changes: 3, isLock: false },
+      { changes: 3, isLock: true },
       { changes: 1 },
       { changes: 1 },
     ]);
   });
 
-  it('leaves a key that was only written with locks, and says so if that is all', async () => {
+  it('has the keys that were only written with locks', async () => {
     const lock = (index: number) => change(index, { Kind: 'lock' });
-    expect((await past(BY_TIME, [[lock(3), change(2, { Name: 'b' })]])).shown).toEqual([
+    expect((await past(BY_TIME, [[lock(4), lock(3), change(2, { Name: 'b' })]])).shown).toEqual([
+      'key a #3',
       'key b #2',
     ]);
-    expect((await past(BY_TIME, [[change(3), lock(2)]])).shown).toEqual(['key a #2']);
-    expect((await past(BY_TIME, [[lock(3), lock(2)]])).shown).toBe(
-      'Since that time there were only writes with locks, which an undo does not take back.',
-    );
+    expect((await past(BY_ID, [[lock(5)]])).shown).toEqual(['key a #5']);
     expect((await past(BY_TIME, [[]])).shown).toEqual([]);
-    for (const page of [[], [lock(5)]]) {
-      expect((await past(BY_ID, [page])).shown).toBe(
-        'This ID names no change of a key, a config entry or an intention that the token may read.',
-      );
-    }
   });
 
   const entry = (index: number, Name = 'service-intentions/Db') =>

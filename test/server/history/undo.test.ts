@@ -7,6 +7,7 @@ import type { TxnRequest } from '../../../src/model/kv/txn.ts';
 import type { ReplicationAccess } from '../../../src/server/endpoints/deps.ts';
 import { configEntry } from '../../../src/state/store/index.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
+import { sessionId } from '../../support/store/store-harness.ts';
 import { KIB, numbered, T0 } from './builders.ts';
 import { setUp } from './leader.ts';
 
@@ -128,7 +129,7 @@ describe('a plan', () => {
     [{ Prefix: 'was/b', AtMs: T0 }, UNKNOWN, []],
     [{ Prefix: 'was/b', AtMs: T0 + 1 }, '', []],
     [{ Kind: 'config', Name: 'app/vault/a' }, '', []],
-    [{ Kind: '', AtMs: 0, Index: 6 }, '', [EXCLUDED]],
+    [{ Kind: '', AtMs: 0, Index: 6 }, '', []],
   ])('for %j says what was excluded from the history', async (asked, Refusal, Warnings) => {
     const { server, undo } = await setUp();
     for (const prefix of ['app/vault/', 'was/']) await server.rule('exclude', prefix);
@@ -140,6 +141,60 @@ describe('a plan', () => {
       Refusal,
       Warnings,
     });
+  });
+
+  it('by ID warns of excluded keys only if that write may have had some', async () => {
+    const { server, undoLast } = await setUp();
+    await server.rule('exclude', 'vault/');
+    server.txn(...sets(['app/a', 'app/b', 'vault/a'], '1'));
+    expect((await undoLast({ DryRun: true })).Warnings).toEqual([EXCLUDED]);
+    server.kv('delete-tree', 'app/');
+    expect(await undoLast({ DryRun: true })).toMatchObject({ Restored: 2, Warnings: [] });
+  });
+
+  it('names all that it keeps', async () => {
+    const { server, undo } = await setUp();
+    server.txn(...sets(numbered(500, String), '1'));
+    const { Kept, Steps } = await undo({ AtMs: T0, Kind: 'key', DryRun: true });
+    expect([Kept, Steps.length]).toEqual([500, 500]);
+  });
+
+  it('says why an ID has nothing to put back', async () => {
+    const { server, undoLast } = await setUp();
+    server.node('n');
+    expect((await undoLast()).Refusal).toContain('a change of the kind node, and only keys');
+    server.put('a');
+    expect((await undoLast({ Prefix: 'b' })).Refusal).toContain(
+      'no change of a key with that prefix',
+    );
+    expect((await undoLast({ Part: 7 })).Refusal).toContain('no change with this ID');
+  });
+
+  it('accounts for each key, whether it was written with a lock, with its flags, or plainly', async () => {
+    const { server, undo, keys } = await setUp();
+    const [Session, ended] = [sessionId(1), sessionId(2)];
+    server.node('n');
+    server.session('create', { ID: Session, Node: 'n' });
+    server.session('create', { ID: ended, Node: 'n', Behavior: 'delete' });
+    for (const key of ['flags', 'held', 'plain', 'released']) server.put(key, 'good');
+    server.kv('lock', 'ended', { Session: ended, text: 'good' });
+    const AtMs = server.clock.now();
+    server.clock.pass(1);
+    server.put('plain', 'bad');
+    server.kv('set', 'flags', { Flags: 0x2ddccbc058a50c18n, text: 'bad' });
+    for (const key of ['held', 'released']) server.kv('lock', key, { Session, text: 'bad' });
+    server.kv('unlock', 'released', { Session, text: 'bad' });
+    server.kv('lock', 'mutex', { Session, text: '' });
+    server.session('destroy', { ID: ended });
+    const { Steps } = await undo({ AtMs, Kind: 'key' });
+    expect(Steps.map(({ Name, Action, Reason }) => `${Name}: ${Reason || Action}`)).toEqual([
+      ...['flags: restore', 'plain: restore', 'released: restore'],
+      'ended: it was deleted when its lock ended',
+      'held: a session holds its lock',
+      'mutex: a session holds its lock, which a deletion would break',
+    ]);
+    await undo({ AtMs, Kind: 'key', Force: true });
+    expect(keys()).toBe('ended=good flags=good held=good mutex= plain=good released=good');
   });
 
   it.each([

@@ -111,9 +111,13 @@ describe('reading', () => {
       await root('PUT /v1/catalog/register', { Node: 'far', Address: '10.5.0.1', Check });
     }
     const usual = await texts(`since=${since}`);
-    expect(usual.slice(0, 2)).toEqual(['node far: created', 'check far/disk: created (passing)']);
-    expect(usual.slice(2)).toHaveLength(4);
-    expect(usual[2]).toContain('It is flapping');
+    expect(usual.slice(0, 3)).toEqual([
+      'key leader: created and acquired',
+      'node far: created',
+      'check far/disk: created (passing)',
+    ]);
+    expect(usual.slice(3)).toHaveLength(4);
+    expect(usual[3]).toContain('It is flapping');
     expect(await texts(`since=${since}&all`)).toHaveLength(2 + 11 + 12 + 1);
   });
 
@@ -236,12 +240,12 @@ describe('undo', () => {
     ]);
   });
 
-  it('does not say that nothing differs where it only leaves locks alone', async () => {
+  it('names a key that it keeps for its lock', async () => {
     const { ID } = await root<{ ID: string }>('PUT /v1/session/create', {});
     await root('PUT /v1/kv/holder', 'nobody');
     const at = await mark();
     await root(`PUT /v1/kv/holder?acquire=${ID}`, 'me');
-    expect((await undo(`name=holder&at=${at}`, 409)).Refusal).toContain('with locks');
+    expect((await undo(`name=holder&at=${at}`, 409)).Refusal).toContain('holds its lock');
   });
 
   it('says when the history does not reach back', async () => {

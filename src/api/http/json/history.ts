@@ -15,7 +15,7 @@ import { decode } from '../../../wire/msgpack/schema.ts';
 import { configEntryJson } from './config-entry.ts';
 
 const ACTIONS: ReadonlySet<string> = new Set(['created', 'changed', 'deleted']);
-const UNDONE_KINDS: ReadonlySet<string> = new Set(['key', 'config', 'intention']);
+const UNDONE_KINDS: ReadonlySet<string> = new Set(['key', 'lock', 'config', 'intention']);
 /** They differ between any two versions, and would be a part of each difference. */
 const INDEXES = /,"CreateIndex":\d+,"ModifyIndex":\d+(?=[,}])/;
 /** The longest sentence that is shown whole. Earlier releases have stored names in full. */
