@@ -31,6 +31,7 @@ import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import { isServerAt } from './known-servers.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
+import { destinationAt } from '../../src/agent/audit/destination.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** Without a data directory, the history is in memory. */
@@ -57,18 +58,23 @@ export function serverHistory(plan: AgentPlan, world: World, log: Log, store: St
   });
 }
 
-/** `undefined` if it is turned off. Throws if it has no place. */
-export function auditStream(plan: AgentPlan, world: World): AuditStream | undefined {
+/** `undefined` if it is turned off. Rejects if it has no place that can work. */
+export async function auditStream(plan: AgentPlan, world: World, log: Log) {
   const { enabled, path, reads, fileMebibytesMax, filesMax } = plan.audit;
   if (!enabled) return undefined;
   if (path === '' && plan.dataDir === undefined) {
     throw new Error('audit.enabled needs audit.path, because this agent has no data directory');
   }
-  return new AuditStream({
+  const destination = await destinationAt({
     path: path || `${plan.dataDir}/audit/audit.jsonl`,
-    ...{ reads, filesMax, fileBytesMax: fileMebibytesMax * MEBIBYTE },
+    ...{ filesMax, fileBytesMax: fileMebibytesMax * MEBIBYTE },
     disk: guardedDisk(world, 'audit.path'),
+    outputs: await world.outputs?.(),
     clock: world.clock,
+    log: log.child('audit'),
+  });
+  return new AuditStream({
+    ...{ destination, reads, clock: world.clock },
     node: plan.node.name,
     datacenter: plan.datacenter,
   });

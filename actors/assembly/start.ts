@@ -275,7 +275,7 @@ async function layFoundation({
     own,
     fsm,
     history,
-    audit: auditStream(plan, world),
+    audit: await auditStream(plan, world, log),
     memory,
     metrics,
     load: fsm && new LoadMeter(world.clock),

@@ -37,6 +37,8 @@ export type {
   TlsServerOptions,
 } from './stream-types.ts';
 
+import type { Outputs } from './output-types.ts';
+
 /** Opaque handle of an armed timer. */
 export type TimerId = number | object;
 
@@ -341,6 +343,8 @@ export interface World {
   readonly raftDisk?: () => Disk;
   /** From now on, the process keeps descriptors back for the cluster. Absent: they have no limit. */
   readonly keepDescriptors?: (listener: ShortageListener) => Promise<void>;
+  /** Absent, as in a simulation: there are no pipes, and files have no permissions. */
+  readonly outputs?: () => Promise<Outputs>;
   readonly programs: Programs;
   /** Absent, as in a simulation: the actors of child processes run in this process. */
   readonly children?: () => Promise<ChildProcesses>;

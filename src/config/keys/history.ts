@@ -27,12 +27,18 @@ export const HISTORY_KEYS = {
   ),
   'audit.enabled': bool(
     false,
-    atStart(PARTS, 'the agent writes a JSON line for each write, login and refused request'),
+    atStart(
+      PARTS,
+      'the agent writes a JSON line for each write, read of secrets, login and refused request',
+    ),
     { plan: 'audit.enabled' },
   ),
   'audit.path': text(
     '',
-    atStart(PARTS, 'file of the audit stream; else `audit/audit.jsonl` in the data directory'),
+    atStart(
+      PARTS,
+      'file, named pipe or `/dev/stdout` for the audit stream; else `audit/audit.jsonl` in the data directory',
+    ),
     { plan: 'audit.path' },
   ),
   'audit.reads': bool(false, atStart(PARTS, 'the audit stream also has a line for each read'), {

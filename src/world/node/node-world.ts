@@ -24,6 +24,7 @@ export function createNodeWorld(workers?: WorkerSettings): World {
       const { descriptors, readFileLimit } = await import('./descriptors.ts');
       await descriptors.keep(listener, readFileLimit);
     },
+    outputs: async () => (await import('./outputs.ts')).nodeOutputs,
     programs: loadedPrograms(),
     children: async () => ({ start: (await import('./child-processes.ts')).startChildProcess }),
     hostCores: () => ({

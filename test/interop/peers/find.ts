@@ -53,6 +53,21 @@ export function debianFiles(packageName: string, name: string): Peer {
   });
 }
 
+/** The directory with the files of rsyslog, and of its libraries that a minimal Debian lacks. */
+export function rsyslogPeer(): Peer {
+  const path = join(INSTALLED, 'rsyslog-files');
+  if (existsSync(path)) return { path };
+  const packages = ['rsyslog', 'libestr0', 'libfastjson4'].map((name) => debianFiles(name, 'usr'));
+  const missing = packages.find((one) => 'missing' in one);
+  if (missing !== undefined) return missing;
+  return attempt(path, () => {
+    const paths = packages.flatMap((one) => ('path' in one ? one.path : []));
+    mkdirSync(`${path}.part`, { recursive: true });
+    run('cp', ['-a', ...paths, `${path}.part`], INSTALLED);
+    renameSync(`${path}.part`, path);
+  });
+}
+
 function unpackDebianPackage(packageName: string, folder: string): void {
   const archive = readdirSync(folder).find((file) => file.endsWith('.deb'));
   run('dpkg-deb', ['-x', archive ?? `${packageName}.deb`, folder], folder);

@@ -11,12 +11,14 @@ import {
   NODE_LTS,
   nodePeer,
   pathOr,
+  rsyslogPeer,
   userPeer,
 } from './find.ts';
 
 pathOr('tests beside Consul', consulPeer());
 pathOr('tests with serf', debianPeer('serf', 'serf'));
 pathOr('tests with python3-consul', debianFiles('python3-consul', 'usr/lib/python3/dist-packages'));
+pathOr('tests with rsyslog', rsyslogPeer());
 pathOr('tests with Vault', userPeer('vault'));
 pathOr('tests with Envoy', envoyPeer());
 pathOr(`tests on Node ${NODE_LTS}`, nodePeer(NODE_LTS));

@@ -1,18 +1,34 @@
 import { expect, it } from 'vitest';
+import { AuditFile } from '../../../src/agent/audit/file.ts';
 import { AuditStream } from '../../../src/agent/audit/stream.ts';
 import { audited } from '../../../src/api/http/audit.ts';
 import type { HttpContext } from '../../../src/api/http/context.ts';
 import { emptyAnswer } from '../../../src/api/http/message.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import type { RawRequest } from '../../../src/api/http/serve.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 function setUp(fileBytesMax = 2 ** 30, filesMax = 2) {
   const simulation = createSimulation({ seed: 1 });
   const host = simulation.host({ name: 'agent', addresses: ['10.0.0.1'] });
   const start = async () => {
-    const settings = { path: '/audit/a.jsonl', reads: false, fileBytesMax, filesMax };
-    const stream = new AuditStream({ ...host.world, ...settings, node: 'n', datacenter: 'dc' });
+    const { disk, clock } = host.world;
+    const destination = new AuditFile({
+      path: '/audit/a.jsonl',
+      fileBytesMax,
+      filesMax,
+      disk,
+      clock,
+      log: silentLog,
+    });
+    const stream = new AuditStream({
+      destination,
+      clock,
+      reads: false,
+      node: 'n',
+      datacenter: 'dc',
+    });
     await simulation.settle(stream.open());
     return { stream, write: () => simulation.settle(stream.write()) };
   };
