@@ -10,7 +10,7 @@ export type CommandClient = Pick<HttpClient, 'request' | 'stream' | 'upload' | '
 
 /** Where a command writes, and what it can read from its environment. */
 export interface Terminal {
-  /** A Buffer is for values that may not be text. */
+  /** Control characters in a text are escaped. A Buffer is a raw value, which files and pipes get unchanged. */
   out(text: string | Buffer): void;
   err(text: string): void;
   readonly environment: Readonly<Record<string, string | undefined>>;

@@ -19,10 +19,14 @@ export function createProcessTerminal(streams: Streams): Terminal {
     if (statusIsShown) stderr.write(ERASE_LINE);
     statusIsShown = false;
   };
-  /** Escapes control characters for a terminal; files and pipes get every byte unchanged. */
+  /**
+   * Control characters in a text are escaped wherever it goes, since a pipe often ends on a terminal too.
+   * A raw value is escaped only there.
+   */
   const write = (stream: NodeJS.WriteStream, text: string | Buffer): void => {
     eraseStatus();
-    stream.write(stream.isTTY ? withColours(printableLines(text.toString())) : text);
+    if (stream.isTTY) stream.write(withColours(printableOutput(text.toString())));
+    else stream.write(typeof text === 'string' ? printableOutput(text) : text);
   };
   return {
     out: (text) => write(stdout, text),
@@ -50,6 +54,11 @@ export function createProcessTerminal(streams: Streams): Terminal {
       return Buffer.concat(chunks);
     },
   };
+}
+
+/** Lines may end as they do on Windows: a return before a line feed hides nothing. */
+function printableOutput(text: string): string {
+  return text.split('\r\n').map(printableLines).join('\r\n');
 }
 
 /** A terminal delivers whole lines. Resolves with `''` at the end of the input. */

@@ -44,3 +44,20 @@ it('writes plain text into a pipe, and without colours if NO_COLOR is set', () =
   const grey = createProcessTerminal(streams('terminal', { NO_COLOR: '1' }).streams);
   expect(tinted(grey, 'red', 'failed')).toBe('failed');
 });
+
+it.each(['terminal', 'pipe'] as const)('escapes control characters of a text in a %s', (kind) => {
+  const { written, streams: both } = streams(kind);
+  const terminal = createProcessTerminal(both);
+  const name = 'a\u001b[2J\u009b\u202e\rb';
+  terminal.out(`${name}\tc\r\n`);
+  terminal.err(JSON.stringify(name));
+  expect(written[0]).toBe('a\\u001b[2J\\u009b\\u202e\\u000db\tc\r\n');
+  expect(JSON.parse(written[1] ?? '')).toBe(name);
+});
+
+it('gives a raw value to a pipe unchanged, but not to a terminal', () => {
+  const value = Buffer.from('\u001b[2J');
+  const [pipe, screen] = [streams('pipe'), streams('terminal')];
+  for (const one of [pipe, screen]) createProcessTerminal(one.streams).out(value);
+  expect([pipe.written, screen.written]).toEqual([[value], ['\\u001b[2J']]);
+});

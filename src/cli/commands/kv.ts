@@ -1,5 +1,6 @@
 /** `kv get|put|delete|export|import`. */
 
+import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
 import {
@@ -275,7 +276,7 @@ async function printOne(
   const pair = (await readPairs(api, key, {}))[0];
   if (pair === undefined) throw new CommandError(`Error! No key exists at: ${key}`);
   if (wantsJson(flags)) printJson(terminal, PAIR, pairJson(pair));
-  else if (flags.bool('detailed')) terminal.out(`${detailed(pair, flags)}\n`);
+  else if (flags.bool('detailed')) terminal.out(Buffer.from(`${detailed(pair, flags)}\n`));
   else if (flags.bool('base64')) terminal.out(`${pair.Value ?? ''}\n`);
   else terminal.out(Buffer.concat([Buffer.from(pair.Value ?? '', 'base64'), Buffer.from('\n')]));
   return 0;
@@ -302,10 +303,12 @@ async function printPairs(
   await warnOfHiddenLists(api, terminal, found, ['key'], prefix);
   const read = mapReads(found, (items) => items.map(pairOf));
   const line = (pair: Pair): string =>
-    `${flags.bool('detailed') ? detailed(pair, flags) : `${pair.Key}:${shownValue(pair, flags)}`}\n`;
+    `${flags.bool('detailed') ? detailed(pair, flags) : `${printable(pair.Key)}:${shownValue(pair, flags)}`}\n`;
   const texts = mapReads(read, (pairs) => pairs.map(line).join(flags.bool('detailed') ? '\n' : ''));
   const pairs = mapReads(read, (all) => all.map(pairJson));
-  return printListing({ flags, terminal }, pairs, PAIR, sectionsOf(texts));
+  const raw = { ...terminal, out: (text: string | Buffer) => terminal.out(Buffer.from(text)) };
+  const output = { flags, terminal: wantsJson(flags) ? terminal : raw };
+  return printListing(output, pairs, PAIR, sectionsOf(texts));
 }
 
 async function printKeys(
@@ -375,7 +378,9 @@ function detailed(pair: Pair, flags: Flags): string {
     ['Session', pair.Session || '-'],
     ['Value', shownValue(pair, flags)],
   ];
-  return rows.map(([name, text]) => `${name.padEnd(DETAIL_COLUMN)}${text}`).join('\n');
+  return rows
+    .map(([name, text]) => name.padEnd(DETAIL_COLUMN) + (name === 'Value' ? text : printable(text)))
+    .join('\n');
 }
 
 function shownValue(pair: Pair, flags: Flags): string {
