@@ -82,6 +82,7 @@ import { rpcRouterMachine } from './rpc/router.ts';
 import { backupMirrorMachine } from './server/backup-mirror.ts';
 import { bootstrapMachine } from './server/bootstrap.ts';
 import { coordinateBatcherMachine } from './server/coordinate-batcher.ts';
+import { historyCopierMachine } from './server/history-copier.ts';
 import { recordOwnerMachine } from './server/record-owner.ts';
 import { restoreMachine } from './server/restore.ts';
 import { serverCertificateMachine } from './server/server-certificate.ts';
@@ -133,6 +134,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   backupMachine,
   backupStoreMachine,
   backupMirrorMachine,
+  historyCopierMachine,
   restoreMachine,
   coordinateBatcherMachine,
   alpnListenerMachine,

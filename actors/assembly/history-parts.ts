@@ -1,6 +1,7 @@
 /** The history of changes on a server, and the audit stream on any agent. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { destinationAt } from '../../src/agent/audit/destination.ts';
 import { AuditStream } from '../../src/agent/audit/stream.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { advice } from '../../src/base/shell/remedy.ts';
@@ -12,7 +13,6 @@ import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import type { ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { auditedCalls } from '../../src/server/history/audit.ts';
 import { recordingCommands } from '../../src/server/history/commands.ts';
-import { HistoryCopier } from '../../src/server/history/copier.ts';
 import { mayCopy } from '../../src/server/history/copy-access.ts';
 import { EventNotes, storedSubjects } from '../../src/server/history/events.ts';
 import { ServerHistory } from '../../src/server/history/history.ts';
@@ -24,19 +24,17 @@ import type { Log } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import type { World } from '../../src/world/world.ts';
 import { bufferedWriterSpec } from '../agent/buffered-writer.ts';
-import { everyBeat } from '../every-beat.ts';
 import type { HistoryFeed } from '../server/change-log.ts';
+import { createHistoryCopierActor } from '../server/history-copier.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import { isServerAt } from './known-servers.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
-import { destinationAt } from '../../src/agent/audit/destination.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** Without a data directory, the history is in memory. */
 const IN_MEMORY_BYTES_MAX = 16 * MEBIBYTE;
-const COPY_EVERY_MS = 5_000;
 
 /** `undefined` if it is turned off. It must exist before the state machine applies anything. */
 export function serverHistory(plan: AgentPlan, world: World, log: Log, store: Store) {
@@ -183,15 +181,7 @@ export function historyAccess(
 
 /** The actor that copies from the other servers what this one lacks of the history. */
 export function historyCopySpecs(access: HistoryAccess | undefined): readonly ChildSpec[] {
-  if (access === undefined) return [];
-  const { clock, log } = access.own.deps;
-  const copier = new HistoryCopier(access);
-  const logic = everyBeat(clock, {
-    intervalMs: COPY_EVERY_MS,
-    run: (signal) => copier.run(signal),
-    failed: (error) => log.error('failed to look for earlier history', { error }),
-  });
-  return [child('history-copier', logic)];
+  return access === undefined ? [] : [child('history-copier', createHistoryCopierActor(access))];
 }
 
 /** What the actor `change-log` passes on to the history. */

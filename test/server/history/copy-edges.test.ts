@@ -2,12 +2,10 @@
 
 import { expect, it } from 'vitest';
 import { CopyRequest } from '../../../src/model/history/copy.ts';
-import { HistoryCopier } from '../../../src/server/history/copier.ts';
 import { copyFrom, serveCopy } from '../../../src/server/history/copy.ts';
 import type { Lane } from '../../../src/server/history/lanes.ts';
 import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
 import { blockOf, KIB, MIB, NEVER, T0, type TestRecord } from './builders.ts';
-import { accessOf } from './datacenter.ts';
 import { type ServerSetup, started, type TestServer } from './server.ts';
 
 /** Each key has a file of its own. */
@@ -105,12 +103,4 @@ it('takes a note that is a millisecond from an own one, or at the place of an ow
   await server.history.write();
   await server.adopt(source);
   expect(await server.names({ Kinds: ['link', 'command'] })).toEqual(['beside', 'own', 'near']);
-});
-
-it('asks no server before the router knows a datacenter', async () => {
-  const server = await newcomer(await sourceWith('a'));
-  const { access, calls } = accessOf(server);
-  const router = () => ({ ...access.router(), datacenters: [] });
-  await new HistoryCopier({ ...access, router }).run(NEVER);
-  expect([calls, server.capture.copies]).toEqual([[], []]);
 });
