@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { isLong } from './test/long-files.ts';
+import { MEASURING } from './test/runs/measuring.ts';
 import { filesBelow } from './test/support/files.ts';
 
 const FILES = filesBelow('test')
@@ -13,16 +14,20 @@ const OWN_MODULES = FILES.filter((file) => readFileSync(file, 'utf8').includes('
 const LONG = FILES.filter(isLong);
 const SHORT = FILES.filter((file) => !LONG.includes(file));
 
-const withOwnModules = (name: string, files: readonly string[]) => ({
+/** Beside real processes, simulations get only the time that those leave. */
+const LONG_LIMITS = { testTimeout: 600_000, hookTimeout: 600_000 };
+
+const withOwnModules = (name: string, files: readonly string[], limits = {}) => ({
   extends: true as const,
-  test: { name, include: files.filter((file) => OWN_MODULES.includes(file)) },
+  test: { name, ...limits, include: files.filter((file) => OWN_MODULES.includes(file)) },
 });
 
 /** Loading the same sources for each of 500 files would cost a third of the time. */
-const sharingModules = (name: string, files: readonly string[]) => ({
+const sharingModules = (name: string, files: readonly string[], limits = {}) => ({
   extends: true as const,
   test: {
     name,
+    ...limits,
     include: files.filter((file) => !OWN_MODULES.includes(file)),
     isolate: false,
   },
@@ -32,6 +37,7 @@ export default defineConfig({
   test: {
     globalSetup: ['./src/mesh/xds/build-messages.mjs'],
     setupFiles: [
+      ...MEASURING.setupFiles,
       './test/support/property-seed.ts',
       './test/support/no-warnings.ts',
       ...(process.env['MOBIUS_RECORDINGS'] ? ['./test/support/recording/failing-tests.ts'] : []),
@@ -46,12 +52,12 @@ export default defineConfig({
     execArgv: ['--max-semi-space-size=64'],
     // Translating the sources takes most of the time of a run of one file.
     experimental: { fsModuleCache: true },
-    reporters: ['default', './test/support/summary-reporter.ts'],
+    reporters: ['default', ...MEASURING.reporters, './test/support/summary-reporter.ts'],
     projects: [
       withOwnModules('short, own modules', SHORT),
-      withOwnModules('long, own modules', LONG),
+      withOwnModules('long, own modules', LONG, LONG_LIMITS),
       sharingModules('short', SHORT),
-      sharingModules('long', LONG),
+      sharingModules('long', LONG, LONG_LIMITS),
     ],
   },
 });

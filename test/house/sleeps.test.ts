@@ -13,7 +13,7 @@
 import { expect, it } from 'vitest';
 import { type Source, sourcesIn } from './sources.ts';
 
-/** CI does not run the first three, and the rules of this folder quote code. */
+/** `.ci/run` does not run the first three, and the rules of this folder quote code. */
 const EXEMPT = /^test\/(bench|interop\/drills|simulation\/everything\/real|house)\//;
 
 /** Each finds the text that begins with the duration. */

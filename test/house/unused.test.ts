@@ -28,7 +28,7 @@ it('each file is imported or run', () => {
   const runners = [
     'package.json',
     'deploy/package/executable.ts',
-    '.ci/run',
+    '.ci/install-peers',
     'vitest.config.ts',
     'test/interop/vitest.config.ts',
   ];

@@ -1,10 +1,11 @@
 /**
- * The code that guards data and access, by subject, and the tests that must notice a change of it.
+ * The code that guards data and access, in the subjects of `test/subjects.ts` that have such code, and
+ * the quick tests that must notice a change of it.
  * Each entry is the beginning of a path, so a directory or a family of files takes one line.
  */
 
-import { ROOT } from '../support/bundle.ts';
-import { filesBelow } from '../support/files.ts';
+import { filesIn } from '../runs/files.ts';
+import type { SubjectName } from '../subjects.ts';
 
 export interface Subject {
   readonly name: string;
@@ -161,13 +162,11 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
     sources: ['src/server/endpoints/history.ts', 'src/server/history/'],
     tests: ['test/server/endpoints/history.', 'test/server/history/'],
   },
-};
+} satisfies Partial<Record<SubjectName, unknown>>;
 
 /** The subjects with these names, or all of them, with the paths of their files. */
 export function subjectsNamed(names: readonly string[]): readonly Subject[] {
-  const files = ['actors', 'machines', 'src', 'test']
-    .flatMap((top) => filesBelow(`${ROOT}${top}`).map((path) => `${top}/${path}`))
-    .sort();
+  const files = filesIn('actors', 'machines', 'src', 'test');
   const matching = (ending: string, beginning: string): readonly string[] => {
     const found = files.filter((file) => file.startsWith(beginning) && file.endsWith(ending));
     if (found.length > 0) return found;

@@ -84,7 +84,9 @@ function report(module: TestModule): void {
   say(`${file.padEnd(52)} ${played} seeds in ${seconds} s, ${failed.length} tests failed`);
   for (const test of failed) {
     fail(test.fullName, test.result().errors ?? []);
-    say(`to repeat: MOBIUS_SEED=${seedOf(test)} npx vitest run ${file}\n`);
+    say(
+      `to repeat on Node ${process.version}: MOBIUS_SEED=${seedOf(test)} npx vitest run ${file}\n`,
+    );
   }
   const seed = failed[0] && seedOf(failed[0]);
   if (seed !== undefined) toRecord.push({ file, seed });

@@ -46,7 +46,9 @@ export class Report {
         ? [`a history too large to be decided in seeds ${seedsOf(undecided)}`]
         : []),
       `${this.#results.length} passed, ${this.failures.length} failed`,
-      ...(this.failures.length > 0 ? [`seeds that fail: ${seedsOf(this.failures)}`] : []),
+      ...(this.failures.length > 0
+        ? [`seeds that fail on Node ${process.version}: ${seedsOf(this.failures)}`]
+        : []),
     ].join('\n');
   }
 

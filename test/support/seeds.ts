@@ -10,15 +10,29 @@
 import { afterEach, beforeEach, type RunnerTestCase } from 'vitest';
 
 /**
- * `usual`: the seeds of an ordinary run. `MOBIUS_SEED=7` plays only that seed, `MOBIUS_SEEDS=20` that
- * many, from `MOBIUS_SEED` or else from the first usual one on.
+ * `usual` are the seeds of an ordinary run, of which `.ci/run` plays the first. `.ci/before-release`
+ * also plays those in `beforeRelease`. Add a seed that has found a fault to the end of a list.
+ *
+ * `MOBIUS_SEED=7` plays only that seed, `MOBIUS_SEEDS=20` that many, from `MOBIUS_SEED` or else from
+ * the first usual one on.
  */
-export function seeds(usual: readonly number[]): readonly number[] {
+export function seeds(
+  usual: readonly number[],
+  beforeRelease: readonly number[] = [],
+): readonly number[] {
   const [first, count, seconds] = ['MOBIUS_SEED', 'MOBIUS_SEEDS', 'MOBIUS_SECONDS'].map(numberIn);
-  if (first === undefined && count === undefined) return usual;
+  if (first === undefined && count === undefined) return fixedSeeds(usual, beforeRelease);
   const from = first ?? usual[0] ?? 1;
   if (seconds !== undefined) playOnlyAfter(seconds * 1000, from);
   return Array.from({ length: count ?? 1 }, (_, at) => from + at);
+}
+
+function fixedSeeds(usual: readonly number[], beforeRelease: readonly number[]): readonly number[] {
+  const which = process.env['MOBIUS_FIXED_SEEDS'] || 'usual';
+  if (which === 'first') return usual.slice(0, 1);
+  if (which === 'usual') return usual;
+  if (which === 'all') return [...usual, ...beforeRelease];
+  throw new Error(`MOBIUS_FIXED_SEEDS takes first, usual or all, not ${JSON.stringify(which)}`);
 }
 
 function numberIn(variable: string): number | undefined {

@@ -14,10 +14,11 @@ interface Thrown {
 
 function failure(subject: string, { message, stack = '' }: Thrown): string {
   const places = [...stack.matchAll(/^ +at .*\/(test\/[^\s:]+:\d+)/gm)].map(([, place]) => place);
-  return `FAILED: ${subject}\n  ${message.slice(0, MESSAGE_MAX)}\n  ${places.join(' < ')}\n`;
+  // A seed plays the same run only on the same version of Node.
+  return `FAILED: ${subject} (Node ${process.version})\n  ${message.slice(0, MESSAGE_MAX)}\n  ${places.join(' < ')}\n`;
 }
 
-function failuresOf(module: TestModule): readonly string[] {
+export function failuresOf(module: TestModule): readonly string[] {
   const file = module.relativeModuleId;
   const outsideTests = [module, ...module.children.allSuites()].flatMap((part) => part.errors());
   return [

@@ -19,6 +19,7 @@ pathOr('tests beside Consul', consulPeer());
 pathOr('tests with serf', debianPeer('serf', 'serf'));
 pathOr('tests with python3-consul', debianFiles('python3-consul', 'usr/lib/python3/dist-packages'));
 pathOr('tests with rsyslog', rsyslogPeer());
+pathOr('tests with promtool', debianPeer('prometheus', 'promtool'));
 pathOr('tests with Vault', userPeer('vault'));
 pathOr('tests with Envoy', envoyPeer());
 pathOr(`tests on Node ${NODE_LTS}`, nodePeer(NODE_LTS));

@@ -435,7 +435,7 @@ test('another datacenter gets no backup with the key of the certificate authorit
 test.each(['its address', 'a new address'])(
   'a hub whose peers dial out returns at %s',
   {
-    timeout: 120_000,
+    timeout: 600_000,
   },
   async (where) => {
     const simulation = createSimulation({ seed: 1 });

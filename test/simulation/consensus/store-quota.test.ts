@@ -16,7 +16,7 @@ useRepeatableSignatures();
 const LIMIT_BYTES = 400_000;
 const VALUE = 'x'.repeat(8_000);
 const ROOT = '11111111-1111-1111-1111-111111111111';
-const SLOW = { timeout: 120_000 };
+const SLOW = { timeout: 600_000 };
 
 type Ask = (
   line: string,

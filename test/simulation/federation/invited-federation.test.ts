@@ -53,8 +53,8 @@ describe.each(seeds([1]))('seed %i', (seed) => {
   });
 });
 
-// Too long for `npm test`: only `npm run sim:agents` plays it.
-describe.each(seeds([]))('seed %i', (seed) => {
+// Too long for every change, so it runs before a release.
+describe.each(seeds([], [1]))('seed %i', (seed) => {
   test(
     'a datacenter grows and renews without the primary and its first server',
     LIMIT,

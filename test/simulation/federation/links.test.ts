@@ -238,8 +238,8 @@ describe.each(seeds([1]))('seed %i', { timeout: 600_000 }, (seed) => {
 /** Without links, this federation sent 159.5 bytes a second from each datacenter. */
 const IDLE_BYTES_MAX = 1.2 * 159.5;
 
-// Takes as long as all other tests of this file together, so it runs only for chosen seeds.
-describe.each(seeds([]))('twelve datacenters, seed %i', { timeout: 600_000 }, (seed) => {
+// Takes as long as all other tests of this file together, so it runs before a release.
+describe.each(seeds([], [1]))('twelve datacenters, seed %i', { timeout: 600_000 }, (seed) => {
   test('send little while idle, and report within a second', async () => {
     const { simulation, operator, east } = await stand(seed, 1, 1, 12);
     await simulation.run(200_000 - simulation.nowMs);

@@ -14,7 +14,7 @@ import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
 
-const SEEDS = seeds([4000, 4001]);
+const SEEDS = seeds([4000, 4001, 4002]);
 
 /** `MOBIUS_RARE=1` adds faults of disks, of clocks and of the program itself. */
 function faults(): readonly Fault[] {

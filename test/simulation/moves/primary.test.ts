@@ -252,7 +252,7 @@ async function playRestore(scenario: Scenario, snapshot: Buffer): Promise<void> 
   expect(west.logged('error').filter((text) => text.includes(STOPPED))).toEqual([]);
 }
 
-test.each(seeds([1, 2, 3, 4, 5]))(
+test.each(seeds([1, 2, 3, 4, 5, 7, 13, 25]))(
   'seed %i: the secondary loses nothing without a yes',
   { timeout: 600_000 },
   async (seed) => {
