@@ -3,7 +3,8 @@
 import { expect, test } from 'vitest';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
-import { answerOf, startOn } from '../support/acl/acl-agent.ts';
+import { answerOf } from '../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../support/agents/simulated-agent.ts';
 
 const CHOSEN = '5ec2e700-0000-4000-8000-000000000001';
 const OTHER = '5ec2e700-0000-4000-8000-000000000002';
@@ -21,7 +22,7 @@ const CONFIG = `
 test('the first token may have a chosen secret', async () => {
   const simulation = createSimulation({ seed: 1 });
   const { world } = simulation.host({ name: 'one', addresses: ['10.0.0.1'] });
-  const agent = await simulation.settle(startOn(world, createMemoryLog(), [CONFIG]));
+  const agent = await simulation.settle(startSimulatedAgent(world, createMemoryLog(), [CONFIG]));
   await simulation.run(5_000);
   const bootstrap = async (BootstrapSecret?: string): Promise<string> => {
     const asked = BootstrapSecret === undefined ? {} : { body: { BootstrapSecret } };

@@ -3,7 +3,8 @@
 import { expect, it } from 'vitest';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
-import { answerOf, type RequestOptions, ROOT, startOn } from '../support/acl/acl-agent.ts';
+import { answerOf, type RequestOptions, ROOT } from '../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../support/agents/simulated-agent.ts';
 import { WanDatacenter } from '../support/federation/wan-datacenter.ts';
 
 async function agentWith(acl: object) {
@@ -51,7 +52,7 @@ it('a token that no server can confirm does not make another host known', async 
     bind_addr = "10.0.0.2"
     ports { http = -1, dns = -1 }
     acl { enabled = true, default_policy = "allow" }`;
-  const client = await simulation.settle(startOn(world, createMemoryLog(), [settings]));
+  const client = await simulation.settle(startSimulatedAgent(world, createMemoryLog(), [settings]));
   const options = { from, token: 'made-up', body: { Port: 6379 } };
   const asked = answerOf(client, 'PUT', '/v1/agent/expose/db', options);
   expect(await simulation.settle(asked, 120_000)).toMatchObject({

@@ -12,7 +12,8 @@ import { RESTART_EVENT, type RestartNode } from '../../src/model/cluster/restart
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT, startOn } from '../support/acl/acl-agent.ts';
+import { answerOf, ROOT } from '../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../support/agents/simulated-agent.ts';
 import { createMemoryTerminal, runLine } from '../support/agents/terminal.ts';
 
 /** A server without a service manager, and a client agent with one but without any token. */
@@ -24,7 +25,7 @@ async function datacenter() {
       ports { http = -1, dns = -1 }
       acl { enabled = true, default_policy = "deny" }`;
     const own = { ...world, isSupervised: name === 'app' };
-    return simulation.settle(startOn(own, createMemoryLog(), [common, settings]));
+    return simulation.settle(startSimulatedAgent(own, createMemoryLog(), [common, settings]));
   };
   const tokens = `acl { tokens { initial_management = "${ROOT}" } }`;
   const server = await start('server', '10.0.0.1', `server = true, bootstrap = true\n${tokens}`);

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { loadPlan } from '../../src/config/load.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
-import { startOn } from '../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../support/agents/simulated-agent.ts';
 
 const ADDRESS = '10.0.0.1';
 const COMMON = `data_dir = "/data" bind_addr = "${ADDRESS}" client_addr = "${ADDRESS}"`;
@@ -36,7 +36,7 @@ it('a second agent on an address runs without DNS, unless it has chosen the port
   const log = createMemoryLog();
   const start = (number: number, dns: string) => {
     const own = `data_dir = "/data${number}" ports { http = -1 serf_lan = ${8400 + number} ${dns} }`;
-    return simulation.settle(startOn(world, log, [COMMON, own]));
+    return simulation.settle(startSimulatedAgent(world, log, [COMMON, own]));
   };
   const agents = [await start(1, ''), await start(2, ''), await start(3, 'dns = 53')];
   const answers = agents.map(({ root }) => root.actor.system.get('dns-listener') !== undefined);

@@ -13,8 +13,9 @@ import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { serviceChecks } from '../../../src/state/store/read/health.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf } from '../../support/acl/acl-agent.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../../support/acl/acl-datacenters.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 async function registerServer(at: AclDatacenter, Node: string): Promise<void> {
   const Service = NodeService.of({ ID: 'consul', Service: 'consul' });
@@ -132,7 +133,9 @@ it('stays while the agent compares its node with the catalog, and ends with the 
     ports { http = -1, dns = -1 }
   `;
   const start = async (more: string) => {
-    const running = await simulation.settle(startOn(world, createMemoryLog(), [config, more]));
+    const running = await simulation.settle(
+      startSimulatedAgent(world, createMemoryLog(), [config, more]),
+    );
     const checks = async (): Promise<readonly string[]> => {
       const asked = answerOf(running, 'GET', '/v1/health/node/one', {});
       const found = JSON.parse((await simulation.settle(asked)).text) as { CheckID: string }[];

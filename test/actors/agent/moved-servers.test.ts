@@ -1,11 +1,10 @@
 /** Whole servers in a simulated world whose addresses all change at once, as those of pods do. */
 
 import { expect, it } from 'vitest';
-import { startAgent } from '../../../actors/assembly/start.ts';
-import { loadPlan } from '../../../src/config/load.ts';
 import type { RaftView } from '../../../src/state/consensus.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation, type SimulatedHost } from '../../../src/world/simulated/simulation.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const NUMBERS = [1, 2, 3] as const;
 const LIMIT_MS = 120_000;
@@ -42,13 +41,9 @@ it('servers that all restart at new addresses elect a leader, which stores them'
     if (message.type === 'raft.changed') views.set(host, (message as RaftChanged).view);
   };
   const start = async (host: SimulatedHost, number: number, place: number): Promise<void> => {
-    const { world } = host;
-    const pieces = [configOf(number, place)];
-    const given = { paths: [], format: undefined, lists: new Map(), others: new Map(), pieces };
-    const loaded = await loadPlan({ mode: 'normal', ...given }, world, host.name);
-    if (!loaded.ok) throw new Error(loaded.text);
-    const { plan, tls: material } = loaded;
-    const agent = await startAgent({ plan, material, world, log: createMemoryLog() });
+    const agent = await startSimulatedAgent(host.world, createMemoryLog(), [
+      configOf(number, place),
+    ]);
     agent.bus.observe(({ message }) => hear(host, message));
   };
   const ledAt = (place: number) => (): boolean => {

@@ -5,9 +5,8 @@
 
 import { describe, expect, it } from 'vitest';
 import type { AnyActorRef } from 'xstate';
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import type { ChildView, SupervisorContext } from '../../../machines/supervisor.types.ts';
-import { loadPlan } from '../../../src/config/load.ts';
 import { DCSpecificRequest } from '../../../src/model/blocks.ts';
 import { NodeService } from '../../../src/model/catalog/catalog.ts';
 import { CATALOG_LIST_NODES, CATALOG_LIST_SERVICES } from '../../../src/rpc/methods/catalog.ts';
@@ -16,6 +15,7 @@ import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { World } from '../../../src/world/world.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { UNHEARD } from '../../support/replies.ts';
 
 const ADDRESS = '10.0.0.1';
@@ -45,22 +45,8 @@ function scene(): Scene {
   return { simulation, world, log: createMemoryLog() };
 }
 
-async function start({ simulation, world, log }: Scene, config: string): Promise<RunningAgent> {
-  const loading = loadPlan(
-    {
-      mode: 'normal',
-      paths: [],
-      format: undefined,
-      lists: new Map(),
-      others: new Map(),
-      pieces: [config],
-    },
-    world,
-    'one',
-  );
-  const loaded = await simulation.settle(loading);
-  if (!loaded.ok) throw new Error(loaded.text);
-  return simulation.settle(startAgent({ plan: loaded.plan, material: loaded.tls, world, log }));
+function start({ simulation, world, log }: Scene, config: string): Promise<RunningAgent> {
+  return simulation.settle(startSimulatedAgent(world, log, [config]));
 }
 
 /** Names of the nodes in the catalog; includes every acknowledged registration. */

@@ -14,7 +14,8 @@ import { UnexpectedStatusError } from '../../../src/wire/http/client.ts';
 import { createKey } from '../../../src/wire/tls/pki/keys.ts';
 import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const HOST = '10.0.0.1';
 const CONFIG = `
@@ -98,7 +99,7 @@ const received = ({ log }: Proxy) =>
   log.lines.filter(({ text }) => text === 'received certificate and roots').length;
 
 beforeAll(async () => {
-  agent = await simulation.settle(startOn(world, createMemoryLog(), [CONFIG]));
+  agent = await simulation.settle(startSimulatedAgent(world, createMemoryLog(), [CONFIG]));
   await simulation.run(5_000);
   await simulation.settle(
     world.network.listenTcp({ address: HOST, port: 9_090 }, (stream) => {

@@ -3,7 +3,7 @@ import { refuseLogOfConsul } from '../../../actors/raft/foreign-log.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { startOn } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 function diskWith(...names: readonly string[]) {
   const exists = async (path: string) => names.some((name) => path === `raft/${name}`);
@@ -31,9 +31,9 @@ it('a server refuses before it changes anything in the directory of Consul', asy
   };
   await simulation.settle(leaveFiles());
   const config = 'server = true, data_dir = "/data", bind_addr = "10.0.0.1"';
-  await expect(simulation.settle(startOn(world, createMemoryLog(), [config]))).rejects.toThrow(
-    'is the raft log of Consul',
-  );
+  await expect(
+    simulation.settle(startSimulatedAgent(world, createMemoryLog(), [config])),
+  ).rejects.toThrow('is the raft log of Consul');
   expect(await simulation.settle(world.disk.list('/data'))).toEqual(['raft', 'services']);
   expect(await simulation.settle(world.disk.list('/data/services'))).toEqual(['web']);
 });

@@ -3,7 +3,8 @@
 import { expect, it } from 'vitest';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const AGENT = `
   node_name = "one"
@@ -19,7 +20,9 @@ it('sidecars from files keep their ports over restarts, unless a setting takes t
   const simulation = createSimulation({ seed: 1 });
   const { world } = simulation.host({ name: 'one', addresses: ['10.0.0.1'] });
   const portsWith = async (...pieces: readonly string[]) => {
-    const running = await simulation.settle(startOn(world, createMemoryLog(), [AGENT, ...pieces]));
+    const running = await simulation.settle(
+      startSimulatedAgent(world, createMemoryLog(), [AGENT, ...pieces]),
+    );
     const { text } = await simulation.settle(answerOf(running, 'GET', '/v1/agent/services', {}));
     await simulation.settle(running.root.shutdown());
     const all: Readonly<Record<string, { readonly Port: number }>> = JSON.parse(text);

@@ -1,16 +1,16 @@
 /** Settings of reads and sessions, in whole agents: clients see the configured behaviour. */
 
 import { beforeAll, expect, it } from 'vitest';
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { serveRequest } from '../../../src/api/http/serve.ts';
-import { loadPlan } from '../../../src/config/load.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import {
   createSimulation,
   type SimulatedHost,
   type Simulation,
 } from '../../../src/world/simulated/simulation.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const LIMIT_MS = 120_000;
 const WAN_ADDRESS = '10.9.0.3';
@@ -41,14 +41,10 @@ async function start(number: number, more: string): Promise<[RunningAgent, Simul
     retry_interval_wan = "1s"
     ${more}
   `;
-  const given = { paths: [], format: undefined, lists: new Map(), others: new Map() };
-  const loaded = await simulation.settle(
-    loadPlan({ mode: 'normal', ...given, pieces: [config] }, host.world, host.name),
-  );
-  if (!loaded.ok) throw new Error(loaded.text);
-  const { plan, tls: material } = loaded;
-  const log = createMemoryLog();
-  return [await simulation.settle(startAgent({ plan, material, world: host.world, log })), host];
+  return [
+    await simulation.settle(startSimulatedAgent(host.world, createMemoryLog(), [config])),
+    host,
+  ];
 }
 
 /** Asks the HTTP API of the first server. */

@@ -5,7 +5,8 @@ import type { ShownStatus } from '../../../src/cli/federation-status-text.ts';
 import type { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 // The server `old` and the datacenter `west` lack the methods of the status, and the newer tags.
 const OLD = vi.hoisted(() => ({
@@ -65,7 +66,7 @@ async function statusBeside(...others: readonly object[]): Promise<Seen> {
       ...{ server: true, datacenter: 'east', primary_datacenter: 'east', data_dir: '/data' },
       ...{ bind_addr: address, ports: { http: -1, dns: -1 }, ...settings },
     });
-    return simulation.settle(startOn(host.world, createMemoryLog(), [config]));
+    return simulation.settle(startSimulatedAgent(host.world, createMemoryLog(), [config]));
   };
   const agent = await start({ node_name: 'e1', bootstrap: true }, 1);
   for (const [at, settings] of others.entries()) await start(settings, at + 2);

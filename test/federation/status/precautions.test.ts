@@ -6,7 +6,8 @@ import type { ShownStatus } from '../../../src/cli/federation-status-text.ts';
 import { lowDisk } from '../../../src/federation/status/disk.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -27,7 +28,7 @@ async function datacenter() {
     const configs = [config, JSON.stringify(settings)];
     return {
       host,
-      agent: await simulation.settle(startOn(host.world, createMemoryLog(), configs)),
+      agent: await simulation.settle(startSimulatedAgent(host.world, createMemoryLog(), configs)),
     };
   };
   const acl = { tokens: { initial_management: ROOT } };

@@ -9,7 +9,8 @@ import type { StatusSources } from '../../../src/federation/status/server-report
 import { LinkStatus, ServerReport } from '../../../src/model/federation/federation-status.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -37,7 +38,11 @@ function site() {
         },
       },
     });
-    return { host, log, agent: await simulation.settle(startOn(host.world, log, [config])) };
+    return {
+      host,
+      log,
+      agent: await simulation.settle(startSimulatedAgent(host.world, log, [config])),
+    };
   };
   const ask = (agent: RunningAgent, method: string, path: string, token: string, body?: object) =>
     simulation.settle(answerOf(agent, method, path, { token, body }));

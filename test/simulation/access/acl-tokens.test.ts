@@ -7,7 +7,8 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
@@ -86,7 +87,9 @@ test.each(seeds([1, 2, 3, OVERTAKING_SEED]))(
     );
     const agents = await simulation.settle(
       Promise.all(
-        hosts.map(({ world }, at) => startOn(world, silentLog, [config(ADDRESSES[at] ?? '')])),
+        hosts.map(({ world }, at) =>
+          startSimulatedAgent(world, silentLog, [config(ADDRESSES[at] ?? '')]),
+        ),
       ),
     );
     await simulation.run(10_000);

@@ -7,14 +7,12 @@
  */
 
 import { expect, test, vi } from 'vitest';
-import { startAgent } from '../../../actors/assembly/start.ts';
-import { loadPlan } from '../../../src/config/load.ts';
-import { readAgain } from '../../../src/config/reload.ts';
 import { keptAnswers } from '../../../src/rpc/kept-answers.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import type { Asking } from '../../support/protocols/dns-messages.ts';
 import { seeds } from '../../support/seeds.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
@@ -73,15 +71,9 @@ async function start(simulation: Simulation, at: Place): Promise<(dns: object) =
     simulation.settle(
       world.disk.writeFileAtomic('/conf/a.json', Buffer.from(JSON.stringify(settingsOf(at, dns)))),
     );
-  const given = { paths: ['/conf'], format: undefined, lists: new Map(), others: new Map() };
-  const load = () => loadPlan({ mode: 'normal', ...given, pieces: [] }, world, at.name);
   await simulation.settle(world.disk.makeDirectory('/conf'));
   await write({});
-  const loaded = await simulation.settle(load());
-  if (!loaded.ok) throw new Error(loaded.text);
-  const again = () => readAgain(load, loaded.settings);
-  const { plan, tls: material } = loaded;
-  await simulation.settle(startAgent({ plan, material, world, log: silentLog, readAgain: again }));
+  await simulation.settle(startSimulatedAgent(world, silentLog, [], { directory: '/conf' }));
   return write;
 }
 

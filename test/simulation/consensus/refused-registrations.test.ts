@@ -8,7 +8,8 @@ import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import type { Overview } from '../../../src/model/federation/overview.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT, startAclAgent, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf, ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { LONE_SERVER, startReloadingAgent } from '../../support/agents/reloading-agent.ts';
 
 const SLOW = { timeout: 120_000 };
@@ -43,7 +44,7 @@ async function datacenter() {
       async start({ settings = '', heapBytes = 4096 * MIB } = {}) {
         const limits = { heapBytes, totalBytes: 16_384 * MIB };
         const memory = async () => ({ limits, isNearlyExhausted: () => false });
-        const starting = startOn({ ...host.world, memory }, log, [config, settings]);
+        const starting = startSimulatedAgent({ ...host.world, memory }, log, [config, settings]);
         running = await simulation.settle(starting);
         await simulation.run(15_000);
       },

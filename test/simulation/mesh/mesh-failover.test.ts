@@ -13,7 +13,8 @@ import { ENDPOINT_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import { AgentHttp } from '../../../src/wire/http/agent-client.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, ROOT, startOn } from '../../support/acl/acl-agent.ts';
+import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { aclSettings, WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { SimulatedEnvoy } from '../../support/mesh/simulated-envoy.ts';
 import { seeds } from '../../support/seeds.ts';
@@ -64,7 +65,7 @@ async function started(seed: number) {
     acl: aclSettings({ agent: ROOT }),
   };
   const agent = await simulation.settle(
-    startOn(world, createMemoryLog(), [JSON.stringify(config)]),
+    startSimulatedAgent(world, createMemoryLog(), [JSON.stringify(config)]),
   );
   await simulation.run(10_000);
   const Upstreams = [{ DestinationName: 'api', Datacenter: 'west', LocalBindPort: 9191 }];

@@ -1,12 +1,11 @@
 /** A whole server with ACLs in a simulated world; its HTTP API is called without sockets. */
 
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { serveRequest } from '../../../src/api/http/serve.ts';
-import { loadPlan } from '../../../src/config/load.ts';
-import { createMemoryLog, type Log, type MemoryLog } from '../../../src/world/log/log.ts';
+import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
-import type { World } from '../../../src/world/world.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import { once } from '../store/store-harness.ts';
 
 /** Has all rights. */
@@ -53,7 +52,7 @@ export async function startAclAgent(more = ''): Promise<AclAgent> {
   const { world } = simulation.host({ name: 'one', addresses: ['10.0.0.1'] });
   const log = createMemoryLog();
   const start = async (): Promise<RunningAgent> => {
-    const agent = await simulation.settle(startOn(world, log, [CONFIG, more]));
+    const agent = await simulation.settle(startSimulatedAgent(world, log, [CONFIG, more]));
     await simulation.run(5_000);
     return agent;
   };
@@ -75,18 +74,6 @@ export async function startAclAgent(more = ''): Promise<AclAgent> {
     },
     stop,
   };
-}
-
-/** Starts an agent with these configuration fragments. */
-export async function startOn(
-  world: World,
-  log: Log,
-  pieces: readonly string[],
-): Promise<RunningAgent> {
-  const nothing = { paths: [], format: undefined, lists: new Map(), others: new Map() };
-  const loaded = await loadPlan({ mode: 'normal', ...nothing, pieces }, world, 'one');
-  if (!loaded.ok) throw new Error(loaded.text);
-  return startAgent({ plan: loaded.plan, material: loaded.tls, world, log });
 }
 
 /** Calls an agent's HTTP API. */

@@ -6,7 +6,8 @@
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
-import { type Answered, answerOf, type RequestOptions, ROOT, startOn } from './acl-agent.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
+import { type Answered, answerOf, type RequestOptions, ROOT } from './acl-agent.ts';
 
 const SERVER = 'server = true';
 const JOINS = 'retry_join = ["10.0.0.1"]';
@@ -62,7 +63,9 @@ export async function startAclCluster(more = ''): Promise<AclCluster> {
       acl { enabled = true, default_policy = "deny", tokens { agent = "${ROOT}" } }`;
     const { world } = simulation.host({ name, addresses: [address] });
     logs[name] = createMemoryLog();
-    agents[name] = await simulation.settle(startOn(world, logs[name], [common, own, more]));
+    agents[name] = await simulation.settle(
+      startSimulatedAgent(world, logs[name], [common, own, more]),
+    );
     await simulation.run(5_000);
   }
   await simulation.run(15_000);

@@ -7,7 +7,8 @@ import { expect } from 'vitest';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
-import { answerOf, startOn } from '../acl/acl-agent.ts';
+import { answerOf } from '../acl/acl-agent.ts';
+import { startSimulatedAgent } from './simulated-agent.ts';
 
 export type MeshAgent = Awaited<ReturnType<typeof startMeshAgent>>;
 
@@ -37,7 +38,9 @@ export async function startMeshAgent(
     ports { http = -1, dns = -1, grpc = 8502 }
     connect { enabled = true }
   `;
-  const running: RunningAgent = await simulation.settle(startOn(world, log, [config, settings]));
+  const running: RunningAgent = await simulation.settle(
+    startSimulatedAgent(world, log, [config, settings]),
+  );
   await simulation.run(10_000);
   const ask = (method: string, path: string, body?: unknown) =>
     simulation.settle(answerOf(running, method, `/v1/${path}`, { body }));

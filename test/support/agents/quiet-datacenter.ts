@@ -3,8 +3,7 @@
  * In a simulated world, where a minute takes a second or two.
  */
 
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
-import { loadPlan } from '../../../src/config/load.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import type { MembersView } from '../../../src/model/cluster/member.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv/kv.ts';
 import { KVS_APPLY } from '../../../src/rpc/methods/kvs.ts';
@@ -15,6 +14,7 @@ import {
   type SimulatedHost,
   type Simulation,
 } from '../../../src/world/simulated/simulation.ts';
+import { startSimulatedAgent } from './simulated-agent.ts';
 
 /** How a server is stopped. */
 export type Way = 'leave' | 'SIGTERM' | 'kill -9';
@@ -50,17 +50,10 @@ export class QuietServer {
   }
 
   async start(): Promise<void> {
-    const { world, name } = this.host;
-    const given = { paths: [], format: undefined, lists: new Map(), others: new Map() };
-    const loaded = await loadPlan(
-      { mode: 'normal', ...given, pieces: [this.#config + this.settings] },
-      world,
-      name,
-    );
-    if (!loaded.ok) throw new Error(loaded.text);
     this.log = createMemoryLog();
-    const { plan, tls: material } = loaded;
-    const agent = await startAgent({ plan, material, world, log: this.log });
+    const agent = await startSimulatedAgent(this.host.world, this.log, [
+      this.#config + this.settings,
+    ]);
     agent.bus.observe(({ message }) => {
       if (message.type === 'raft.changed') {
         this.raft = (message as typeof message & { readonly view: RaftView }).view;

@@ -1,17 +1,12 @@
 /** A whole agent in a simulated world whose configuration can change, and a web server beside it. */
 
-import {
-  type RunningAgent,
-  type StartRequest,
-  startAgent,
-} from '../../../actors/assembly/start.ts';
-import { loadPlan } from '../../../src/config/load.ts';
-import { readAgain } from '../../../src/config/reload.ts';
+import type { RunningAgent, StartRequest } from '../../../actors/assembly/start.ts';
 import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { World } from '../../../src/world/world.ts';
 import { type Answered, answerOf } from '../acl/acl-agent.ts';
 import { type Asking, questionBytes, toldBy } from '../protocols/dns-messages.ts';
+import { startSimulatedAgent } from './simulated-agent.ts';
 
 const AGENT_ADDRESS = '10.0.0.1';
 export const WEB = `${AGENT_ADDRESS}:80`;
@@ -56,19 +51,12 @@ export async function startReloadingAgent(
     simulation.settle(
       world.disk.writeFileAtomic('/conf/a.json', Buffer.from(JSON.stringify(settings))),
     );
-  const given = { paths: ['/conf'], format: undefined, lists: new Map(), others: new Map() };
-  const load = () => loadPlan({ mode: 'normal', ...given, pieces: [COMMON] }, world, 'one');
   await simulation.settle(world.disk.makeDirectory('/conf'));
   await write(first);
-  const loaded = await simulation.settle(load());
-  if (!loaded.ok) throw new Error(loaded.text);
   let agent: ReloadingAgent | undefined;
   await simulation.settle(listenWeb(world, (request) => agent?.serve(request) ?? 200));
   const log = createMemoryLog();
-  const starting = startAgent({
-    ...{ plan: loaded.plan, material: loaded.tls, world, log, ...more },
-    readAgain: () => readAgain(load, loaded.settings),
-  });
+  const starting = startSimulatedAgent(world, log, [COMMON], { directory: '/conf', ...more });
   const running = await (more.inspectAt ? withRealWork : settled)(simulation, starting);
   const ask: ReloadingAgent['ask'] = (method, target, body) =>
     simulation.settle(answerOf(running, method, target, { body }));

@@ -14,7 +14,8 @@ import { NO_ARCHIVE } from '../../../src/rpc/snapshots.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import type { SimulatedHost, Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { Disk } from '../../../src/world/world.ts';
-import { type Answered, answerOf, ROOT, startOn } from '../acl/acl-agent.ts';
+import { type Answered, answerOf, ROOT } from '../acl/acl-agent.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import { leadsTo, readCertificates, readChain } from '../protocols/certificate-chain.ts';
 import { once } from '../store/store-harness.ts';
 
@@ -84,7 +85,7 @@ export class WanDatacenter {
   async start(): Promise<void> {
     for (const [at, { world }] of this.hosts.entries()) {
       if (this.#agents.has(at)) continue;
-      const starting = startOn(world, this.log, [JSON.stringify(this.#config(at))]);
+      const starting = startSimulatedAgent(world, this.log, [JSON.stringify(this.#config(at))]);
       this.#agents.set(at, await this.simulation.settle(starting));
     }
   }

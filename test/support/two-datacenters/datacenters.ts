@@ -14,7 +14,8 @@ import {
   type SimulatedHost,
   type Simulation,
 } from '../../../src/world/simulated/simulation.ts';
-import { ROOT, startOn } from '../acl/acl-agent.ts';
+import { ROOT } from '../acl/acl-agent.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import { type Answer, type Place, User } from './user.ts';
 
 const READY_LIMIT_MS = 120_000;
@@ -75,7 +76,7 @@ export class DatacenterAgent implements Place {
     for (const [path, text] of Object.entries(this.#files)) {
       await world.disk.writeFileAtomic(path, Buffer.from(text));
     }
-    this.running = await startOn(world, this.log, this.#config.map(hcl));
+    this.running = await startSimulatedAgent(world, this.log, this.#config.map(hcl));
   }
 }
 
