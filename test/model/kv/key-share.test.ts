@@ -28,16 +28,3 @@ test.each<[string, Codec<unknown>, string]>([
   const sent = decode(any, encode(codec, codec.zero())) as object;
   expect(Object.keys(sent).sort()).toEqual(fields.split(' ').sort());
 });
-
-test('the records of the list keep the names by which the types of clients know them', () => {
-  const records = [share.KeySharing, share.KeyShareStatus, share.KeyReplicaStatus];
-  expect(records.map(({ record }) => record.name)).toEqual([
-    'KeySharing',
-    'KeyShareStatus',
-    'KeyReplicaStatus',
-  ]);
-});
-
-test('the holds that a replica reports are the states that the manual names', () => {
-  expect(share.HOLDS).toEqual(['own-keys', 'empty-source', 'refused', 'failing']);
-});

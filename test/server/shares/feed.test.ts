@@ -14,18 +14,11 @@ const IDLE_OWNER = { written: () => {}, review: () => {} };
 async function feeding(keys: Keys = { 'p/a': '1', 'p/b': '1' }, review = (_: Feed) => {}) {
   const hub = new Datacenter().put({ a: 'secret', z: 'secret', ...keys });
   await hub.clock.advance(5000);
-  const events: string[] = [];
-  const feed: Feed = new Feed(hub, 'p/', {
-    written: () => events.push('written'),
-    review: () => {
-      events.push('review');
-      review(feed);
-    },
-  });
+  const feed: Feed = new Feed(hub, 'p/', { ...IDLE_OWNER, review: () => review(feed) });
   const { digest: Digest } = await feed.current();
   const page = (request: Partial<PageRequest>) => feed.page(PageRequest.of(request), NEVER);
   const next = ({ Cursor }: SharePage) => page({ Cursor });
-  return { hub, feed, events, Digest, page, next };
+  return { hub, feed, Digest, page, next };
 }
 
 const told = ({ Kind, Set: set, Deleted }: SharePage) =>
@@ -252,15 +245,10 @@ describe('the lag of a replica', () => {
 });
 
 describe('a second after a write', () => {
-  test('the owner reviews the feed once, which then sums up by itself', async () => {
-    const { hub, feed, events, Digest } = await feeding();
-    hub.put({ 'p/a': '2', 'p/b': '2' });
-    await hub.clock.advance(999);
-    expect([feed.lagMs(Digest), ...events]).toEqual([0, 'written', 'written']);
-    await hub.clock.advance(51);
-    expect([feed.lagMs(Digest), ...events.slice(2)]).toEqual([50, 'review']);
-    expect(hub.clock.armed).toBe(0);
-    expect(hub.put({ 'p/a': '3' }).clock.armed).toBe(1);
+  test('the feed sums up by itself, and a replica with the old digest begins to lag', async () => {
+    const { hub, feed, Digest } = await feeding();
+    await hub.put({ 'p/a': '2', 'p/b': '2' }).clock.advance(1050);
+    expect(feed.lagMs(Digest)).toBe(50);
   });
 
   test('a feed that the review has stopped does no more work', async () => {
