@@ -4,8 +4,8 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { destinationAt } from '../../src/agent/audit/destination.ts';
 import { AuditStream } from '../../src/agent/audit/stream.ts';
 import { textOf } from '../../src/base/errors/text.ts';
-import { advice } from '../../src/base/shell/remedy.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { warning } from '../../src/federation/status/warnings.ts';
 import type { Declared } from '../../src/rpc/effect.ts';
 import type { Recording, RpcOrigin, ServedMethod } from '../../src/rpc/method.ts';
 import { SITE_CALL } from '../../src/rpc/methods/sites.ts';
@@ -119,7 +119,11 @@ export function recordWriterSpecs(base: Foundation): readonly ChildSpec[] {
   return specs;
 }
 
-function failureReport({ log, warnings, plan }: Foundation, kind: string, subject: string) {
+function failureReport(
+  { log, warnings, plan }: Foundation,
+  kind: 'history.failing' | 'audit.failing',
+  subject: string,
+) {
   const [id = ''] = kind.split('.');
   return (error: Error | undefined): void => {
     const what = subject.toLowerCase();
@@ -129,9 +133,7 @@ function failureReport({ log, warnings, plan }: Foundation, kind: string, subjec
       return;
     }
     log.child(id).warn(`${what} cannot be written, and will have a gap if that lasts`, { error });
-    const cause = `${subject} of ${plan.node.name} cannot be written: ${textOf(error)}.`;
-    const remedy = advice`Free space on that disk, or repair it. The agent tries again by itself.`;
-    warnings.set(id, [{ kind, cause, remedy }]);
+    warnings.set(id, [warning(kind, { node: plan.node.name, error: textOf(error) })]);
   };
 }
 

@@ -2,6 +2,7 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Warning } from '../../src/federation/status/warnings.ts';
+import { warningOf } from '../../src/federation/status/warnings.ts';
 import { isLive } from '../../src/model/peering/peering.ts';
 import { createPeerPort, type PeerPort } from '../../src/server/peering/accept.ts';
 import { portWarnings } from '../../src/server/peering/beside-consul.ts';
@@ -81,14 +82,7 @@ function warningsOf(view: PeeringsView): readonly Warning[] {
   return [...view.values()].flatMap(({ isConnected, facts, fault, sinceMs }) => {
     const found = isConnected ? facts.problem : fault;
     if (found === null || found.id === UNLINKED) return [];
-    return [
-      {
-        kind: found.id,
-        cause: found.cause,
-        remedy: found.remedy,
-        ...(!isConnected && { sinceMs }),
-      },
-    ];
+    return [{ ...warningOf(found), ...(!isConnected && { sinceMs }) }];
   });
 }
 

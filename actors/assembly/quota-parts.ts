@@ -1,7 +1,7 @@
 /** The quota of a server's store: its actor, the limit on writes, and what status and metrics show. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
+import type { Fault } from '../../src/federation/problems/found.ts';
 import { Admission } from '../../src/server/quota/admission.ts';
 import { groupRoom, requireRoomForRestore } from '../../src/server/quota/fit.ts';
 import { largestKinds } from '../../src/server/quota/kinds.ts';

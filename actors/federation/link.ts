@@ -8,7 +8,7 @@ import { goDurationText } from '../../src/base/go/duration.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import { NS_PER_SECOND, SECOND_MS } from '../../src/base/time.ts';
 import type { Publish } from '../../src/base/views.ts';
-import { type Dialed, type Fault, faultOfDial } from '../../src/federation/diagnosis/fault.ts';
+import { type Dialed, faultOfDial } from '../../src/federation/diagnosis/fault.ts';
 import { anyServerEntry } from '../../src/federation/join-addresses.ts';
 import {
   noServersFault,
@@ -17,6 +17,7 @@ import {
 } from '../../src/federation/links/faults.ts';
 import { Prober } from '../../src/federation/links/prober.ts';
 import type { Link, LinksView } from '../../src/federation/links/view.ts';
+import type { Fault } from '../../src/federation/problems/found.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
 import type { RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { endpointText } from '../../src/world/errors.ts';

@@ -3,8 +3,8 @@
 import { fromPromise } from 'xstate';
 import { backupMirrorMachine, type MirrorFailure } from '../../machines/server/backup-mirror.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { advice } from '../../src/base/shell/remedy.ts';
 import type { Warning, Warnings } from '../../src/federation/status/warnings.ts';
+import { warning } from '../../src/federation/status/warnings.ts';
 import { catchUp } from '../../src/server/backups/mirror.ts';
 import type { BackupDeps } from '../../src/server/backups/stores.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -33,9 +33,5 @@ export function backupMirrorSpec(deps: BackupDeps, log: Log, warnings: Warnings)
 }
 
 function warningOf({ node, datacenter }: BackupDeps, { owner, error }: MirrorFailure): Warning {
-  return {
-    kind: 'backup.unmirrored',
-    cause: `${node} lacks a backup that ${datacenter} keeps for ${owner}: ${error}.`,
-    remedy: advice`Remove that cause, and take no other server of ${datacenter} away until then. ${node} tries again by itself.`,
-  };
+  return warning('backup.unmirrored', { datacenter, node, owner, error });
 }

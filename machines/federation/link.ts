@@ -10,9 +10,9 @@
 
 import { setup } from 'xstate';
 import { HOUR_MS, SECOND_MS } from '../../src/base/time.ts';
-import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import { lostServersFault, silenceFault } from '../../src/federation/links/faults.ts';
 import type { Answer, Link, LinkState } from '../../src/federation/links/view.ts';
+import type { Fault } from '../../src/federation/problems/found.ts';
 import type { LinkContext, LinkEvent, LinkInput, Overlap } from './link.types.ts';
 
 /** These three add up to the time in which a black hole is noticed: less than ten seconds. */

@@ -1,7 +1,7 @@
 /** Events and context of the link to one datacenter. */
 
-import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { Answer } from '../../src/federation/links/view.ts';
+import type { Fault } from '../../src/federation/problems/found.ts';
 
 /** What gossip reports of the remote datacenter. */
 export interface RemoteGossip {

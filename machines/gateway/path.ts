@@ -45,9 +45,10 @@ interface PathContext extends PathInput {
 type Choice = 'direct' | 'relayed' | 'none' | 'apart';
 
 function reportOf({ to, options }: PathContext, choice: Choice): PathReport {
-  const { direct, relays, problem, problemAt } = options;
+  const { direct, relays, problem, problemAt, endsAtRelay } = options;
   const kind = choice === 'direct' ? (direct ?? 'none') : choice;
-  return { to, kind, relays: (kind === 'relayed' && relays) || [], problem, problemAt };
+  const why = { problem, problemAt, ...(endsAtRelay && { endsAtRelay }) };
+  return { to, kind, relays: (kind === 'relayed' && relays) || [], ...why };
 }
 
 const s = setup({

@@ -13,7 +13,7 @@ import { span } from './time-span.ts';
 /** JSON leaves out these fields when they are empty. */
 type Optional = 'Subject' | 'Since' | 'AcceptedAt' | 'PeerOf' | 'LastSeen' | 'ReportedAt';
 type InJson<Row> = Omit<Row, Optional> & Partial<Row>;
-type ShownProblem = InJson<Problem>;
+type ShownProblem = InJson<Omit<Problem, 'Fields'>>;
 type ShownSite = InJson<Site>;
 
 export interface ShownOverview extends Omit<Overview, 'Problems' | 'Accepted' | 'Sites'> {

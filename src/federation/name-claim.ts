@@ -4,7 +4,7 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
-import { advice, receivedRemedy } from '../base/shell/remedy.ts';
+import { receivedRemedy } from '../base/shell/remedy.ts';
 import { DatacentersRequest, DCSpecificRequest } from '../model/blocks.ts';
 import { NO_EPOCH } from '../model/federation/primary-stamp.ts';
 import type { RpcPool } from '../rpc/client/pool.ts';
@@ -13,10 +13,11 @@ import { STAMPED_ROOTS } from '../rpc/methods/copied.ts';
 import { STATUS_CLAIM_NAME } from '../rpc/methods/federation-status.ts';
 import { STATUS_PEERS } from '../rpc/methods/status.ts';
 import { pause } from '../world/pause.ts';
-import { removalRemedy, WAS_REMOVED } from './charter/refusal.ts';
-import type { Fault } from './diagnosis/fault.types.ts';
+import { WAS_REMOVED } from './charter/refusal.ts';
 import { anyServerEntry } from './join-addresses.ts';
 import { sameNameFault } from './links/faults.ts';
+import type { Fault } from './problems/found.ts';
+import { fault } from './problems/found.ts';
 import { namesOf, type StatusSources } from './status/server-report.ts';
 
 const LIMIT_MS = 3_000;
@@ -35,8 +36,7 @@ export async function claimName(sources: StatusSources, pool: RpcPool): Promise<
 }
 
 function removedFault({ datacenter }: StatusSources): Fault {
-  const [cause, remedy] = [`${datacenter} ${WAS_REMOVED}.`, advice`${removalRemedy(datacenter)}.`];
-  return { id: 'agreement.removed', hop: 'agreement', datacenter, cause, remedy };
+  return fault('agreement.removed', { datacenter });
 }
 
 /** Compares node IDs. Rejects unless the primary and the other group both have the method. */
@@ -47,9 +47,9 @@ async function askByClaim(sources: StatusSources, pool: RpcPool): Promise<Fault 
   const claim = { Datacenter: datacenter, IDs: [...sources.ownIds()], Nodes };
   const [objection] = await pool.call(anyServerEntry(primaryDatacenter), STATUS_CLAIM_NAME, claim);
   if (objection === undefined) return null;
-  const { ID: id, Cause: cause } = objection;
+  const { ID: id, Cause: cause, Fields } = objection;
   const remedy = receivedRemedy(objection.Remedy, objection.RemedyParts);
-  return { id, hop: 'agreement', datacenter, cause, remedy };
+  return { id, fields: Fields ?? {}, hop: 'agreement', datacenter, cause, remedy };
 }
 
 /** Compares the addresses of raft peers, which every Consul gives without a token. */

@@ -1,7 +1,7 @@
 /** A remedy as text and as data; `src/base/shell/remedy.ts` writes and reads it. Not in Consul. */
 
-import { list, str, u64 } from '../wire/msgpack/schema.ts';
-import { record } from './record.ts';
+import { list, map, str, u64 } from '../wire/msgpack/schema.ts';
+import { field, record } from './record.ts';
 
 const RemedyPart = record('RemedyPart', {
   Text: str,
@@ -13,3 +13,9 @@ const RemedyPart = record('RemedyPart', {
 });
 
 export const REMEDY_FIELDS = { Remedy: str, RemedyParts: list(RemedyPart) };
+
+/**
+ * The fields of a problem, by which servers compare and filter it; `src/federation/problems` declares
+ * them for each kind. Earlier releases send none.
+ */
+export const PROBLEM_FIELDS = { Fields: field(map(list(str)), { internal: true }) };

@@ -4,7 +4,7 @@
  */
 
 import { commandLine } from '../../base/shell/command.ts';
-import { rotationAfter } from '../../federation/members/exposure.ts';
+import { rotationAfter } from '../../federation/problems/remedies.ts';
 import type { ExpelPlan } from '../../model/federation/membership.ts';
 import type { Query } from '../agent-api.ts';
 import { section } from './plan-text.ts';

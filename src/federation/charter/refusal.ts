@@ -3,17 +3,13 @@
  * peer is recognised by the datacenter's name in its certificate.
  */
 
-import { mobius } from '../../base/shell/command.ts';
-import { advice, type Remedy, remedyText } from '../../base/shell/remedy.ts';
+import { remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { TlsHandshake } from '../../world/world.ts';
+import { removalRemedy } from '../problems/remedies.ts';
 import { charterIn } from './charter.ts';
 
 export const WAS_REMOVED = 'was removed from the federation';
-
-export function removalRemedy(name: string): Remedy {
-  return advice`To let it in again, invite it, or run ${mobius('federation admit', {}, name)} in another datacenter`;
-}
 
 export function removedText(name: string): string {
   return `${name} ${WAS_REMOVED}. ${remedyText(removalRemedy(name))}`;

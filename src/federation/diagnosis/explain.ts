@@ -10,7 +10,7 @@ import { FEDERATION_SURVEY } from '../../rpc/methods/federation-explain.ts';
 import { STATUS_PING } from '../../rpc/methods/status.ts';
 import type { RouterView } from '../../rpc/router-view.ts';
 import { pause } from '../../world/pause.ts';
-import type { Fault } from './fault.types.ts';
+import type { Fault } from '../problems/found.ts';
 import { isAnswered } from './path-findings.ts';
 import { callsTo, knownAbout, pathsTo, SURVEY_MS, type SurveyDeps, survey } from './survey.ts';
 import { type Side, verdictOf } from './verdict.ts';

@@ -4,18 +4,16 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { NO_REMOTE_SERVER } from '../../rpc/errors.ts';
 import { codeOf, TlsError } from '../../world/errors.ts';
 import { connectResultOf } from '../gateway/connect-result.ts';
-import { explainRemedy } from '../links/faults.ts';
-import { certificateCommand, copiedCasRemedy } from './certificate-findings.ts';
-import type { Dialed, Fault } from './fault.types.ts';
+import type { Fault } from '../problems/found.ts';
+import { fault } from '../problems/found.ts';
+import type { Dialed } from './fault.types.ts';
 import { connectFault, noGatewayFault, traceFault } from './path-faults.ts';
 import { isUnanswered, TracedError } from './trace.ts';
 
-export type { Dialed, Fault } from './fault.types.ts';
+export type { Dialed } from './fault.types.ts';
 
 /** The fault behind the error of a dial or call to another datacenter. */
 export function faultOfDial(error: unknown, dialed: Dialed): Fault {
@@ -31,86 +29,32 @@ export function faultOfDial(error: unknown, dialed: Dialed): Fault {
   }
   const text = textOf(error);
   if (text.includes(NO_REMOTE_SERVER)) return noGatewayFault(dialed);
-  return {
-    id: 'call.failed',
-    hop: 'call',
-    datacenter: dialed.to,
-    cause: `A call from ${dialed.from} to ${dialed.to} failed: ${text}.`,
-    remedy: explainRemedy(dialed),
-  };
+  const { from, to } = dialed;
+  return fault('call.failed', { datacenter: to, from, to, error: text });
 }
 
-function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
-  const { from, to, renews } = dialed;
+function tlsFault({ failure, message: error }: TlsError, dialed: Dialed): Fault {
   if (isUnanswered(failure)) {
-    return traceFault(
-      { notes: [], end: failure === 'closed' ? 'closed' : 'silent' },
-      failure,
-      dialed,
-    );
+    const end = failure === 'closed' ? 'closed' : 'silent';
+    return traceFault({ notes: [], end }, failure, dialed);
   }
-  const fault = (id: string, datacenter: string, cause: string, remedy: Remedy): Fault => ({
-    id,
-    hop: 'tls',
-    datacenter,
-    cause: `${cause} (${message}).`,
-    remedy,
-  });
-  const create = advice`one with ${certificateCommand(to, undefined)}, then run ${runAt({ datacenter: to }, mobius('reload'))} on that server.`;
-  // The other datacenter may have been set up by hand all the same.
-  const renew = (underStart: string): Remedy =>
-    renews
-      ? advice`Under "mobius start", ${underStart}. Otherwise create ${create}`
-      : advice`Create ${create}`;
+  const { from, to, renews } = dialed;
+  const fields = { datacenter: to, from, to, error, renews };
   switch (failure) {
     case 'untrusted':
-      return fault(
-        'tls.other-ca',
-        to,
-        `${from} does not trust the CA of the certificate of ${to}`,
-        renews
-          ? copiedCasRemedy('the primary')
-          : advice`Use one ca_file in all datacenters, and certificates from that CA.`,
-      );
+      return fault('tls.other-ca', fields);
     case 'expired':
-      return fault(
-        'tls.expired',
-        to,
-        `A server of ${to} has no valid certificate`,
-        renew('it renews its own: check the clocks, and look in its log'),
-      );
+      return fault('tls.expired', fields);
     case 'name-mismatch':
-      return fault(
-        'tls.name',
-        to,
-        `The certificate in ${to} has another name`,
-        renew(
-          `each certificate has the name of its server: correct the address of ${to}, which leads elsewhere`,
-        ),
-      );
+      return fault('tls.name', fields);
     case 'refused':
     case 'bad-identity':
-      return fault(
-        'tls.refused',
-        from,
-        `${to} refuses the certificate of ${from}`,
-        explainRemedy(dialed),
-      );
+      return fault('tls.refused', { ...fields, datacenter: from });
     case 'not-tls':
-      return fault(
-        'tls.not-a-gateway',
-        to,
-        `The address of the gateway of ${to} belongs to another program`,
-        advice`Correct -wan-address of that gateway, or primary_gateways.`,
-      );
+      return fault('tls.not-a-gateway', fields);
     case 'no-version':
-      return fault(
-        'tls.version',
-        to,
-        `${from} and ${to} share no TLS version or cipher`,
-        advice`Use the same tls_min_version and tls_cipher_suites in all datacenters.`,
-      );
+      return fault('tls.version', fields);
     default:
-      return fault('tls.failed', to, `TLS from ${from} to ${to} fails`, explainRemedy(dialed));
+      return fault('tls.failed', fields);
   }
 }

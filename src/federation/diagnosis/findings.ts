@@ -4,7 +4,8 @@
  * consequences.
  */
 
-import type { Fault, Hop } from './fault.types.ts';
+import type { Hop } from '../problems/declaration.ts';
+import type { Fault } from '../problems/found.ts';
 
 /**
  * Which of several faults is the cause: the first in this order. What is plainly wrong in settings

@@ -7,25 +7,19 @@ import { isIP } from 'node:net';
 import { sameValue } from '../../base/same-value.ts';
 import { mobius, runAt } from '../../base/shell/command.ts';
 import { advice } from '../../base/shell/remedy.ts';
-import { quotedInSentence } from '../../base/shell/words.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import type { PathProbe, Survey } from '../../model/federation/federation-explain.ts';
 import { type ConnectResult, decodeNotes, type GatewayNote } from '../../wire/wanfed/inquiry.ts';
 import { TlsError, type TlsFailure } from '../../world/errors.ts';
-import { explainRemedy } from '../links/faults.ts';
 import { reportOfSurvey } from '../paths/view.ts';
+import { HOPS, type Hop } from '../problems/declaration.ts';
+import { type Fault, fault as faultOf } from '../problems/found.ts';
+import { explainRemedy } from '../problems/remedies.ts';
 import { certificateText, trustFault } from './certificate-findings.ts';
 import { faultOfDial } from './fault.ts';
-import { type Dialed, type Fault, HOPS, type Hop } from './fault.types.ts';
+import type { Dialed } from './fault.types.ts';
 import { type Failure, type Finding, failed, note, ok, type Rank } from './findings.ts';
-import {
-  addressesOf,
-  connectFault,
-  mtuRemedy,
-  noWanAddressFault,
-  traceFault,
-  troubleFault,
-} from './path-faults.ts';
+import { addressesOf, connectFault, traceFault, troubleFault } from './path-faults.ts';
 import { LARGE_BYTES } from './probe.ts';
 import { isUnanswered, type Trace } from './trace.ts';
 
@@ -195,23 +189,11 @@ function observedFault(probe: PathProbe, survey: Survey): Fault {
   const { Failed, Failure: failure, Via, Error: error } = probe;
   if ((Failed === 'large-packet' || Failed === 'call') && failure === 'timeout') {
     // The first call follows the caller's certificate, which may already fill a packet.
-    const passing = Failed === 'call' ? 'TLS begins' : 'small calls pass';
-    return {
-      id: 'packet.lost',
-      hop: 'large-packet',
-      datacenter: from,
-      cause: `TCP connects from ${from} to ${to} and ${passing}, but large packets get lost.`,
-      remedy: mtuRemedy(dialed),
-    };
+    const passes = Failed === 'call' ? 'handshake' : 'calls';
+    return faultOf('packet.lost', { datacenter: from, from, to, passes });
   }
   if (probe.Source === 'WAN pool' && Failed === 'tcp') {
-    return {
-      id: 'server.down',
-      hop: 'tcp',
-      datacenter: to,
-      cause: `${from} cannot connect to the server of ${to} at ${Via}: ${error}.`,
-      remedy: advice`Start that server. If it runs, allow TCP from the servers of ${from} to ${Via}.`,
-    };
+    return { ...faultOf('server.down', { datacenter: to, from, via: Via, error }), hop: 'tcp' };
   }
   if (Failed === 'resolve') return connectFault('unresolved', dialed);
   if (Failed === 'tcp') return connectFault(failure as ConnectResult, dialed);
@@ -241,34 +223,17 @@ function refined(fault: Fault, probe: PathProbe, survey: Survey): Fault {
   if (exposing.length === 0) return fault;
   if (exposing.every(({ Blocked }) => Blocked)) return troubleFault('no-servers', to) ?? fault;
   if (exposing.every(({ Critical }) => Critical)) {
-    return {
-      id: 'gateway.down',
-      hop: 'tcp',
-      datacenter: to,
-      cause: `${exposing.length === 1 ? 'The only gateway' : 'Every gateway'} of ${to}, at ${published}, is down: its own agent reports it as critical.`,
-      remedy: advice`Start the gateway of ${to}.`,
-    };
+    const all = { published: exposing.map(({ Wan }) => Wan), isOnly: exposing.length === 1 };
+    return { ...faultOf('gateway.down', { datacenter: to, seen: 'remote', ...all }), hop: 'tcp' };
   }
   const isWanDead = !direct.some((other) => isAnswered(other) && isPublished(other, survey));
   if (fallback !== undefined && isWanDead && fault.id !== 'name.unresolved') {
-    return {
-      id: 'address.wrong-wan',
-      address: fallback.Via,
-      hop: 'address',
-      datacenter: to,
-      cause: `${to} publishes ${published}, which does not answer. ${from} uses ${fallback.Via} from primary_gateways instead.`,
-      remedy: advice`Restart the gateway of ${to} with -wan-address=${quotedInSentence(fallback.Via)}`,
-    };
+    return faultOf('address.wrong-wan', { datacenter: to, from, published, address: fallback.Via });
   }
   const seen = fault.id.startsWith('proxy.') ? fromOutside(fault, probe, survey) : fault;
   const isLost = seen.id === 'tcp.silent' || seen.id === 'tcp.unreachable';
   if (!isLost || exposing.some(({ HasWan }) => HasWan)) return seen;
-  const { cause, remedy, ...rest } = noWanAddressFault({ from, to });
-  return {
-    ...rest,
-    cause: `${cause} Its LAN address ${published} does not answer from there.`,
-    remedy: advice`${remedy} If the LAN address is meant, allow TCP to it.`,
-  };
+  return faultOf('address.no-wan', { datacenter: to, from, lan: published });
 }
 
 function isPublished({ Via, Resolved }: PathProbe, { Gateways }: Survey): boolean {

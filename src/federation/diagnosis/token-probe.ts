@@ -9,13 +9,8 @@ import type { Survey } from '../../model/federation/federation-explain.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import { RemoteTokens, readToken } from '../../rpc/tokens/remote-tokens.ts';
 import type { Clock } from '../../world/world.ts';
+import { REPLICATION_RULES } from '../problems/remedies.ts';
 import type { Call } from './walk.ts';
-
-export const REPLICATION_RULES = {
-  acl: 'acl = "write"',
-  operator: 'operator = "write"',
-  services: 'service_prefix "" { policy = "read" intentions = "read" }',
-} as const;
 
 /** A service name for which no policy has a rule of its own, to test the rights on all services. */
 const ANY_SERVICE = '\u0000';

@@ -3,7 +3,7 @@
  * datacenters. It only computes, and makes no calls.
  */
 
-import { advice, sentRemedy } from '../../base/shell/remedy.ts';
+import { sentRemedy } from '../../base/shell/remedy.ts';
 import {
   Explanation,
   type HopLine,
@@ -12,6 +12,9 @@ import {
 } from '../../model/federation/federation-explain.ts';
 import { timeText } from '../links/faults.ts';
 import { pathFault } from '../paths/view.ts';
+import { withoutConsequences } from '../problems/consequences.ts';
+import type { Fault } from '../problems/found.ts';
+import { fault } from '../problems/found.ts';
 import { ownCertificateFindings } from './certificate-findings.ts';
 import {
   agreementFindings,
@@ -24,7 +27,6 @@ import {
   tokenFindings,
   unknownDatacenterFindings,
 } from './datacenter-findings.ts';
-import type { Fault } from './fault.types.ts';
 import { type Failure, type Finding, failed, ok, RANKS, skipped } from './findings.ts';
 import { isAnswered, pathFindings } from './path-findings.ts';
 import { fitted, type Setup } from './start-remedies.ts';
@@ -74,7 +76,8 @@ export function verdictOf(observations: Observations): Explanation {
   if (apart !== undefined) {
     const { Remedy: remedy, RemedyParts: remedyParts } = sentRemedy(apart.remedy);
     const hops = [{ from, to, hop: apart.hop, status: 'note', text: apart.cause }];
-    return { from, to, healthy: false, ...apart, remedy, remedyParts, hops };
+    const { id, hop, datacenter, cause } = apart;
+    return { from, to, healthy: false, id, hop, datacenter, cause, remedy, remedyParts, hops };
   }
   const isBlind = both.every(({ survey }) => survey === undefined);
   const all = isBlind ? [...both, blindDirection(from, to, approach)] : both;
@@ -87,11 +90,15 @@ export function verdictOf(observations: Observations): Explanation {
       text,
     })),
   );
-  const [first] = all
-    .flatMap((direction) =>
-      direction.findings.filter(isFailure).map((one) => ({ ...one, direction })),
-    )
-    .sort((a, b) => RANKS.indexOf(a.rank) - RANKS.indexOf(b.rank));
+  const failures = all.flatMap((direction) =>
+    direction.findings.filter(isFailure).map((one) => {
+      const { id: kind, datacenter: site, fields } = one.fault;
+      return { ...one, direction, kind, site, fields, health: 'critical' };
+    }),
+  );
+  const [first] = withoutConsequences(failures).toSorted(
+    (a, b) => RANKS.indexOf(a.rank) - RANKS.indexOf(b.rank),
+  );
   if (first === undefined) return Explanation.of({ from, to, healthy: true, hops });
   const other = both.find((direction) => direction !== first.direction);
   const cause = [first.fault.cause, ...circumstances(first, first.direction, other)].join(' ');
@@ -147,13 +154,14 @@ function directionOf(from: string, to: string, side: Side, opposite: Side): Dire
 function cutOffFinding({ Self, To, Probes }: Survey, connectedServer: string): Finding {
   const { Node, Datacenter } = Self;
   const gateways = Probes.flatMap(({ Source, Via }) => (Source === 'catalog' ? Via : []));
-  return failed('cut-off', {
-    id: 'server.cut-off',
-    hop: 'tcp',
+  const fields = {
     datacenter: Datacenter,
-    cause: `The server ${Node} cannot connect to any gateway of ${Datacenter}. Its calls to ${To} fail, while ${connectedServer} still reaches ${To}.`,
-    remedy: advice`Allow TCP from ${Node} to ${gateways.join(' and ')}.`,
-  });
+    node: Node,
+    to: To,
+    connected: connectedServer,
+    gateways,
+  };
+  return failed('cut-off', fault('server.cut-off', fields));
 }
 
 /**
@@ -168,15 +176,8 @@ function heardOf(from: string, opposite: Side): readonly Finding[] {
     return [ok('call', `${from} forwards a call to ${to}, perhaps on a connection that was open`)];
   }
   const addresses = Gateways.filter(({ ExposesServers }) => ExposesServers).map(({ Wan }) => Wan);
-  return [
-    failed('membership', {
-      id: 'call.no-way-back',
-      hop: 'call',
-      datacenter: from,
-      cause: `${to} reaches ${from}, but a call from ${from} to ${to} fails: ${survey.CallBack}.`,
-      remedy: advice`Allow TCP from ${from} to ${addresses.join(' and ') || `the servers of ${to}`}. If that is open, the logs of the servers and gateways of ${from} have the reason.`,
-    }),
-  ];
+  const fields = { datacenter: from, from, to, addresses, error: survey.CallBack };
+  return [failed('membership', fault('call.no-way-back', fields))];
 }
 
 function findingsOf(survey: Survey, opposite: ServerProfile | undefined): readonly Finding[] {
@@ -210,13 +211,7 @@ function unknownPath(survey: Survey): readonly Finding[] {
  */
 function blindDirection(from: string, to: string, approach: Survey | undefined): Direction {
   const findings = approach === undefined ? [] : findingsOf(approach, undefined);
-  const unasked = failed('partial', {
-    id: 'explain.not-asked',
-    hop: 'call',
-    datacenter: from,
-    cause: `Neither ${from} nor ${to} can be asked to walk, so nothing is known about the way between them.`,
-    remedy: advice`Run this command on a mobius server of ${from} or ${to}.`,
-  });
+  const unasked = failed('partial', fault('explain.not-asked', { datacenter: from, to }));
   return {
     from: approach?.Self.Datacenter ?? '',
     to: from,

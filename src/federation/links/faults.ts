@@ -1,8 +1,8 @@
 /** The faults that a link notices by itself, without the error of a dial. */
 
-import { blank, mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
-import type { Dialed, Fault } from '../diagnosis/fault.types.ts';
+import type { Dialed } from '../diagnosis/fault.types.ts';
+import type { Fault } from '../problems/found.ts';
+import { fault } from '../problems/found.ts';
 
 type Ends = Pick<Dialed, 'from' | 'to'>;
 
@@ -20,70 +20,29 @@ export function timeText(unixMs: number): string {
 const TIME_TEXTS = new Map<number, string>();
 const TIME_TEXTS_MAX = 1_024;
 
-export function explainRemedy({ from, to }: Ends): Remedy {
-  return advice`Run ${mobius('federation explain', {}, from, to)}.`;
-}
-
-/** Takes a server of `datacenter` out of the WAN pool. */
-export function wanLeave(datacenter: string): ShellCommand {
-  return mobius('force-leave', { wan: true, prune: true }, blank(`NODE.${datacenter}`));
-}
-
 /** Neither the connection in use nor a new one answers, and no dial has failed yet. */
-export function silenceFault(ends: Ends): Fault {
-  return {
-    id: 'link.silent',
-    hop: 'tcp',
-    datacenter: ends.to,
-    cause: `No answer from ${ends.to} reaches ${ends.from}: a firewall drops packets, or a host is down.`,
-    remedy: explainRemedy(ends),
-  };
+export function silenceFault({ from, to }: Ends): Fault {
+  return fault('link.silent', { datacenter: to, from, to });
 }
 
-export function lostServersFault(ends: Ends, nodes: readonly string[]): Fault {
-  const lost = nodes.join(', ');
-  return {
-    id: 'gossip.servers-lost',
-    hop: 'gossip',
-    datacenter: ends.to,
-    cause: `${ends.to} answers calls, but gossip has lost its servers ${lost}.`,
-    remedy: advice`${explainRemedy(ends)} Remove a server that is gone with ${wanLeave(ends.to)}.`,
-  };
+export function lostServersFault({ from, to }: Ends, lost: readonly string[]): Fault {
+  return fault('gossip.servers-lost', { datacenter: to, from, to, lost });
 }
 
-export function notJoinedFault(ends: Ends): Fault {
-  return {
-    id: 'gossip.not-joined',
-    hop: 'gossip',
-    datacenter: ends.to,
-    cause: `${ends.to} answers calls, but none of its servers is in the WAN pool of ${ends.from}.`,
-    remedy: advice`Use the same gossip key in both. ${explainRemedy(ends)}`,
-  };
+export function notJoinedFault({ from, to }: Ends): Fault {
+  return fault('gossip.not-joined', { datacenter: to, from, to });
 }
 
 /** Without gateways, only gossip has the addresses of servers. */
 export function noServersFault({ from, to }: Ends): Fault {
-  return {
-    id: 'gossip.no-servers',
-    hop: 'address',
-    datacenter: from,
-    cause: `${from} knows no server of ${to}.`,
-    remedy: advice`Run ${runAt({ datacenter: from }, mobius('join', { wan: true }, blank('ADDRESS')))} with a server of ${to}, and add it to retry_join_wan.`,
-  };
+  return fault('gossip.no-servers', { datacenter: from, from, to });
 }
 
 /** Without gateways, a fault of the path is one of the server port at `address`. */
-export function withoutGateways(fault: Fault, ends: Ends, address: string): Fault {
-  if (fault.hop === 'tls' || fault.hop === 'call') return fault;
-  const refused = fault.id === 'tcp.refused';
-  const what = refused ? 'is refused at' : 'gets no answer from';
-  return {
-    id: refused ? fault.id : 'tcp.silent',
-    hop: 'tcp',
-    datacenter: ends.to,
-    cause: `${ends.from} ${what} ${address}, a server of ${ends.to}.`,
-    remedy: advice`Check that the servers of ${ends.to} run, and allow TCP from ${ends.from} to their server port.`,
-  };
+export function withoutGateways(found: Fault, { from, to }: Ends, address: string): Fault {
+  if (found.hop === 'tls' || found.hop === 'call') return found;
+  const kind = found.id === 'tcp.refused' ? found.id : 'tcp.silent';
+  return fault(kind, { datacenter: to, from, to, address, by: 'no-gateways' });
 }
 
 /** `first` has the name; `second` uses it too. Both are node names or addresses. */
@@ -92,11 +51,5 @@ export function sameNameFault(
   first: readonly string[],
   second: readonly string[],
 ): Fault {
-  return {
-    id: 'datacenter.name-taken',
-    hop: 'agreement',
-    datacenter,
-    cause: `Two groups of servers call themselves ${datacenter}: ${first.join(', ')} and ${second.join(', ')}.`,
-    remedy: advice`Give the new group another "datacenter" and an empty data directory. If its servers belong to ${datacenter}, join them to it with retry_join.`,
-  };
+  return fault('datacenter.name-taken', { datacenter, first, second });
 }

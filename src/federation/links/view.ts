@@ -3,7 +3,7 @@
  * it; status, checks, metrics and calls read it synchronously.
  */
 
-import type { Fault } from '../diagnosis/fault.types.ts';
+import type { Fault } from '../problems/found.ts';
 
 /**
  * - `unknown`: no answer yet since the datacenter became known; calls are tried

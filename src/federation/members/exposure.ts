@@ -4,13 +4,12 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import { mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { recordIn } from '../replication/identity.ts';
 import type { Warning } from '../status/warnings.ts';
+import { warning } from '../status/warnings.ts';
 import { spkiIn } from './check.ts';
 import { digestOf, expulsionsIn } from './records.ts';
 
@@ -59,17 +58,6 @@ export function exposures(
   );
 }
 
-/** The command that replaces the secrets which a node of this role knows. */
-export function rotationAfter(role: string): ShellCommand {
-  return mobius('federation rotate', { 'gossip-key': role !== 'server' });
-}
-
-export function exposureWarning({ Node, Datacenter, Role, AtMs }: Expulsion): Warning {
-  const command = runAt({ datacenter: Datacenter }, rotationAfter(Role));
-  return {
-    kind: 'expelled.secrets',
-    cause: `${Node} was expelled from ${Datacenter}, and its host knows secrets that are still in use.`,
-    remedy: advice`Run ${command}.`,
-    sinceMs: AtMs,
-  };
+export function exposureWarning({ Node: node, Datacenter, Role: role, AtMs }: Expulsion): Warning {
+  return { ...warning('expelled.secrets', { datacenter: Datacenter, node, role }), sinceMs: AtMs };
 }

@@ -3,8 +3,6 @@
  * that no intention allows, and those that sidecars have refused lately.
  */
 
-import { mobius } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { NodeService } from '../../model/catalog/catalog.ts';
 import { REACH_META } from '../../model/catalog/own-sidecar.ts';
@@ -20,7 +18,7 @@ import { nameKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { timeText } from '../links/faults.ts';
-import { sentence } from '../status/findings.ts';
+import { found } from '../problems/found.ts';
 import { namedProblem } from './problems.ts';
 import type { RefusedPair } from './refusals.ts';
 
@@ -81,25 +79,12 @@ function isDenied({ reader, byDefault }: CallSources, pair: IntentionPair): bool
 
 function denied(sources: CallSources, pair: IntentionPair, since?: string): NamedProblem {
   const { source, destination } = pair;
-  const found = decidingIntention(sources.reader, pair).result;
-  const why = found
-    ? `the intention ${found.SourceName} => ${found.DestinationName} denies it`
-    : 'no intention allows it';
-  const replace = found?.SourceName === source && found.DestinationName === destination;
-  return namedProblem(
-    {
-      kind: 'calls.denied',
-      health: 'warning',
-      site: sources.datacenter,
-      subject: destination,
-      // Without the datacenter: those of the caller and of the service both report this one cause.
-      key: `calls.denied:${source}:${destination}`,
-      since,
-      cause: `${source} may not call ${destination}: ${why}.`,
-      remedy: advice`If it should, run ${mobius('intention create', { replace }, source, destination)} with the management token.`,
-    },
-    { Services: [source, destination] },
-  );
+  const intention = decidingIntention(sources.reader, pair).result;
+  const by = intention ? [intention.SourceName, intention.DestinationName] : [];
+  // Without the datacenter: those of the caller and of the service both report this one cause.
+  const key = `calls.denied:${source}:${destination}`;
+  const one = found('calls.denied', { source, service: destination, by });
+  return namedProblem(one, { site: sources.datacenter, key, since });
 }
 
 function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | undefined {
@@ -111,62 +96,13 @@ function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | unde
     return isDenied(sources, call) ? denied(sources, call, since) : undefined;
   }
   if (sources.nowMs - pair.lastMs > FAILING_MS) return undefined;
-  const { datacenter: site } = sources;
-  if (source === '') return ofUnknownCaller(site, pair, since);
-  if (SourceDatacenter.startsWith(PEER_PLACE)) return ofPeerCaller(site, pair, since);
-  const troubleshoot = mobius('troubleshoot call', { as: source }, destination);
-  return namedProblem(
-    {
-      kind: 'calls.failing',
-      health: 'warning',
-      site,
-      subject: destination,
-      key: `calls.failing:${source}:${destination}`,
-      since,
-      cause: sentence(`Calls from ${source} to ${destination} fail in ${site}: ${Reason}`),
-      remedy: advice`Run ${troubleshoot} on the host of ${source}: it names the hop that fails.`,
-    },
-    { Services: [source, destination] },
-  );
-}
-
-/** A service of an untrusted site or a peer may have the name of a local one, and is not that one. */
-function ofPeerCaller(site: string, pair: RefusedPair, since: string): NamedProblem {
-  const { Source, SourceDatacenter, Destination: destination, Reason } = pair;
+  // A caller whose certificate was refused has no name.
+  const isOfPeer = source !== '' && SourceDatacenter.startsWith(PEER_PLACE);
   const peer = SourceDatacenter.slice(PEER_PLACE.length);
-  const caller = callerText({ Name: Source, Peer: peer });
-  const troubleshoot = mobius('troubleshoot call');
-  return namedProblem(
-    {
-      kind: 'calls.failing',
-      health: 'warning',
-      site,
-      subject: destination,
-      key: `calls.failing:${caller}:${destination}`,
-      since,
-      cause: sentence(`Calls from ${caller} to ${destination} fail in ${site}: ${Reason}`),
-      remedy: Reason.startsWith('denied')
-        ? advice`If it should call, name ${caller} in -allow of ${mobius('expose')} on a host of ${destination}, or in the intentions of ${destination}.`
-        : advice`Run ${troubleshoot} on the host of ${Source} in ${peer}: it names the hop that fails.`,
-    },
-    { Services: [destination] },
-  );
-}
-
-/** A caller whose certificate was refused has no name. */
-function ofUnknownCaller(site: string, pair: RefusedPair, since: string): NamedProblem {
-  const { Destination: destination, Reason } = pair;
-  return namedProblem(
-    {
-      kind: 'calls.failing',
-      health: 'warning',
-      site,
-      subject: destination,
-      key: `calls.failing::${destination}`,
-      since,
-      cause: sentence(`Calls to ${destination} fail in ${site}: ${Reason}`),
-      remedy: advice`Compare the clocks of the hosts of ${destination} and of its callers, and check that those hosts reach their servers. The caller may also be a stranger.`,
-    },
-    { Services: [destination] },
-  );
+  const one = found('calls.failing', {
+    ...{ datacenter: sources.datacenter, service: destination, reason: Reason },
+    ...(isOfPeer ? { caller: source, peer, isDenied: Reason.startsWith('denied') } : { source }),
+  });
+  const key = `calls.failing:${isOfPeer ? callerText({ Name: source, Peer: peer }) : source}:${destination}`;
+  return namedProblem(one, { key, since });
 }

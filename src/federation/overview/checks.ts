@@ -3,14 +3,13 @@
  * of their checks, instances and sidecars fail.
  */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { troubleOf } from '../../model/catalog/check-words.ts';
 import { HEALTH_CRITICAL, type HealthCheck } from '../../model/catalog/health-check.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
-import { sentence } from '../status/findings.ts';
+import { found } from '../problems/found.ts';
+import { firstFew } from '../problems/words.ts';
 import type { Onsets } from './onsets.ts';
-import { firstFew, listed, namedProblem } from './problems.ts';
+import { namedProblem } from './problems.ts';
 
 const MAINTENANCE = /^_(node|service)_maintenance/;
 
@@ -52,34 +51,14 @@ export function serviceProblem(
   const checks = beyondMaintenance(all, name);
   const check = telling(checks, name);
   const nodes = [...new Set([check.Node, ...checks.map(({ Node }) => Node)])];
-  const common = {
-    site: datacenter,
-    subject: name,
-    since: onsets.check('service', check.ServiceName),
-  };
-  const names = { Nodes: firstFew(nodes), Services: [name] };
-  const where = `on ${listed(nodes)} in ${datacenter}`;
-  if (MAINTENANCE.test(check.CheckID)) {
-    const end = mobius('maint', { disable: true, service: check.ServiceID });
-    const remedy = advice`When the work is done, run ${runAt({ datacenter, node: check.Node }, end)} on ${check.Node}.`;
-    const cause = `The service ${name} is in maintenance ${where}.`;
-    const kind = 'service.maintenance';
-    return namedProblem({ ...common, kind, health: 'warning', cause, remedy }, names);
-  }
   const isCritical = check.Status === HEALTH_CRITICAL;
-  const isDown = isCritical && hasHealthy !== true;
-  const others = isCritical && hasHealthy ? ' Other instances take its calls.' : '';
-  const health = mobius('catalog health', { datacenter }, name);
-  return namedProblem(
-    {
-      ...common,
-      kind: isDown ? 'service.failing' : 'service.degraded',
-      health: isDown ? 'critical' : 'warning',
-      cause: `The service ${name} ${isCritical ? 'fails' : 'warns'} ${where}. ${sentence(troubleOf(check))}${others}`,
-      remedy: advice`${isCritical ? 'Start or mend' : 'Look at'} it on ${check.Node}. ${health} shows each instance.`,
-    },
-    names,
-  );
+  const fields = {
+    ...{ datacenter, service: name, nodes: firstFew(nodes), total: nodes.length },
+    ...{ id: check.ServiceID, trouble: troubleOf(check), isCritical },
+  };
+  const failing = isCritical && hasHealthy !== true ? 'service.failing' : 'service.degraded';
+  const kind = MAINTENANCE.test(check.CheckID) ? 'service.maintenance' : failing;
+  return namedProblem(found(kind, fields), { since: onsets.check('service', check.ServiceName) });
 }
 
 /** For the checks of a running node itself. A critical one takes all its services out of use. */
@@ -92,26 +71,12 @@ export function nodeCheckProblem(
   const check = telling(checks);
   const { Node: node } = check;
   const isCritical = check.Status === HEALTH_CRITICAL;
-  const out =
-    isCritical && services.length > 0 ? ` No call reaches ${listed(services)} there.` : '';
-  const end = runAt({ datacenter, node }, mobius('maint', { disable: true }));
-  const found = MAINTENANCE.test(check.CheckID)
-    ? ({
-        kind: 'node.maintenance',
-        health: 'warning',
-        cause: `The node ${node} of ${datacenter} is in maintenance.${out}`,
-        remedy: advice`When the work is done, run ${end} on ${node}.`,
-      } as const)
-    : ({
-        kind: isCritical ? 'node.failing' : 'node.degraded',
-        health: isCritical ? 'critical' : 'warning',
-        cause: `A check of the node ${node} of ${datacenter} ${isCritical ? 'fails' : 'warns'}. ${sentence(troubleOf(check))}${out}`,
-        remedy: advice`Mend on ${node} what that check has found.`,
-      } as const);
-  return namedProblem(
-    { ...found, site: datacenter, subject: node, since: onsets.check('node', node) },
-    { Nodes: [node], Services: firstFew(services) },
-  );
+  const out = isCritical ? services : [];
+  const fields = { datacenter, node, services: firstFew(out), total: out.length };
+  const failing = isCritical ? 'node.failing' : 'node.degraded';
+  const kind = MAINTENANCE.test(check.CheckID) ? 'node.maintenance' : failing;
+  const one = found(kind, { ...fields, trouble: troubleOf(check) });
+  return namedProblem(one, { since: onsets.check('node', node) });
 }
 
 export function addTo<Value>(lists: Map<string, Value[]>, key: string, value: Value): void {

@@ -3,7 +3,6 @@
  * problems in their order, and the warnings that operators have accepted.
  */
 
-import { advice } from '../../base/shell/remedy.ts';
 import { serverMembers } from '../../model/cluster/member.ts';
 import type { DatacenterStatus, Finding } from '../../model/federation/federation-status.ts';
 import {
@@ -14,12 +13,15 @@ import {
   type Tally,
 } from '../../model/federation/overview.ts';
 import { atOnce } from '../../world/turns.ts';
+import { earlierKeys } from '../problems/earlier.ts';
+import { found } from '../problems/found.ts';
+import { counted } from '../problems/words.ts';
 import { federationStatus } from '../status/compose.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Gathered, GatheredPart } from '../status/gather.ts';
 import { linkFinding, type StatusSources } from '../status/server-report.ts';
-import { causesOf } from './causes.ts';
-import { counted, inOrder, keyOf, problemOf, worstOf } from './problems.ts';
+import { causesOf, type Tried } from './causes.ts';
+import { inOrder, keyOf, problemOf, worstOf } from './problems.ts';
 import { EARLIER_RELEASE, releaseProblems, releasesOf } from './releases.ts';
 import type { LastReports, OverviewViews, Reports } from './site-report.ts';
 
@@ -28,8 +30,8 @@ export interface OverviewSources {
   readonly views: Pick<OverviewViews, 'wan' | 'keptReports'>;
   /** The latest answer of each datacenter, whichever request has fetched it. */
   readonly last: ReadonlyMap<string, LastReports>;
-  /** What trials of the links have found, beyond the problems that are shown anyway. */
-  tried(shown: readonly Problem[]): readonly Problem[];
+  /** What trials of the links have found. */
+  tried(): readonly Tried[];
   /** When this server has first seen each of these problems, by key. */
   noticed(problems: readonly Problem[]): ReadonlyMap<string, string>;
 }
@@ -56,20 +58,19 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
   const marked = acceptance(known, [Datacenter, Primary]);
   // An accepted warning is not shown, so it does not explain what is unknown.
   const shownBehind = behind.filter((one) => marked(one).AcceptedAt === '');
-  const reported = [
+  const all = [
     ...causesOf({
       status: federation,
       offline: new Map(
         known.flatMap(({ status, outage }) => (outage ? [[status.Name, outage]] : [])),
       ),
       reported: answering.flatMap(({ now }) => now?.site?.Problems.map((one) => one.Problem) ?? []),
+      tried: sources.tried(),
       isAccepted: (one) => marked(one).AcceptedAt !== '',
     }),
     ...behind,
     ...answering.flatMap((one) => gapsOf(one, shownBehind)),
   ].map(marked);
-  const tried = sources.tried(reported.filter(({ AcceptedAt }) => AcceptedAt === ''));
-  const all = [...reported, ...tried.map(marked)];
   const noticed = sources.noticed(all);
   const ordered = inOrder(all, ({ Key }) => noticed.get(Key) ?? '');
   const Problems = ordered.filter(({ AcceptedAt }) => AcceptedAt === '');
@@ -131,34 +132,18 @@ function knownOf(
 function gapsOf({ status, now, releases }: Known, behind: readonly Problem[]): readonly Problem[] {
   const { Name: site } = status;
   const isExplained = behind.some(({ Site }) => Site === site) || status.Leader === '';
-  const unknown = (cause: string, remedy: string, key = keyOf('report.partial', site)) => [
-    problemOf({
-      kind: 'report.partial',
-      health: 'unknown',
-      site,
-      key,
-      cause,
-      remedy: advice`${remedy}`,
-    }),
-  ];
   if (now?.site === null) {
-    return unknown(
-      `The nodes and services of ${site} are not known: its servers run Consul or an earlier release, and have not listed them all.`,
-      'Use a global token that may read all nodes and services.',
-      // To accept that the calls are not known is not to accept this.
-      keyOf('report.partial', site, 'catalog'),
-    );
+    // To accept that the calls are not known is not to accept this.
+    const key = keyOf('report.partial', site, 'catalog');
+    return [problemOf(found('report.partial', { datacenter: site, lacks: 'catalog' }), { key })];
   }
   if (now?.isEarlier ? behind.some(({ Site }) => Site === site) : now?.site.Calls || isExplained) {
     return [];
   }
   const isOurs = releases.some(({ Release }) => Release === EARLIER_RELEASE);
-  return unknown(
-    `The calls${now?.isEarlier ? ', backups' : ''} and peers of ${site} are not known: its leader does not report them.`,
-    isOurs || now?.isEarlier || releases.length > 1
-      ? 'Consul and earlier releases report only nodes and services. Upgrade its servers, or accept this.'
-      : 'Try again in a moment. If it lasts, the leader is overloaded or cannot be reached.',
-  );
+  const isOld = isOurs || now?.isEarlier || releases.length > 1;
+  const lacks = now?.isEarlier ? 'backups' : 'calls';
+  return [problemOf(found('report.partial', { datacenter: site, lacks, isOld }))];
 }
 
 /**
@@ -178,11 +163,25 @@ function acceptance(known: readonly Known[], trusted: readonly string[]) {
   return (problem: Problem): Problem => {
     if (!problem.Acceptable) return problem;
     const holders = [problem.Site, ...(reporters.get(problem.Key) ?? []), ...trusted];
-    const found = holders
-      .flatMap((name) => lists.get(name) ?? [])
-      .find(({ Key }) => Key === problem.Key);
-    return { ...problem, AcceptedAt: found?.At ?? '' };
+    const accepted = holders.flatMap((name) => lists.get(name) ?? []);
+    if (accepted.length === 0) return problem;
+    // An acceptance from an earlier release keeps its key, by which it can be taken back.
+    const [{ Key = problem.Key, At = '' } = {}] = [
+      problem.Key,
+      ...formerKeys(problem, known),
+    ].flatMap((key) => accepted.filter((one) => one.Key === key));
+    return { ...problem, Key, AcceptedAt: At };
   };
+}
+
+function formerKeys(problem: Problem, known: readonly Known[]): readonly string[] {
+  const { Servers = [], Gateways = [] } =
+    known.find((one) => one.status.Name === problem.Site)?.status ?? {};
+  const Key = problem.Key.replace(/:[0-9a-f]{6}$/, '');
+  return earlierKeys(
+    { ...problem, Key },
+    [...Servers, ...Gateways].map(({ Node }) => Node),
+  );
 }
 
 function datacenterRow({ status: sources }: OverviewSources, known: Known): Site {

@@ -4,8 +4,6 @@
  * the catalog has kept from before a restart.
  */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS } from '../../base/time.ts';
 import { CONSUL_SERVICE } from '../../model/catalog/catalog.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
@@ -16,7 +14,9 @@ import { checksTable, nodesTable, servicesTable } from '../../state/store/tables
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { membersIn } from '../members/records.ts';
-import { firstFew, listed, namedProblem } from './problems.ts';
+import { found } from '../problems/found.ts';
+import { firstFew } from '../problems/words.ts';
+import { namedProblem } from './problems.ts';
 
 /** A running agent looks for its servers every 30 s. One that is missing for this long is offline. */
 const UNSEEN_MS = 2 * MINUTE_MS;
@@ -86,29 +86,9 @@ export function nodeProblem(
   services: readonly string[],
   since: string,
 ): NamedProblem {
-  const node = `The ${isServer ? 'server' : 'node'} ${name} of ${datacenter}`;
-  const runs = services.length === 0 ? '' : ` It runs ${listed(services)}.`;
-  const remove = isManaged
-    ? mobius('federation expel', { datacenter }, name)
-    : runAt({ datacenter }, mobius('force-leave', { prune: true }, name));
-  const start = advice`Start it again. If it is gone for good, run ${remove}${isManaged ? '' : ` in ${datacenter}`}.`;
+  const runs = { services: firstFew(services), total: services.length };
+  const fields = { datacenter, node: name, isServer, isManaged, ...runs };
   // Autopilot makes a dead server leave, so a server that has left may not have been stopped.
-  const isRemovedServer = isServer && state === 'left';
-  const [kind, health, cause, remedy] = (
-    {
-      unseen: [
-        'node.unseen',
-        'unknown',
-        `${node} has not been seen since the restart of its servers.${runs}`,
-        advice`If it runs, it finds its servers within a minute. If not, start it.`,
-      ],
-      left: ['node.stopped', 'warning', `${node} was stopped.`, start],
-      missing: ['node.offline', 'critical', `${node} is offline.${runs}`, start],
-      failed: ['node.offline', 'critical', `${node} is offline.${runs}`, start],
-    } as const
-  )[state === 'alive' || isRemovedServer ? 'failed' : state];
-  return namedProblem(
-    { kind, health, site: datacenter, subject: name, since, cause, remedy },
-    { Nodes: [name], Services: firstFew(services) },
-  );
+  const gone = state === 'left' && !isServer ? 'node.stopped' : 'node.offline';
+  return namedProblem(found(state === 'unseen' ? 'node.unseen' : gone, fields), { since });
 }

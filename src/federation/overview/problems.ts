@@ -1,57 +1,52 @@
 /** Makes the problems of the overview, and defines their order. */
 
-import { type Remedy, sentRemedy } from '../../base/shell/remedy.ts';
+import { sentRemedy } from '../../base/shell/remedy.ts';
 import type { NamedProblem, Problem } from '../../model/federation/overview.ts';
-
-export type Severity = 'critical' | 'warning' | 'unknown';
+import { rankOf } from '../problems/consequences.ts';
+import { fieldOf } from '../problems/declaration.ts';
+import { type Found, valuesOf } from '../problems/found.ts';
+import { hasTrait, PROBLEMS } from '../problems/table.ts';
 
 const WORST_FIRST: readonly string[] = ['critical', 'warning', 'unknown'];
-/** Names in one sentence. */
-const LISTED_MAX = 5;
 
-export interface Found {
-  readonly kind: string;
-  readonly health: Severity;
-  readonly site: string;
-  readonly subject?: string;
+/** What the finder of a problem knows beyond its kind and fields. */
+interface Placed {
+  /** The name of its row, if that is not the field `datacenter`. */
+  readonly site?: string;
   /** If it is not `KIND:SITE` or `KIND:SITE:SUBJECT`. */
   readonly key?: string;
   readonly since?: string | undefined;
-  readonly cause: string;
-  readonly remedy: Remedy;
+  /** For a kind whose gravity varies. */
+  readonly health?: string;
 }
 
 export function keyOf(kind: string, site: string, subject = ''): string {
   return subject === '' ? `${kind}:${site}` : `${kind}:${site}:${subject}`;
 }
 
-export function problemOf(found: Found): Problem {
-  const { kind, health, site, subject = '', since = '', cause, remedy } = found;
+/** The gravity that the table gives a kind, or else the one that its finder has given it. */
+export function healthOf(kind: string, rated = 'warning'): string {
+  const { health = 'varies' } = PROBLEMS.get(kind) ?? {};
+  return health === 'varies' ? rated : health;
+}
+
+export function problemOf(one: Found, placed: Placed = {}): Problem {
+  const { id: Kind, fields: Fields, cause: Cause, remedy } = one;
+  const { site: Site = fieldOf(one, 'datacenter'), since: Since = '' } = placed;
+  const Subject = fieldOf(one, PROBLEMS.get(Kind)?.subject ?? '');
+  const Health = healthOf(Kind, placed.health);
   return {
-    Key: found.key ?? keyOf(kind, site, subject),
-    Kind: kind,
-    Health: health,
-    Site: site,
-    Subject: subject,
-    Since: since,
-    Cause: cause,
-    ...sentRemedy(remedy),
-    Acceptable: health !== 'critical',
+    Key: placed.key ?? keyOf(Kind, Site, Subject),
+    ...{ Kind, Health, Site, Subject, Since, Cause, ...sentRemedy(remedy), Fields },
+    Acceptable: Health !== 'critical',
     AcceptedAt: '',
   };
 }
 
-/** `Nodes` and `Services` must have every name of a node or service that the texts contain. */
-export function namedProblem(
-  found: Found,
-  { Nodes = [], Services = [] }: Partial<Pick<NamedProblem, 'Nodes' | 'Services'>> = {},
-): NamedProblem {
-  return { Problem: problemOf(found), Nodes, Services };
-}
-
-/** 0 for the worst. A health that a later release has added counts as critical. */
-export function rankOf(health: string): number {
-  return health === 'passing' ? WORST_FIRST.length : Math.max(0, WORST_FIRST.indexOf(health));
+/** A problem with the names in its fields that not every token may read. */
+export function namedProblem(one: Found, placed: Placed = {}): NamedProblem {
+  const [Nodes, Services] = [valuesOf(one, 'node'), valuesOf(one, 'service')];
+  return { Problem: problemOf(one, placed), Nodes, Services };
 }
 
 export function worstOf(problems: readonly Pick<Problem, 'Health'>[]): string {
@@ -61,7 +56,7 @@ export function worstOf(problems: readonly Pick<Problem, 'Health'>[]): string {
 
 /** These describe how a datacenter was set up, and must not push down what has just happened. */
 function isStanding({ Kind }: Problem): boolean {
-  return Kind.startsWith('spare.') || Kind === 'backup.no-copy' || Kind === 'report.partial';
+  return hasTrait(Kind, 'standing');
 }
 
 /**
@@ -85,21 +80,4 @@ export function inOrder(
       rankOf(a.problem.Health) - rankOf(b.problem.Health),
   );
   return placed.map(({ problem }) => problem);
-}
-
-/** The names that `listed` shows. */
-export function firstFew(names: readonly string[]): readonly string[] {
-  return names.slice(0, LISTED_MAX);
-}
-
-/** `a`, `a and b`, or `a, b, c, d, e and 7 more`. */
-export function listed(names: readonly string[], total = names.length): string {
-  const shown = firstFew(names);
-  const all = total > shown.length ? [...shown, `${total - shown.length} more`] : shown;
-  return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
-}
-
-/** `1 node`, `2 nodes`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

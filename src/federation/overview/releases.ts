@@ -1,13 +1,13 @@
 /** Counts which release the nodes run, and finds those that are behind the rest of the federation. */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { CONSUL_VERSION } from '../../base/version.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import { releaseOf } from '../../model/cluster/release.ts';
 import type { Problem, ReleaseNodes } from '../../model/federation/overview.ts';
 import type { Steps } from '../../world/turns.ts';
-import { firstFew, listed, problemOf } from './problems.ts';
+import { found } from '../problems/found.ts';
+import { firstFew, listed } from '../problems/words.ts';
+import { problemOf } from './problems.ts';
 
 /** A release that does not announce itself. */
 export const EARLIER_RELEASE = 'earlier mobius';
@@ -30,15 +30,15 @@ function isCommit(revision = ''): boolean {
 
 /** Of the members that are alive, the most common release first. */
 export function* releasesOf(members: Iterable<Member>): Steps<readonly ReleaseNodes[]> {
-  const found = new Map<string, ReleaseNodes>();
+  const all = new Map<string, ReleaseNodes>();
   for (const member of members) {
     yield;
     if (member.status !== 'alive') continue;
     const Release = releaseName(member);
-    const { Nodes, Names } = found.get(Release) ?? { Nodes: 0, Names: [] };
-    found.set(Release, { Release, Nodes: Nodes + 1, Names: firstFew([...Names, member.name]) });
+    const { Nodes, Names } = all.get(Release) ?? { Nodes: 0, Names: [] };
+    all.set(Release, { Release, Nodes: Nodes + 1, Names: firstFew([...Names, member.name]) });
   }
-  return [...found.values()].sort((a, b) => b.Nodes - a.Nodes).slice(0, RELEASES_MAX);
+  return [...all.values()].sort((a, b) => b.Nodes - a.Nodes).slice(0, RELEASES_MAX);
 }
 
 /** Builds of one version cannot be ordered, so among them the most common one is the measure. */
@@ -76,13 +76,6 @@ export function releaseProblems(
       const release = Release === EARLIER_RELEASE ? 'an earlier release' : Release;
       return `${nodes} ${Nodes === 1 ? 'runs' : 'run'} ${release}`;
     });
-    const restart = runAt({ datacenter }, mobius('operator restart'));
-    return problemOf({
-      kind: 'release.behind',
-      health: 'warning',
-      site: datacenter,
-      cause: `In ${datacenter}, ${who.join(', and ')}. The rest of the federation runs ${newest}.`,
-      remedy: advice`Install that release on those hosts, and restart their agents. ${restart} in ${datacenter} does so one at a time.`,
-    });
+    return problemOf(found('release.behind', { datacenter, groups: who, newest }));
   });
 }

@@ -3,8 +3,6 @@
  * nodes, services, calls and peers, and the accepted warnings. Nothing is computed until somebody asks.
  */
 
-import { mobius } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
 import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
@@ -19,6 +17,8 @@ import { ordersIn, resultIn } from '../backups/records.ts';
 import { keeperOf, LOCAL } from '../backups/settings.ts';
 import type { ChangeLog } from '../changes/log.ts';
 import { timeText } from '../links/faults.ts';
+import { rankOf } from '../problems/consequences.ts';
+import { found as foundProblem } from '../problems/found.ts';
 import type { GatheredPart } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
 import { acceptedIn } from './accepted.ts';
@@ -26,7 +26,7 @@ import { callProblems } from './calls.ts';
 import { type CatalogHealth, catalogHealth } from './catalog.ts';
 import { onsetsIn } from './onsets.ts';
 import { type PeerStream, peerRows } from './peers.ts';
-import { counted, namedProblem, rankOf, type Severity, worstOf } from './problems.ts';
+import { namedProblem, worstOf } from './problems.ts';
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
 import type { UnregisteredReports } from './unregistered.ts';
@@ -139,13 +139,8 @@ export function limited(
       rankOf(a.Health) - rankOf(b.Health) || Number(a.Since < b.Since) - Number(a.Since > b.Since),
   );
   const others = open.splice(PROBLEMS_MAX).map(({ Problem }) => Problem);
-  const more = namedProblem({
-    kind: 'report.more',
-    health: worstOf(others) as Severity,
-    site: datacenter,
-    cause: `${datacenter} has ${counted(others.length, 'more problem')} of nodes, services and calls, which are not listed.`,
-    remedy: advice`Mend the listed ones first. ${mobius('ui')} shows all nodes and services.`,
-  });
+  const rest = foundProblem('report.more', { datacenter, more: others.length });
+  const more = namedProblem(rest, { health: worstOf(others) });
   const unacceptable = { ...more, Problem: { ...more.Problem, Acceptable: false } };
   return [...open, unacceptable, ...problems.filter(isQuiet)];
 }

@@ -16,15 +16,13 @@ import { FEDERATION_EXPLAIN_OWN } from '../../rpc/methods/federation-explain.ts'
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { aclPoliciesTable, aclRolesTable } from '../../state/store/tables.ts';
 import { timeText } from '../links/faults.ts';
+import { hasTrait } from '../problems/table.ts';
 import { FEW_PEERS } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
+import type { Tried } from './causes.ts';
 import { keyOf } from './problems.ts';
 
 const PAUSE_MS = { min: 10 * SECOND_MS, max: 5 * MINUTE_MS };
-/** The servers notice all other faults by themselves. */
-const UNNOTICED = /^(token\.rules|packet\.lost|address\.wrong-wan|tcp\.)/;
-/** Beside a problem of these kinds in one of the two datacenters, a trial has found its consequence. */
-const NOTICED = /^(address|copy|tcp|tls|gateway|token|link|way|leader|primary|datacenter|server)\./;
 
 interface Trial {
   /** When it ended, on the monotonic clock. */
@@ -62,15 +60,14 @@ export class LinkTrials {
     return this.#running;
   }
 
-  /** What the trials have found, and the problems in `shown` do not explain. */
-  problems(shown: readonly Problem[]): readonly Problem[] {
+  /** What the trials of the links that are up have found. */
+  problems(): readonly Tried[] {
     const { datacenter, links } = this.#sources;
-    const all = [...this.#trials].flatMap(([name, { found }]) => {
-      const isNoticed = ({ Kind, Site }: Problem): boolean =>
-        NOTICED.test(Kind) && (Site === name || Site === datacenter);
-      return found && links().get(name)?.state === 'up' && !shown.some(isNoticed) ? [found] : [];
-    });
-    return [...new Map(all.map((one) => [one.Key, one])).values()];
+    return [...this.#trials].flatMap(([name, { found }]) =>
+      found && links().get(name)?.state === 'up'
+        ? { problem: found, ends: [datacenter, name] }
+        : [],
+    );
   }
 
   #isDue(name: string): boolean {
@@ -103,7 +100,8 @@ export class LinkTrials {
     const { datacenter: From, clock } = this.#sources;
     const explain = () => this.#rpc.call(FEDERATION_EXPLAIN_OWN, ExplainRequest.of({ From, To }));
     const first = await explain();
-    if (!UNNOTICED.test(first.id)) return undefined;
+    // The servers notice all other faults by themselves.
+    if (!hasTrait(first.id, 'latent')) return undefined;
     if (first.id === known?.Kind) return problemFrom(first, known.Since);
     // One late answer of a busy host is no fault.
     const isSure = first.id === 'token.rules' || (await explain()).id === first.id;
@@ -115,6 +113,12 @@ function problemFrom(found: Explanation, Since: string): Problem {
   const { id: Kind, datacenter: Site, cause: Cause, remedy: Remedy, remedyParts } = found;
   return {
     ...{ Key: keyOf(Kind, Site), Kind, Health: 'warning', Site, Subject: '', Since, Cause },
-    ...{ Remedy, RemedyParts: remedyParts, Acceptable: true, AcceptedAt: '' },
+    ...{
+      Remedy,
+      RemedyParts: remedyParts,
+      Fields: { datacenter: [Site] },
+      Acceptable: true,
+      AcceptedAt: '',
+    },
   };
 }

@@ -1,10 +1,8 @@
 /** The overview of an agent that no server answers. All that it knows is that. */
 
-import { blank, mobius } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { type Overview, Site } from '../../model/federation/overview.ts';
 import { timeText } from '../links/faults.ts';
-import { sentence } from '../status/findings.ts';
+import { found } from '../problems/found.ts';
 import { problemOf } from './problems.ts';
 
 export function unansweredOverview(
@@ -12,14 +10,7 @@ export function unansweredOverview(
   reason: string,
   nowMs: number,
 ): Overview {
-  const problem = problemOf({
-    kind: 'agent.cut-off',
-    health: 'critical',
-    site: datacenter,
-    subject: node,
-    cause: sentence(`No server of ${datacenter} answers ${node}: ${reason}`),
-    remedy: advice`Check that the servers of ${datacenter} run, and that ${node} reaches their ports. ${mobius('troubleshoot ports', { host: blank('SERVER') })} on ${node} tries them.`,
-  });
+  const problem = problemOf(found('agent.cut-off', { datacenter, node, error: reason }));
   const row = { Name: datacenter, Kind: 'datacenter', State: 'unknown', Report: 'missing' };
   return {
     Health: problem.Health,

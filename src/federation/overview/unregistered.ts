@@ -5,7 +5,6 @@
  */
 
 import type { Absence } from '../../agent/local/definitions.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { detached } from '../../base/text/detached.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import { SECOND_MS } from '../../base/time.ts';
@@ -15,7 +14,8 @@ import type {
   UnregisteredReport,
 } from '../../model/federation/overview.ts';
 import type { Clock } from '../../world/world.ts';
-import { sentence } from '../status/findings.ts';
+import { found } from '../problems/found.ts';
+import { ABSENCES } from '../problems/kinds/catalog.ts';
 import { keyOf, namedProblem } from './problems.ts';
 
 export const REPORT_EVERY_MS = 30 * SECOND_MS;
@@ -30,30 +30,6 @@ interface Place {
   readonly datacenter: string;
   readonly node: string;
 }
-
-/** The text of a refusal is not shown where it may name what the reader must not see. */
-const WORDS: Readonly<Record<Absence['cause'], (text: string) => readonly [string, Remedy]>> = {
-  'store full': () => [
-    'the store has no room for it',
-    advice`Make room in the store. The agent then registers it within two minutes.`,
-  ],
-  denied: () => [
-    'its token may not write it',
-    advice`Register it with a token that may write it. A file names that token in "token", or in acl.tokens.config_file_service_registration.`,
-  ],
-  invalid: (text) => [
-    `the servers find it invalid: ${shortName(text)}`,
-    advice`Correct its definition, and register it again.`,
-  ],
-  unanswered: (text) => [
-    `the agent could not write it yet: ${shortName(text)}`,
-    advice`The agent keeps trying. If this lasts, check that the servers have a leader, and that the agent reaches them.`,
-  ],
-  'not loaded': () => [
-    'it did not fit into the heap when the agent started',
-    advice`The log of that start names its files. Delete them if they are not needed, or give the agent a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>), and restart it.`,
-  ],
-};
 
 /** What an agent reports: the first absence of each service, with texts of a limited length. */
 export function reportedAbsences(absent: Iterable<Absence>): readonly Unregistered[] {
@@ -83,24 +59,20 @@ export function unregisteredProblem(
   { Kind, ID, Service, Cause, Text }: Unregistered,
 ): NamedProblem {
   // A later release may know more causes.
-  const cause = Object.hasOwn(WORDS, Cause) ? (Cause as Absence['cause']) : 'unanswered';
-  const [why, remedy] = WORDS[cause](Text);
+  const why = ABSENCES.find((known) => known === Cause) ?? 'unanswered';
+  const what = { service: Service, id: ID, isCheck: Kind !== 'service' };
+  const one = found('service.unregistered', {
+    datacenter,
+    node,
+    ...what,
+    why,
+    error: shortName(Text),
+  });
   const name = shortName(Service);
-  const part = `The ${Kind === 'service' ? 'instance' : 'check'} ${shortName(ID)}`;
-  const isWhole = Kind === 'service' && ID === Service;
-  const what = isWhole ? `The service ${name}` : name ? `${part} of the service ${name}` : part;
-  return namedProblem(
-    {
-      kind: 'service.unregistered',
-      key: keyOf('service.unregistered', datacenter, `${name}:${node}`),
-      health: 'critical',
-      site: datacenter,
-      subject: name || node,
-      cause: sentence(`${what} on ${node} is not in the catalog of ${datacenter}, because ${why}`),
-      remedy,
-    },
-    { Nodes: [node], Services: Service === '' ? [] : [Service] },
-  );
+  const { Problem, ...names } = namedProblem(one, {
+    key: keyOf(one.id, datacenter, `${name}:${node}`),
+  });
+  return { ...names, Problem: { ...Problem, Subject: name || node } };
 }
 
 /** The latest report of each agent, on the leader. Agents repeat them, so a new leader soon has all. */

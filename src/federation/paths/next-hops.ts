@@ -98,7 +98,7 @@ export function rankOf({ via, path, relays }: NextHop): number {
 }
 
 /** The working paths to one datacenter, between which the chart `path` chooses. */
-export interface PathOptions extends Pick<PathReport, 'problem' | 'problemAt'> {
+export interface PathOptions extends Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay'> {
   /** Whether the federation's rules (its shape) forbid all traffic to the datacenter. */
   readonly isApart: boolean;
   /** Whether the best path without a relay is dialed or is a tunnel; `null` if none works. */
@@ -130,7 +130,7 @@ export function optionsOf(
   return { isApart: false, direct, relays, ...(found ?? NO_PROBLEM) };
 }
 
-type Problem = Pick<PathReport, 'problem' | 'problemAt'>;
+type Problem = Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay'>;
 
 /** Explains why there is no direct connection to `to`; `undefined` if none is expected to exist. */
 function directProblem(around: Surroundings, to: string): Problem | undefined {
@@ -169,7 +169,8 @@ function relayProblem(around: Surroundings, to: string): Problem {
   const reached = relays.filter((name) => around.tunnelsTo(name).some(({ isSilent }) => !isSilent));
   if (reached.length > 0) {
     const names = reached.sort().slice(0, 5).join(' or ');
-    return { problem: `${from} reaches ${names}, but there the way to ${to} ends.`, problemAt: to };
+    const problem = `${from} reaches ${names}, but there the way to ${to} ends.`;
+    return { problem, problemAt: to, endsAtRelay: true };
   }
   const [first] = relays.sort().flatMap((name) => directProblem(around, name) ?? []);
   return first ?? { problem: `${from} has no tunnel to a relay.`, problemAt: from };

@@ -4,13 +4,11 @@
  * that only dials out.
  */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
-import { printable } from '../../base/text/printable.ts';
 import { type ServiceInstance, wanAddress } from '../gateway/instances.ts';
 import { addressText } from '../gateway/routes.ts';
 import { STARTED_META } from '../gateway-addresses.ts';
 import type { Warning } from '../status/warnings.ts';
+import { warning } from '../status/warnings.ts';
 import { Destinations, type Locality } from './destinations.ts';
 import { dialsOut, takesTunnels } from './marks.ts';
 import { registrationText } from './topology.ts';
@@ -30,11 +28,7 @@ export function registrationWarnings(known: Locality): readonly Warning[] {
       const isDialed = datacenter !== own && !dialsOut(one.Service);
       const violation = isDialed ? destinations.violation(one, all) : undefined;
       if (violation === undefined) return [];
-      return {
-        kind: 'gateway.address-refused',
-        cause: `${publishes(datacenter, one)}, which ${violation}. ${own} does not dial it.`,
-        remedy: remedyOf(datacenter, one),
-      };
+      return warning('gateway.address-refused', { ...registered(own, datacenter, one), violation });
     }),
   );
   return [...refused, ...strayWarnings(own, local)];
@@ -49,22 +43,15 @@ function strayWarnings(own: string, local: readonly ServiceInstance[]): readonly
   if (started.length === 0 || !started.every(({ Service }) => dialsOut(Service))) return [];
   return local
     .filter(({ Service }) => !dialsOut(Service))
-    .map((one) => ({
-      kind: 'gateway.stray',
-      cause: `${publishes(own, one)}, although ${own} only dials out. Gateways that have a tunnel to ${own} prefer that.`,
-      remedy: remedyOf(own, one),
-    }));
+    .map((one) => warning('gateway.stray', registered(own, own, one)));
 }
 
-function publishes(datacenter: string, gateway: ServiceInstance): string {
-  const address = printable(addressText(wanAddress(gateway)));
-  return `The gateway ${registrationText(gateway)} in ${datacenter} publishes ${address}`;
-}
-
-function remedyOf(datacenter: string, { Node, Service }: ServiceInstance): Remedy {
-  const node = printable(Node.Node);
-  const restart = advice`give it a -wan-address that other datacenters can reach`;
-  if (Service.Meta?.[STARTED_META] === '1') return advice`Restart ${node}, and ${restart}.`;
-  const remove = mobius('services deregister', { id: Service.ID });
-  return advice`If it is no gateway of yours, run ${runAt({ datacenter, node: Node.Node }, remove)} on ${node}. Otherwise ${restart}.`;
+function registered(datacenter: string, owner: string, gateway: ServiceInstance) {
+  const { Node, Service } = gateway;
+  return {
+    ...{ datacenter, owner, node: Node.Node, id: Service.ID },
+    registration: registrationText(gateway),
+    published: addressText(wanAddress(gateway)),
+    isStarted: Service.Meta?.[STARTED_META] === '1',
+  };
 }

@@ -25,9 +25,9 @@ import type { TlsHandshake } from '../../world/world.ts';
 import type { RefusalDeps } from '../charter/refusal.ts';
 import type { ServiceInstance } from '../gateway/instances.ts';
 import { GATEWAY_KIND } from '../gateway-addresses.ts';
+import { apartText } from '../problems/words.ts';
 import type { Locality } from './destinations.ts';
 import { isRelay, type Topology, topologyOf } from './topology.ts';
-import { apartText } from './view.ts';
 
 const READ = new WeakMap<ConfigEntryRow, ReadShape>();
 

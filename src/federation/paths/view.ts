@@ -4,13 +4,13 @@
  * `federation explain`.
  */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
-import { printable } from '../../base/text/printable.ts';
 import type { CopyReport, PathReport } from '../../wire/tunnel/messages.ts';
 import type { PathOutcome } from '../../wire/wanfed/inquiry.ts';
-import type { Fault } from '../diagnosis/fault.types.ts';
+import { saysBeyondRelay } from '../problems/earlier.ts';
+import type { Fault } from '../problems/found.ts';
+import { fault } from '../problems/found.ts';
 import type { Warning } from '../status/warnings.ts';
+import { warning } from '../status/warnings.ts';
 
 export interface PathsView {
   /**
@@ -47,23 +47,12 @@ interface Ends {
   readonly to: string;
 }
 
-export function apartText(from: string, to: string): string {
-  return `The shape of the federation keeps ${from} and ${to} apart`;
-}
-
 /**
  * Whether a call has failed because the federation's rules forbid traffic between the two
  * datacenters.
  */
 export function isApartError(errorText: string): boolean {
   return /The shape of the federation keeps \S+ and \S+ apart/.test(errorText);
-}
-
-function pathRemedy({ from, to }: Ends, at: string): Remedy {
-  if (at === from) return advice`Name one with ${mobius('federation shape', { relays: 'NAME' })}.`;
-  const status = runAt({ datacenter: at }, mobius('federation status'));
-  const look = at === to ? advice` ${status} there shows what it cannot connect to.` : advice``;
-  return advice`Check that a gateway of ${at} runs, and that firewalls and HTTP proxies let it through.${look}`;
 }
 
 /**
@@ -77,38 +66,28 @@ export function pathFault(
   report: PathReport | undefined,
 ): Fault | undefined {
   const { from, to } = ends;
-  const fault = (datacenter: string, cause: string, remedy: Remedy): Fault => ({
-    id: `way.${word}`,
-    hop: 'route',
-    datacenter,
-    cause,
-    remedy,
-  });
   const [relay] = report?.relays ?? [];
   switch (word) {
     case 'tunnel':
     case 'relayed':
       return undefined;
-    case 'apart': {
-      const reunite = mobius('federation shape', { direct: [`${from}:${to}`] });
-      return fault(from, `${apartText(from, to)}.`, advice`If they should talk, run ${reunite}.`);
-    }
+    case 'apart':
+      return fault('way.apart', { datacenter: from, from, to });
     case 'no-relay':
-      return fault(
-        relay ?? from,
-        `${relay ?? 'The relay'} does not relay from ${from} to ${to}: it has another shape of the federation.`,
-        advice`Wait until both have replicated it. ${mobius('federation status')} shows which one is behind.`,
-      );
+      return fault('way.no-relay', { datacenter: relay ?? from, from, to, relay });
     case 'relay-full':
-      return fault(
-        from,
-        `${from} has reached its limit of connections through ${relay ?? 'the relay'}.`,
-        advice`Raise it with ${mobius('federation shape', { 'relay-connections': 'NUMBER' })}.`,
-      );
+      return fault('way.relay-full', { datacenter: from, relay });
     default: {
-      const { problem = '', problemAt = '' } = report?.kind === 'none' ? report : {};
-      const cause = problem || `No tunnel or relay leads from ${from} to ${to}.`;
-      return fault(problemAt || to, cause, pathRemedy(ends, problemAt || to));
+      const lost = report?.kind === 'none' ? report : undefined;
+      const account = lost?.problem ?? '';
+      const endsAtRelay = lost?.endsAtRelay ?? saysBeyondRelay(account);
+      return fault('way.none', {
+        datacenter: lost?.problemAt || to,
+        from,
+        to,
+        account,
+        endsAtRelay,
+      });
     }
   }
 }
@@ -120,11 +99,9 @@ export function pathFault(
 export function detourWarnings(from: string, { reports }: PathsView): readonly Warning[] {
   return [...reports.values()]
     .filter(({ kind, problem }) => kind === 'relayed' && problem !== '')
-    .map(({ to, relays, problem }) => ({
-      kind: 'way.detour',
-      cause: `${from} reaches ${to} only through ${relays.join(' and ')}. ${problem}`,
-      remedy: advice`Mend the direct way. If there is to be none, run ${mobius('federation shape', { relays: relays.join(), through: [`${from}:${to}`] })}.`,
-    }));
+    .map(({ to, relays, problem }) =>
+      warning('way.detour', { from, to, relays, account: problem }),
+    );
 }
 
 /**
@@ -136,17 +113,9 @@ export function copyWarnings(hub: string, { copies = [] }: PathsView): readonly 
   for (const copy of copies) {
     if (!byHost.get(copy.refused)?.admitted) byHost.set(copy.refused, copy);
   }
-  return [...byHost.values()].map(({ of, refused, admitted }) => {
-    const first = admitted === '' ? 'one that has no tunnel now' : admitted;
-    const takeOver = runAt({ datacenter: of }, mobius('start', { 'take-over': true }));
-    return {
-      kind: 'server.cloned',
-      cause: printable(
-        `Two hosts run as ${of}: ${first}, and ${refused}, which is taken for a copy from an image or a backup. ${hub} sends the second one nothing.`,
-      ),
-      remedy: advice`Check which host is the copy by the addresses: the first may be a copy that connected while the original was off. If the second is the copy, stop it, and move its data directory away: the writes that it has taken are only there. If the second is the one to keep, stop both, and run ${takeOver} on the second, with its -data-dir and -config-file if it has any.`,
-    };
-  });
+  return [...byHost.values()].map(({ of: spoke, refused: second, admitted: first }) =>
+    warning('server.cloned', { datacenter: hub, spoke, first, second }),
+  );
 }
 
 /**

@@ -4,15 +4,13 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import { blank, mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { DAY_MS } from '../../base/time.ts';
 import type { CARoot } from '../../model/ca/connect-ca.ts';
 import type { CertificateStatus, Finding } from '../../model/federation/federation-status.ts';
 import type { TlsMaterial } from '../../wire/tls/configurator.ts';
-import { certificateCommand } from '../diagnosis/certificate-findings.ts';
-import type { Fault } from '../diagnosis/fault.types.ts';
 import { timeText } from '../links/faults.ts';
+import type { Fault } from '../problems/found.ts';
+import { fault } from '../problems/found.ts';
 import { finding, PASSING } from './findings.ts';
 
 const WARNING_MS = 30 * DAY_MS;
@@ -135,45 +133,12 @@ function judged(life: Lifetime, owner: Owner, nowMs: number): Finding {
   return nowMs >= warningAtMs ? since('warning', warningAtMs) : PASSING;
 }
 
-function faultOf({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: number): Fault {
-  const { name, remedy } = wordsOf(kind, owner);
-  const fault = (id: string, what: string, todo: Remedy): Fault => ({
-    id: `certificate.${id}`,
-    hop: 'certificate',
-    datacenter: owner.datacenter,
-    cause: `${name} ${what}.`,
-    remedy: todo,
-  });
-  if (nowMs > untilMs) return fault('expired', `expired at ${timeText(untilMs)}`, remedy);
-  if (nowMs >= fromMs) return fault('expiring', `expires at ${timeText(untilMs)}`, remedy);
-  const clocks = advice`Correct the clock of ${owner.node}, or of the host that made the certificate.`;
-  // Nothing replaces a root by itself, so correcting the clock that has dated it is not enough.
-  const ofRoot = advice`${clocks} If all clocks are right, no call through the mesh works until then: replace the root with ${mobius('federation rotate', { 'mesh-ca': true })}.`;
-  const todo = kind === 'mesh-root' ? ofRoot : clocks;
-  return fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, todo);
-}
-
-function wordsOf(kind: CertificateKind, { datacenter, node, renews }: Owner) {
-  const create = certificateCommand(datacenter, node);
-  const reload = mobius('reload');
-  return {
-    server: {
-      name: `The certificate of ${node} in ${datacenter}`,
-      remedy: renews
-        ? advice`${node} renews it by itself. Look in its log for the cause, and check its clock and that it can write to its data directory.`
-        : advice`Create one with ${create}, then run ${runAt({ datacenter, node }, reload)} on ${node}.`,
-    },
-    ca: {
-      name: `The CA of the certificates in ${datacenter}`,
-      remedy: advice`Create one with ${mobius('tls ca create')} and add it to ca_file everywhere. Then give each server a certificate from it, and run ${reload}.`,
-    },
-    'mesh-root': {
-      name: 'The root certificate of the mesh',
-      remedy: advice`Replace it in the primary datacenter with ${mobius('connect ca set-config', { 'config-file': blank('FILE') })}.`,
-    },
-    'mesh-intermediate': {
-      name: `The certificate with which ${datacenter} signs for the mesh`,
-      remedy: advice`The primary renews it: make sure that ${datacenter} reaches it, with a replication token that has operator = "write".`,
-    },
-  }[kind];
+function faultOf({ kind: of, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: number): Fault {
+  const { datacenter, node, renews } = owner;
+  const fields = { datacenter, of, ...(of === 'server' && { node, renews }) };
+  if (nowMs < fromMs) {
+    return fault('certificate.not-yet-valid', { ...fields, time: timeText(fromMs), judge: node });
+  }
+  const kind = nowMs > untilMs ? 'certificate.expired' : 'certificate.expiring';
+  return fault(kind, { ...fields, time: timeText(untilMs) });
 }

@@ -27,6 +27,7 @@ import { nodeByName } from '../../state/store/read/catalog.ts';
 import { serviceChecks } from '../../state/store/read/health.ts';
 import { serviceOn } from '../../state/store/read/on-node.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { hasTrait } from '../problems/table.ts';
 import { PASSING, worstFirst } from './findings.ts';
 import { byKind } from './warnings.ts';
 
@@ -104,7 +105,7 @@ function leaderChecks(report: ServerReport): readonly Wanted[] {
  */
 function warningChecks({ Node, Warnings }: ServerReport): readonly Wanted[] {
   return [...byKind(Warnings)]
-    .filter(([kind]) => !kind.startsWith('spare.') && kind !== 'backup.no-copy')
+    .filter(([kind]) => !hasTrait(kind, 'standing'))
     .map(([kind, [first = PASSING]]) =>
       checkOf(Node, `federation:warning:${kind}`, `Warning: ${kind}`, first, ''),
     );

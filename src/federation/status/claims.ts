@@ -10,11 +10,13 @@ import type { ServedMethod } from '../../rpc/method.ts';
 import { STATUS_CLAIM_NAME } from '../../rpc/methods/federation-status.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Warning } from './warnings.ts';
+import { warning } from './warnings.ts';
 
 /** A refused group asks again every 30 s. */
 const KEPT_MS = 70 * SECOND_MS;
-/** The cause has the names that the other group has sent. */
-const CAUSE_LENGTH_MAX = 500;
+/** Of the names that the other group has sent. */
+const NAMES_MAX = 7;
+const NAME_LENGTH_MAX = 64;
 
 export class RefusedClaims {
   readonly #clock: Clock;
@@ -31,10 +33,13 @@ export class RefusedClaims {
       ...served,
       handle: async (request, origin) => {
         const reply = await served.handle(request, origin);
-        for (const { Cause, Remedy } of reply as readonly FaultStatus[]) {
-          const cause = `${printable(Cause.slice(0, CAUSE_LENGTH_MAX))} The second is refused.`;
-          const warning = { kind: 'datacenter.name-claimed', cause, remedy: [Remedy] };
-          this.#last = { atMs: this.#clock.monotonic(), warning };
+        for (const { Datacenter: datacenter, Fields } of reply as readonly FaultStatus[]) {
+          const { first = [], second: sent = [] } = Fields ?? {};
+          const second = sent
+            .slice(0, NAMES_MAX)
+            .map((name) => printable(name.slice(0, NAME_LENGTH_MAX)));
+          const claimed = warning('datacenter.name-claimed', { datacenter, first, second });
+          this.#last = { atMs: this.#clock.monotonic(), warning: claimed };
         }
         return reply;
       },

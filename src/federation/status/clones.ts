@@ -1,11 +1,11 @@
 /** Warns of a second host that runs on a copy of a server's data directory. */
 
-import { advice } from '../../base/shell/remedy.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
 import type { Duplicate } from '../../model/cluster/member.ts';
 import type { Network } from '../../world/world.ts';
 import type { Warning } from './warnings.ts';
+import { warning } from './warnings.ts';
 
 const CONNECT_LIMIT_MS = 2_000;
 
@@ -65,11 +65,7 @@ export function admittedClones(
   });
 }
 
-function cloneWarning(datacenter: string, original: TaggedServer, address: string): Warning {
-  const { shortName: node } = original;
-  return {
-    kind: 'server.cloned',
-    cause: `Two hosts run as the server ${node} of ${datacenter}, with its node ID: ${joinHostPort(original.address, original.port)} and ${address}.`,
-    remedy: advice`Stop the copy, and delete its data directory: it could take the place of ${node} with an old log. Add a new server with an empty one.`,
-  };
+function cloneWarning(datacenter: string, original: TaggedServer, second: string): Warning {
+  const first = joinHostPort(original.address, original.port);
+  return warning('server.cloned', { datacenter, node: original.shortName, first, second });
 }

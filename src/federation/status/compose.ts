@@ -3,8 +3,8 @@
  * the status of that datacenter, and those into the status of the federation.
  */
 
-import { inSentence, mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
+import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { HEALTH_WARNING } from '../../model/catalog/health-check.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
 import {
@@ -17,11 +17,11 @@ import {
 } from '../../model/federation/federation-status.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
-import { LOST_MAJORITY } from '../diagnosis/path-faults.ts';
-import { explainRemedy, timeText } from '../links/faults.ts';
+import { timeText } from '../links/faults.ts';
 import type { Link } from '../links/view.ts';
+import { fault } from '../problems/found.ts';
 import { hubIn, sitesIn } from '../sites/records.ts';
-import { finding, sentence, severity, withoutRelayEnds, worstFirst } from './findings.ts';
+import { finding, severity, withoutExplained, worstFirst } from './findings.ts';
 import { gatewayStatuses } from './gateways.ts';
 import type { Gathered } from './gather.ts';
 import { linkFinding, type StatusSources } from './server-report.ts';
@@ -48,7 +48,9 @@ export function datacenterStatus(
     Copies: first?.Copies ?? [],
     Certificates: reports.flatMap(({ Certificates }) => Certificates),
     Findings: [
-      ...(Leader === '' ? [noLeader(sources.datacenter)] : []),
+      ...(Leader === ''
+        ? [finding('critical', fault('leader.none', { datacenter: sources.datacenter }))]
+        : []),
       ...reports.flatMap(({ Findings }) => Findings),
       ...Servers.flatMap((server) => serverFindings(sources, server, parts)),
     ],
@@ -89,16 +91,6 @@ function downAtOneServer(link: LinkStatus): LinkStatus {
   };
 }
 
-function noLeader(datacenter: string): Finding {
-  return finding('critical', {
-    id: 'leader.none',
-    hop: 'leader',
-    datacenter,
-    cause: `${datacenter} has no leader.`,
-    remedy: advice`Start its servers until most of them run; ${runAt({ datacenter }, mobius('members'))} there lists them. ${LOST_MAJORITY}`,
-  });
-}
-
 function serverFindings(
   { datacenter, renews }: StatusSources,
   { Node, Status }: ServerStatus,
@@ -107,19 +99,12 @@ function serverFindings(
   const part = parts.get(Node);
   const error = part !== undefined && 'error' in part ? part.error : undefined;
   if (Status !== 'failed' && (error === undefined || isUnknownMethod(error))) return [];
-  const what = Status === 'failed' ? 'has failed' : `does not report: ${error}`;
-  // A server of `start` that has only left would come back with its certificate.
-  const remove = renews
-    ? mobius('federation expel', {}, Node)
-    : mobius('force-leave', { prune: true }, Node);
+  const why = Status === 'failed' ? '' : error;
   return [
-    finding('warning', {
-      id: 'server.lost',
-      hop: 'leader',
-      datacenter,
-      cause: sentence(`The server ${Node} of ${datacenter} ${what}`),
-      remedy: advice`Start it again, or remove it with ${runAt({ datacenter }, remove)} in ${datacenter}.`,
-    }),
+    finding(
+      'warning',
+      fault('server.lost', { datacenter, node: Node, error: why, isManaged: renews }),
+    ),
   ];
 }
 
@@ -148,7 +133,7 @@ export function federationStatus(
     ...Datacenters.flatMap(({ Report, Findings }) => (Report === 'current' ? [] : Findings)),
     ...current.flatMap(({ Copies, Certificates }) => [...Copies, ...Certificates]),
   ]);
-  const Findings = withoutRelayEnds(all);
+  const Findings = withoutExplained(all);
   return {
     Healthy: Findings.length === 0,
     Summary: Findings[0]?.Fault?.Cause ?? allWell(sources, Datacenters),
@@ -223,22 +208,13 @@ function cutFinding(
   return { Health: joined.Health, Since: joined.Since, Fault: joined.Fault };
 }
 
-function noReport({ datacenter: from }: StatusSources, to: string, error: string): Finding {
-  return finding('warning', {
-    id: 'report.missing',
-    hop: 'call',
-    datacenter: to,
-    cause: sentence(`${to} does not report its status: ${error}`),
-    remedy: remedyForNoReport(from, to, error),
-  });
-}
-
-function remedyForNoReport(from: string, to: string, error: string): Remedy {
-  const useGlobal = advice`Use a global token with operator = "read".`;
-  if (error.includes('Permission denied')) return useGlobal;
-  if (!error.includes('ACL not found')) return explainRemedy({ from, to });
-  const monitor = runAt({ datacenter: to }, mobius('monitor'));
-  return advice`${useGlobal} If this token is one, ${to} has not replicated it yet: check that its servers have room on their disks, and read their log with ${monitor}.`;
+function noReport({ datacenter: from }: StatusSources, datacenter: string, error: string): Finding {
+  const token = error.includes(PERMISSION_DENIED)
+    ? 'weak'
+    : error.includes(ACL_NOT_FOUND)
+      ? 'unknown'
+      : 'fine';
+  return finding('warning', fault('report.missing', { datacenter, from, error, token }));
 }
 
 function seenFromHere(sources: StatusSources, Name: string, Report: string): DatacenterStatus {

@@ -1,11 +1,10 @@
 /** Warns of a data directory that is nearly full, or takes no writes. */
 
-import { programCommand, runAt } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import { codeOf } from '../../world/errors.ts';
 import { within } from '../../world/within.ts';
 import type { Disk, DiskSpace, World } from '../../world/world.ts';
 import type { Warning, Warnings } from './warnings.ts';
+import { warning } from './warnings.ts';
 
 /** The source of these warnings. */
 export const DISK = 'disk';
@@ -41,16 +40,7 @@ export function lowDisk(directory: DataDirectory, space: DiskSpace): readonly Wa
   const lacksBytes = freeBytes < Math.min(FREE_BYTES_MIN, FREE_SHARE_MIN * totalBytes);
   const lacksFiles = filesFree < Math.min(FREE_FILES_MIN, FREE_SHARE_MIN * files);
   if (!lacksBytes && !lacksFiles) return [];
-  const { datacenter, node, path } = directory;
-  const df = runAt({ datacenter, node }, programCommand('df', lacksBytes ? '-h' : '-i', path));
-  const what = lacksBytes ? 'is nearly full' : 'has nearly no inodes left';
-  return [
-    {
-      kind: 'disk.low',
-      cause: `The disk of ${node} in ${datacenter} ${what}.`,
-      remedy: advice`Free space on it, or enlarge it; ${df} there shows what is left. Delete nothing in raft/.`,
-    },
-  ];
+  return [warning('disk.low', { ...directory, lacks: lacksBytes ? 'bytes' : 'inodes' })];
 }
 
 /**
@@ -68,11 +58,7 @@ export async function unwritableDisk(
     return [];
   } catch (error) {
     return [
-      {
-        kind: UNWRITABLE,
-        cause: `${node} in ${datacenter} cannot write to ${path}: ${codeOf(error) ?? 'unknown error'}.`,
-        remedy: advice`Free space there, or repair the disk or its permissions. The server recovers without a restart.`,
-      },
+      warning(UNWRITABLE, { datacenter, node, path, error: codeOf(error) ?? 'unknown error' }),
     ];
   }
 }

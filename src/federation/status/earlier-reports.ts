@@ -9,7 +9,7 @@ import type {
   GatewayStatus,
   ServerReport,
 } from '../../model/federation/federation-status.ts';
-import { gatewayRemedy } from './gateways.ts';
+import { gatewayRemedy } from '../problems/remedies.ts';
 
 /** The report of another server or datacenter, with no command that is unsafe to paste. */
 export function withSafeRemedies<Report extends Omit<ServerReport, 'Node' | 'Leading'>>(

@@ -10,13 +10,23 @@ import {
   HEALTH_WARNING,
 } from '../../model/catalog/health-check.ts';
 import type { FaultStatus, Finding } from '../../model/federation/federation-status.ts';
-import type { Fault } from '../diagnosis/fault.types.ts';
 import { timeText } from '../links/faults.ts';
+import { withoutConsequences } from '../problems/consequences.ts';
+import type { Fields } from '../problems/declaration.ts';
+import { eachOnce } from '../problems/duplicates.ts';
+import { earlierFields, type KnownNames } from '../problems/earlier.ts';
+import type { Fault } from '../problems/found.ts';
 
 export const PASSING: Finding = { Health: HEALTH_PASSING, Since: '', Fault: null };
 
-export function faultStatus({ id, hop, datacenter, cause, remedy }: Fault): FaultStatus {
-  return { ID: id, Hop: hop, Datacenter: datacenter, Cause: cause, ...sentRemedy(remedy) };
+export function faultStatus({ id, hop, datacenter, cause, remedy, fields }: Fault): FaultStatus {
+  const said = { Cause: cause, ...sentRemedy(remedy) };
+  return { ID: id, Hop: hop, Datacenter: datacenter, ...said, Fields: fields };
+}
+
+/** The fields of a fault. Those of an earlier release are read from its sentence. */
+export function fieldsOf({ ID, Cause, Fields }: FaultStatus, names?: KnownNames): Fields {
+  return Fields ?? earlierFields({ Kind: ID, Cause }, names);
 }
 
 export function finding(health: 'warning' | 'critical', fault: Fault, sinceMs?: number): Finding {
@@ -34,33 +44,20 @@ export function severity({ Health }: Pick<Finding, 'Health'>): number {
 
 /** The parts that do not pass, the worst first, and each cause once. The order is kept otherwise. */
 export function worstFirst(parts: readonly Finding[]): readonly Finding[] {
-  const byCause = new Map<string, Finding>();
-  const faulty = parts.filter(({ Fault }) => Fault !== null);
-  for (const { Health, Since, Fault } of faulty.sort((a, b) => severity(b) - severity(a))) {
-    if (Fault === null) continue;
-    // Both sides of a disagreement report it, each with its own name first.
-    const key = Fault.Hop === 'agreement' ? Fault.Cause.split(/\W/).sort().join() : Fault.Cause;
-    if (!byCause.has(key)) byCause.set(key, { Health, Since, Fault });
-  }
-  return [...byCause.values()];
-}
-
-/** Whether a link has failed beyond a relay. The relay's own link says why, and so says more. */
-export function endsAtRelay({ Fault }: Finding): boolean {
-  return Fault?.ID === 'way.none' && /, but there the way to \S+ ends\.$/.test(Fault.Cause);
-}
-
-/** Leaves out the links that end at a relay, if another finding names the same datacenter. */
-export function withoutRelayEnds(findings: readonly Finding[]): readonly Finding[] {
-  const named = new Set(
-    findings.flatMap((one) =>
-      endsAtRelay(one) || severity(one) < 2 ? [] : [one.Fault?.Datacenter],
-    ),
+  const faulty = parts.flatMap(({ Health, Since, Fault }) =>
+    Fault ? { Health, Since, Fault } : [],
   );
-  return findings.filter((one) => !endsAtRelay(one) || !named.has(one.Fault?.Datacenter));
+  faulty.sort((a, b) => severity(b) - severity(a));
+  return eachOnce(faulty, ({ Fault }) => ({ ...Fault, Kind: Fault.ID }));
 }
 
-/** Ends a text with a full stop. */
-export function sentence(text: string): string {
-  return text.endsWith('.') ? text : `${text}.`;
+/** The findings that no other one explains. Links and replicas all stay, since each has a line. */
+export function withoutExplained(findings: readonly Finding[]): readonly Finding[] {
+  const weighed = findings.flatMap((one) => {
+    const { Health: health, Fault } = one;
+    return Fault
+      ? { one, health, kind: Fault.ID, site: Fault.Datacenter, fields: fieldsOf(Fault) }
+      : [];
+  });
+  return withoutConsequences(weighed).map(({ one }) => one);
 }

@@ -4,17 +4,15 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import { HEALTH_CRITICAL } from '../../model/catalog/health-check.ts';
 import type { GatewayStatus } from '../../model/federation/federation-status.ts';
 import type { World } from '../../world/world.ts';
-import { gatewayPodRemedy, isKubernetesNode } from '../diagnosis/path-faults.ts';
 import { lanAddress, wanAddress } from '../gateway-addresses.ts';
 import { dialsOut } from '../paths/marks.ts';
+import { fault } from '../problems/found.ts';
 import { finding, PASSING } from './findings.ts';
 
 /** The time limit of a dial. It allows for two lost packets, which TCP has repeated by then. */
@@ -72,15 +70,6 @@ export class GatewayDials {
   }
 }
 
-export function gatewayRemedy(
-  datacenter: string,
-  { ID, Node }: Pick<GatewayStatus, 'ID' | 'Node'>,
-): Remedy {
-  if (isKubernetesNode(Node)) return gatewayPodRemedy(datacenter);
-  const deregister = runAt({ datacenter, node: Node }, mobius('services deregister', { id: ID }));
-  return advice`Start it again. If it is gone for good, run ${deregister} on ${Node}.`;
-}
-
 /** A gateway that is down is a warning while another one works. */
 export function gatewayStatuses(
   datacenter: string,
@@ -106,14 +95,8 @@ export function gatewayStatuses(
     };
     const trouble = troubleOf(gateway);
     if (trouble === undefined) return { ...place, ...PASSING };
-    const which = gateways.length === 1 ? 'only gateway' : 'gateway';
-    const fault = {
-      id: 'gateway.down',
-      hop: 'gateway',
-      datacenter,
-      cause: `The ${which} of ${datacenter}, ${shortName(ID)} on ${shortName(Node)}, is down: ${trouble}.`,
-      remedy: gatewayRemedy(datacenter, place),
-    } as const;
-    return { ...place, ...finding(health, fault, refusals.get(place.Address)?.sinceMs) };
+    const which = { id: ID, node: Node, isOnly: gateways.length === 1 };
+    const down = fault('gateway.down', { datacenter, ...which, error: trouble });
+    return { ...place, ...finding(health, down, refusals.get(place.Address)?.sinceMs) };
   });
 }

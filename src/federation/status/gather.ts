@@ -40,6 +40,7 @@ const BATCH_MS = 20;
  */
 const PASSING_FIELDS: ReadonlySet<string> = new Set([
   'Cause',
+  'Fields',
   'Index',
   'LagMs',
   'LastSuccess',

@@ -3,10 +3,10 @@
  * checks and links look well at most moments, although every failure ends all its connections.
  */
 
-import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS } from '../../base/time.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Warning } from './warnings.ts';
+import { warning } from './warnings.ts';
 
 /** So many losses within the period are no accident. */
 const LOSSES_MIN = 3;
@@ -39,13 +39,7 @@ export class ProcessLosses {
   warnings({ kind, datacenter, node }: ProcessPlace): readonly Warning[] {
     const firstMs = this.#timesMs[LOSSES_MIN - 1] ?? Number.NEGATIVE_INFINITY;
     if (this.#clock.monotonic() - firstMs >= PERIOD_MINUTES * MINUTE_MS) return [];
-    const often = `at least ${LOSSES_MIN} times in ${PERIOD_MINUTES} minutes`;
-    return [
-      {
-        kind: 'process.failing',
-        cause: `The process mobius-${kind} of ${node} in ${datacenter} has failed ${often}. The last one ${this.#how}.`,
-        remedy: advice`Look for "a child process is replaced" in the log of ${node}, which has the whole reason. If the process ran out of memory or was ended by SIGKILL, give the host or its container more memory.`,
-      },
-    ];
+    const often = { times: LOSSES_MIN, minutes: PERIOD_MINUTES, how: this.#how };
+    return [warning('process.failing', { datacenter, node, process: kind, ...often })];
   }
 }

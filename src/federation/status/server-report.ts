@@ -3,8 +3,7 @@
  * certificates. `federation status`, the health checks and the metrics are all made from it.
  */
 
-import { mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
+import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
@@ -18,20 +17,20 @@ import type {
 } from '../../model/federation/federation-status.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
 import type { Obstacle } from '../../state/consensus.ts';
-import { OBSTACLES } from '../../state/obstacles.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import { caRoots } from '../../state/store/read/small-tables.ts';
 import type { TlsMaterial } from '../../wire/tls/configurator.ts';
 import type { Clock } from '../../world/world.ts';
-import type { Fault } from '../diagnosis/fault.types.ts';
 import { GATEWAY_KIND } from '../gateway-addresses.ts';
-import { explainRemedy, sameNameFault } from '../links/faults.ts';
+import { sameNameFault } from '../links/faults.ts';
 import type { Link, LinksView } from '../links/view.ts';
 import type { PathsView } from '../paths/view.ts';
+import type { Fault } from '../problems/found.ts';
+import { fault as faultOf } from '../problems/found.ts';
 import type { PrimaryConflict } from '../replication/conflict.ts';
 import type { CopyStatus as Copy } from '../replication/copies.ts';
 import { certificateStatus, configuredLifetimes, meshLifetimes } from './certificates.ts';
-import { finding, optionalTime, PASSING, sentence } from './findings.ts';
+import { finding, optionalTime, PASSING } from './findings.ts';
 import { type GatewayDials, gatewayStatuses } from './gateways.ts';
 import { type SetupSources, withFittingRemedy } from './setups.ts';
 import type { Warning, Warnings } from './warnings.ts';
@@ -111,8 +110,8 @@ export function serverReport(sources: StatusSources): ServerReport {
 }
 
 export function warningFinding(datacenter: string, warning: Warning): Finding {
-  const { kind: id, cause, remedy, sinceMs } = warning;
-  return finding('warning', { id, hop: 'upkeep', datacenter, cause, remedy }, sinceMs);
+  const { kind: id, fields, cause, remedy, sinceMs } = warning;
+  return finding('warning', { id, hop: 'upkeep', datacenter, fields, cause, remedy }, sinceMs);
 }
 
 export function localGateways({ store }: StatusSources): readonly CheckServiceNode[] {
@@ -165,14 +164,8 @@ function linkStatuses(sources: StatusSources): readonly LinkStatus[] {
 export function linkFinding(from: string, link: Link): Finding {
   const { datacenter: to, state, fault, sinceMs } = link;
   if (state === 'up' || state === 'apart') return { ...PASSING, Since: optionalTime(sinceMs) };
-  const connecting = {
-    id: 'link.connecting',
-    hop: 'call',
-    datacenter: from,
-    cause: `${from} is still connecting to ${to}.`,
-    remedy: explainRemedy({ from, to }),
-  } as const;
-  return finding(state === 'down' ? 'critical' : 'warning', fault ?? connecting, sinceMs);
+  const found = fault ?? faultOf('link.connecting', { datacenter: from, from, to });
+  return finding(state === 'down' ? 'critical' : 'warning', found, sinceMs);
 }
 
 function copyStatuses(sources: StatusSources): readonly CopyStatus[] {
@@ -207,32 +200,20 @@ function copyFinding(sources: StatusSources, copy: Copy, link: Link | undefined)
   const stopped = state === 'stopped';
   const health = stopped || lagMs >= LAG_CRITICAL_MS ? 'critical' : 'warning';
   if (!stopped && link?.state === 'down') return { ...linkFinding(from, link), Health: health };
-  return finding(health, {
-    id: stopped ? `copy.stopped.${copy.stoppedBy}` : 'copy.failing',
-    hop: 'copy',
-    datacenter: from,
-    // The text of a stop is the same for all kinds, and has its remedy.
-    cause: stopped
-      ? sentence(lastError)
-      : sentence(`${from} does not get the ${kind} of ${to}: ${lastError || 'no answer yet'}`),
-    remedy: copy.stoppedBy === 'consent' ? consentRemedy(from, to) : explainRemedy({ from, to }),
-  });
-}
-
-function consentRemedy(datacenter: string, primary: string): Remedy {
-  const list = runAt({ datacenter }, mobius('operator join-primary'));
-  const agree = runAt({ datacenter }, mobius('operator join-primary', {}, primary));
-  return advice`Run ${list} in ${datacenter} for the whole list. If ${datacenter} can do without all that, run ${agree} there.`;
+  const ends = { datacenter: from, source: to };
+  return finding(
+    health,
+    stopped && copy.stoppedBy !== null
+      ? faultOf(`copy.stopped.${copy.stoppedBy}`, { ...ends, account: lastError })
+      : faultOf('copy.failing', { ...ends, kinds: [kind], error: lastError }),
+  );
 }
 
 function disagreements(sources: StatusSources): readonly Finding[] {
   const { datacenter } = sources;
-  const conflicts = sources.conflicts().map(({ kind, cause, remedy }) =>
+  const conflicts = sources.conflicts().map(({ kind, datacenter: source, cause, remedy }) =>
     finding(kind !== 'two-primaries' || sources.needsOnePrimary ? 'critical' : 'warning', {
-      id: `primary.${kind}`,
-      hop: 'agreement',
-      datacenter,
-      cause: sentence(cause),
+      ...faultOf(`primary.${kind}`, { datacenter, source, account: cause }),
       remedy: advice`${remedy}.`,
     }),
   );
@@ -254,16 +235,7 @@ function voteFindings(sources: StatusSources): readonly Finding[] {
   const obstacle = sources.obstacle();
   if (obstacle === undefined) return [];
   const { node, datacenter } = sources;
-  const { cause, remedy } = OBSTACLES[obstacle];
-  return [
-    finding('warning', {
-      id: `server.${obstacle}`,
-      hop: 'leader',
-      datacenter,
-      cause: `The server ${node} of ${datacenter} cannot vote: ${cause}.`,
-      remedy: [remedy],
-    }),
-  ];
+  return [finding('warning', faultOf(`server.${obstacle}`, { datacenter, node }))];
 }
 
 export function namesOf(servers: readonly TaggedServer[]): readonly string[] {

@@ -1,11 +1,10 @@
 /** Warns of a datacenter that the failure of one server or gateway would stop or cut off. */
 
-import { blank, mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import type { AutopilotState } from '../../model/cluster/operator.ts';
-import { isKubernetesNode, startGatewayRemedy } from '../diagnosis/path-faults.ts';
-import { addGateway, type Setup } from '../diagnosis/start-remedies.ts';
+import { fitted, type Setup } from '../diagnosis/start-remedies.ts';
+import { fault } from '../problems/found.ts';
 import type { Warning } from './warnings.ts';
+import { warning, warningOf } from './warnings.ts';
 
 export interface Spares {
   readonly setup: Setup;
@@ -26,26 +25,15 @@ function serverWarning({ setup, isFederated, autopilot }: Spares): readonly Warn
   const all = Object.values(autopilot.Servers ?? {});
   // A single server without a federation is probably a trial, and gets no warning.
   if (all.length === 1 && !isFederated) return [];
-  const warning = (cause: string, remedy: Remedy) => [{ kind: 'spare.server', cause, remedy }];
-  if (all.length >= 3) {
-    const missing = all
-      .filter(({ State, Health }) => State === 'non-voter' || !Health.Healthy)
-      .map(({ Server }) => Server.Name || Server.Address)
-      .sort();
-    return warning(
-      `${datacenter} has a failure tolerance of 0: it cannot count on the vote of ${missing.join(', ')}.`,
-      advice`Stop no other server. ${runAt({ datacenter }, mobius('operator autopilot state'))} in ${datacenter} says why.`,
-    );
+  if (all.length < 3) {
+    const servers = all.length === 1 ? 'one' : 'two';
+    return [warning('spare.server', { datacenter, servers, isManaged: server?.Renews })];
   }
-  const invite = mobius('federation invite', { server: true, datacenter }, blank('NAME'));
-  return warning(
-    all.length === 1
-      ? `${datacenter} has one server, and stops if it fails.`
-      : `${datacenter} has two servers, and stops if either fails.`,
-    server?.Renews
-      ? advice`To add a server, run ${runAt({ datacenter }, invite)} in ${datacenter}. With three servers, two of them with a gateway, one may fail.`
-      : advice`To add a server, start it with retry_join. With three servers, one may fail.`,
-  );
+  const missing = all
+    .filter(({ State, Health }) => State === 'non-voter' || !Health.Healthy)
+    .map(({ Server }) => Server.Name || Server.Address)
+    .sort();
+  return [warning('spare.server', { datacenter, missing })];
 }
 
 function gatewayWarning({ setup, isFederated, autopilot, alive }: Spares): readonly Warning[] {
@@ -56,22 +44,11 @@ function gatewayWarning({ setup, isFederated, autopilot, alive }: Spares): reado
   if (!isFederated || server === undefined || only === undefined || second !== undefined) return [];
   // The warning about the only server covers its gateway.
   if (alive.length === 1 && only === server.Node) return [];
-  const kind = 'spare.gateway';
-  const cause = `${datacenter} is cut off if ${only} fails: no other node has a working gateway.`;
+  const down = hosts(exposing).filter((node) => node !== only);
+  const found = fault('spare.gateway', { datacenter, node: only, down });
   const free = server.Renews ? alive.filter((node) => !hosts(exposing).includes(node)) : [];
   // Each server that could run a second gateway reports this itself, because only it knows its own
   // start command.
-  if (free.includes(server.Node)) {
-    return [{ kind, cause, remedy: advice`Give a second server a gateway. ${addGateway(setup)}` }];
-  }
-  if (autopilot === null || free.length > 0) return [];
-  const down = hosts(exposing).filter((node) => node !== only);
-  if (isKubernetesNode(only) && down.length === 0) {
-    return [{ kind, cause, remedy: advice`Raise meshGateway.replicas of the Helm chart.` }];
-  }
-  const remedy =
-    down.length > 0
-      ? advice`Bring back the gateway on ${down.join(' or ')}.`
-      : advice`${startGatewayRemedy(datacenter)} Run it on another node.`;
-  return [{ kind, cause, remedy }];
+  if (free.includes(server.Node)) return [warningOf(fitted(found, setup))];
+  return autopilot === null || free.length > 0 ? [] : [warningOf(found)];
 }

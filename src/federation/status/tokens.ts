@@ -2,15 +2,13 @@
 
 import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
-import { apart, blank, mobius, runAt } from '../../base/shell/command.ts';
-import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import type { CoordinateUpdateRequest } from '../../model/catalog/coordinate.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
 import { COORDINATE_UPDATE } from '../../rpc/methods/coordinate.ts';
-import { troubleFault } from '../diagnosis/path-faults.ts';
 import { fittingRemedy, type Setup } from '../diagnosis/start-remedies.ts';
 import type { Warning } from './warnings.ts';
+import { warning } from './warnings.ts';
 
 /**
  * The most refused agents that are remembered. If a policy of all agents is deleted, a few names
@@ -21,15 +19,9 @@ const REFUSED_MAX = 16;
 export function gatewayTokenWarning(setup: Setup, node: string): Warning {
   const { datacenter } = setup;
   const gateways = setup.gateways.filter(({ Node }) => Node === node);
-  const fault = { id: 'gateway.token-unknown' };
-  return {
-    kind: 'token.gateway',
-    cause: `The token of the gateway on ${node} in ${datacenter} no longer works: its routes are frozen, and it will not listen after a restart.`,
-    remedy:
-      fittingRemedy(fault, { ...setup, gateways }) ??
-      troubleFault('token-unknown', datacenter)?.remedy ??
-      [],
-  };
+  const id = 'gateway.token-unknown';
+  const found = warning('token.gateway', { datacenter, node });
+  return { ...found, remedy: fittingRemedy({ id }, { ...setup, gateways }) ?? found.remedy };
 }
 
 /**
@@ -86,19 +78,6 @@ function isRefusal(error: unknown): boolean {
 }
 
 export function agentTokenWarning(setup: Setup, node: string): Warning {
-  const kind = 'token.agent';
-  const { datacenter } = setup;
-  const managed = fittingRemedy({ id: kind }, setup);
-  const byHand = newAgentToken(datacenter, node);
-  return {
-    kind,
-    cause: `The token of the agent ${node} in ${datacenter} no longer works, so it cannot update the catalog.`,
-    remedy: managed ? advice`${managed} For a node of ${mobius('agent')}: ${byHand}` : byHand,
-  };
-}
-
-function newAgentToken(datacenter: string, node: string): Remedy {
-  const create = mobius('acl token create', { 'node-identity': apart(`${node}:${datacenter}`) });
-  const set = mobius('acl set-agent-token', {}, 'agent', blank('SECRET_ID'));
-  return advice`Run ${runAt({ datacenter }, create)}, and then ${runAt({ datacenter, node }, set)} on ${node}.`;
+  const isManaged = fittingRemedy({ id: 'token.agent' }, setup) !== undefined;
+  return warning('token.agent', { datacenter: setup.datacenter, node, isManaged });
 }

@@ -4,21 +4,25 @@
  * warnings have many writers, and wake no actor.
  */
 
-import type { Remedy } from '../../base/shell/remedy.ts';
+import { type Found, found } from '../problems/found.ts';
+import type { GivenFor, Kind } from '../problems/table.ts';
 
-export interface Warning {
-  /**
-   * The kind of warning, such as `backup.old`. It is for programs and labels a metric, so it stays
-   * the same between releases and contains no name.
-   */
+/** Its fields have no value that changes by the second, because a health check shows it. */
+export interface Warning extends Omit<Found, 'id'> {
+  /** Its kind in the table of problems. It labels a metric. */
   readonly kind: string;
-  /** Whole sentences that name node or datacenter, and have no value that changes by the second. */
-  readonly cause: string;
-  readonly remedy: Remedy;
   /** Since when the warning applies, in Unix milliseconds. */
   readonly sinceMs?: number;
   /** The untrusted site or hub that it is about, in whose row the overview shows it. */
   readonly peer?: string;
+}
+
+export function warning<K extends Kind>(kind: K, given: GivenFor<K>): Warning {
+  return warningOf(found(kind, given));
+}
+
+export function warningOf({ id: kind, fields, cause, remedy }: Found): Warning {
+  return { kind, fields, cause, remedy };
 }
 
 /** `leader`: the warnings count only while this server leads, so that a datacenter has them once. */
@@ -47,7 +51,7 @@ export class Warnings {
 
   has(source: string, kind: string): boolean {
     const reported = this.#sources.get(source)?.read() ?? [];
-    return reported.some((warning) => warning.kind === kind);
+    return reported.some((one) => one.kind === kind);
   }
 
   of(role: 'leader' | 'follower'): readonly Warning[] {
@@ -62,9 +66,9 @@ export function byKind<Part extends { readonly Fault?: { readonly ID: string } |
   warnings: readonly Part[],
 ): ReadonlyMap<string, readonly Part[]> {
   const kinds = new Map<string, Part[]>();
-  for (const warning of warnings) {
-    const kind = warning.Fault?.ID ?? '';
-    if (!kinds.get(kind)?.push(warning)) kinds.set(kind, [warning]);
+  for (const one of warnings) {
+    const kind = one.Fault?.ID ?? '';
+    if (!kinds.get(kind)?.push(one)) kinds.set(kind, [one]);
   }
   return kinds;
 }

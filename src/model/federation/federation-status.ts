@@ -17,7 +17,7 @@ import {
 } from '../../wire/msgpack/schema.ts';
 import { QueryMeta, QueryOptions, WriteRequest } from '../blocks.ts';
 import { optional, record } from '../record.ts';
-import { REMEDY_FIELDS } from '../remedy.ts';
+import { PROBLEM_FIELDS, REMEDY_FIELDS } from '../remedy.ts';
 
 export const FaultStatus = record('FaultStatus', {
   ID: str,
@@ -26,6 +26,7 @@ export const FaultStatus = record('FaultStatus', {
   Datacenter: str,
   Cause: str,
   ...REMEDY_FIELDS,
+  ...PROBLEM_FIELDS,
 });
 export type FaultStatus = TypeOf<typeof FaultStatus>;
 

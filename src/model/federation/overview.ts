@@ -18,7 +18,7 @@ import {
 } from '../../wire/msgpack/schema.ts';
 import { QueryMeta, WriteRequest } from '../blocks.ts';
 import { optional, record } from '../record.ts';
-import { REMEDY_FIELDS } from '../remedy.ts';
+import { PROBLEM_FIELDS, REMEDY_FIELDS } from '../remedy.ts';
 
 /** One cause, however many links, checks or datacenters show it. */
 export const Problem = record('Problem', {
@@ -36,6 +36,7 @@ export const Problem = record('Problem', {
   Since: optional(str),
   Cause: str,
   ...REMEDY_FIELDS,
+  ...PROBLEM_FIELDS,
   /** Whether an operator may accept it. A critical problem cannot be accepted. */
   Acceptable: bool,
   AcceptedAt: optional(str),

@@ -144,6 +144,7 @@ function nameless({ Problem }: NamedProblem, acceptedAt: string): NamedProblem {
       Cause: `${Site} has a problem of the kind ${Kind}, with a node or service that this token may not read.`,
       Remedy: 'Use a token that may read all nodes and services.',
       RemedyParts: [],
+      Fields: {},
       Acceptable: false,
       AcceptedAt,
     },

@@ -179,10 +179,10 @@ function askingDatacenters(
     firstSeen = new Map(problems.map(({ Key }) => [Key, firstSeen.get(Key) ?? now]));
     return firstSeen;
   };
-  const tried = (shown: readonly Problem[]) => {
+  const tried = () => {
     // A client may wait for longer than the pause between two trials.
     void trials.run();
-    return trials.problems(shown);
+    return trials.problems();
   };
   return (Token: string): Gathering<Reports, Overview> => {
     for (const name of last.keys()) if (!sources.links().has(name)) last.delete(name);

@@ -3,9 +3,9 @@
  * group can accept cluster peers whichever of them leads.
  */
 
-import { advice } from '../../base/shell/remedy.ts';
 import { isLinked } from '../../federation/sites/records.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
+import { warning } from '../../federation/status/warnings.ts';
 import type { CASignRequest } from '../../model/ca/connect-ca.ts';
 import { requestedIdentity } from '../../model/ca/identity.ts';
 import { serverOfMember, type Tags } from '../../model/cluster/consul-tags.ts';
@@ -89,7 +89,5 @@ export function portWarnings(
 ): readonly Warning[] {
   const { port, grpc_tls_port = port } = servers.find(({ name }) => name === node)?.tags ?? {};
   if (grpc_tls_port !== port || !hasConsulServer(servers) || !acceptsPeers(reader)) return [];
-  const cause = `${node} has no gRPC port for peers, so a leader of Consul may not have told them of it.`;
-  const remedy = advice`Set ports.grpc_tls on ${node}, at its advertised address. Give a new token to a peer that finds no leader.`;
-  return [{ kind: 'peering.server-without-port', cause, remedy }];
+  return [warning('peering.server-without-port', { node })];
 }

@@ -5,8 +5,8 @@
  */
 
 import { Memo } from '../../base/memoize.ts';
-import { advice } from '../../base/shell/remedy.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
+import { warning } from '../../federation/status/warnings.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
@@ -61,9 +61,7 @@ export function misreadingWarnings(
   );
   const violation = entry === undefined ? null : misreadingViolation(members());
   if (entry === undefined || violation === null) return [];
-  const cause = `The intentions of ${JSON.stringify(entry.Name)} name a peer, and ${violation}.`;
-  const remedy = advice`Upgrade or remove these agents, or take such sources out of the intentions.`;
-  return [{ kind: 'peering.older-agents', cause, remedy }];
+  return [warning('peering.older-agents', { service: entry.Name, violation })];
 }
 
 /**

@@ -3,7 +3,7 @@
  * been the primary may have none, and needs one as a secondary.
  */
 
-import { REPLICATION_RULES } from '../../federation/diagnosis/token-probe.ts';
+import { REPLICATION_RULES } from '../../federation/problems/remedies.ts';
 import {
   ACLPolicy,
   ACLPolicyBatchSetRequest,

@@ -1,9 +1,12 @@
 /** The errors and warnings about a store that is filling or full. */
 
-import { advice, type Remedy, remedyText } from '../../base/shell/remedy.ts';
+import { remedyText } from '../../base/shell/remedy.ts';
 import { bytesText } from '../../base/text/bytes.ts';
-import type { Fault } from '../../federation/diagnosis/fault.types.ts';
+import type { Fault } from '../../federation/problems/found.ts';
+import { fault } from '../../federation/problems/found.ts';
+import { quotaRemedy, quotaText } from '../../federation/problems/kinds/servers.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
+import { warning } from '../../federation/status/warnings.ts';
 import { STORE_FULL } from '../../rpc/errors.ts';
 import { type StoreSize, sumOf } from '../../state/store/size.ts';
 import type { StoreView } from '../../state/store/view.ts';
@@ -17,13 +20,7 @@ const NAMED_SHARE_MIN = 0.02;
 export const REFUSAL_END = 'Writes are then accepted again without a restart.';
 
 function limitText({ part, node, limitBytes }: Bottleneck): string {
-  return `the ${bytesText(limitBytes)} that the server ${node} allows${part === 'heap' ? ' in its heap' : ''}`;
-}
-
-function remedyOf({ part }: Bottleneck): Remedy {
-  return part === 'heap'
-    ? advice`Delete what is not needed, or restart the servers one by one with a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>).`
-    : advice`Delete what is not needed, or raise limits.store_max_bytes on the servers if they have the memory for it.`;
+  return quotaText(bytesText(limitBytes), node, part === 'heap');
 }
 
 /** Such as `keys (90 MiB); sessions (4 MiB)`. */
@@ -42,32 +39,22 @@ export function refusalText(view: StoreView, limit: GroupLimit, growth: StoreSiz
     `${STORE_FULL}: it would add ${bytesText(growth[part])},`,
     `and the data take ${bytesText(view.size[part])} of ${limitText(bottleneck)}.`,
     `The largest kinds: ${kindsText(view, bottleneck)}.`,
-    remedyText(remedyOf(bottleneck)),
+    remedyText(quotaRemedy({ isOfHeap: bottleneck.part === 'heap' })),
     REFUSAL_END,
   ].join(' ');
 }
 
 /** The texts of the status have no figure that changes with each write. */
-function largestText(view: StoreView, { part }: Bottleneck): string {
-  return `The largest part are ${KIND_NAMES[largestKinds(view, part)[0]?.kind ?? 'other']}.`;
+function fieldsOf(datacenter: string, view: StoreView, limit: GroupLimit) {
+  const { part, node, limitBytes } = bottleneckOf(view.size, limit);
+  const largest = KIND_NAMES[largestKinds(view, part)[0]?.kind ?? 'other'];
+  return { datacenter, node, limit: bytesText(limitBytes), isOfHeap: part === 'heap', largest };
 }
 
 export function fillingWarning(datacenter: string, view: StoreView, limit: GroupLimit): Warning {
-  const bottleneck = bottleneckOf(view.size, limit);
-  return {
-    kind: 'store.filling',
-    cause: `The data of ${datacenter} take most of ${limitText(bottleneck)}. At that limit, writes that add data are refused. ${largestText(view, bottleneck)}`,
-    remedy: remedyOf(bottleneck),
-  };
+  return warning('store.filling', fieldsOf(datacenter, view, limit));
 }
 
 export function fullFault(datacenter: string, view: StoreView, limit: GroupLimit): Fault {
-  const bottleneck = bottleneckOf(view.size, limit);
-  return {
-    id: 'store.full',
-    hop: 'leader',
-    datacenter,
-    cause: `${datacenter} refuses writes that add data, because its data have reached ${limitText(bottleneck)}. ${largestText(view, bottleneck)}`,
-    remedy: remedyOf(bottleneck),
-  };
+  return fault('store.full', fieldsOf(datacenter, view, limit));
 }

@@ -1,9 +1,9 @@
 /** What the leader's actor `key-sharing` publishes, and how status and `kv shares` show it. */
 
-import { inSentence, mobius, runAt } from '../../base/shell/command.ts';
-import { advice } from '../../base/shell/remedy.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
-import { finding, optionalTime, PASSING, sentence } from '../../federation/status/findings.ts';
+import { fault } from '../../federation/problems/found.ts';
+import { finding, optionalTime, PASSING } from '../../federation/status/findings.ts';
 import type { CopyStatus } from '../../model/federation/federation-status.ts';
 import type { KeyReplicaStatus } from '../../model/kv/key-share.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -112,15 +112,10 @@ export function sharedKeyCopies(
     const isFine = error === '' && held === undefined;
     const isCurrent = isFine && following.lastRoundMs !== null && lagMs < BRIEF_MS;
     const problem = error || (held ? `${JSON.stringify(held.prefix)}: ${held.problem}` : '');
-    const fault = {
-      id: isStopped ? `copy.keys.${held.hold}` : 'copy.keys.behind',
-      hop: 'copy' as const,
-      datacenter,
-      cause: sentence(
-        `${datacenter} does not get the shared keys of ${source}: ${problem || 'their transfer has not ended'}`,
-      ),
-      remedy: advice`${runAt({ datacenter }, mobius('kv shares'))} in ${datacenter} shows the state of each prefix.`,
-    };
+    const hold =
+      held === undefined || held.hold === '' || held.hold === 'failing' ? 'behind' : held.hold;
+    const fields = { datacenter, source, error: problem };
+    const found = fault(`copy.keys.${isStopped ? hold : 'behind'}`, fields);
     const health = !isStopped && lagMs >= LAG_CRITICAL_MS ? 'critical' : 'warning';
     const running = isCurrent ? 'current' : isFine ? 'starting' : 'failing';
     return {
@@ -129,7 +124,7 @@ export function sharedKeyCopies(
       Index: 0,
       LagMs: lagMs,
       LastSuccess: optionalTime(following.lastRoundMs),
-      ...(isStopped || lagMs >= BRIEF_MS ? finding(health, fault) : PASSING),
+      ...(isStopped || lagMs >= BRIEF_MS ? finding(health, found) : PASSING),
     };
   });
 }

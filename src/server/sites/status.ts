@@ -4,9 +4,11 @@ import { mobius } from '../../base/shell/command.ts';
 import { advice, remedyText, sentRemedy } from '../../base/shell/remedy.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { timeText } from '../../federation/links/faults.ts';
+import { found } from '../../federation/problems/found.ts';
 import { hubIn, isLinked, siteNamed } from '../../federation/sites/records.ts';
 import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
+import { warning, warningOf } from '../../federation/status/warnings.ts';
 import { SiteStatus } from '../../model/federation/site.ts';
 import { isLive } from '../../model/peering/peering.ts';
 import type { PeerAnswer } from '../../rpc/methods/sites.ts';
@@ -16,14 +18,15 @@ import type { StoreReader } from '../../state/store/view.ts';
 /** A site reports when its link opens, and then every 30 seconds. */
 const FIRST_REPORT_MS = 45 * SECOND_MS;
 
-const unreportedText = (name: string): string =>
-  `The site ${name} is online, but has not reported how it is.`;
-
 /** A site as its hub sees it. Until the site has reported, it is not known to be healthy. */
 export function siteStatus(Name: string, Hub: string, end: LinkEnd | undefined): SiteStatus {
   const status = linkStatus(Name, Hub, end);
   if (!end?.isOnline || end.told !== null) return status;
-  return { ...status, Healthy: false, Cause: status.Cause || unreportedText(Name) };
+  return {
+    ...status,
+    Healthy: false,
+    Cause: status.Cause || found('site.unreported', { peer: Name }).cause,
+  };
 }
 
 /** The link alone, which is all that a site shows of itself. */
@@ -91,15 +94,10 @@ export function lookUp(
 /** A site is expected to be offline at times, so none of this makes the hub's federation unhealthy. */
 export function linkWarnings(links: SiteLinksView): readonly Warning[] {
   return [...links].flatMap(([name, { fault, told, isOnline, sinceMs }]): readonly Warning[] => {
-    if (fault !== null) {
-      const { id: kind, cause, remedy } = fault;
-      return [{ kind, cause, remedy, peer: name, ...(!isOnline && { sinceMs }) }];
-    }
-    const [problem] = told?.Problems ?? [];
-    if (problem === undefined) return [];
-    const cause = `The site ${name} reports: ${JSON.stringify(problem)}`;
-    const remedy = advice`${mobius('status')} on a host of ${name} shows each problem with its remedy.`;
-    return [{ kind: 'site.unhealthy', cause, remedy, peer: name }];
+    if (fault !== null) return [{ ...warningOf(fault), peer: name, ...(!isOnline && { sinceMs }) }];
+    const [account] = told?.Problems ?? [];
+    if (account === undefined) return [];
+    return [{ ...warning('site.unhealthy', { peer: name, account }), peer: name }];
   });
 }
 
@@ -107,11 +105,5 @@ export function linkWarnings(links: SiteLinksView): readonly Warning[] {
 export function unreportedWarnings(links: SiteLinksView, nowMs: number): readonly Warning[] {
   return [...links]
     .filter(([, end]) => end.isOnline && end.told === null && nowMs - end.sinceMs > FIRST_REPORT_MS)
-    .map(([name, { sinceMs }]) => ({
-      kind: 'site.unreported',
-      cause: unreportedText(name),
-      remedy: advice`Run ${mobius('status')} on a host of ${name}.`,
-      peer: name,
-      sinceMs,
-    }));
+    .map(([peer, { sinceMs }]) => ({ ...warning('site.unreported', { peer }), peer, sinceMs }));
 }

@@ -78,6 +78,8 @@ const PathReport = z.object({
   problem: TEXT,
   /** The datacenter in which the problem must be fixed. */
   problemAt: z.string().check(z.maxLength(128)),
+  /** Set if a relay is reached, and the path fails beyond it. Earlier releases leave it out. */
+  endsAtRelay: z.optional(z.boolean()),
 });
 export type PathReport = Readonly<z.infer<typeof PathReport>>;
 

@@ -246,6 +246,7 @@ describe('secrets that an expelled host knows', () => {
     const { remedy, ...warning } = exposure.exposureWarning(expulsion('a', { Role }));
     expect(warning).toEqual({
       kind: 'expelled.secrets',
+      fields: { datacenter: ['east'], node: ['a'], role: [Role] },
       cause: 'a was expelled from east, and its host knows secrets that are still in use.',
       sinceMs: NOW_MS,
     });

@@ -1,13 +1,11 @@
 /** Goal: no fault is hidden behind a warning that is not its cause, or that an operator has accepted. */
 
 import { describe, expect, it } from 'vitest';
-import { advice } from '../../../src/base/shell/remedy.ts';
 import { causesOf } from '../../../src/federation/overview/causes.ts';
 import { serviceProblem } from '../../../src/federation/overview/checks.ts';
 import { type OverviewSources, overviewOf } from '../../../src/federation/overview/compose.ts';
 import { earlierReport } from '../../../src/federation/overview/earlier.ts';
 import { NO_ONSETS } from '../../../src/federation/overview/onsets.ts';
-import { problemOf } from '../../../src/federation/overview/problems.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import {
   DatacenterStatus,
@@ -15,7 +13,7 @@ import {
   FederationStatus,
   LinkStatus,
 } from '../../../src/model/federation/federation-status.ts';
-import { type Problem, SiteReport } from '../../../src/model/federation/overview.ts';
+import { Problem, SiteReport } from '../../../src/model/federation/overview.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { Store } from '../../../src/state/store/store.ts';
 
@@ -40,8 +38,14 @@ describe('a service with an instance in maintenance', () => {
 });
 
 describe('the causes', () => {
-  const warning = (kind: string, subject: string) =>
-    problemOf({ kind, subject, health: 'warning', site: 'east', cause: kind, remedy: advice`-` });
+  const warning = (Kind: string, subject: string) =>
+    Problem.of({
+      Kind,
+      Key: Kind,
+      Site: 'east',
+      Health: 'warning',
+      Fields: { node: [subject], service: [subject] },
+    });
   const Fault = FaultStatus.of({ ID: 'link.slow', Datacenter: 'west', Cause: 'It is slow.' });
   const slow = LinkStatus.of({ To: 'west', State: 'degraded', Health: 'warning', Fault });
   const kinds = (reported: readonly Problem[], Links: readonly LinkStatus[], accepted = '') => {

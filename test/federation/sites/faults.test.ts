@@ -121,7 +121,7 @@ describe('the status of a site', () => {
 });
 
 describe('the warnings', () => {
-  const { cause, remedy } = OFFLINE;
+  const { fields, cause, remedy } = OFFLINE;
 
   test('have the fault of a link, or else the first problem that its site reports', () => {
     const told = SiteReport.of({ Problems: ['a "disk" is full', 'more'] });
@@ -133,10 +133,11 @@ describe('the warnings', () => {
       .end('shop', { told });
     const warnings = linkWarnings(ends);
     expect(warnings).toStrictEqual([
-      { kind: 'site.offline', cause, remedy, peer: 'gone', sinceMs: NOON_MS },
-      { kind: 'site.offline', cause, remedy, peer: 'copied' },
+      { kind: 'site.offline', fields, cause, remedy, peer: 'gone', sinceMs: NOON_MS },
+      { kind: 'site.offline', fields, cause, remedy, peer: 'copied' },
       {
         ...{ kind: 'site.unhealthy', peer: 'shop', remedy: expect.anything() },
+        fields: expect.anything(),
         cause: 'The site shop reports: "a \\"disk\\" is full"',
       },
     ]);
@@ -155,6 +156,7 @@ describe('the warnings', () => {
     expect(warnings.map((one) => ({ ...one, remedy: remedyText(one.remedy) }))).toEqual([
       {
         ...{ kind: 'site.unreported', cause: UNREPORTED, peer: 'shop', sinceMs: NOON_MS },
+        fields: { peer: ['shop'] },
         remedy: 'Run "mobius status" on a host of shop.',
       },
     ]);

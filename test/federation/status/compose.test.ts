@@ -37,7 +37,7 @@ it('a link that is down on all servers is critical', () => {
 });
 
 it('the worst fault comes first, and each cause once', () => {
-  const warning = finding('warning', { ...FAULT, cause: 'a little' });
+  const warning = finding('warning', silenceFault({ from: 'east', to: 'north' }));
   const critical = finding('critical', FAULT);
   expect(worstFirst([warning, PASSING, critical, finding('warning', FAULT)])).toEqual([
     critical,

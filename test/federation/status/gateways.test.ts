@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { remedyText } from '../../../src/base/shell/remedy.ts';
-import { gatewayRemedy } from '../../../src/federation/status/gateways.ts';
+import { gatewayRemedy } from '../../../src/federation/problems/remedies.ts';
 
 it.each([
   ['worker-virtual', 'kubectl describe pods'],

@@ -15,7 +15,7 @@ import {
 import { decode, encode, list, str, struct } from '../../../src/wire/msgpack/schema.ts';
 
 function warning(kind: string, cause = `${kind}.`): Warning {
-  return { kind, cause, remedy: advice`Run ${mobius('reload')}.` };
+  return { kind, fields: {}, cause, remedy: advice`Run ${mobius('reload')}.` };
 }
 
 it('a source replaces its own warnings, and those of a leader end with its leadership', () => {

@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
-import { REPLICATION_RULES } from '../../../src/federation/diagnosis/token-probe.ts';
+import { REPLICATION_RULES } from '../../../src/federation/problems/remedies.ts';
 import { createCertificate } from '../../../src/wire/tls/pki/certificate.ts';
 import { createNodeRandom } from '../../../src/world/node/random.ts';
 import { MAINTENANCE, ROWS } from '../../support/faults/table.ts';

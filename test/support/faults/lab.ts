@@ -5,8 +5,7 @@
  */
 
 import { DAY_MS } from '../../../src/base/time.ts';
-import { GATEWAY_RULES } from '../../../src/federation/diagnosis/path-faults.ts';
-import { REPLICATION_RULES } from '../../../src/federation/diagnosis/token-probe.ts';
+import { GATEWAY_RULES, REPLICATION_RULES } from '../../../src/federation/problems/remedies.ts';
 import type { Explanation } from '../../../src/model/federation/federation-explain.ts';
 import { createCa, createCertificate, type Issued } from '../../../src/wire/tls/pki/certificate.ts';
 import type { Random } from '../../../src/world/world.ts';

@@ -1,7 +1,7 @@
 /** Faults that operators meet: how each is made, what is explained, and what its remedy says. */
 
 import { expect } from 'vitest';
-import { REPLICATION_RULES } from '../../../src/federation/diagnosis/token-probe.ts';
+import { REPLICATION_RULES } from '../../../src/federation/problems/remedies.ts';
 import type { Explanation } from '../../../src/model/federation/federation-explain.ts';
 import { GOSSIP_KEY, type Lab, numbers, RULES, type Site, TOKENS, type Wall } from './lab.ts';
 

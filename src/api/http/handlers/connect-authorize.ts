@@ -6,7 +6,7 @@
 import type { Authorizer } from '../../../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../../../acl/errors.ts';
 import { shapeAmong } from '../../../federation/paths/stored.ts';
-import { apartText } from '../../../federation/paths/view.ts';
+import { apartText } from '../../../federation/problems/words.ts';
 import { readIdentity } from '../../../model/ca/identity.ts';
 import { ConfigEntryQuery } from '../../../model/config-entry/rpc.ts';
 import { areApart, SHAPE_KIND } from '../../../model/federation/shape.ts';

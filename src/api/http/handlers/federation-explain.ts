@@ -1,6 +1,8 @@
 /** `/v1/federation/explain`: walks the way between two datacenters now. */
 
 import { textOf } from '../../../base/errors/text.ts';
+import { remedyText } from '../../../base/shell/remedy.ts';
+import { found } from '../../../federation/problems/found.ts';
 import { DCSpecificRequest, QueryOptions } from '../../../model/blocks.ts';
 import {
   ExplainRequest,
@@ -105,15 +107,13 @@ function ofSites(
   const [{ Name: site, Hub: hub }] = sites as [SiteStatus];
   const isOther = sites.length === 1 && ![from, to].includes(hub);
   if (failed === undefined && !isOther) return Explanation.of({ from, to, healthy: true, hops });
+  const { id, cause, remedy } = failed
+    ? found('site.link', { peer: failed.Name, hub: failed.Hub })
+    : found('site.not-hub', { peer: site, hub });
   return Explanation.of({
-    ...{ from, to, hops, hop: 'call', datacenter: failed?.Name ?? site },
-    id: failed ? 'site.link' : 'site.not-hub',
-    cause: failed
-      ? failed.Cause || `${failed.Name} has no link to ${failed.Hub} at this moment.`
-      : `${site} is an untrusted site, whose link leads only to ${hub}.`,
-    remedy: failed
-      ? failed.Remedy || 'Run this command again in half a minute.'
-      : `Ask for the path between ${site} and ${hub}.`,
+    ...{ from, to, hops, hop: 'call', datacenter: failed?.Name ?? site, id },
+    cause: failed?.Cause || cause,
+    remedy: failed?.Remedy || remedyText(remedy),
     remedyParts: failed?.RemedyParts ?? [],
   });
 }
@@ -128,13 +128,12 @@ function ofPeering({ from, to }: Explanation, peering: Peering): Explanation {
     : 'the peering does not work in full';
   const hops = [{ from, to, hop: 'call', status, text }];
   if (healthy) return Explanation.of({ from, to, healthy, hops });
+  const inactive = found('peering.inactive', { peer: to });
   return Explanation.of({
     ...{ from, to, hops, hop: 'call', datacenter: from },
-    id: Fault?.ID ?? 'peering.inactive',
-    cause: Fault?.Cause ?? `The peering ${to} has not connected yet, or has ended.`,
-    remedy:
-      Fault?.Remedy ??
-      'Have one side generate a token, and the other establish the peering with it.',
+    id: Fault?.ID ?? inactive.id,
+    cause: Fault?.Cause ?? inactive.cause,
+    remedy: Fault?.Remedy ?? remedyText(inactive.remedy),
   });
 }
 

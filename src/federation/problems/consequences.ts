@@ -1,0 +1,113 @@
+/**
+ * Drops the problems that others explain, so that each cause is shown once. One dead spoke among four
+ * datacenters would otherwise be six problems. The rules are the `follows` of each kind in the table,
+ * and those for the parts of a report below.
+ */
+
+import type { Candidate, Consequence, Trait } from './declaration.ts';
+import { hasTrait, PROBLEMS } from './table.ts';
+
+const WORST_FIRST: readonly string[] = ['critical', 'warning', 'unknown', 'passing'];
+
+/** 0 for the worst. A health that a later release has added counts as critical. */
+export function rankOf(health: string): number {
+  return Math.max(0, WORST_FIRST.indexOf(health));
+}
+
+/**
+ * Where a problem has shown, if that is not where it lies. A fault of any kind can show in a link, in
+ * a replica, in a report that does not come, or in a trial. `ends` are the datacenters involved.
+ */
+export interface Symptom {
+  readonly part: 'link' | 'copy' | 'report' | 'trial';
+  readonly ends: readonly string[];
+}
+
+export interface Weighed extends Candidate {
+  readonly symptom?: Symptom;
+  /** An accepted warning is not shown, so nothing may be dropped for it. */
+  readonly isAccepted?: boolean;
+}
+
+/** Without `of`, a problem of any kind can be the cause. */
+interface Rule extends Partial<Pick<Consequence, 'of'>> {
+  when(problem: Weighed, cause: Weighed): boolean;
+}
+
+function isAtEnd({ symptom }: Weighed, { site }: Weighed): boolean {
+  return symptom?.ends.includes(site) === true;
+}
+
+const OF_SYMPTOMS: Readonly<Record<Symptom['part'], readonly Rule[]>> = {
+  link: [
+    {
+      of: 'offline',
+      when: ({ symptom, site }, cause) => [symptom?.ends[1], site].includes(cause.site),
+    },
+    {
+      of: 'breaks-links',
+      when: (link, cause) =>
+        !cause.symptom && isAtEnd(link, cause) && rankOf(cause.health) <= rankOf(link.health),
+    },
+    {
+      of: 'weakens-links',
+      when: (link, cause) =>
+        cause.isOfServer === true && isAtEnd(link, cause) && link.health !== 'critical',
+    },
+  ],
+  copy: [
+    {
+      when: (copy, cause) =>
+        cause.health === 'critical' &&
+        cause.symptom?.part !== 'copy' &&
+        isAtEnd(copy, cause) &&
+        !hasTrait(cause.kind, 'of-workloads'),
+    },
+  ],
+  report: [
+    {
+      when: (report, cause) =>
+        cause.health === 'critical' && cause.symptom?.part !== 'report' && isAtEnd(report, cause),
+    },
+  ],
+  trial: [
+    {
+      of: 'of-path',
+      when: (trial, cause) => cause.symptom?.part !== 'trial' && isAtEnd(trial, cause),
+    },
+  ],
+};
+
+/** A datacenter that does not answer explains what depends on it, also if its own cause is known. */
+const EXPLAIN_WHILE_DROPPED: readonly (Trait | undefined)[] = ['offline', 'cut-off'];
+
+/** The problems that no other one explains, in their order. */
+export function withoutConsequences<One extends Weighed>(problems: readonly One[]): readonly One[] {
+  const shown = problems.filter(({ isAccepted }) => !isAccepted);
+  const byTrait = new Map<Trait | undefined, readonly One[]>([[undefined, shown]]);
+  const having = (trait: Trait | undefined): readonly One[] => {
+    const known = byTrait.get(trait) ?? shown.filter(({ kind }) => trait && hasTrait(kind, trait));
+    byTrait.set(trait, known);
+    return known;
+  };
+  const verdicts = new Map<One, boolean>();
+  const stays = (one: One): boolean => {
+    const known = verdicts.get(one);
+    if (known !== undefined) return known;
+    // While it is being judged it explains nothing, so two problems cannot hide each other.
+    verdicts.set(one, false);
+    const rules: readonly Rule[] = [
+      ...(PROBLEMS.get(one.kind)?.follows ?? []),
+      ...(one.symptom ? OF_SYMPTOMS[one.symptom.part] : []),
+    ];
+    const isExplained = rules.some(({ of, when }) =>
+      having(of).some(
+        (cause) =>
+          cause !== one && when(one, cause) && (EXPLAIN_WHILE_DROPPED.includes(of) || stays(cause)),
+      ),
+    );
+    verdicts.set(one, !isExplained);
+    return !isExplained;
+  };
+  return problems.filter(stays);
+}

@@ -1,0 +1,197 @@
+/** The problems of nodes and services. */
+
+import { mobius, runAt } from '../../../base/shell/command.ts';
+import { advice } from '../../../base/shell/remedy.ts';
+import { problem, type Values } from '../declaration.ts';
+import { listed, sentence } from '../words.ts';
+import { AFTER_LEADER } from './servers.ts';
+
+/** `services` has the first few of the `total` that the catalog has on the node. */
+const NODE = {
+  datacenter: 'name',
+  node: 'node',
+  services: 'services',
+  total: 'count',
+  isServer: 'flag',
+  isManaged: 'flag',
+  /** What its failing check has found. */
+  trouble: 'text?',
+} as const;
+
+/** `nodes` has the first few of the `total` on which it fails; `id` is its instance on the first. */
+const SERVICE = {
+  datacenter: 'name',
+  service: 'service',
+  nodes: 'nodes',
+  total: 'count',
+  id: 'text',
+  trouble: 'text',
+  isCritical: 'flag',
+} as const;
+
+type Node = Values<typeof NODE>;
+type Service = Values<typeof SERVICE>;
+
+const OF_NODE = {
+  traits: ['of-workloads', 'node-out', 'service-out'],
+  subject: 'node',
+  fields: NODE,
+  follows: [],
+} as const;
+const NODE_DOWN = { ...OF_NODE, traits: [...OF_NODE.traits, 'weakens-links'] } as const;
+const OF_SERVICE = {
+  traits: ['of-workloads', 'service-out'],
+  subject: 'service',
+  fields: SERVICE,
+  follows: [],
+} as const;
+
+function nameOf({ datacenter, node, isServer }: Node): string {
+  return `The ${isServer ? 'server' : 'node'} ${node} of ${datacenter}`;
+}
+
+function runs({ services, total }: Node): string {
+  return services.length === 0 ? '' : ` It runs ${listed(services, total)}.`;
+}
+
+function takenOut({ services, total }: Node): string {
+  return services.length === 0 ? '' : ` No call reaches ${listed(services, total)} there.`;
+}
+
+function startAgain({ datacenter, node, isManaged }: Node) {
+  const remove = isManaged
+    ? mobius('federation expel', { datacenter }, node)
+    : runAt({ datacenter }, mobius('force-leave', { prune: true }, node));
+  return advice`Start it again. If it is gone for good, run ${remove}${isManaged ? '' : ` in ${datacenter}`}.`;
+}
+
+function mendCheck({ node }: Node) {
+  return advice`Mend on ${node} what that check has found.`;
+}
+
+function where({ datacenter, nodes, total }: Service): string {
+  return `on ${listed(nodes, total)} in ${datacenter}`;
+}
+
+function mendService({ datacenter, service, nodes: [node = ''], isCritical }: Service) {
+  return advice`${isCritical ? 'Start or mend' : 'Look at'} it on ${node}. ${mobius('catalog health', { datacenter }, service)} shows each instance.`;
+}
+
+/** Why the catalog lacks something that an agent has. */
+export const ABSENCES = ['unanswered', 'store full', 'denied', 'invalid', 'not loaded'] as const;
+
+export const CATALOG_PROBLEMS = {
+  'node.offline': problem({
+    ...NODE_DOWN,
+    means:
+      'a node has failed or has not come back after a restart, or a server of `start` has left',
+    health: 'critical',
+    follows: [AFTER_LEADER],
+    cause: (one) => `${nameOf(one)} is offline.${runs(one)}`,
+    remedy: startAgain,
+  }),
+  'node.stopped': problem({
+    ...NODE_DOWN,
+    means:
+      'a client agent of `start` was shut down, and has not been [expelled](../operate/remove-a-host.md)',
+    health: 'warning',
+    cause: (one) => `${nameOf(one)} was stopped.`,
+    remedy: startAgain,
+  }),
+  'node.unseen': problem({
+    ...OF_NODE,
+    means: 'a node has not been seen since the restart of its servers',
+    health: 'unknown',
+    cause: (one) =>
+      `${nameOf(one)} has not been seen since the restart of its servers.${runs(one)}`,
+    remedy: () => advice`If it runs, it finds its servers within a minute. If not, start it.`,
+  }),
+  'node.failing': problem({
+    ...OF_NODE,
+    means: 'a check of the node itself fails',
+    health: 'critical',
+    cause: (one) =>
+      `A check of the node ${one.node} of ${one.datacenter} fails. ${sentence(one.trouble)}${takenOut(one)}`,
+    remedy: mendCheck,
+  }),
+  'node.degraded': problem({
+    ...OF_NODE,
+    means: 'a check of the node itself warns',
+    health: 'warning',
+    traits: ['of-workloads'],
+    cause: (one) =>
+      `A check of the node ${one.node} of ${one.datacenter} warns. ${sentence(one.trouble)}`,
+    remedy: mendCheck,
+  }),
+  'node.maintenance': problem({
+    ...NODE_DOWN,
+    means: '`mobius maint` has taken a node out of use',
+    health: 'warning',
+    cause: (one) => `The node ${one.node} of ${one.datacenter} is in maintenance.${takenOut(one)}`,
+    remedy: ({ datacenter, node }) =>
+      advice`When the work is done, run ${runAt({ datacenter, node }, mobius('maint', { disable: true }))} on ${node}.`,
+  }),
+  'service.failing': problem({
+    ...OF_SERVICE,
+    means: 'a check fails, and the service has no healthy instance in that datacenter',
+    health: 'critical',
+    cause: (one) => `The service ${one.service} fails ${where(one)}. ${sentence(one.trouble)}`,
+    remedy: mendService,
+  }),
+  'service.degraded': problem({
+    ...OF_SERVICE,
+    means: 'an instance fails while others work, or a check warns',
+    health: 'warning',
+    cause: (one) =>
+      one.isCritical
+        ? `The service ${one.service} fails ${where(one)}. ${sentence(one.trouble)} Other instances take its calls.`
+        : `The service ${one.service} warns ${where(one)}. ${sentence(one.trouble)}`,
+    remedy: mendService,
+  }),
+  'service.unregistered': problem({
+    ...OF_SERVICE,
+    means:
+      'an agent has a service or check that [the catalog lacks](../operate/store-quota.md#a-registration-that-is-refused); the cause says why',
+    health: 'critical',
+    fields: {
+      datacenter: 'name',
+      node: 'node',
+      service: 'service',
+      id: 'name',
+      isCheck: 'flag',
+      why: ABSENCES,
+      error: 'text',
+    },
+    cause({ datacenter, node, service, id, isCheck, why, error }) {
+      const part = `The ${isCheck ? 'check' : 'instance'} ${id}${service && ` of the service ${service}`}`;
+      const what = !isCheck && id === service ? `The service ${service}` : part;
+      // The text of a refusal is not shown where it may name what the reader must not see.
+      const because = {
+        'store full': 'the store has no room for it',
+        denied: 'its token may not write it',
+        invalid: `the servers find it invalid: ${error}`,
+        unanswered: `the agent could not write it yet: ${error}`,
+        'not loaded': 'it did not fit into the heap when the agent started',
+      }[why];
+      return sentence(
+        `${what} on ${node} is not in the catalog of ${datacenter}, because ${because}`,
+      );
+    },
+    remedy: ({ why }) =>
+      ({
+        'store full': advice`Make room in the store. The agent then registers it within two minutes.`,
+        denied: advice`Register it with a token that may write it. A file names that token in "token", or in acl.tokens.config_file_service_registration.`,
+        invalid: advice`Correct its definition, and register it again.`,
+        unanswered: advice`The agent keeps trying. If this lasts, check that the servers have a leader, and that the agent reaches them.`,
+        'not loaded': advice`The log of that start names its files. Delete them if they are not needed, or give the agent a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>), and restart it.`,
+      })[why],
+  }),
+  'service.maintenance': problem({
+    ...OF_SERVICE,
+    means: '`mobius maint` has taken an instance out of use',
+    health: 'warning',
+    cause: (one) => `The service ${one.service} is in maintenance ${where(one)}.`,
+    remedy: ({ datacenter, nodes: [node = ''], id }) =>
+      advice`When the work is done, run ${runAt({ datacenter, node }, mobius('maint', { disable: true, service: id }))} on ${node}.`,
+  }),
+};

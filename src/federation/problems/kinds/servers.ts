@@ -1,0 +1,288 @@
+/** The problems of the servers of a datacenter: their quorum, disks, processes and secrets. */
+
+import { blank, mobius, programCommand, runAt } from '../../../base/shell/command.ts';
+import { advice, type Remedy } from '../../../base/shell/remedy.ts';
+import { printable } from '../../../base/text/printable.ts';
+import type { Obstacle } from '../../../state/consensus.ts';
+import { OBSTACLES } from '../../../state/obstacles.ts';
+import { type Consequence, fieldOf, inSamePlace, onSameNode, problem } from '../declaration.ts';
+import { isKubernetesNode, mtuRemedy, rotationAfter, startGatewayRemedy } from '../remedies.ts';
+import { listed, sentence } from '../words.ts';
+import { ENDS, ON_PATH, PREDICATES, RESULT } from './paths.ts';
+
+const SERVER = { datacenter: 'name', node: 'node' } as const;
+const OF_SERVER = { health: 'warning', subject: 'node', follows: [] } as const;
+const AFTER_DISK: Consequence = { of: 'unwritable', when: onSameNode };
+
+/** A datacenter without a leader has lost servers. That is one problem, which names them. */
+export const AFTER_LEADER: Consequence = {
+  of: 'leaderless',
+  when: (one, cause) =>
+    inSamePlace(one, cause) && cause.fields['offline']?.includes(fieldOf(one, 'node')) === true,
+};
+
+/** What follows from a server or gateway that is down. "One server" stays, whatever else is lost. */
+export const AFTER_LOSS: readonly Consequence[] = (['spare-used', 'node-out'] as const).map(
+  (of) => ({
+    of,
+    when: (one, cause) =>
+      inSamePlace(one, cause) &&
+      fieldOf(one, 'servers') !== 'one' &&
+      (of === 'spare-used' || cause.isOfServer === true),
+  }),
+);
+
+const LOST_MAJORITY =
+  'Only if most are lost for ever: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
+
+/** The limit that the store of a datacenter reaches first: that of `node`, for its heap or its data. */
+const QUOTA = { ...SERVER, limit: 'text', isOfHeap: 'flag', largest: 'text' } as const;
+
+export function quotaText(limit: string, node: string, isOfHeap: boolean): string {
+  return `the ${limit} that the server ${node} allows${isOfHeap ? ' in its heap' : ''}`;
+}
+
+export function quotaRemedy({ isOfHeap }: { readonly isOfHeap: boolean }): Remedy {
+  return isOfHeap
+    ? advice`Delete what is not needed, or restart the servers one by one with a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>).`
+    : advice`Delete what is not needed, or raise limits.store_max_bytes on the servers if they have the memory for it.`;
+}
+
+function cannotVote(obstacle: Obstacle) {
+  const { cause, remedy } = OBSTACLES[obstacle];
+  // `federation status` calls this a warning, because its links still work. Data is at risk already.
+  const isOfDisk = obstacle === 'disk-failing';
+  return problem({
+    ...OF_SERVER,
+    means: `a server [cannot vote](../operate/federation-status.md#servers-that-cannot-vote): ${cause}`,
+    health: isOfDisk ? 'critical' : 'warning',
+    hop: 'leader',
+    traits: ['of-path', 'spare-used'],
+    fields: SERVER,
+    follows: isOfDisk ? [AFTER_DISK] : [],
+    cause: ({ datacenter, node }) => `The server ${node} of ${datacenter} cannot vote: ${cause}.`,
+    remedy: () => [remedy],
+  });
+}
+
+function unwritten(what: string, follows: readonly Consequence[]) {
+  return problem({
+    ...OF_SERVER,
+    means: `${what.toLowerCase()} of a server cannot be written`,
+    fields: { node: 'node', error: 'text' },
+    follows,
+    cause: ({ node, error }) => `${what} of ${node} cannot be written: ${error}.`,
+    remedy: () => advice`Free space on that disk, or repair it. The agent tries again by itself.`,
+  });
+}
+
+export const SERVER_PROBLEMS = {
+  'leader.none': problem({
+    means: 'a datacenter has no leader; `status` names its offline servers',
+    health: 'critical',
+    hop: 'leader',
+    traits: ['of-path', 'breaks-links', 'leaderless'],
+    fields: { datacenter: 'name', offline: 'texts?', isProbed: 'flag' },
+    follows: [],
+    cause: ({ datacenter, offline }) =>
+      offline.length === 0
+        ? `${datacenter} has no leader.`
+        : `${datacenter} has no leader. Of its servers, ${listed(offline)} ${offline.length === 1 ? 'is' : 'are'} offline.`,
+    remedy: ({ datacenter, isProbed }) =>
+      isProbed
+        ? advice`Start a majority of its servers. ${runAt({ datacenter }, mobius('operator raft list-peers', { stale: true }))} in ${datacenter} lists them. ${LOST_MAJORITY}`
+        : advice`Start its servers until most of them run; ${runAt({ datacenter }, mobius('members'))} there lists them. ${LOST_MAJORITY}`,
+  }),
+  'server.lost': problem({
+    ...OF_SERVER,
+    means: 'a server has failed, or does not report',
+    hop: 'leader',
+    traits: ['of-path', 'spare-used'],
+    fields: { ...SERVER, error: 'text?', isManaged: 'flag' },
+    follows: [{ of: 'node-out', when: onSameNode }, AFTER_LEADER],
+    cause: ({ datacenter, node, error }) =>
+      sentence(
+        `The server ${node} of ${datacenter} ${error === '' ? 'has failed' : `does not report: ${error}`}`,
+      ),
+    remedy({ datacenter, node, isManaged }) {
+      // A server of `start` that has only left would come back with its certificate.
+      const remove = isManaged
+        ? mobius('federation expel', {}, node)
+        : mobius('force-leave', { prune: true }, node);
+      return advice`Start it again, or remove it with ${runAt({ datacenter }, remove)} in ${datacenter}.`;
+    },
+  }),
+  'server.down': problem({
+    ...ON_PATH,
+    means: 'the servers of another datacenter accept no connection',
+    hop: 'route',
+    /** `via` is set in a federation without gateways. */
+    fields: { datacenter: 'name', result: RESULT, from: 'name?', via: 'name?', error: 'text?' },
+    cause: ({ datacenter, result, from, via, error }) =>
+      via === ''
+        ? `The gateway of ${datacenter} runs, but the server behind it ${PREDICATES[result]}.`
+        : `${from} cannot connect to the server of ${datacenter} at ${via}: ${error}.`,
+    remedy: ({ datacenter, from, via }) =>
+      via === ''
+        ? advice`Start the servers of ${datacenter}. If they run, allow TCP from their gateway to their server port.`
+        : advice`Start that server. If it runs, allow TCP from the servers of ${from} to ${via}.`,
+  }),
+  'server.silent': problem({
+    ...ON_PATH,
+    means: 'the gateways reach a server, and its handshake does not arrive',
+    hop: 'tls',
+    fields: ENDS,
+    cause: ({ to }) =>
+      `The gateways reach a server of ${to}, but its TLS handshake does not arrive: the server hangs or is overloaded, or large packets get lost.`,
+    remedy: (ends) =>
+      advice`Run ${runAt({ datacenter: ends.to }, mobius('info'))} on the servers of ${ends.to}. If one does not answer, restart it. If all do: ${mtuRemedy(ends)}`,
+  }),
+  'server.closes': problem({
+    ...ON_PATH,
+    means: 'the gateways reach a server that does not speak TLS',
+    hop: 'tls',
+    fields: { datacenter: 'name' },
+    cause: ({ datacenter }) =>
+      `The gateways reach a server of ${datacenter}, which closes the connection without a TLS handshake.`,
+    remedy: ({ datacenter }) =>
+      advice`Set ca_file, cert_file, key_file and connect.enable_mesh_gateway_wan_federation = true on the servers of ${datacenter}, and restart them.`,
+  }),
+  'server.cut-off': problem({
+    ...ON_PATH,
+    means: 'one server reaches no local gateway, while another does',
+    hop: 'tcp',
+    fields: { ...SERVER, to: 'name', connected: 'node', gateways: 'names' },
+    cause: ({ datacenter, node, to, connected }) =>
+      `The server ${node} cannot connect to any gateway of ${datacenter}. Its calls to ${to} fail, while ${connected} still reaches ${to}.`,
+    remedy: ({ node, gateways }) => advice`Allow TCP from ${node} to ${gateways.join(' and ')}.`,
+  }),
+  'server.catching-up': cannotVote('catching-up'),
+  'server.installing-snapshot': cannotVote('installing-snapshot'),
+  'server.disk-failing': cannotVote('disk-failing'),
+  'server.disk-stalled': cannotVote('disk-stalled'),
+  'server.stopped': cannotVote('stopped'),
+  'server.cloned': problem({
+    ...OF_SERVER,
+    means:
+      'a second host runs with the node ID of a server, or as [a copy of a spoke](../operate/dial-out.md#a-second-copy-of-a-spoke)',
+    health: 'critical',
+    traits: ['of-path', 'spare-used'],
+    /** Either `node` is set, or `spoke`, whose second host `datacenter` refuses. */
+    fields: { datacenter: 'name', node: 'node?', spoke: 'name?', first: 'text', second: 'text' },
+    mutual: ['spoke'],
+    cause: ({ datacenter, node, spoke, first, second }) =>
+      spoke === ''
+        ? `Two hosts run as the server ${node} of ${datacenter}, with its node ID: ${first} and ${second}.`
+        : printable(
+            `Two hosts run as ${spoke}: ${first || 'one that has no tunnel now'}, and ${second}, which is taken for a copy from an image or a backup. ${datacenter} sends the second one nothing.`,
+          ),
+    remedy: ({ node, spoke }) =>
+      spoke === ''
+        ? advice`Stop the copy, and delete its data directory: it could take the place of ${node} with an old log. Add a new server with an empty one.`
+        : advice`Check which host is the copy by the addresses: the first may be a copy that connected while the original was off. If the second is the copy, stop it, and move its data directory away: the writes that it has taken are only there. If the second is the one to keep, stop both, and run ${runAt({ datacenter: spoke }, mobius('start', { 'take-over': true }))} on the second, with its -data-dir and -config-file if it has any.`,
+  }),
+  'spare.server': problem({
+    ...OF_SERVER,
+    means:
+      'the datacenter stops if one more server fails; a single server is not warned if it is all alone, or is an untrusted site',
+    traits: ['standing'],
+    fields: {
+      datacenter: 'name',
+      servers: ['more', 'one', 'two'],
+      missing: 'nodes?',
+      isManaged: 'flag',
+    },
+    follows: AFTER_LOSS,
+    cause: ({ datacenter, servers, missing }) =>
+      ({
+        one: `${datacenter} has one server, and stops if it fails.`,
+        two: `${datacenter} has two servers, and stops if either fails.`,
+        more: `${datacenter} has a failure tolerance of 0: it cannot count on the vote of ${missing.join(', ')}.`,
+      })[servers],
+    remedy({ datacenter, servers, isManaged }) {
+      if (servers === 'more') {
+        return advice`Stop no other server. ${runAt({ datacenter }, mobius('operator autopilot state'))} in ${datacenter} says why.`;
+      }
+      const invite = mobius('federation invite', { server: true, datacenter }, blank('NAME'));
+      return isManaged
+        ? advice`To add a server, run ${runAt({ datacenter }, invite)} in ${datacenter}. With three servers, two of them with a gateway, one may fail.`
+        : advice`To add a server, start it with retry_join. With three servers, one may fail.`;
+    },
+  }),
+  'spare.gateway': problem({
+    ...OF_SERVER,
+    means: 'only one node has a working gateway; on the only server, `spare.server` covers it',
+    traits: ['standing'],
+    fields: { ...SERVER, down: 'texts?' },
+    follows: AFTER_LOSS,
+    cause: ({ datacenter, node }) =>
+      `${datacenter} is cut off if ${node} fails: no other node has a working gateway.`,
+    remedy({ datacenter, node, down }) {
+      if (down.length > 0) return advice`Bring back the gateway on ${down.join(' or ')}.`;
+      if (isKubernetesNode(node)) return advice`Raise meshGateway.replicas of the Helm chart.`;
+      return advice`${startGatewayRemedy(datacenter)} Run it on another node.`;
+    },
+    underStart: (start) => advice`Give a second server a gateway. ${start.addGateway()}`,
+  }),
+  'disk.low': problem({
+    ...OF_SERVER,
+    means:
+      'a server has less than a tenth of its disk and less than 1 GiB left, or nearly no inodes',
+    fields: { ...SERVER, path: 'text', lacks: ['bytes', 'inodes'] },
+    cause: ({ datacenter, node, lacks }) =>
+      `The disk of ${node} in ${datacenter} ${lacks === 'bytes' ? 'is nearly full' : 'has nearly no inodes left'}.`,
+    remedy: ({ datacenter, node, path, lacks }) =>
+      advice`Free space on it, or enlarge it; ${runAt({ datacenter, node }, programCommand('df', lacks === 'bytes' ? '-h' : '-i', path))} there shows what is left. Delete nothing in raft/.`,
+  }),
+  'disk.unwritable': problem({
+    ...OF_SERVER,
+    means:
+      'a trial write has failed; a server makes one every minute, and repeats a failed one before each report',
+    health: 'critical',
+    traits: ['unwritable'],
+    fields: { ...SERVER, path: 'text', error: 'text' },
+    cause: ({ datacenter, node, path, error }) =>
+      `${node} in ${datacenter} cannot write to ${path}: ${error}.`,
+    remedy: () =>
+      advice`Free space there, or repair the disk or its permissions. The server recovers without a restart.`,
+  }),
+  'store.filling': problem({
+    ...OF_SERVER,
+    means: "the data take 70% of a server's [quota](../operate/store-quota.md)",
+    fields: QUOTA,
+    cause: ({ datacenter, node, limit, isOfHeap, largest }) =>
+      `The data of ${datacenter} take most of ${quotaText(limit, node, isOfHeap)}. At that limit, writes that add data are refused. The largest part are ${largest}.`,
+    remedy: quotaRemedy,
+  }),
+  'store.full': problem({
+    ...OF_SERVER,
+    means: 'the data have reached the quota, and writes that add data are refused',
+    health: 'critical',
+    hop: 'leader',
+    fields: QUOTA,
+    cause: ({ datacenter, node, limit, isOfHeap, largest }) =>
+      `${datacenter} refuses writes that add data, because its data have reached ${quotaText(limit, node, isOfHeap)}. The largest part are ${largest}.`,
+    remedy: quotaRemedy,
+  }),
+  'history.failing': unwritten('The history', [AFTER_DISK]),
+  'audit.failing': unwritten('The audit stream', []),
+  'process.failing': problem({
+    ...OF_SERVER,
+    means:
+      "the [child process](../internals/child-processes.md) for a server's gateway, sidecars or programs has failed three times in ten minutes",
+    fields: { ...SERVER, process: 'name', times: 'count', minutes: 'count', how: 'text' },
+    cause: ({ datacenter, node, process, times, minutes, how }) =>
+      `The process mobius-${process} of ${node} in ${datacenter} has failed at least ${times} times in ${minutes} minutes. The last one ${how}.`,
+    remedy: ({ node }) =>
+      advice`Look for "a child process is replaced" in the log of ${node}, which has the whole reason. If the process ran out of memory or was ended by SIGKILL, give the host or its container more memory.`,
+  }),
+  'expelled.secrets': problem({
+    ...OF_SERVER,
+    means:
+      'the gossip key or certificate authority that an [expelled host](../operate/remove-a-host.md) knows is still in use',
+    fields: { ...SERVER, role: 'name' },
+    cause: ({ datacenter, node }) =>
+      `${node} was expelled from ${datacenter}, and its host knows secrets that are still in use.`,
+    remedy: ({ datacenter, role }) => advice`Run ${runAt({ datacenter }, rotationAfter(role))}.`,
+  }),
+};

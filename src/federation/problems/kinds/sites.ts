@@ -1,0 +1,119 @@
+/** The problems of the link between an untrusted site and its hub, as each of the two sees them. */
+
+import { blank, mobius } from '../../../base/shell/command.ts';
+import { advice, type Remedy } from '../../../base/shell/remedy.ts';
+import { problem } from '../declaration.ts';
+
+/** A site is expected to be off at times, so each of these is only a warning. */
+const OF_SITE = { health: 'warning', follows: [] } as const;
+const UNLINKED = { ...OF_SITE, traits: ['unlinked'] } as const;
+const DIAL_FAILED = { ...OF_SITE, traits: ['unlinked', 'dial-failed'] } as const;
+/** At a site, `peer` is its hub. */
+const AT_SITE = { datacenter: 'name', peer: 'name' } as const;
+
+function inviteAgain(site: string): Remedy {
+  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, and start this site with the invitation and an empty data directory.`;
+}
+
+export const SITE_PROBLEMS = {
+  'site.offline': problem({
+    ...UNLINKED,
+    means: 'an [untrusted site](../operate/untrusted-sites.md) has no link to its hub',
+    fields: { peer: 'name' },
+    cause: ({ peer }) => `The site ${peer} is offline.`,
+    remedy: ({ peer }) =>
+      advice`If it should run, ${mobius('federation sites')} on one of its servers says why it cannot dial. If it is lost or stolen, run ${mobius('federation remove', {}, peer)}.`,
+  }),
+  'site.copy': problem({
+    ...DIAL_FAILED,
+    means: 'two hosts dial with the key of one site',
+    /** Only the site that is refused gives its own name. */
+    fields: { datacenter: 'name?', peer: 'name' },
+    cause: ({ datacenter, peer }) =>
+      datacenter === ''
+        ? `Two hosts dial with the key of the site ${peer}. The second one is refused while the first answers.`
+        : `${peer} has a working link to another host with the key of this site.`,
+    remedy: ({ datacenter, peer }) =>
+      datacenter === ''
+        ? advice`Stop the host that was started from an image or a backup. If you know of none, the key was stolen: run ${mobius('federation remove', {}, peer)}, and invite the site again.`
+        : advice`If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run ${mobius('federation remove', {}, datacenter)} in ${peer}, and invite the site again.`,
+  }),
+  'site.unreported': problem({
+    ...OF_SITE,
+    means: 'a site has not reported within 45 s of its return',
+    fields: { peer: 'name' },
+    cause: ({ peer }) => `The site ${peer} is online, but has not reported how it is.`,
+    remedy: ({ peer }) => advice`Run ${mobius('status')} on a host of ${peer}.`,
+  }),
+  'site.unhealthy': problem({
+    ...OF_SITE,
+    means: 'a site reports a critical problem; this cannot be accepted',
+    fields: { peer: 'name', account: 'text' },
+    cause: ({ peer, account }) => `The site ${peer} reports: ${JSON.stringify(account)}`,
+    remedy: ({ peer }) =>
+      advice`${mobius('status')} on a host of ${peer} shows each problem with its remedy.`,
+  }),
+  'site.link-down': problem({
+    ...UNLINKED,
+    means: 'at a site: the link that leads to its hub, or to another site, is down',
+    fields: { peer: 'name' },
+    // A site that cannot dial its hub says why, which explains the loss of all behind the link.
+    follows: [{ of: 'dial-failed', when: () => true }],
+    cause: ({ peer }) => `The link that leads to ${peer} is down.`,
+    remedy: () => advice`Run ${mobius('federation sites')} here, and at the hub.`,
+  }),
+  'site.removed': problem({
+    ...DIAL_FAILED,
+    means: 'at a site: its hub has removed it',
+    fields: AT_SITE,
+    cause: ({ peer }) => `${peer} has removed this site.`,
+    remedy: ({ datacenter }) => advice`To join again, ${inviteAgain(datacenter)}`,
+  }),
+  'site.unknown': problem({
+    ...DIAL_FAILED,
+    means: 'at a site: its hub does not know its key',
+    fields: AT_SITE,
+    cause: ({ datacenter, peer }) =>
+      `${peer} does not know the key of this site. It was restored from an earlier backup, or has invited another ${datacenter}.`,
+    remedy: ({ datacenter }) => advice`To join again, ${inviteAgain(datacenter)}`,
+  }),
+  'site.not-taken': problem({
+    ...DIAL_FAILED,
+    means: 'at a site: its hub answers, but takes no link now',
+    fields: AT_SITE,
+    cause: ({ peer }) => `${peer} answers, but takes no link of this site now.`,
+    remedy: ({ peer }) => advice`If that lasts, run ${mobius('federation status')} in ${peer}.`,
+  }),
+  'site.certificate': problem({
+    ...DIAL_FAILED,
+    means: 'at a site: the server at the address of its hub has no certificate of that hub',
+    fields: { ...AT_SITE, address: 'text', error: 'text' },
+    cause: ({ peer, address, error }) =>
+      `The server at ${address} has no certificate of the hub ${peer} (${error}).`,
+    remedy: ({ datacenter, peer }) =>
+      advice`Check the clock of this host, and that no proxy ends TLS. If ${peer} was set up again, or has rotated more than 16 times since, ${inviteAgain(datacenter)}`,
+  }),
+  'site.hub-unreachable': problem({
+    ...DIAL_FAILED,
+    means: 'at a site: its hub does not answer',
+    fields: { ...AT_SITE, address: 'text', error: 'text' },
+    cause: ({ peer, address, error }) =>
+      `The hub ${peer} does not answer at ${address} (${error}).`,
+    remedy: ({ peer }) =>
+      advice`Let this host reach that address, or set HTTPS_PROXY. If ${peer} has moved, run ${mobius('federation set-address', {}, peer, blank('HOST:PORT'))} here.`,
+  }),
+  'site.link': problem({
+    ...OF_SITE,
+    means: '`federation explain` finds that a site has no link to its hub',
+    fields: { peer: 'name', hub: 'name' },
+    cause: ({ peer, hub }) => `${peer} has no link to ${hub} at this moment.`,
+    remedy: () => advice`Run this command again in half a minute.`,
+  }),
+  'site.not-hub': problem({
+    ...OF_SITE,
+    means: '`federation explain` was asked for a site and a datacenter that is not its hub',
+    fields: { peer: 'name', hub: 'name' },
+    cause: ({ peer, hub }) => `${peer} is an untrusted site, whose link leads only to ${hub}.`,
+    remedy: ({ peer, hub }) => advice`Ask for the path between ${peer} and ${hub}.`,
+  }),
+};

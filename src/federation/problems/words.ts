@@ -1,0 +1,30 @@
+/** The small parts from which the sentences of problems are built. */
+
+/** Names in one sentence. */
+const LISTED_MAX = 5;
+
+/** The names that `listed` shows. */
+export function firstFew(names: readonly string[]): readonly string[] {
+  return names.slice(0, LISTED_MAX);
+}
+
+/** `a`, `a and b`, or `a, b, c, d, e and 7 more`. */
+export function listed(names: readonly string[], total = names.length): string {
+  const shown = firstFew(names);
+  const all = total > shown.length ? [...shown, `${total - shown.length} more`] : shown;
+  return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
+}
+
+/** `1 node`, `2 nodes`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Ends a text with a full stop. */
+export function sentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}
+
+export function apartText(from: string, to: string): string {
+  return `The shape of the federation keeps ${from} and ${to} apart`;
+}
