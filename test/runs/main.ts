@@ -148,6 +148,9 @@ function plan(): readonly Stage[] {
   return values['dry-run'] ? [] : stages;
 }
 
+// A reader such as `head` may stop reading. Then nobody learns the result.
+process.stdout.on('error', () => process.exit(1));
+
 let stages: readonly Stage[] = [];
 try {
   stages = plan();

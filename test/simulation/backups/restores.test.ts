@@ -70,7 +70,7 @@ const names = (text: string): string[] =>
     )
     .sort();
 
-test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
+test.each(seeds([1, 2]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const simulation = createSimulation({ seed });
   const either = <T>(...choices: readonly T[]): T =>
     choices[Math.floor(simulation.random.float() * choices.length)] as T;

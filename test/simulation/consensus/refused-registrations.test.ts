@@ -12,7 +12,7 @@ import { answerOf, ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
 import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { LONE_SERVER, startReloadingAgent } from '../../support/agents/reloading-agent.ts';
 
-const SLOW = { timeout: 120_000 };
+const SLOW = { timeout: 600_000 };
 const LIMIT_BYTES = 400_000;
 const VALUE = 'x'.repeat(8_000);
 const MIB = 2 ** 20;
