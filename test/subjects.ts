@@ -240,7 +240,7 @@ const TABLE = {
     sample: 'simulation/shares/sharing',
   },
   history: {
-    paths: `server/history/ model/history/ agent/audit/ api/http/audit simulation/history/`,
+    paths: `server/history/ model/history/ agent/audit/ api/http/audit api/http/request-trace simulation/history/`,
     names: `history`,
     sample: 'simulation/history/history',
   },

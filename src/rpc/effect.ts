@@ -8,6 +8,7 @@
  */
 
 import type { StoredChange } from '../model/history/change.ts';
+import type { Scope } from '../model/history/scope.ts';
 
 export type EffectKind = 'read' | 'read secrets' | 'change';
 
@@ -17,6 +18,10 @@ export interface Command extends Partial<Pick<StoredChange, 'Node' | 'Service' |
   readonly Name: string;
   /** Its arguments. Empty ones are left out. */
   readonly words?: readonly Word[];
+  /** Which writes are folded below it. Absent: none. */
+  readonly scope?: Scope;
+  /** For a command that an agent reports afterwards: how long ago it began. */
+  readonly tookMs?: number;
   /** Set if a client repeats the call. Calls in a row that have the same value are one command. */
   readonly once?: string;
 }
@@ -105,9 +110,9 @@ export function namesOfCall<Request, Reply>(
   return { Op, Name: effect.object?.(request, reply) ?? '' };
 }
 
-/** Joins the words that are not empty. */
-export function phrase(...words: readonly Word[]): string {
-  return words.filter(Boolean).join(' ');
+/** Joins the words that are not empty. Pass a list of a request as it is: it may be too long to spread. */
+export function phrase(...words: readonly (Word | readonly Word[])[]): string {
+  return words.flat().filter(Boolean).join(' ');
 }
 
 /** Enough of an ID to name its object. The whole may be a secret, or one that was mistaken for an ID. */

@@ -95,7 +95,9 @@ const VARYING: readonly RegExp[] = [
   /(?<=\bHolds {2}.*)\b[1-9]\d* config entr(?:y|ies)\b/,
   /(?<=\bHolds {2}.*)\b\d+\b/,
   // Positions in the raft log.
-  /(?<=\b[Ii]ndex:? |#)\d+/,
+  /(?<=\b[Ii]ndex:? |by the change )\d+/,
+  // The ID of a change, after its author.
+  /(?<=, from [\d.]+ {2,})\d+/,
   // Any server may lead.
   /(?<=:8300 +)(?:leader|follower)\b/,
 ];

@@ -67,7 +67,7 @@ export function audited(
     request.trace = trace;
     return after(answer(request), (answered) => {
       const Outcome = outcomeOf(answered);
-      const done = found ? trace.end(found.operation, found.name, query) : unserved(isRead);
+      const done = found ? trace.end(found, query, Outcome === 'done') : unserved(isRead);
       const isNews = done.kind === 'change' || (done.kind === 'read secrets' && Outcome === 'done');
       if (isNews || Outcome === 'refused' || audit.reads) add(done, answered.status, Outcome);
       return answered;

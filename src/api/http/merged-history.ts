@@ -7,12 +7,12 @@ import { DatacentersRequest } from '../../model/blocks.ts';
 import {
   comparePositions,
   type HistoryPage,
-  type HistoryQuery,
+  HistoryQuery,
   type Position,
-  type StoredChange,
 } from '../../model/history/change.ts';
 import { type History, HistoryEntry, HistorySource } from '../../model/history/entry.ts';
 import { mergedPages } from '../../model/history/pages.ts';
+import { type PlacedChange as Placed, SKEW_MS } from '../../model/history/scope.ts';
 import { jsonOf } from '../../model/json/record-output.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { CATALOG_LIST_DATACENTERS } from '../../rpc/methods/catalog.ts';
@@ -20,7 +20,8 @@ import { HISTORY_READ } from '../../rpc/methods/history.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import { anySignal } from '../../world/signals.ts';
 import type { HttpContext } from './context.ts';
-import { entryOf } from './json/history.ts';
+import { commandsOf, originalsIn } from './history-groups.ts';
+import { authorFields, entryOf } from './json/history.ts';
 import { HttpError } from './message.ts';
 
 export const NO_HISTORY =
@@ -29,6 +30,9 @@ export const NO_HISTORY =
 /** A server waits five seconds for a hung disk, and two more for the other servers. */
 const TIMEOUT_MS = 15 * SECOND_MS;
 
+/** The search for the authors of copies. The list is given without them rather than late. */
+const ORIGINALS = { countMax: 1_000, timeoutMs: 2 * SECOND_MS };
+
 type Asker = Pick<HttpContext, 'rpc' | 'clock'>;
 
 interface Answer {
@@ -36,8 +40,6 @@ interface Answer {
   readonly page?: HistoryPage;
   readonly error?: unknown;
 }
-
-type Placed = StoredChange & { readonly Datacenter: string };
 
 /** Without `Datacenter`, all are asked. Rejects if none answers. */
 export async function mergedHistory(
@@ -69,11 +71,62 @@ export async function mergedHistory(
     return Buffer.byteLength(jsonOf(HistoryEntry).text(entry));
   };
   const { Changes, Next } = mergedPages(pages, query.Limit, { bytesOf });
+  const originalOf = await originalsOf(asker, query, Changes, signal);
+  const commands = commandsOf(Changes);
+  const heads = new Set(commands.values());
+  const related = (change: Placed, entry: HistoryEntry): HistoryEntry => {
+    const original = change.Author.By === 'replication' ? originalOf?.(change) : undefined;
+    const command = commands.get(change);
+    return {
+      ...entry,
+      ...(original && {
+        ...authorFields(original.Author),
+        By: entry.By,
+        Origin: original.Datacenter,
+      }),
+      Group: heads.has(change) ? groupOf(change) : '',
+      PartOf: command === undefined ? '' : groupOf(command),
+    };
+  };
   return {
-    Entries: inLogOrder(Changes).flatMap((change) => entries.get(change) ?? []),
+    Entries: inLogOrder(Changes).map((change) =>
+      related(change, entries.get(change) as HistoryEntry),
+    ),
     Next: Next === null ? '' : `${Next.TimeMs}-${Next.Index}-${Next.Part}`,
     Datacenters: answers.map(sourceOf),
   };
+}
+
+function groupOf({ Datacenter, TimeMs, Part }: Placed): string {
+  return `${TimeMs}-${Part}@${Datacenter}`;
+}
+
+/** `undefined` if there is no copy among the changes, or if a datacenter does not answer soon. */
+async function originalsOf(
+  asker: Asker,
+  { Token }: HistoryQuery,
+  changes: readonly Placed[],
+  signal: AbortSignal,
+) {
+  const copies = changes.filter(({ Author }) => Author.By === 'replication');
+  const [newest] = copies;
+  if (newest === undefined) return undefined;
+  const query = HistoryQuery.of({
+    Kinds: [...new Set(copies.map(({ Kind }) => Kind))],
+    Before: { TimeMs: newest.TimeMs + SKEW_MS, Index: 0, Part: 0 },
+    ...{ Token, AllowStale: true, All: true, Limit: ORIGINALS.countMax },
+  });
+  const names = await asker.rpc
+    .call(CATALOG_LIST_DATACENTERS, DatacentersRequest.zero(), signal)
+    .catch(() => []);
+  const sources = names.filter((name) => copies.some(({ Datacenter }) => Datacenter !== name));
+  const answers = await Promise.all(
+    sources.map((Datacenter) =>
+      answerOf(asker, { ...query, Datacenter }, signal, ORIGINALS.timeoutMs),
+    ),
+  );
+  const pages = answers.flatMap(({ Datacenter, page }) => (page ? { Datacenter, page } : []));
+  return pages.length === answers.length ? originalsIn(pages) : undefined;
 }
 
 /** The position that `Next` names; `undefined` for any other text. */
@@ -87,15 +140,16 @@ async function answerOf(
   { rpc, clock }: Asker,
   query: HistoryQuery,
   over: AbortSignal,
+  timeoutMs = TIMEOUT_MS,
 ): Promise<Answer> {
   const { Datacenter } = query;
   const done = new AbortController();
   const signal = anySignal(over, done.signal);
   try {
     const asked = rpc.call(HISTORY_READ, query, signal);
-    const page = await Promise.race([asked, pauseUnless(signal, clock, TIMEOUT_MS)]);
+    const page = await Promise.race([asked, pauseUnless(signal, clock, timeoutMs)]);
     if (page !== undefined) return { Datacenter, page };
-    return { Datacenter, error: new HttpError(504, `no answer for ${TIMEOUT_MS / SECOND_MS}s`) };
+    return { Datacenter, error: new HttpError(504, `no answer for ${timeoutMs / SECOND_MS}s`) };
   } catch (error) {
     const lacks = isUnknownMethod(textOf(error));
     return { Datacenter, error: lacks ? new HttpError(501, NO_HISTORY) : error };

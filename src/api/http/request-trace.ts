@@ -31,7 +31,10 @@ export interface Done {
   readonly Name: string;
 }
 
-const RANKS: Readonly<Record<EffectKind, number>> = { read: 0, 'read secrets': 1, change: 2 };
+interface Served {
+  readonly operation: Effectful & { readonly verb: string };
+  readonly name: string;
+}
 
 /** The most that a request of this operation does. */
 export function kindOfOperation(operation: Effectful): EffectKind {
@@ -41,7 +44,9 @@ export function kindOfOperation(operation: Effectful): EffectKind {
 
 export class RequestTrace {
   body: unknown;
-  #gravest: Done | undefined;
+  /** The last call of a method that changes something, and of one that reads; secrets outweigh the rest. */
+  #change: Done | undefined;
+  #read: Done | undefined;
   #isOver = false;
   readonly #late: (done: Done) => void;
 
@@ -66,22 +71,25 @@ export class RequestTrace {
     }, rpc);
   }
 
-  end(operation: Effectful & { readonly verb: string }, name: string, query: Query): Done {
+  end({ operation, name }: Served, query: Query, hasSucceeded: boolean): Done {
     this.#isOver = true;
-    const { effect } = operation;
+    const { effect, verb } = operation;
     if (typeof effect === 'object')
       return doneBy(effect, { name, query, body: this.body }, undefined);
-    const isChange = operation.verb !== 'GET' && kindOfOperation(operation) === 'change';
-    return this.#gravest ?? { kind: isChange ? 'change' : 'read', Op: '', Name: '' };
+    if (this.#change !== undefined) return this.#change;
+    // A write may end before its call, or after a look at what it is to replace.
+    const isWrite = verb !== 'GET' && kindOfOperation(operation) === 'change';
+    const isGivenUp = isWrite && !(hasSucceeded && this.#read !== undefined);
+    return { Op: '', Name: '', kind: 'read', ...this.#read, ...(isGivenUp && { kind: 'change' }) };
   }
 
   #note<Request, Reply>(effect: Effect<Request, Reply>, request: Request, reply?: Reply): void {
-    // A handler may look something up before the call that it is for.
-    if (effect.does === 'read') return;
+    if (this.#isOver && effect.does !== 'read secrets') return;
     const done = doneBy(effect, request, reply);
     if (this.#isOver) {
       if (done.kind === 'read secrets') this.#late(done);
-    } else if (RANKS[done.kind] >= RANKS[this.#gravest?.kind ?? 'read']) this.#gravest = done;
+    } else if (effect.does === 'change') this.#change = done;
+    else if (this.#read?.kind !== 'read secrets') this.#read = done;
   }
 }
 

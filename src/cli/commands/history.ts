@@ -17,7 +17,8 @@ import {
   timeIn,
   withoutSlash,
 } from '../history/flags.ts';
-import { type Entry, historyText, localTime } from '../history/text.ts';
+import { folded, type Listed } from '../history/folding.ts';
+import { historyText, localTime } from '../history/text.ts';
 import { undoCommand } from '../history/undo.ts';
 import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
 
@@ -52,6 +53,9 @@ const ENTRIES = jsonForm('A list with one object for each change or event, the o
   Via: 'The addresses of the agents that passed the request on.',
   Count: 'The number of changes of one write that the object stands for.',
   CanUndo: 'Whether it can be undone.',
+  Group: 'For a command: the value that its writes have as `PartOf`.',
+  PartOf: 'The `Group` of the command that this change has followed from.',
+  Origin: 'For a copy: the datacenter of the original write, whose author the object then names.',
   Old: 'With values: the value before, as `Text`, `Base64` or `Withheld`, and `Flags`.',
   New: 'With values: the value after.',
   SeenBy: 'The server that observed an event.',
@@ -76,8 +80,9 @@ function listCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
     explanation: `
 Lists the changes of keys, config entries, intentions, ACLs and registrations,
 the operators' commands, and events of links, leaders, members, health,
-backups and rotations. The oldest comes first, in local time. With an ID,
--key, -entry or -intention, it also shows how the values differ.
+backups and rotations. The oldest comes first, in local time. The writes of a
+command are folded below it. With an ID, -key, -entry or -intention, it also
+shows how the values differ.
 
 Only what the token may read today is listed. The exit code is 2 if a
 datacenter did not answer. "history undo" puts a value back; "history erase"
@@ -132,7 +137,14 @@ ${TIME_HELP}`,
         pages(api, asked, limit || Infinity),
       );
       if (wantsJson(flags)) printJson(terminal, ENTRIES, read.entries);
-      else terminal.out(historyText(read.entries, read.home, terminal));
+      else
+        terminal.out(
+          historyText(
+            asked.all || asked.values ? read.entries : folded(read.entries),
+            read.home,
+            terminal,
+          ),
+        );
       if (read.hasMore)
         terminal.err(
           `These are the newest ${limit}. A higher -limit, or -until, shows earlier ones.\n`,
@@ -168,7 +180,7 @@ function questionOf(flags: Flags, nowMs: number) {
 
 /** The newest `limit` entries, the oldest first. */
 async function pages(api: AgentApi, asked: ValuesOf<'GET /v1/history'>, limit: number) {
-  const entries: Entry[] = [];
+  const entries: Listed[] = [];
   const sources = new Map<string, Source>();
   let [before, home]: [string | undefined, string] = [undefined, ''];
   do {

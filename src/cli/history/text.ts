@@ -2,15 +2,17 @@
 
 import { differenceOf } from '../../base/text/difference.ts';
 import { printable } from '../../base/text/printable.ts';
-import type { ReplyOf } from '../../wire/http/api.ts';
 import { tinted } from '../colours.ts';
 import type { Terminal } from '../command.ts';
+import { type Entry, summaryOf } from './folding.ts';
 
-export type Entry = NonNullable<ReplyOf<'GET /v1/history'>['Entries']>[number];
 type Value = NonNullable<Entry['Old']>;
 
-/** Longer sentences push their author to the right, and leave the other lines as they are. */
-const TEXT_COLUMNS_MAX = 56;
+const LINE_COLUMNS = 120;
+/** Longer cells push the next ones to the right, and leave the other lines as they are. */
+const COLUMNS_MAX = { datacenter: 16, text: 44, author: 36 };
+/** The date, the time and the mark of an approximate one. */
+const TIME_COLUMNS = 20;
 
 const AUTHORS: Readonly<Record<string, string>> = {
   server: 'by the servers',
@@ -31,14 +33,46 @@ export function localTime(time: string): string {
   return shifted.toISOString().slice(0, 19).replace('T', ' ');
 }
 
-function authorOf({ By, Token, TokenName, From, Via, SeenBy, Kind }: Entry): string {
+function authorOf({ By, Token, TokenName, From, Via, SeenBy, Kind, Origin }: Entry): string {
   if (By === undefined) return SeenBy && Kind !== 'server' ? `seen by ${SeenBy}` : '';
-  if (By !== 'caller') return AUTHORS[By] ?? By;
   const token = TokenName
     ? `token ${JSON.stringify(TokenName)}`
     : Token && `token ${Token.slice(0, 8)}`;
+  if (Origin) return [token, `copied from ${Origin}`].filter(Boolean).join(', ');
+  if (By !== 'caller') return AUTHORS[By] ?? By;
   const place = From ? `from ${From}` : Via?.[0] && `through ${Via[0]}`;
   return [token, place].filter(Boolean).join(', ');
+}
+
+/** Breaks a text at its spaces, and within a word that is longer than a line. */
+function wrapped(text: string, columns: number): readonly string[] {
+  const lines: string[] = [];
+  let rest = text;
+  while (rest.length > columns) {
+    const space = rest.lastIndexOf(' ', columns);
+    lines.push(rest.slice(0, space > 0 ? space : columns));
+    rest = rest.slice(space > 0 ? space + 1 : columns);
+  }
+  return [...lines, rest];
+}
+
+type Cells = Readonly<Record<keyof typeof COLUMNS_MAX, string>>;
+
+/**
+ * The text and the author of an entry, in lines of at most `room` columns: aligned with those of the other
+ * entries if they fit so, else as close as they can be.
+ */
+function bodyOf({ text, author }: Cells, widthOf: (column: keyof Cells) => number, room: number) {
+  const fitting = [
+    `${text.padEnd(widthOf('text'))}  ${author.padEnd(widthOf('author'))}`,
+    `${text}  ${author}`,
+    // Where room is short, it goes without saying that a client was on the agent's own host.
+    `${text}  ${author.replace(/, from (127\.0\.0\.1|::1)$/, '')}`.trimEnd(),
+  ].find((line) => line.length <= room);
+  if (fitting !== undefined) return [fitting];
+  const lines = wrapped(text, room);
+  const last = `${lines.at(-1)}  ${author}`.trimEnd();
+  return last.length <= room ? lines.with(-1, last) : [...lines, ...wrapped(author, room)];
 }
 
 /** `entries` has the oldest first. IDs of other datacenters than `home` name theirs. */
@@ -49,28 +83,39 @@ export function historyText(entries: readonly Entry[], home: string, terminal: T
     text: printable(entry.Text),
     author: printable(authorOf(entry)),
   }));
-  const widthOf = (column: 'datacenter' | 'text' | 'author', max: number): number =>
+  const widest = (column: keyof Cells): number =>
     rows.reduce(
-      (most, row) => (row[column].length > max ? most : Math.max(most, row[column].length)),
+      (most, row) =>
+        row[column].length > COLUMNS_MAX[column] ? most : Math.max(most, row[column].length),
       0,
     );
-  const widths = [
-    widthOf('datacenter', 64),
-    widthOf('text', TEXT_COLUMNS_MAX),
-    widthOf('author', 64),
-  ];
-  const lines = rows.flatMap(({ entry, datacenter, text, author }) => {
-    const id = entry.ID
-      ? printable(`#${entry.ID}${entry.Datacenter === home ? '' : `@${entry.Datacenter}`}`)
-      : '';
-    const [place, said = '', by] = [datacenter, text, author].map((cell, at) =>
-      cell.padEnd(widths[at] ?? 0),
-    );
+  const widths = {
+    datacenter: widest('datacenter'),
+    text: widest('text'),
+    author: widest('author'),
+  };
+  const idOf = ({ ID, Datacenter }: Entry): string =>
+    ID ? printable(Datacenter === home ? ID : `${ID}@${Datacenter}`) : '';
+  const lines = rows.flatMap((row) => {
+    const { entry } = row;
+    const time = localTime(entry.Time) + (entry.TimeIsApproximate ? '?' : '');
+    const head = `${time.padEnd(TIME_COLUMNS)} ${row.datacenter.padEnd(widths.datacenter)}  `;
+    const id = idOf(entry) && `  ${idOf(entry)}`;
+    const room = Math.max(COLUMNS_MAX.author, LINE_COLUMNS - head.length - id.length);
+    const [first = '', ...more] = bodyOf(row, (column) => widths[column], room);
+    const writes = entry.writes
+      ? wrapped(`changed ${summaryOf(entry.writes, idOf)}`, room - 2)
+      : [];
     const isBad = entry.Health === 'critical' || entry.Health === 'warning';
-    const colour = entry.Health === 'critical' ? 'red' : 'yellow';
-    const time = `${localTime(entry.Time)}${entry.TimeIsApproximate ? '?' : ' '}`;
-    const line = `${time} ${[place, isBad ? tinted(terminal, colour, said) : said, by, id].join('  ')}`;
-    return [line.trimEnd(), ...differenceLines(entry, terminal)];
+    const painted = (text: string): string =>
+      isBad ? tinted(terminal, entry.Health === 'critical' ? 'red' : 'yellow', text) : text;
+    const indent = ' '.repeat(head.length);
+    return [
+      head + painted(id === '' ? first.trimEnd() : first) + id,
+      ...more.map((line) => indent + painted(line)),
+      ...writes.map((line) => `${indent}  ${line}`),
+      ...differenceLines(entry, terminal),
+    ];
   });
   return lines.map((line) => `${line}\n`).join('');
 }

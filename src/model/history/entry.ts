@@ -42,6 +42,12 @@ export const HistoryEntry = record('HistoryEntry', {
   /** The entry stands for so many changes of one write. `?id=` lists them. */
   Count: optional(u64),
   CanUndo: optional(bool),
+  /** Identifies a command, or the start of a server, whose writes are on the same page. */
+  Group: optional(str),
+  /** The `Group` of the entry that this one has followed from. */
+  PartOf: optional(str),
+  /** For a copy: the datacenter of the original write, whose author the entry then names. */
+  Origin: optional(str),
   /** Only with `?values`, and only if the object existed. */
   Old: optional(pointer(HistoryValue)),
   New: optional(pointer(HistoryValue)),

@@ -121,7 +121,7 @@ export const ACL_TOKEN_BATCH_READ: RpcMethod<
   effect: {
     does: 'read secrets',
     object: ({ AccessorIDs }) =>
-      phrase('tokens', ...(AccessorIDs ?? []).slice(0, NAMED_MAX).map(idBeginning)),
+      phrase('tokens', (AccessorIDs ?? []).slice(0, NAMED_MAX).map(idBeginning)),
     hasSecrets: (_, { Tokens }) => (Tokens ?? []).some(hasSecret),
   },
   needs: {

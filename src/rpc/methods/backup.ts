@@ -37,7 +37,7 @@ export const BACKUP_ORDER: RpcMethod<BackupOrder, BackupStatus> = {
     does: 'change',
     object: (order) => {
       const { Name, words = [] } = orderedBy(order);
-      return phrase(Name, ...words);
+      return phrase(Name, words);
     },
     command: orderedBy,
   },

@@ -45,9 +45,7 @@ export const CATALOG_REGISTER: RpcMethod<RegisterRequest, EmptyReply> = {
     op: ({ Service, Check, Checks }) =>
       phrase(
         Service && `service ${Service.ID || Service.Service}`,
-        ...[Check, ...(Checks ?? [])].map(
-          (check) => check && `check ${check.CheckID || check.Name}`,
-        ),
+        [Check, ...(Checks ?? [])].map((check) => check && `check ${check.CheckID || check.Name}`),
       ),
   },
   needs: { permits: mayRegister },

@@ -4,6 +4,7 @@ import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { HistoryPage, HistoryQuery } from '../../model/history/change.ts';
 import { CopyReply, CopyRequest } from '../../model/history/copy.ts';
 import { entryNamed } from '../../model/history/names.ts';
+import { SidecarNote } from '../../model/history/sidecar-note.ts';
 import { Exclusions, RuleRequest, UndoPlan, UndoRequest } from '../../model/history/undo.ts';
 import { configEntry } from '../../state/store/read/small-tables.ts';
 import { nameKey } from '../../state/store/table.ts';
@@ -50,7 +51,7 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
     command: (request, plan) =>
       plan !== undefined && plan.Restored + plan.Deleted === 0
         ? undefined
-        : { Name: 'history undo', words: [targetOf(request)] },
+        : { Name: 'history undo', words: [targetOf(request)], scope: 'caller' },
   },
   needs: {
     // An object that the token may not see would seem never to have changed.
@@ -106,6 +107,30 @@ export const HISTORY_SET_RULE: RpcMethod<RuleRequest, EmptyReply> = {
       const rights = nameWriteRights(entry.Kind, known ?? nameKey(entry.Name));
       return rights.every(([right, name]) => may.allows(right, name));
     },
+  },
+  feature: 'status',
+};
+
+const NOTED_MS_MAX = 60_000;
+
+/** An agent reports a command that it has carried out itself. The rights are those of that command. */
+export const HISTORY_NOTE_SIDECAR: RpcMethod<SidecarNote, EmptyReply> = {
+  name: 'History.NoteSidecar',
+  request: SidecarNote,
+  reply: EmptyReply,
+  effect: {
+    does: 'change',
+    object: ({ Node, Service }) => phrase(Service, 'on', Node),
+    op: ({ Exposes }) => (Exposes ? 'expose' : 'reach'),
+    command: ({ Exposes, Arguments, Node, Service, TookMs }) => ({
+      Name: Exposes ? 'expose' : 'reach',
+      words: [Arguments, `(on ${Node})`],
+      ...{ Node, Service, scope: 'service', tookMs: Math.min(TookMs, NOTED_MS_MAX) },
+    }),
+  },
+  needs: {
+    permits: ({ Node }, may) =>
+      may.allows('acl:write') || may.allows('agent:write', Node) || may.allows('node:write', Node),
   },
   feature: 'status',
 };

@@ -85,6 +85,13 @@ export const INVITATION_REDEEM: RpcMethod<RedeemRequest, RedeemReply> = {
     does: 'change',
     object: ({ ID, Kind, Name, Node }) => phrase('invitation', ID, 'for', Kind, Name, Node),
     failure: (_, { Refusal }) => Refusal || undefined,
+    // A host repeats the call until it has stored the answer.
+    command: ({ ID, Name, Node }) => ({
+      Name: 'start -join',
+      words: [`(on ${Node}, invited as ${Name})`],
+      once: ID,
+      scope: 'set-up',
+    }),
   },
   needs: NOTHING,
 };

@@ -28,7 +28,7 @@ export const KEY_SHARE_SET: RpcMethod<ShareRequest, ShareVerdict> = {
   reply: ShareVerdict,
   effect: {
     does: 'change',
-    object: ({ Prefix, To }) => phrase(Prefix, 'to', ...To),
+    object: ({ Prefix, To }) => phrase(Prefix, 'to', To),
     failure: (_, { Refusal }) => Refusal || undefined,
     command: ({ Prefix, To }) => ({ Name: 'kv share', words: [Prefix, ...To], Key: Prefix }),
   },

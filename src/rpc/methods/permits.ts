@@ -7,10 +7,14 @@ import {
   PermitRequest,
 } from '../../model/acl/host-access.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
-import { phrase } from '../effect.ts';
+import { type Command, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 
 const permitOf = ({ Node, Service }: HostUse): string => `${Service || 'DNS'} on ${Node}`;
+
+function permitCommand({ Node, Service }: HostUse, flag: string | false): Command {
+  return { Name: 'permit', words: [flag, Node, Service], Node, Service, scope: 'service' };
+}
 
 /** Also writes intentions, as its caller could with a token that it creates. */
 export const HOST_PERMIT: RpcMethod<PermitRequest, HostToken> = {
@@ -20,6 +24,11 @@ export const HOST_PERMIT: RpcMethod<PermitRequest, HostToken> = {
   effect: {
     does: 'change',
     object: ({ Use, Allow }) => phrase(permitOf(Use), Allow.length > 0 && `for ${Allow.join(' ')}`),
+    // A host's own requests for its tokens are no command.
+    command: ({ Use, Allow, Renews }) =>
+      Renews || Use.Service === ''
+        ? undefined
+        : permitCommand(Use, Allow.length > 0 && `-allow=${Allow.join()}`),
   },
   feature: 'status',
   needs: { rights: () => [['acl:write']] },
@@ -31,7 +40,11 @@ export const HOST_REVOKE: RpcMethod<PermitRequest, boolean> = {
   ...HOST_PERMIT,
   name: 'HostAccess.Revoke',
   reply: bool,
-  effect: { does: 'change', object: ({ Use }) => permitOf(Use) },
+  effect: {
+    does: 'change',
+    object: ({ Use }) => permitOf(Use),
+    command: ({ Use }, existed) => (existed === false ? undefined : permitCommand(Use, '-remove')),
+  },
   needs: { rights: () => [['acl:write']] },
 };
 

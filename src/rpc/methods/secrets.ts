@@ -59,7 +59,7 @@ export const SECRETS_ROTATE: RpcMethod<RotateRequest, RotationPlan> = {
   reply: RotationPlan,
   effect: {
     does: 'change',
-    object: ({ Parts, Datacenters }) => phrase('secrets', ...Parts, ...Datacenters),
+    object: ({ Parts, Datacenters }) => phrase('secrets', Parts, Datacenters),
     instead: ({ Plan }) => (Plan ? 'read' : undefined),
     failure: (_, { Refusals }) => Refusals[0],
     command: ({ Parts, Datacenters }) => ({

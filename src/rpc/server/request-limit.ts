@@ -67,6 +67,7 @@ const WRITES: ReadonlySet<string> = new Set([
   'FederationState.Apply',
   'FederationState.Delete',
   'FederationState.Push',
+  'History.NoteSidecar',
   'History.SetRule',
   'History.Undo',
   'HostAccess.Permit',

@@ -57,6 +57,9 @@ export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMeth
       return {};
     }),
 
+    // Its effect is the line that is recorded for each command.
+    serve(method.HISTORY_NOTE_SIDECAR, () => ({})),
+
     serve(method.HISTORY_EXCLUSIONS, async () => {
       const excluded = rulesIn(store.view()).filter((rule) => rule.excluded === 'now');
       return { Prefixes: excluded.map(({ name }) => name).sort() };

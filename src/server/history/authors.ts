@@ -24,9 +24,10 @@ export function authorOf(
   origin: RpcOrigin,
 ): Author | Promise<Author> {
   const { From, Via } = addressesOf(origin);
-  const secret = (request as { readonly Token?: string } | null)?.Token ?? '';
+  // A request that has no place for a token, such as that of a host which joins, is not anonymous.
+  const { Token: secret } = (request ?? { Token: '' }) as { readonly Token?: string };
   const found = caught<ACLToken | null>(
-    () => acls?.tokenOf(secret) ?? null,
+    () => (secret === undefined ? null : (acls?.tokenOf(secret) ?? null)),
     () => null,
   );
   return after(found, (token) => {

@@ -4,6 +4,7 @@
  */
 
 import { type Author, StoredChange } from '../../model/history/change.ts';
+import { scopeAction } from '../../model/history/scope.ts';
 import { TxnRequest } from '../../model/kv/txn.ts';
 import { type Command, type Declared, failureOfCall, kindOfCall } from '../../rpc/effect.ts';
 import type { RpcHandler } from '../../rpc/method.ts';
@@ -50,14 +51,16 @@ export function recordingCommands<Request, Reply>(
   };
 }
 
-function noteOf({ history }: CommandDeps, command: Command, Author: Author, TimeMs: number) {
-  const { words = [], once: _, ...about } = command;
+function noteOf({ history }: CommandDeps, command: Command, Author: Author, calledMs: number) {
+  const { words = [], once: _, scope, tookMs = 0, ...about } = command;
+  const Action = scope === undefined ? '' : scopeAction(scope, Math.ceil(history.deps.clock.now()));
+  const TimeMs = calledMs - tookMs;
   const given = words.filter(Boolean);
   const shown = given.slice(0, WORDS_MAX).map((word) => String(word).slice(0, WORD_LENGTH_MAX));
   const rest = given.length > WORDS_MAX ? [`and ${given.length - WORDS_MAX} more`] : [];
   const Text = ['command', about.Name, ...shown, ...rest].join(' ');
   return StoredChange.of(
-    history.capture.noteOf({ ...about, Kind: 'command', Text, Author, TimeMs }),
+    history.capture.noteOf({ ...about, Kind: 'command', Action, Text, Author, TimeMs }),
   );
 }
 

@@ -295,7 +295,7 @@ function conflictOf(
   if (Index === 0 && now === null) return isLock ? 'it was deleted when its lock ended' : '';
   if (Index === 0 && first.Old === null) return 'it was created since';
   if (isAsLeft) return '';
-  return now === null ? 'it was deleted since' : `it was written since, by #${now.Index}`;
+  return now === null ? 'it was deleted since' : `it was written since, by the change ${now.Index}`;
 }
 
 export function rightsFor({ kind, name, service, first }: Past): readonly Demand[] {

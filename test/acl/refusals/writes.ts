@@ -9,6 +9,7 @@ import {
   CONNECT_CA_SIGN_INTERMEDIATE,
 } from '../../../src/rpc/methods/connect-ca.ts';
 import { FEDERATION_STATE_APPLY } from '../../../src/rpc/methods/federation-state.ts';
+import { HISTORY_NOTE_SIDECAR } from '../../../src/rpc/methods/history.ts';
 import { INTERNAL_EVENT_FIRE } from '../../../src/rpc/methods/internal.ts';
 import { MEMBERSHIP_EXCHANGE } from '../../../src/rpc/methods/membership.ts';
 import { OPERATOR_STORE_ACCEPTANCE } from '../../../src/rpc/methods/overview.ts';
@@ -32,7 +33,9 @@ const SOME_ID = '22222222-2222-4222-8222-222222222222';
 const GOSSIP_KEY = Buffer.alloc(32).toString('base64');
 
 /** Creates the objects of others. Returns the texts for `{name}` in the writes. */
-export async function othersData(cluster: AclCluster): Promise<Readonly<Record<string, string>>> {
+export async function othersData(
+  cluster: Pick<AclCluster, 'root' | 'token'>,
+): Promise<Readonly<Record<string, string>>> {
   const { root } = cluster;
   const id = async (line: string, body: object) => (await root<{ ID: string }>(line, body)).ID;
   const n1 = { Node: 'n1', ID: NODE_ID, Address: '10.9.0.1' };
@@ -270,6 +273,7 @@ export function callsOnly(csr: string): readonly Call[] {
     [CONNECT_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR: csr })],
     [FEDERATION_STATE_APPLY, FederationStateRequest.of({ Op: 'delete' })],
     [OPERATOR_STORE_ACCEPTANCE, AcceptRequest.of({ Key: 'spare.server:dc1', Accept: true })],
+    [HISTORY_NOTE_SIDECAR, { ...HISTORY_NOTE_SIDECAR.request.zero(), Node: 'n1' }],
     [SITE_CALL, SITE_CALL.request.zero()],
     [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],

@@ -107,7 +107,7 @@ test('the history tells an incident in order, after all servers have restarted',
   expect(at).toBeGreaterThanOrEqual(0);
   for (const event of [
     /hub-[23] is the leader of hub/,
-    /intention till -> stock: allow -> deny +token .*, from 127\..* #\d+$/,
+    /intention till -> stock: allow -> deny +token .*, from 127\..* \d+$/,
     /The server hub-1 has started/,
     / hub reaches shop\./,
     /The server shop-1 has started/,
@@ -117,7 +117,7 @@ test('the history tells an incident in order, after all servers have restarted',
   }
   const changes = lines.filter((line) => line.includes('allow -> deny'));
   expect(changes).toHaveLength(1);
-  const id = changes[0]?.split('#')[1];
+  const id = changes[0]?.split(' ').at(-1);
   figure(await hub.output(`history ${id}`));
   figure(await hub.output(`history undo -yes ${id}`));
   expect(await hub.output('intention check till stock')).toBe('Allowed');
@@ -134,9 +134,12 @@ test('the history tells an incident in order, after all servers have restarted',
   await hub.output('kv delete -recurse till/');
   await hub.output('kv put till/5 newer');
   const listed = await hub.output('history -prefix=till/ -limit=2');
-  const [, deletion] = /10000 keys below till\/: deleted.*#(\d+)/.exec(listed) ?? [];
-  const undone = await hub.output(`history undo -yes ${deletion}`);
-  expect(undone).toContain('Done: 9999 put back, 1 kept.');
+  const [, deletion] = /10000 keys below till\/: deleted.* (\d+)$/m.exec(listed) ?? [];
+  const undone = await hub.run(`history undo -yes ${deletion}`);
+  expect([undone.code, undone.stdout]).toEqual([
+    2,
+    expect.stringContaining('Done: 9999 put back, 1 kept.'),
+  ]);
   const keys: { Key: string; Value: string }[] = JSON.parse(
     await ask(addressOf('hub-2'), 'GET kv/till/?recurse', token),
   );

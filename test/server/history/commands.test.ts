@@ -278,3 +278,10 @@ it.each([
 ])('a call of %s with %j is about %j', (method, request, name) => {
   expect(namesOfCall(methodOf(method).effect, request, undefined).Name).toBe(name);
 });
+
+it('names an object whose list is too long to be spread', () => {
+  const To = Array.from({ length: 500_000 }, () => '');
+  expect(namesOfCall(methodOf('KeyShare.Set').effect, { Prefix: 'a/', To }, undefined).Name).toBe(
+    'a/ to',
+  );
+});

@@ -83,7 +83,7 @@ describe('a plan', () => {
         ...[
           step('a', 'restore'),
           step('b', 'delete'),
-          step('c', 'keep', 'it was written since, by #4'),
+          step('c', 'keep', 'it was written since, by the change 4'),
         ],
         step('e', 'keep', 'it was written after the plan was made'),
       ],
@@ -95,7 +95,7 @@ describe('a plan', () => {
   });
 
   it.each([
-    ['a', 'a', 'Nothing is put back: it was written since, by #3.'],
+    ['a', 'a', 'Nothing is put back: it was written since, by the change 3.'],
     ['ab', 'ab', 'Nothing is put back.'],
     ['ab', 'a', ''],
   ])(

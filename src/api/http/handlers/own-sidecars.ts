@@ -56,6 +56,7 @@ import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
+import { sidecarNotes } from './own-sidecar-notes.ts';
 import { notesOf, peerCallerNotes, placeNamed } from './own-sidecar-places.ts';
 import { withStatus } from './permits.ts';
 
@@ -235,6 +236,7 @@ function requireUnused({ local }: HttpContext, ...ids: readonly string[]): void 
 }
 
 async function expose(http: HttpRequest, context: HttpContext, Service: string) {
+  const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
   requireNearOrKnown(http, caller);
   const { Host: given, Port, Allow } = await decodedBody(http, exposureInput);
@@ -255,6 +257,10 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     const registration = exposedRegistration({ Service, Host, Port }, at, access.SecretID);
     await context.local.registerService(registration, 'replace');
   });
+  note(
+    { Kind: 'expose', As: Service, Service, Datacenter: '', Host, Port },
+    { allow: Allow ?? [] },
+  );
   const intentions = await intentionsTo(context, access.SecretID, Service);
   const Callers = allowedCallers(intentions, intentionsDefault(context));
   return answer(context, is, access, { Callers, Notes });
@@ -289,6 +295,7 @@ function portProblem({ world }: OwnSidecars, address: string, port: number) {
 }
 
 async function reach(http: HttpRequest, context: HttpContext, digits: string) {
+  const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
   const Port = /^\d+$/.test(digits) ? Number(digits) : 0;
   const { As, Service, Datacenter: named, Host: given } = await decodedBody(http, reachInput);
@@ -316,6 +323,7 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   }
   const access = await sidecarAccess(context, caller, As, []).catch(withStatus);
   await context.local.registerService(reachRegistration(wanted, access.SecretID), 'replace');
+  note({ Kind: 'reach', ...wanted }, { allow: [] });
   // The intentions of a site or a peer are its own.
   if (peer !== undefined) return answer(context, is, access, { Notes: notesOf(peer) });
   // A token of the caller need not read them.
@@ -344,13 +352,17 @@ async function answer(
 
 /** `Permit`: `deleted`, `kept`, or empty if there is none or another sidecar uses it. */
 async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSidecar) => boolean) {
+  const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
   const found = find(context, is);
   if (found === undefined) throw new HttpError(404, 'This host has no such sidecar.');
   requireControl(caller, found);
   await context.local.deregisterService(found.Kind === 'expose' ? found.Service : found.ID);
   await context.local.deregisterService(found.ID);
-  const said = (Permit: string) => jsonAnswer(removedJson.text({ Permit }));
+  const said = (Permit: string) => {
+    note(found, 'removed');
+    return jsonAnswer(removedJson.text({ Permit }));
+  };
   const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
   if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
   if (!caller.may.allows('acl:write')) return said('kept');

@@ -5,7 +5,7 @@ import { Indenter, indentedLength } from '../../../base/json/indent.ts';
 import { shortened } from '../../../base/text/detached.ts';
 import { shortName } from '../../../base/text/short-name.ts';
 import { configEntryRow } from '../../../model/config-entry/config-entry.ts';
-import type { StoredChange, Version } from '../../../model/history/change.ts';
+import type { Author, StoredChange, Version } from '../../../model/history/change.ts';
 import { HistoryEntry, HistoryValue } from '../../../model/history/entry.ts';
 import { PAGE_BYTES_MAX } from '../../../model/history/pages.ts';
 import { shownRecordName } from '../../../model/intention/caller.ts';
@@ -48,14 +48,17 @@ export function entryOf(change: StoredChange, Datacenter: string, values: boolea
     Action: ACTIONS.has(change.Action) ? change.Action : '',
     Health: change.Health,
     Text: isOne ? sentenceOf(change) : summaryOf(change),
-    ...Author,
-    Via: Author.Via === '' ? [] : Author.Via.split(' '),
+    ...authorFields(Author),
     Count,
     CanUndo: hasId && UNDONE_KINDS.has(Kind) && isRestorable,
     Old: shown(Old),
     New: shown(New),
     SeenBy: change.SeenBy,
   });
+}
+
+export function authorFields(author: Author) {
+  return { ...author, Via: author.Via === '' ? [] : author.Via.split(' ') };
 }
 
 function sentenceOf(change: StoredChange): string {

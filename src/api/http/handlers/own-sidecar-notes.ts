@@ -1,0 +1,41 @@
+/** Adds `expose` and `reach` to the history. The servers see only the writes that follow from them. */
+
+import { type OwnSidecar, placeArgument } from '../../../model/catalog/own-sidecar.ts';
+import { clientPath, setCallerPath } from '../../../rpc/caller-path.ts';
+import { phrase } from '../../../rpc/effect.ts';
+import { HISTORY_NOTE_SIDECAR } from '../../../rpc/methods/history.ts';
+import { WaitController } from '../../../world/signals.ts';
+import type { HttpContext } from '../context.ts';
+import type { HttpRequest } from '../message.ts';
+import { written } from '../options.ts';
+
+type Sidecar = Pick<OwnSidecar, 'Kind' | 'As' | 'Service' | 'Datacenter' | 'Host' | 'Port'>;
+
+/** Call it when the command begins, and the function that it returns when the agent has carried it out. */
+export function sidecarNotes(http: HttpRequest, context: HttpContext) {
+  const { clock, rpc, agent } = context;
+  const beganMs = clock.monotonic();
+  return (sidecar: Sidecar, change: 'removed' | { readonly allow: readonly string[] }): void => {
+    const note = {
+      ...written(http, context),
+      ...{ Datacenter: agent.own.datacenter, Node: agent.own.node, Service: sidecar.As },
+      Exposes: sidecar.Kind === 'expose',
+      Arguments: argumentsOf(sidecar, change),
+      TookMs: Math.ceil(clock.monotonic() - beganMs),
+    };
+    // The command has had its effect, so it neither waits for the servers nor fails with them. Without
+    // the note, as with servers of an earlier release, its writes are listed one by one.
+    const { signal } = new WaitController();
+    setCallerPath(signal, clientPath(http.remoteAddress));
+    rpc.call(HISTORY_NOTE_SIDECAR, note, signal).catch(() => {});
+  };
+}
+
+function argumentsOf(sidecar: Sidecar, change: 'removed' | { readonly allow: readonly string[] }) {
+  const { Kind, As, Service, Datacenter } = sidecar;
+  const place = placeArgument(sidecar);
+  if (change === 'removed') return phrase('-remove', Kind === 'expose' ? Service : place);
+  if (Kind === 'reach')
+    return phrase(`-as=${As}`, Datacenter ? `${Service}.${Datacenter}` : Service, place);
+  return phrase(change.allow.length > 0 && `-allow=${change.allow.join()}`, Service, place);
+}
