@@ -40,7 +40,8 @@ function guardedOutputs({ clock }: FileDeps, outputs: Outputs): Outputs {
     guardedCall(clock, 'audit.path', { what, run });
   return {
     inspect: (path) => guarded(`stat ${path}`, () => outputs.inspect(path)),
-    permit: (path, wanted) => guarded(`chmod ${path}`, () => outputs.permit(path, wanted)),
+    permit: (path, wanted) =>
+      guarded(`set the mode of ${path}`, () => outputs.permit(path, wanted)),
     openPipe: (path) => guarded(`open ${path}`, () => outputs.openPipe(path)),
   };
 }
