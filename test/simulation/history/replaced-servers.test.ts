@@ -40,7 +40,9 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     const story = () => historyAt(sites, 'client1', `dc=dc1&values&until=${until}`);
     const before = await story();
     // Each server observes an event at a time of its own, and one that is lost takes its times along.
-    const written = (entries: typeof before) => entries.filter(({ SeenBy }) => !SeenBy);
+    // The same goes for its start, below which its first writes are folded.
+    const written = (entries: typeof before) =>
+      entries.filter(({ SeenBy }) => !SeenBy).map(({ PartOf: _, ...entry }) => entry);
     const texts = [
       '20 keys below app/: created',
       'command operator autopilot set-config',
