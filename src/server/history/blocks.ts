@@ -314,11 +314,15 @@ export class BlockReader implements Position {
     return { Kind, Name, Action, Health, Text, Node, Service, Key, Old, New };
   }
 
+  /** The size of its old and its new value. */
+  valueBytes(): number {
+    this.#skipToVersions();
+    return (this.#version()?.Bytes?.length ?? 0) + (this.#version()?.Bytes?.length ?? 0);
+  }
+
   /** Overwrites the versions up to an index, and says whether there was one. Call `reseal` at the end. */
   erase(through: number): boolean {
-    this.name();
-    if (this.authorPlace === this.#start) this.#raw();
-    for (let text = 0; text < 6; text++) this.#raw();
+    this.#skipToVersions();
     const erased = [0, 1].map(() => {
       const at = this.#at;
       const version = this.#version();
@@ -336,6 +340,12 @@ export class BlockReader implements Position {
 
   get #start(): number {
     return this.#starts[this.#place] as number;
+  }
+
+  /** They follow the name, the author if the record has one, and six texts. */
+  #skipToVersions(): void {
+    this.#at = this.#start + RECORD_HEAD_BYTES;
+    for (let left = this.authorPlace === this.#start ? 8 : 7; left > 0; left--) this.#field();
   }
 
   /** Returns the start of the field; `#at` is then its end. */

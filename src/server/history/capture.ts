@@ -32,6 +32,7 @@ import { DESCRIBERS, type Draft, keyDraft } from './describe.ts';
 import { type Lane, laneOf } from './lanes.ts';
 import { erasedThrough, isExcluded, type Rule, rulesIn, unlessErased } from './rules.ts';
 import { covers, joined, overlapOf } from './spans.ts';
+import { LARGE_BYTES, valueBytesOf, withoutValue } from './thinning.ts';
 import { NO_TIMES, timesAfter, type WriteTimes } from './write-times.ts';
 
 const MEBIBYTE = 1024 * 1024;
@@ -53,8 +54,11 @@ const TRANSACTIONS_MAX = 4;
 /** Commands that wait until the spans have been read from the disk, which may never succeed. */
 const EARLY_MAX = 50_000;
 const SPANS_MAX = 128;
-/** Large values would double what the disk must write, so they are kept only up to this rate. */
-const LARGE = { fromBytes: 16 * 1024, bytesPerSecond: 2 * MEBIBYTE, burstBytes: 24 * MEBIBYTE };
+/**
+ * Large values would double what the disk must write, and what waits for it would become a gap for all
+ * writers. So each lane keeps them only up to this rate.
+ */
+const LARGE = { bytesPerSecond: 2 * MEBIBYTE, burstBytes: 24 * MEBIBYTE };
 
 export interface PendingBlock extends Block {
   readonly lane: Lane;
@@ -146,7 +150,7 @@ export class Capture implements FsmObserver {
   #isFull = false;
   /** Whether a command of the running batch was taken for a recorded one. */
   #hasSkipped = false;
-  readonly #allowance = { bytes: LARGE.burstBytes, atMs: 0 };
+  readonly #allowances = new Map<Lane, { bytes: number; atMs: number }>();
   #notes: number;
   #wake: (() => void) | undefined;
 
@@ -429,16 +433,16 @@ export class Capture implements FsmObserver {
   }
 
   #withinRate(draft: Draft, nowMs: number): Draft {
-    const bytes = (draft.Old?.Bytes?.length ?? 0) + (draft.New?.Bytes?.length ?? 0);
-    if (bytes < LARGE.fromBytes || (draft.Kind !== 'key' && draft.Kind !== 'lock')) return draft;
-    const allowance = this.#allowance;
+    if (valueBytesOf(draft) < LARGE_BYTES) return draft;
+    const lane = laneOf(draft.Kind);
+    const allowance = this.#allowances.get(lane) ?? { bytes: LARGE.burstBytes, atMs: 0 };
+    this.#allowances.set(lane, allowance);
     const earned = (Math.max(0, nowMs - allowance.atMs) / SECOND_MS) * LARGE.bytesPerSecond;
     allowance.bytes = Math.min(LARGE.burstBytes, allowance.bytes + earned);
     allowance.atMs = nowMs;
     const afforded = (version: Version | null): Version | null => {
       if (!version?.Bytes) return version;
-      if (version.Bytes.length > allowance.bytes)
-        return { ...version, Bytes: null, Withheld: 'skipped' };
+      if (version.Bytes.length > allowance.bytes) return withoutValue(version);
       allowance.bytes -= version.Bytes.length;
       return version;
     };

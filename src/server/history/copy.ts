@@ -23,7 +23,7 @@ import {
   joinedExtent,
 } from './blocks.ts';
 import type { CopiedFile, Copy } from './capture.ts';
-import { asListed } from './files.ts';
+import { asListed } from './file-index.ts';
 import type { ServerHistory } from './history.ts';
 import { LANES, type Lane, SHARES } from './lanes.ts';
 import { covers, lacksIn, overlapOf } from './spans.ts';

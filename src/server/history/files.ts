@@ -7,31 +7,27 @@
  * has a part in it, so a wrong clock neither removes a file early nor keeps it for ever.
  */
 
-import * as z from 'zod/mini';
 import { checkedJson, hasChecksum, readCheckedJson } from '../../agent/data/checked-json.ts';
 import { HOUR_MS } from '../../base/time.ts';
 import { codeOf } from '../../world/errors.ts';
 import type { Clock, Disk } from '../../world/world.ts';
-import { AppliedRange } from './applied.ts';
 import { BlockReader, blocksIn, type Extent, joinedExtent } from './blocks.ts';
-import {
-  type CopiedFile,
-  type Copy,
-  NO_PROGRESS,
-  type PendingBlock,
-  type Progress,
-} from './capture.ts';
+import type { CopiedFile, Copy, PendingBlock, Progress } from './capture.ts';
+import { asListed, EMPTY, type Index, IndexRecord, later, type Segment } from './file-index.ts';
 import { LANES, type Lane, SHARES } from './lanes.ts';
 import { erasedThrough, type Rule } from './rules.ts';
-import { listedExtent, NO_TIMES, WriteTimes } from './write-times.ts';
+import { type Crowding, crowdingIn, NO_USAGE, thinned, usageOf } from './thinning.ts';
 
 export const INDEX_FILE = 'index.json';
+// Linear: it is anchored, and nothing repeats without a limit.
 const FILE_NAME = new RegExp(`^(${LANES.join('|')})-(\\d{1,15})\\.log$`);
 /** The limit of the history is this many files, within these sizes. */
 const FILES = 128;
 const FILE_BYTES = { min: 16 * 1024, max: 8 * 1024 * 1024 };
 /** A file is removed when its newest record is too old, so it spans only this part of the age limit. */
 const FILE_AGE_SHARE = 1 / 16;
+/** A thinned file is added to the one before it while that has less than this share of a file's size. */
+const JOINED_SHARE = 1 / 4;
 /** An idle server stores its running time this often. A crash loses what has passed since. */
 const IDLE_COMMIT_MS = HOUR_MS;
 /** Raft needs the same disk: the history takes at most this share of what would be free without it. */
@@ -39,50 +35,6 @@ const DISK_SHARE = 1 / 4;
 
 /** `Segment.log` of a copy of a former log, whose number only its own server knows. */
 const FORMER_LOG = -1;
-
-const Place = z.object({ TimeMs: z.number(), Index: z.number(), Part: z.number() });
-const SegmentRecord = z.object({
-  lane: z.enum(LANES),
-  number: z.number(),
-  bytes: z.number(),
-  /** `Progress.log` when it was written. */
-  log: z.number(),
-  oldest: Place,
-  newest: Place,
-  indexMin: z.number(),
-  indexMax: z.number(),
-  /** `ranMs` when it was last written to. */
-  writtenAtMs: z._default(z.number(), 0),
-});
-const IndexRecord = z.object({
-  covered: z.readonly(
-    z.array(
-      z.object({ After: z.number(), Through: z.number(), FromMs: z.number(), ToMs: z.number() }),
-    ),
-  ),
-  newestMs: z.number(),
-  log: z.number(),
-  times: z._default(WriteTimes, NO_TIMES),
-  applied: z._default(z.readonly(z.array(AppliedRange)), []),
-  /** For how long servers have run with this directory. */
-  ranMs: z._default(z.number(), 0),
-  segments: z.readonly(z.array(SegmentRecord)),
-  /** For each lane, the newest record that was removed. */
-  removed: z.record(
-    z.string(),
-    z.object({ log: z.number(), index: z.number(), timeMs: z.number() }),
-  ),
-  /** The digest of the rules by which the files were last searched for values to erase. */
-  erased: z.string(),
-  /** When the directory was made. Absent once the other servers have been asked for earlier events. */
-  createdMs: z.optional(z.number()),
-});
-
-/** One file. */
-export type Segment = Readonly<z.infer<typeof SegmentRecord>>;
-type Index = Readonly<z.infer<typeof IndexRecord>>;
-
-const EMPTY: Index = { ...NO_PROGRESS, ranMs: 0, segments: [], removed: {}, erased: '' };
 
 export interface HistoryLimits {
   readonly bytesMax: number;
@@ -98,10 +50,14 @@ export class HistoryFiles {
   readonly #sound = new Map<Lane, number>();
   /** The copied files that have their final names, and are not listed yet. */
   readonly #renamed = new WeakMap<CopiedFile, number>();
+  /** Files that thinned ones have replaced. The stored index lists them until the next commit. */
+  readonly #replaced: Segment[] = [];
   #index = EMPTY;
   #next = 1;
   #roomBytes = Infinity;
   #saved = '';
+  /** The numbers of the files that the stored index lists. */
+  #committed: ReadonlySet<number> = new Set();
   /** The monotonic time at which `ranMs` would have been 0. */
   #originMs = 0;
 
@@ -118,7 +74,7 @@ export class HistoryFiles {
   }
 
   get bytes(): number {
-    return this.#index.segments.reduce((sum, { bytes }) => sum + bytes, 0);
+    return bytesOf(this.#index.segments);
   }
 
   /** Resolves with `rebuilt` if the index was damaged or missing: it then covers nothing. */
@@ -149,6 +105,7 @@ export class HistoryFiles {
       if (isOurs && !listed.has(name)) await this.#disk.remove(`${this.#directory}/${name}`);
     }
     this.#index = stored;
+    this.#committed = new Set(stored.segments.map(({ number }) => number));
     return 'read';
   }
 
@@ -250,8 +207,24 @@ export class HistoryFiles {
     return segments.length > 0 && this.#ranMs - ranMs >= IDLE_COMMIT_MS;
   }
 
-  /** Removes the files that are too old, and then the oldest until the rest is within the limit. */
+  /**
+   * Removes the files that are too old. Until the rest is within the limit, it removes the values that
+   * crowd a lane, and only then the oldest files.
+   */
   async trim(progress: Progress): Promise<void> {
+    // If a thinned file cannot be written, the removals still keep the limit.
+    await this.#thin(progress).catch(() => {});
+    await this.#removeSurplus(progress);
+  }
+
+  /** After a failed write: a full disk has no room for a thinned file, and none for a commit. */
+  async makeRoom(progress: Progress): Promise<void> {
+    await this.discard(this.#replaced.splice(0));
+    await this.measureRoom();
+    await this.#removeSurplus(progress);
+  }
+
+  async #removeSurplus(progress: Progress): Promise<void> {
     const gone: Segment[] = [];
     const nowMs = Math.max(Math.floor(this.#clock.now()), progress.times.lastMs);
     for (let next = this.#surplus(progress); next !== undefined; next = this.#surplus(progress)) {
@@ -302,6 +275,8 @@ export class HistoryFiles {
     if (this.#saved === '') await this.#disk.makeDirectory(this.#directory);
     await this.#disk.writeFileAtomic(`${this.#directory}/${INDEX_FILE}`, Buffer.from(text));
     this.#saved = text;
+    this.#committed = new Set(this.#index.segments.map(({ number }) => number));
+    await this.discard(this.#replaced.splice(0));
   }
 
   get bytesMax(): number {
@@ -316,7 +291,7 @@ export class HistoryFiles {
     return Math.min(FILE_BYTES.max, Math.max(FILE_BYTES.min, this.bytesMax / FILES));
   }
 
-  #hasRoom(segment: Segment, block: PendingBlock, log: number): boolean {
+  #hasRoom(segment: Segment, block: Extent, log: number): boolean {
     const { oldest, newest } = joinedExtent(segment, block);
     const isYoung = newest.TimeMs - oldest.TimeMs < this.#limits.ageMaxMs * FILE_AGE_SHARE;
     return segment.log === log && segment.bytes < this.#fileBytes && isYoung;
@@ -325,8 +300,7 @@ export class HistoryFiles {
   /** Records behind a damaged block could not be read. */
   async #isSound(segment: Segment): Promise<boolean> {
     if (this.#sound.get(segment.lane) === segment.number) return true;
-    const bytes = await this.read(segment).catch(() => Buffer.alloc(0));
-    return bytes.length === segment.bytes && blocksIn(bytes).isWhole;
+    return (await this.#soundBlocks(segment)) !== undefined;
   }
 
   async #prepareNewFile(): Promise<void> {
@@ -348,17 +322,88 @@ export class HistoryFiles {
     return this.ageOf(segment) > this.#limits.ageMaxMs;
   }
 
-  /** The next file to remove. Room is left for one more file and for the index. */
+  /** Room is left for one more file and for the index. */
+  get #isFull(): boolean {
+    const kept = this.#index.segments.filter((one) => !this.#isExpired(one));
+    return bytesOf(kept) > this.bytesMax * (1 - 4 / FILES);
+  }
+
+  /** The files of each lane, the oldest first. The lane that is furthest above its share comes first. */
+  #lanes(progress: Progress): readonly { readonly files: Segment[]; readonly load: number }[] {
+    const endOf = (one: Segment): number => asListed(one, progress).newest.TimeMs;
+    return LANES.map((lane) => {
+      const files = this.#index.segments.filter((one) => one.lane === lane);
+      files.sort((a, b) => a.log - b.log || endOf(a) - endOf(b));
+      return { files, load: (100 * bytesOf(files)) / (SHARES[lane] * this.bytesMax) };
+    }).sort((a, b) => b.load - a.load);
+  }
+
+  /** A lane within its share keeps its values, unless it is the next to lose a file. */
+  async #thin(progress: Progress): Promise<void> {
+    while (this.#isFull) {
+      const lanes = this.#lanes(progress).filter(({ load }, at) => at === 0 || load > 1);
+      const unmeasured = lanes.flatMap(({ files }) => files).filter(({ usage }) => !usage);
+      for (const file of unmeasured) {
+        const blocks = await this.#soundBlocks(file);
+        this.#replace([file], { ...file, usage: blocks ? usageOf(blocks) : NO_USAGE });
+      }
+      if (unmeasured.length > 0) continue;
+      const [found] = lanes.flatMap(({ files }) => {
+        const next = crowdingIn(files);
+        return next ? [{ ...next, before: files[files.indexOf(next.file) - 1] }] : [];
+      });
+      if (found === undefined) return;
+      await this.#rewrite(found.file, found.crowding, found.before);
+    }
+  }
+
+  /** The result has a new name, so a crash leaves the files that the stored index lists. */
+  async #rewrite(file: Segment, crowding: Crowding, before: Segment | undefined): Promise<void> {
+    const blocks = (await this.#soundBlocks(file))?.map((block) => thinned(block, crowding));
+    if (blocks === undefined) return this.#replace([file], { ...file, usage: NO_USAGE });
+    const joins =
+      before !== undefined &&
+      before.bytes < JOINED_SHARE * this.#fileBytes &&
+      this.#hasRoom(before, file, file.log);
+    const earlier = joins ? await this.#soundBlocks(before) : undefined;
+    const sources = before && earlier ? [before, file] : [file];
+    const all = [...(earlier ?? []), ...blocks];
+    const content = Buffer.concat(all);
+    const segment = {
+      ...file,
+      ...sources.reduce<Extent>(joinedExtent, file),
+      ...{ number: this.#next++, bytes: content.length, usage: usageOf(all) },
+      writtenAtMs: Math.max(...sources.map(({ writtenAtMs }) => writtenAtMs)),
+    };
+    await this.#disk.writeFileAtomic(this.#pathOf(segment), content);
+    this.#replace(sources, segment);
+    // Only the files that the stored index lists must outlast a crash.
+    for (const one of sources) {
+      if (this.#committed.has(one.number)) this.#replaced.push(one);
+      else await this.discard([one]);
+    }
+  }
+
+  /** `next` takes the place of the last of these files. */
+  #replace(files: readonly Segment[], next: Segment): void {
+    const segments = this.#index.segments
+      .map((one) => (one === files.at(-1) ? next : one))
+      .filter((one) => !files.includes(one));
+    this.#index = { ...this.#index, segments };
+  }
+
+  /** `undefined` if the file is missing or damaged. */
+  async #soundBlocks(segment: Segment): Promise<readonly Buffer[] | undefined> {
+    const bytes = await this.read(segment).catch(() => Buffer.alloc(0));
+    const { blocks, isWhole } = blocksIn(bytes);
+    return isWhole && bytes.length === segment.bytes ? blocks : undefined;
+  }
+
+  /** The next file to remove. */
   #surplus(progress: Progress): Segment | undefined {
     const { segments } = this.#index;
     const expired = segments.find((one) => this.#isExpired(one));
-    if (expired !== undefined || this.bytes <= this.bytesMax * (1 - 4 / FILES)) return expired;
-    const loadOf = (lane: Lane): number =>
-      segments.reduce((sum, one) => sum + (one.lane === lane ? one.bytes : 0), 0) / SHARES[lane];
-    const [fullest] = LANES.toSorted((a, b) => loadOf(b) - loadOf(a));
-    const ofLane = segments.filter(({ lane }) => lane === fullest);
-    const endOf = (one: Segment): number => asListed(one, progress).newest.TimeMs;
-    return ofLane.sort((a, b) => a.log - b.log || endOf(a) - endOf(b))[0];
+    return expired ?? (this.#isFull ? this.#lanes(progress)[0]?.files[0] : undefined);
   }
 
   #pathOf(file: Pick<Segment, 'lane' | 'number'>): string {
@@ -385,19 +430,8 @@ export class HistoryFiles {
   }
 }
 
-/** The file with the times at which its records are listed. Only the present log has corrections. */
-export function asListed(segment: Segment, { log, times }: Progress): Segment {
-  return segment.log < log ? segment : listedExtent(times.corrections, segment);
-}
-
-type Point = Index['removed'][string];
-
-/** Indexes can be compared only within one log. */
-function later(known: Point | undefined, point: Point): Point {
-  if (known === undefined) return point;
-  const log = Math.max(known.log, point.log);
-  const index = Math.max(...[known, point].map((one) => (one.log === log ? one.index : 0)));
-  return { log, index, timeMs: Math.max(known.timeMs, point.timeMs) };
+function bytesOf(segments: readonly Segment[]): number {
+  return segments.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 function nameOf({ lane, number }: Pick<Segment, 'lane' | 'number'>): string {

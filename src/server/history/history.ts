@@ -151,10 +151,7 @@ export class ServerHistory {
         await files.append([first, ...others], capture.progress.log, stored);
       } catch (error) {
         // If the disk is full, the history gives up its own oldest files first.
-        await files
-          .measureRoom()
-          .then(() => files.trim(capture.progress))
-          .catch(() => {});
+        await files.makeRoom(capture.progress).catch(() => {});
         throw error;
       }
       await files.trim(capture.progress);

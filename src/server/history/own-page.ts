@@ -8,7 +8,7 @@ import {
 } from '../../model/history/change.ts';
 import { Turns } from '../../world/turns.ts';
 import { blocksIn } from './blocks.ts';
-import { asListed, type Segment } from './files.ts';
+import { asListed, type Segment } from './file-index.ts';
 import type { ServerHistory } from './history.ts';
 import { type Lane, laneOf } from './lanes.ts';
 import { rulesIn } from './rules.ts';

@@ -165,7 +165,9 @@ describe('large values', () => {
     for (const key of 'abc') expect(write(server, key, 8 * MIB)).toEqual([true]);
     expect(write(server, 'd', 16 * KIB - 1)).toEqual([true]);
     expect(write(server, 'd', 1)).toEqual([false, false]);
-    expect(write(server, '_rexec/e', 16 * KIB)).toEqual([false]);
+    expect(write(server, 'e', 16 * KIB)).toEqual([false]);
+    // Locks have a lane, and so a rate, of their own.
+    expect(write(server, '_rexec/e', 16 * KIB)).toEqual([true]);
     server.clock.pass(500);
     expect(write(server, 'f', MIB + 1)).toEqual([false]);
     expect(write(server, 'g', MIB)).toEqual([true]);

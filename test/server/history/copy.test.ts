@@ -21,6 +21,9 @@ async function sourceWith(keys: string, bytes = 1, setup: ServerSetup = {}) {
   return source;
 }
 
+/** A value of this size fills a file, and is too small to be removed before its line. */
+const FILE_FILLER = 16 * KIB - 1;
+
 /** A server that begins with a snapshot of all that the source has. */
 async function newcomer(source: TestServer, setup: ServerSetup = {}) {
   const server = await started({ node: 'two', clock: source.clock, ...setup });
@@ -53,7 +56,7 @@ describe('the source', () => {
   const listing = (source: TestServer) => serveCopy(source.history, { Number: 0 });
 
   it('lists its spans, its files, and what it has removed', async () => {
-    const source = await sourceWith('abc', 20 * KIB, { bytesMax: 50 * KIB });
+    const source = await sourceWith('abc', FILE_FILLER, { bytesMax: 40 * KIB });
     const bytes = (await source.contentOf('keys-00000002.log')).length;
     const file = (n: number) => ({
       ...{ Lane: 'keys', Number: n, Bytes: bytes, IsOfFormerLog: false },
@@ -83,7 +86,9 @@ describe('the source', () => {
   });
 
   it('refuses until a new log is stored, and then gives no index of the former one', async () => {
-    const source = await (await sourceWith('abc', 20 * KIB, { bytesMax: 50 * KIB })).restarted([]);
+    const source = await (await sourceWith('abc', FILE_FILLER, { bytesMax: 40 * KIB })).restarted(
+      [],
+    );
     source.put('new');
     await expect(listing(source)).rejects.toThrow('the history has just begun a new log');
     await source.history.write();
@@ -177,7 +182,7 @@ describe('a new server', () => {
   });
 
   it('does not claim what the source has removed', async () => {
-    const source = await sourceWith('abc', 20 * KIB, { bytesMax: 50 * KIB });
+    const source = await sourceWith('abc', FILE_FILLER, { bytesMax: 40 * KIB });
     const server = await newcomer(source);
     await server.adopt(source);
     expect((await server.read()).Covered).toEqual([span(1, 3, at(1), at(3))]);

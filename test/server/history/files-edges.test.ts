@@ -26,9 +26,9 @@ it.each([3, 5])('a span through %i stays as it is when the writes above 5 are lo
 
 describe('removed files', () => {
   it('are not claimed after a restart', async () => {
-    const earlier = await started({ bytesMax: 50 * KIB });
+    const earlier = await started({ bytesMax: 40 * KIB });
     for (const key of 'abc') {
-      earlier.put(key, 'v'.repeat(20 * KIB));
+      earlier.put(key, 'v'.repeat(16 * KIB - 1));
       await earlier.history.write();
     }
     const { Covered } = await (await earlier.restarted()).read();

@@ -24,10 +24,9 @@ import { failing, flipLastByte, type ServerSetup, started } from './server.ts';
 const KEYS_1 = 'keys-00000001.log';
 const BROKEN = systemError('EIO', 'read');
 
-/** A block of exactly this size, with one write. */
+/** A block of exactly this size, with one write. It has no value that a full history could remove. */
 function sized(bytes: number, index: number, lane: Lane = 'keys', timeMs = T0 + index) {
-  const of = (length: number) =>
-    blockOf([{ at: [timeMs, index], New: version('v'.repeat(length)) }]);
+  const of = (length: number) => blockOf([{ at: [timeMs, index], Text: 'v'.repeat(length) }]);
   return { lane, ...of(2 * bytes - of(bytes).bytes.length) };
 }
 

@@ -47,7 +47,7 @@ const AUTHORS: ReadonlyMap<string, string> = new Map([
 const WITHHELD: ReadonlyMap<string, string> = new Map([
   ['secret', 'It is a secret, which the history never stores.'],
   ['erased', 'An operator has erased it.'],
-  ['skipped', 'It was not stored, because many large values were written at once.'],
+  ['skipped', 'It was not kept, because too many large values were written.'],
 ]);
 
 function authorOf({ By = '', TokenName, Token }: Entry): string {
