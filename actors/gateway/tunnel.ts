@@ -28,7 +28,7 @@ export interface TunnelDials {
 export function failureOfDial(error: unknown): Failure {
   const isSilent = ['ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH'].includes(codeOf(error) ?? '');
   // The local port differs with each dial. Without it, the same failure is logged only once.
-  return { error: textOf(error).replace(/tcp \S+->\S+: /, ''), isSilent };
+  return { error: textOf(error).replace(/tcp [^\s>]+->\S+: /, ''), isSilent };
 }
 
 /** The event that says what has just happened to an established tunnel. */

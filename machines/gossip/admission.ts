@@ -117,7 +117,7 @@ function placeRefusal(
 }
 
 function hasUniqueIds(build: string): boolean {
-  const version = /(\d+)\.(\d+)\.(\d+)/.exec(build);
+  const version = /(?<!\d)(\d+)\.(\d+)\.(\d+)/.exec(build);
   if (version === null) return false;
   for (let part = 0; part < 3; part++) {
     const difference = Number(version[part + 1]) - (UNIQUE_IDS_SINCE[part] ?? 0);

@@ -27,7 +27,7 @@ interface Item {
 
 /** Finds only the start of a quoted text, a heredoc or a number. The parser says where they end. */
 const TOKEN =
-  /(?<comment>#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)|(?<start>["<\d-])|(?<word>[^\s={}[\],:"#/]+)|[={}[\],:]/gu;
+  /(?<comment>#[^\r\n]*|\/\/[^\r\n]*|\/\*(?:[^*]|\*(?!\/))*(?:\*\/)?)|(?<start>["<\d-])|(?<word>[^\s={}[\],:"#/]+)|[={}[\],:]/gu;
 const STEP = '  ';
 
 // Whatever is repeated on each line has a limit. Otherwise a small text would become gigabytes.

@@ -52,6 +52,7 @@ const MEMORY: Readonly<Record<string, string>> = {
 /** Sizes in bytes; counts of pages are unchanged. `{}` on systems without the file. */
 export function memoryFacts(text: string): Facts {
   if (text === '') return {};
+  // Short input: the kernel writes /proc/meminfo.
   const lines = new Map(
     [...text.matchAll(/^([^:]+): +(\d+)( kB)?$/gm)].map(([, name = '', value, unit]) => [
       name,
@@ -81,6 +82,7 @@ export function cpuFacts(text: string): readonly Facts[] {
     .filter((block) => /^processor/m.test(block))
     .map((block) => {
       const lines = new Map(
+        // Short input: the kernel writes /proc/cpuinfo.
         [...block.matchAll(/^([^\t:]+)\s*: ?(.*)$/gm)].map(([, name = '', value = '']) => [
           name,
           value,
@@ -117,6 +119,7 @@ const FAMILIES: Readonly<Record<string, string>> = {
 
 export function systemFacts({ system, machine, cpus, processes }: FactTexts): Facts {
   const value = (name: string): string =>
+    // Short input: the file os-release of this host.
     new RegExp(`^${name}="?([^"\n]*)"?$`, 'm').exec(system)?.[1] ?? '';
   const platform = value('ID');
   const like = [platform, ...value('ID_LIKE').split(' ')];

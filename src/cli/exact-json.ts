@@ -15,7 +15,7 @@ export type ExactJson =
 
 const MARK = '\u0000int:';
 /** A string literal or a complete number, so that digits of a fraction do not match alone. */
-const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
+const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"?|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 const LONG_INTEGER = /^-?\d{16,}$/;
 
 /** Throws a SyntaxError as `JSON.parse` does. */

@@ -22,6 +22,7 @@ export function tokenSource(
 
 /** The error of a server without the words that Consul's client library and each hop put around it. */
 export function withoutWrapping(error: string): string {
+  if (!error.endsWith(')')) return error;
   const [, prefix = '', cause] = /^(.*?)Unexpected response code: 500 \((.+)\)$/s.exec(error) ?? [];
   if (cause === undefined) return error;
   const doing = prefix === 'Error querying Consul agent: ' ? '' : prefix;

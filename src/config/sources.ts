@@ -79,7 +79,7 @@ async function filesAt(disk: Disk, path: string): Promise<readonly string[] | st
   try {
     const names = await disk.list(path);
     if (names.length > FILES_MAX) return `more than ${FILES_MAX} files`;
-    return names.map((name) => `${path.replace(/\/+$/, '')}/${name}`);
+    return names.map((name) => `${path.replace(/(?<!\/)\/+$/, '')}/${name}`);
   } catch (error) {
     if (codeOf(error) === 'ENOTDIR') return [path];
     return fileErrorText('open', path, error);

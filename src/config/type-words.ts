@@ -21,7 +21,7 @@ function goType(value: unknown, number = 'int'): string {
 }
 
 function goKind(value: unknown, number = 'int'): string {
-  return Array.isArray(value) ? 'slice' : goType(value, number).replace(/\[.*$/, '');
+  return Array.isArray(value) ? 'slice' : goType(value, number).replace(/\[.*/s, '');
 }
 
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -14,7 +14,10 @@ export function isDiscovery(entry: string): boolean {
   return entry.includes('provider=');
 }
 
-/** Settings of go-discover with a secret value, which may be quoted. */
+/**
+ * Settings of go-discover with a secret value, which may be quoted.
+ * Short input: an entry of the configuration of this agent.
+ */
 const SECRETS = /([^\s=]*(?:key|token|secret|password)[^\s=]*)=(?:"(?:[^"\\]|\\.)*"|\S*)/gi;
 
 /** The entry for logs and `agent/self`, where Consul hides the same settings. */

@@ -32,7 +32,7 @@ export function keepingLater<T extends object>(
       reader.unknown = names;
       const value = known.decode(reader);
       reader.unknown = outer;
-      for (const name of names) if (!BOOKKEEPING.has(name.replace(/.*\./, ''))) outer?.add(name);
+      for (const name of names) if (!BOOKKEEPING.has(name.replace(/^.*\./s, ''))) outer?.add(name);
       return names.size === 0 ? value : withLater(value);
     },
     encode(writer, value) {

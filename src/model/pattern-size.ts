@@ -3,13 +3,15 @@
  * for 2,000 characters. Compiling it to find out would take too long.
  */
 
-/** One element of an expression. */
+/**
+ * One element of an expression.
+ * Linear: what is not closed extends to the end of the text, so no search begins again.
+ */
 const ELEMENT = new RegExp(
   [
     /\\Q.*?(?:\\E|$)/, // Quoted text: counts as one, which is enough for an estimate.
-    /\\(?:[pPx]\{[^}]*\}|[pP].|x..|.)/,
-    // A backslash matches one alternative only: otherwise an open class takes exponential time.
-    /\[\^?\]?(?:\\.|\[:\^?\w*:\]|[^\\\]])*\]/,
+    /\\(?:[pPx]\{[^}]*\}?|[pP].|x..|.)/,
+    /\[\^?\]?(?:\\.|\[:\^?\w*:\]|[^\\\]])*\]?/,
     /\((?:\?(?:P?<\w+>|[imsU-]*:?))?/,
     /\{(?<least>\d+)(?:,(?<most>\d*))?\}/,
     /./,

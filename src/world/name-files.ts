@@ -63,7 +63,7 @@ export function parseResolvConf(text: string, host: ResolverHost): ResolverSetti
 /** The full names that DNS is asked for, in order. */
 export function searchedNames(name: string, { search, ndots }: ResolverSettings): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)];
-  const longer = search.map((domain) => `${name}.${domain}`.replace(/\.+$/, ''));
+  const longer = search.map((domain) => `${name}.${domain}`.replace(/(?<!\.)\.+$/, ''));
   const isFullFirst = name.split('.').length > ndots;
   return [...new Set(isFullFirst ? [name, ...longer] : [...longer, name])];
 }
@@ -71,5 +71,6 @@ export function searchedNames(name: string, { search, ndots }: ResolverSettings)
 /** The words of the line `hosts:`, such as `files` and `dns`. An action in brackets is one word. */
 export function parseNameSources(nsswitch: string): readonly string[] {
   const line = /^[ \t]*hosts[ \t]*:([^#\n]*)/m.exec(nsswitch)?.[1];
+  // Short input: one line of the file nsswitch.conf of this host.
   return line?.match(/\[[^\]]*\]|[^\s[]+/g) ?? ['files', 'dns'];
 }

@@ -26,6 +26,7 @@ export interface FollowJob {
   readonly tell: (news: JobNews) => void;
 }
 
+// Linear: it is anchored, and each part after the first ends at the next slash.
 const OUTPUT = new RegExp(`^(.*)/${OUTPUT_FOLDER}/[^/]*$`, 's');
 
 /** Rejects when the keys cannot be read, or `signal` is aborted. */

@@ -17,6 +17,6 @@ function attributeText(key: string, value: string): string {
   const quoted = key
     .replaceAll('`', '``')
     .replaceAll('=', '`=')
-    .replace(/^ +| +$/g, (blanks) => '` '.repeat(blanks.length));
+    .replace(/^ +|(?<! ) +$/g, (blanks) => '` '.repeat(blanks.length));
   return `${quoted}=${value.replaceAll('`', '``')}`;
 }

@@ -45,7 +45,7 @@ export function httpGuards(settings: GuardSettings): HttpGuards {
     // Clients of a unix socket have no address, and match no CIDR. An IPv6 zone (`%eth0`) is
     // dropped.
     mayWrite: (address) =>
-      allowWriteFrom.length === 0 || (address !== '' && isWriter(address.replace(/%.*$/, ''))),
+      allowWriteFrom.length === 0 || (address !== '' && isWriter(address.replace(/%.*/s, ''))),
     ...(Object.keys(responseHeaders).length > 0 && { responseHeaders }),
     unprintable,
   };

@@ -271,5 +271,6 @@ function addAddresses(found: Summaries, link: GatewayService, domains: readonly 
   if (link.Port === 0) return;
   const named = link.Hosts ?? [];
   const hosts = named.length > 0 ? named : domains.map((domain) => `${Name}.ingress.${domain}`);
-  for (const host of hosts) found.addAddress(Name, `${host.replace(/\.+$/, '')}:${link.Port}`);
+  for (const host of hosts)
+    found.addAddress(Name, `${host.replace(/(?<!\.)\.+$/, '')}:${link.Port}`);
 }

@@ -94,7 +94,7 @@ function guardWords(guard: unknown, target: string | undefined): string {
   if (guards !== undefined) {
     const parts = guards.map((part) => guardWords(part, target));
     // A bundler may add a number to the name of a function.
-    const operator = name.replace(/\d+$/, '');
+    const operator = name.replace(/(?<!\d)\d+$/, '');
     return operator === 'not' ? `not (${parts.join()})` : parts.join(` ${operator} `);
   }
   // JavaScript names an inline function after its key.

@@ -71,5 +71,7 @@ function fraction(ns: number, digits: number): string {
   const whole = Math.floor(ns / unit);
   const rest = ns % unit;
   if (rest === 0) return String(whole);
-  return `${whole}.${String(rest).padStart(digits, '0').replace(/0+$/, '')}`;
+  return `${whole}.${String(rest)
+    .padStart(digits, '0')
+    .replace(/(?<!0)0+$/, '')}`;
 }

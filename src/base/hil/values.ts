@@ -84,7 +84,7 @@ function parsedInt(value: string): bigint {
 }
 
 function parsedFloat(value: string): number {
-  if (!/^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/.test(value)) {
+  if (!/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/.test(value)) {
     throw unparsed('StringToFloat', 'ParseFloat', value);
   }
   return Number(value);

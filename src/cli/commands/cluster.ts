@@ -236,6 +236,7 @@ function paintStatus(terminal: Terminal, cell: string, column: number): string {
 
 function statusPattern(text: string): RegExp {
   try {
+    // Short input: the words for the status of a member. The user of the command wrote the pattern.
     return new RegExp(`^(?:${text})$`);
   } catch (error) {
     throw new CommandError(

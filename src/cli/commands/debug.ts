@@ -175,7 +175,7 @@ async function outputOf(flags: Flags, { clock, disk }: DebugWorld): Promise<Outp
   if (await disk.exists(folder)) throw new Error(`output directory already exists: ${folder}`);
   await disk.makeDirectory(folder);
   const isArchived = !flags.has('archive') || flags.bool('archive');
-  return { folder, archive: isArchived ? `${folder.replace(/\/+$/, '')}.tar.gz` : folder };
+  return { folder, archive: isArchived ? `${folder.replace(/(?<!\/)\/+$/, '')}.tar.gz` : folder };
 }
 
 async function finishPast(past: Past, terminal: Terminal): Promise<void> {

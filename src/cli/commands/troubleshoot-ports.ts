@@ -56,10 +56,10 @@ export function troubleshootPortsCommand({ network }: Pick<World, 'network'>): C
 
 /** The variable often contains a whole URL or a port. */
 function hostIn(text: string): string {
-  const address = text.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
+  const address = text.replace(/^[a-z]+:\/\//, '').replace(/\/.*/s, '');
   const bracketed = /^\[(.*)\](:\d+)?$/.exec(address)?.[1];
   if (bracketed !== undefined) return bracketed;
-  return address.split(':').length === 2 ? address.replace(/:.*$/, '') : address;
+  return address.split(':').length === 2 ? address.replace(/:.*/s, '') : address;
 }
 
 async function isOpen(network: World['network'], host: string, port: number): Promise<boolean> {

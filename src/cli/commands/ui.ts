@@ -41,7 +41,7 @@ and open the address that "mobius ui -print" prints on that host.`,
       disk,
       async (api, flags, terminal) => {
         if (flags.rest.length > 0) throw new UsageError('ui takes no arguments');
-        const agent = api.connection.url.replace(/\/+$/, '');
+        const agent = api.connection.url.replace(/(?<!\/)\/+$/, '');
         if (!/^https?:/.test(agent)) {
           throw new CommandError(`A browser cannot open ${agent}: name a port with -http-addr`);
         }

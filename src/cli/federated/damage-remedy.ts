@@ -72,7 +72,7 @@ export async function damageRefusal(
   const { disk, clock } = world;
   // The path is tidied for `mv`: a leading dash would be an option, and a trailing slash would put
   // the new name inside the directory.
-  const folder = given.replace(/^-/, './-').replace(/(?<=.)\/+$/, '');
+  const folder = given.replace(/^-/, './-').replace(/(^\/|[^/])\/+$/, '$1');
   const backups = await disk.list(`${folder}/backups`).catch(() => []);
   const time = new Date(clock.now()).toISOString().replace(/[-:]|\.\d+/g, '');
   const situation = {

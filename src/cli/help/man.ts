@@ -67,7 +67,7 @@ function item(term: string, meaning: string): readonly string[] {
 }
 
 function paragraphs(text: string): readonly string[] {
-  const parts = text.split(/\n{2,}/).map((part) => part.replace(/^\n+|\s+$/g, ''));
+  const parts = text.split(/\n{2,}/).map((part) => part.replace(/^\n+/, '').trimEnd());
   return parts.filter((part) => part !== '').flatMap((part) => ['.PP', escaped(part)]);
 }
 

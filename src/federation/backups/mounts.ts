@@ -48,7 +48,7 @@ async function mountPointsIn(disk: Disk, table: string): Promise<readonly string
   return text
     .split('\n')
     .flatMap((line) => /^\s*[^#\s]\S*\s+(\/\S*)/.exec(line)?.[1] ?? [])
-    .map((point) => point.replace(/\\([0-7]{3})/g, character).replace(/(?<=.)\/+$/, ''));
+    .map((point) => point.replace(/\\([0-7]{3})/g, character).replace(/(^\/|[^/])\/+$/, '$1'));
 }
 
 /** A call that was given up says nothing about the path. */

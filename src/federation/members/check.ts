@@ -16,6 +16,7 @@ import { hasPass } from './passes.ts';
 import { digestOf } from './records.ts';
 
 const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+// Linear: it is anchored, and has one repetition.
 const ROLE_NAME = new RegExp(`^DNS:(server|client)\\.([a-z0-9-]+)\\.${DOMAIN}$`);
 
 export interface MemberCheckInput {

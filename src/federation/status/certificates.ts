@@ -18,7 +18,7 @@ const CRITICAL_MS = 7 * DAY_MS;
 /** A certificate that lives less than this is warned of in the last quarter of its life. */
 const LONG_LIFE_MS = 4 * WARNING_MS;
 
-const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
+const PEM = /-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g;
 
 export type CertificateKind = 'server' | 'ca' | 'mesh-root' | 'mesh-intermediate';
 

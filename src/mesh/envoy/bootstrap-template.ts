@@ -18,7 +18,7 @@ export interface BootstrapParts extends StaticResources {
 }
 
 /** A field such as `.ProxyID`, or a text in quotes, which stays as it is. */
-const FIELD = /("(?:[^"\\]|\\.)*"|`[^`]*`)|\$?(?:\.GRPC)?\.([A-Z]\w*)/g;
+const FIELD = /("(?:[^"\\]|\\.)*"?|`[^`]*`)|\$?(?:\.GRPC)?\.([A-Z]\w*)/g;
 
 export function filledTemplate(
   template: string,
@@ -26,7 +26,7 @@ export function filledTemplate(
   parts: BootstrapParts,
 ): object {
   // The evaluator has no fields, so each of them becomes a variable.
-  const withVariables = template.replace(/\{\{[\s\S]*?\}\}/g, (action) =>
+  const withVariables = template.replace(/\{\{(?:[^}]|\}(?!\}))*/g, (action) =>
     action.replace(FIELD, (_, quoted, name) => quoted ?? `$${name}`),
   );
   const fields = Object.entries(fieldsOf(request, parts));

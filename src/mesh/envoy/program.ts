@@ -37,7 +37,7 @@ export function envoyVersion(binary: string): Promise<string> {
     });
     child.once('error', reject);
     child.once('close', () => {
-      const version = /\/(\d+\.\d+\.\d+)[^/]*\//.exec(text)?.[1];
+      const version = /\/(\d+\.\d+\.\d+)(?:[^/\d][^/]*)?\//.exec(text)?.[1];
       if (version === undefined) reject(new Error(`${binary} is no Envoy that tells its version`));
       else resolve(version);
     });

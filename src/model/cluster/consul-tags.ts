@@ -161,7 +161,7 @@ function optional(text: string | undefined): number | null {
   return text === undefined ? 0 : atoi(text);
 }
 
-const VERSION = /\d+\.\d+\.\d+/;
+const VERSION = /(?<!\d)\d+\.\d+\.\d+/;
 
 /** The server that a member's tags describe; null if the member is not a valid server. */
 export function serverOfMember(

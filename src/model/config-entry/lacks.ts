@@ -22,7 +22,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function invalidKey(path: string): string {
-  const name = path.replace(/.*\./, '').replaceAll('_', '').toLowerCase();
+  const name = path.replace(/^.*\./s, '').replaceAll('_', '').toLowerCase();
   const reason = name.endsWith('namespace')
     ? 'namespaces are a consul enterprise feature'
     : REASONS.get(name);

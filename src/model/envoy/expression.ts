@@ -80,6 +80,7 @@ function escapeFault(expression: string): string | null {
 /** Whether a name in `\p{…}` is a Unicode script. Other names are properties, such as `Emoji`. */
 function isScript(name: string): boolean {
   try {
+    // Linear: it is only compiled, and never run.
     return new RegExp(`\\p{Script=${name}}`, 'u').unicode && !UNKNOWN_SCRIPTS.has(name);
   } catch {
     // The runtime knows no script of this name.

@@ -80,7 +80,7 @@ function taking(
 export const FORMAT_VARIABLES: ReadonlyMap<string, Variable> = new Map([
   ...taking(/^$/, 'refused', WITHOUT_ARGUMENT),
   // A format of times must not contain `%n`, which would print a line break.
-  ...taking(/^(?!.*%[-_0^#]*\d*[EO]?n)/s, 'refused', TIMES),
+  ...taking(/^(?!.*%[-_0^#]*(?:[1-9]\d*)?[EO]?n)/s, 'refused', TIMES),
   ...taking(/^\d{0,3}$/, 'refused', prefixed(ADDRESSES, 'ADDRESS_WITHOUT_PORT')),
   ...taking(/^(?:ALLOW_WHITESPACES)?$/, 'refused', ['RESPONSE_CODE_DETAILS']),
   ...taking(/^(?:CAMEL_STRING|SNAKE_STRING|NUMBER)?$/, 'refused', ['GRPC_STATUS']),

@@ -82,5 +82,5 @@ function passed<Request, Reply>(
     call.send(framed(form.reply.encode(reply as object)));
     call.end('OK');
   };
-  return [form.path.replace(/.*\//, ''), handler];
+  return [form.path.replace(/^.*\//s, ''), handler];
 }

@@ -225,7 +225,7 @@ export class Importer {
   }
 
   async #storeOther(response: Response): Promise<void> {
-    const name = response.ResourceURL.replace(/.*\./, '');
+    const name = response.ResourceURL.replace(/^.*\./s, '');
     const isRoots = response.ResourceURL === RESOURCE.roots;
     let write: Write;
     try {

@@ -253,6 +253,7 @@ async function replaceAuthority(draft: Draft, datacenter: string, authority: Aut
   // The backups' signing key, proof keys and list are kept, so that a later restore can tell that
   // old and new backups are by the same datacenter.
   const ofBackups = 'backup-(signer|proofs|ledger)$';
+  // Linear: nothing in it repeats.
   const rows = new RegExp(`^(members-(secret-(?!${ofBackups})|node-)|agent-ca)`);
   await succession.forgetRows(draft, rows);
   await succession.deleteTokens(draft, (token) => datacenterOfToken(token) === datacenter);

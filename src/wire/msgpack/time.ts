@@ -57,7 +57,9 @@ export function goTimeToRfc3339(time: GoTime): string {
   const fraction =
     time.nanoseconds === 0
       ? ''
-      : `.${String(time.nanoseconds).padStart(9, '0').replace(/0+$/, '')}`;
+      : `.${String(time.nanoseconds)
+          .padStart(9, '0')
+          .replace(/(?<!0)0+$/, '')}`;
   return `${seconds}${fraction}${zoneText(time.zoneMinutes)}`;
 }
 

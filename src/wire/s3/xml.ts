@@ -10,6 +10,7 @@ const ENTITIES: ReadonlyMap<string, string> = new Map([
 
 /** The text of the first element with this name; '' if there is none. */
 export function element(xml: string, name: string): string {
+  // Linear: the name is one of ours, and the repetition ends at the next tag.
   const text = new RegExp(`<${name}>([^<]*)<`).exec(xml)?.[1] ?? '';
   return text.replace(
     /&(?:([a-z]+)|#(\d{1,4}|x[\da-fA-F]{1,4}));/g,

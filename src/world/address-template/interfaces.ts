@@ -211,6 +211,7 @@ function compare<T extends string | bigint>(a: T, b: T): number {
 
 function expressionOf(text: string): RegExp {
   try {
+    // Short input: the names and addresses of interfaces. The operator wrote the pattern.
     return new RegExp(text);
   } catch {
     return refuse(`"${text}" is not a regular expression`);

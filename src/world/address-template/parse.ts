@@ -35,6 +35,7 @@ export type Node =
 /** Maximum nesting of blocks and parentheses. */
 const DEPTH_MAX = 50;
 
+// Short input: a template in the configuration of this agent.
 const ACTION = /\{\{(-\s)?((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)(\s-)?\}\}/g;
 const TOKEN =
   /\s*(?:("(?:[^"\\]|\\.)*"|`[^`]*`)|(:=|[|(),=])|([+-]?\d+(?![\w.]))|(\$\w*|\.\w*|[A-Za-z_]\w*))/y;

@@ -349,6 +349,7 @@ const PATTERNS = Object.values(METRICS)
   .flat()
   .map((entry) => {
     const pattern = entry[0].replaceAll('.', '\\.').replace(/<\w+>/g, '.+');
+    // Short input: the names of the series that this program defines.
     return { entry, pattern: new RegExp(`(^|\\.)${pattern}$`) };
   })
   // Of two endings that match, the longer one is meant.

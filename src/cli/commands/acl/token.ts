@@ -39,7 +39,7 @@ const LEGACY_NOW = "Can't use -upgrade-legacy on a non-legacy token";
 
 /** Formats a time as Go prints it. */
 function timeText(text: string): string {
-  const [, date, time, zone = 'Z'] = /^(.*)T(.*?)(Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
+  const [, date, time, zone = 'Z'] = /^([^T]*)T([\d:.]*)(Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
   if (date === undefined) return text;
   const offset = zone.replace(':', '');
   return `${date} ${time} ${zone === 'Z' ? '+0000 UTC' : `${offset} ${offset}`}`;

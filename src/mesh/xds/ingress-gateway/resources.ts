@@ -30,7 +30,7 @@ export function distinctClusters(state: CallerState): LastingResources['clusters
   const clusters = new Map<string, LastingResources['clusters'][number]>();
   for (const upstream of state.upstreams) {
     for (const cluster of upstreamClusters({ ...state, upstreams: [upstream] })) {
-      const isOwn = `.${cluster.name.replace(/.*~/, '')}`.includes(`.${upstream.id}.default.`);
+      const isOwn = `.${cluster.name.replace(/^.*~/s, '')}`.includes(`.${upstream.id}.default.`);
       if (isOwn || !clusters.has(cluster.name)) clusters.set(cluster.name, cluster);
     }
   }

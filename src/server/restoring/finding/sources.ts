@@ -64,7 +64,7 @@ export async function findBackup(
   const opener = options.keys;
   if (kind === 'file') return backupInFile(disk, text, opener);
   const wanted = factsOf(basename(text)) && kind === undefined ? basename(text) : undefined;
-  const place = (wanted === undefined ? text : dirname(text)).replace(/(?<=.)\/+$/, '');
+  const place = (wanted === undefined ? text : dirname(text)).replace(/(^\/|[^/])\/+$/, '$1');
   const source = await sourceAt(world, place, options, kind);
   if (source === undefined) {
     const missing = await disk.inspect(text).then(

@@ -142,7 +142,7 @@ function isZero(block: Buffer): boolean {
 
 function readHeader(header: Buffer): MemberHead {
   const text = ([start, size]: readonly [number, number]): string =>
-    header.toString('latin1', start, start + size).replace(/\0[\s\S]*$/, '');
+    header.toString('latin1', start, start + size).replace(/\0.*/s, '');
   const stated = Number.parseInt(text(FIELDS.checksum).trim(), 8);
   const size = Number.parseInt(text(FIELDS.size).trim() || '0', 8);
   if (stated !== checksum(header) || !Number.isSafeInteger(size) || size < 0) throw invalidHeader();

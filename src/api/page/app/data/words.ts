@@ -2,6 +2,7 @@
 
 /** `1 server`, `2,000 servers` */
 export function counted(count: number, one: string, many = `${one}s`): string {
+  // Short input: the digits of a number.
   return `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
 }
 

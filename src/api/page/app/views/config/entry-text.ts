@@ -87,6 +87,7 @@ export function faultLine(text: string, refusal: string): number | null {
 /** Fields may be written in any case, and with underscores. */
 function offsetOfField(text: string, name: string, from: number): number {
   const letters = [...name.replaceAll('_', '')].map((char) => char.replace(/\W/, '\\$&'));
+  // Linear: the name is escaped, and only the spaces behind it repeat.
   const at = text.slice(from).search(new RegExp(`\\b${letters.join('_?')}s?"?\\s*[=:{]`, 'i'));
   return at < 0 ? -1 : from + at;
 }
@@ -107,7 +108,7 @@ function offsetOfPath(text: string, path: string): number {
 /** The opening brace of an item of the list that follows `from`. */
 function offsetOfItem(text: string, from: number, item: number): number {
   let [depth, seen] = [0, 0];
-  for (const { 0: token, index } of text.slice(from).matchAll(/"(?:[^"\\\n]|\\.)*"|[{}]/g)) {
+  for (const { 0: token, index } of text.slice(from).matchAll(/"(?:[^"\\\n]|\\.)*"?|[{}]/g)) {
     if (token === '}') depth--;
     if (token === '{' && depth++ === 0 && seen++ === item) return from + index;
   }

@@ -30,7 +30,9 @@ export async function tryEntry(body: string): Promise<ConfigEntry> {
   const run = await call('POST', DRY_RUN, { body });
   if (run.Error === null && run.Entry !== null) return run.Entry;
   // The server lists its reasons in the form of Go's multierror.
-  const reasons = (run.Error ?? '').replace(/\d+ errors? occurred:\s+\* /, '').split('\n\t* ');
+  const reasons = (run.Error ?? '')
+    .replace(/(?<!\d)\d+ errors? occurred:\s+\* /, '')
+    .split('\n\t* ');
   throw new Error(reasons.join('; ').trim());
 }
 

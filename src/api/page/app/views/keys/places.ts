@@ -10,7 +10,8 @@ export function keyHref(path: string, query: Parameters = {}): string {
   return href(['keys', ...(fitsInPath(path) ? path.split('/') : [path])], query);
 }
 
-export const parentOf = (path: string): string => path.replace(/[^/]*\/?$/, '');
+export const parentOf = (path: string): string =>
+  path.slice(0, path.replace(/\/$/, '').lastIndexOf('/') + 1);
 
 /** The title of a key or folder, and the links to the folders above it. */
 export function headOf(path: string, dc: string) {

@@ -149,7 +149,8 @@ export function Log() {
 }
 
 function LogLine({ text }: { readonly text: string }) {
-  const [, time, level = '', rest = text] = /^\S+T([\d:.]+)\S* \[(\w+)\]\s+(.*)$/s.exec(text) ?? [];
+  const [, time, level = '', rest = text] =
+    /^[\d-]+T([\d:.]+)(?:[Z+-]\S*)? \[(\w+)\]\s+(?!\s)(.*)/s.exec(text) ?? [];
   return (
     <div>
       <span class="muted">{time}</span>
