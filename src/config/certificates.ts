@@ -110,7 +110,10 @@ function isIssued(certificate: X509Certificate, material: TlsMaterial): boolean 
   if (several) return true;
   return material.caPem
     .flatMap(
-      (pem) => pem.match(/-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g) ?? [],
+      (pem) =>
+        pem.match(
+          /-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g,
+        ) ?? [],
     )
     .some((pem) => {
       const ca = readCertificate(pem);

@@ -71,8 +71,11 @@ function kind<Entry extends AnyEntry>(
   const unknown = (body: Uint8Array): readonly string[] => {
     const entry = decode(codec, body);
     if (EDGE_KINDS.has(Kind)) return laterPaths(entry);
-    const known = new MsgpackReader(encode(codec, entry)).any();
+    const written = encode(codec, entry);
     const kept = Kind === 'service-intentions' ? laterPaths(entry) : [];
+    // Each entry that a server of this release has prepared ends here.
+    if (Buffer.compare(written, body) === 0) return kept;
+    const known = new MsgpackReader(written).any();
     return [...unknownSettings(new MsgpackReader(body).any(), known), ...kept];
   };
   return [Kind, { record: codec, prepare, unknown }];

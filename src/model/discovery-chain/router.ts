@@ -31,10 +31,15 @@ export function firstNode(draft: ChainDraft): string {
 function addRouter(draft: ChainDraft, { Name, Routes }: ServiceRouterEntry): string {
   draft.readsRequests = true;
   requireSameProtocol(draft, Name);
-  const routes = (Routes ?? []).map((Definition) => ({
-    Definition,
-    NextNode: destinationOf(draft, Definition),
-  }));
+  // A router may have thousands of routes to a few destinations, and each is resolved only once.
+  const nodes = new Map<string, string>();
+  const routes = (Routes ?? []).map((Definition) => {
+    const to = Definition.Destination;
+    const key = to === null ? '' : JSON.stringify([to.Service, to.ServiceSubset, to.Namespace]);
+    const NextNode = nodes.get(key) ?? destinationOf(draft, Definition);
+    nodes.set(key, NextNode);
+    return { Definition, NextNode };
+  });
   // Requests that match no route go where all would go without a router.
   routes.push({ Definition: everythingTo(Name), NextNode: splitterOrResolver(draft, Name) });
   const node = { Type: 'router', Name: serviceNodeName(draft, Name), Routes: routes };

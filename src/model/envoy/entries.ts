@@ -14,6 +14,7 @@ import {
   type LinkedService,
   TerminatingGatewayEntry,
 } from '../config-entry/gateway-entries.ts';
+import { keptEntry } from '../config-entry/kinds.ts';
 import {
   ServiceResolverEntry,
   ServiceRouterEntry,
@@ -163,4 +164,24 @@ export function logFormatViolation(logs: AccessLogs | null): Violation {
 function textsIn(value: unknown): readonly string[] {
   if (typeof value === 'string') return [value];
   return value !== null && typeof value === 'object' ? Object.values(value).flatMap(textsIn) : [];
+}
+
+interface CheckedEntry {
+  /** The result of `keptEntry`. */
+  readonly kept: ConfigEntryRow | string;
+  /** What Envoy would refuse in it. */
+  readonly violation: Violation;
+}
+
+/** On a server, the handler of a request and the leader's endpoint ask about the same row. */
+const CHECKED = new WeakMap<ConfigEntryRow, CheckedEntry>();
+
+/** Prepares and checks the entry of a request, once. */
+export function checkedEntry(row: ConfigEntryRow): CheckedEntry {
+  const known = CHECKED.get(row);
+  if (known !== undefined) return known;
+  const kept = keptEntry(row);
+  const checked = { kept, violation: typeof kept === 'string' ? null : entryViolation(kept) };
+  CHECKED.set(row, checked);
+  return checked;
 }

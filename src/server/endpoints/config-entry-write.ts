@@ -5,13 +5,13 @@ import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry
 import { gatewayModeViolation } from '../../model/config-entry/defaults-rules.ts';
 import { EDGE_KINDS } from '../../model/config-entry/edge.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
-import { keptEntry, laterSettings } from '../../model/config-entry/kinds.ts';
+import { laterSettings } from '../../model/config-entry/kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry/lacks.ts';
 import {
   type MeshFeature,
   olderServersViolation,
 } from '../../model/config-entry/server-versions.ts';
-import { entryViolation } from '../../model/envoy/entries.ts';
+import { checkedEntry } from '../../model/envoy/entries.ts';
 import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
 import type { Caller } from '../../model/intention/caller.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
@@ -30,9 +30,9 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
   if (unknown.length > 0) {
     throw new RpcError(joinedErrors(unknown.map(invalidKey)));
   }
-  const prepared = keptEntry(row);
+  const { kept: prepared, violation } = checkedEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
-  const refused = entryViolation(prepared) ?? gatewayModeViolation(prepared);
+  const refused = violation ?? gatewayModeViolation(prepared);
   if (refused !== null) throw new RpcError(refused);
   return { ...prepared, CreateIndex: 0, ModifyIndex: row.ModifyIndex };
 }

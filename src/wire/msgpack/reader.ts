@@ -45,6 +45,8 @@ export type MsgpackKind =
   | 'ext'
   | 'invalid';
 
+const PLAIN_PROPERTY = { enumerable: true, writable: true, configurable: true } as const;
+
 export class MsgpackReader {
   readonly bytes: Buffer;
   unknown: Set<string> | undefined;
@@ -287,13 +289,17 @@ export class MsgpackReader {
         return items;
       }
       case 'map': {
-        const entries: [string, MsgpackAny][] = [];
+        const map: Record<string, MsgpackAny> = {};
         this.charge(CONTAINER_BYTES);
         for (let left = this.mapHeader(); left > 0; left--) {
           this.charge(ENTRY_BYTES);
-          entries.push([this.#anyKey(), this.any(depth + 1)]);
+          const key = this.#anyKey();
+          const value = this.any(depth + 1);
+          // An assignment to this key would replace the prototype.
+          if (key === '__proto__') Object.defineProperty(map, key, { value, ...PLAIN_PROPERTY });
+          else map[key] = value;
         }
-        return Object.fromEntries(entries);
+        return map;
       }
       default:
         throw this.#unexpected(this.#peekByte(), 'a value');

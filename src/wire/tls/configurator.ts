@@ -351,7 +351,10 @@ export class TlsConfigurator {
 
 /** SHA-256 of the certificates in a PEM text, lower-case hex. */
 export function fingerprintsOf(pem: string): readonly string[] {
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g) ?? [];
+  const blocks =
+    pem.match(
+      /-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g,
+    ) ?? [];
   return blocks.map((block) =>
     new X509Certificate(block).fingerprint256.replaceAll(':', '').toLowerCase(),
   );

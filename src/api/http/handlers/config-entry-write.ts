@@ -13,7 +13,7 @@ import {
 } from '../../../model/config-entry/config-entry.ts';
 import { keptEntry } from '../../../model/config-entry/kinds.ts';
 import { ConfigEntryQuery } from '../../../model/config-entry/rpc.ts';
-import { entryViolation } from '../../../model/envoy/entries.ts';
+import { checkedEntry } from '../../../model/envoy/entries.ts';
 import {
   configEntryOf,
   type DecodedEntry,
@@ -23,6 +23,7 @@ import * as method from '../../../rpc/methods/config-entry.ts';
 import { denied } from '../../../rpc/needs.ts';
 import { entryWriteRights } from '../../../rpc/permits/config-entry.ts';
 import { any as anyCodec, encode } from '../../../wire/msgpack/schema.ts';
+import { Turns } from '../../../world/turns.ts';
 import type { HttpContext } from '../context.ts';
 import { configEntryJson } from '../json/config-entry.ts';
 import {
@@ -36,6 +37,9 @@ import { datacenterOf, tokenOf } from '../options.ts';
 import { ownOrOtherwise } from '../own-methods.ts';
 import type { ConfigDryRun } from '../watch/protocol.ts';
 import { casIndex } from './kv.ts';
+
+/** A body of this size can take tens of milliseconds to read. */
+const LARGE_BODY_BYTES = 32 * 1024;
 
 export async function putEntry(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const request = await upsertRequest(http, context);
@@ -51,8 +55,7 @@ export async function putEntry(http: HttpRequest, context: HttpContext): Promise
 /** Consul stores the values that Envoy refuses, so no client expects a 500 for them. */
 function isRefusedForEnvoy(entry: ConfigEntryRow, error: string): boolean {
   if (isRefusal(error)) return false;
-  const kept = keptEntry(entry);
-  const violation = typeof kept === 'string' ? null : entryViolation(kept);
+  const { violation } = checkedEntry(entry);
   return violation != null && error.includes(violation);
 }
 
@@ -147,7 +150,10 @@ async function upsertRequest(
     // Every entry in HCL has a `=`. Other texts get the errors of JSON, as from Consul.
     const entry = configEntryOf(parseJson(text.includes('=') ? entryTextAsJson(text) : text));
     const cas = http.query.get('cas') === '' ? null : casIndex(http.query.get('cas'));
-    return requestOf(http, context, 'upsert', entry, cas);
+    const request = requestOf(http, context, 'upsert', entry, cas);
+    // The checks of a large entry take as long again, and other requests need not wait for both.
+    if (body.length > LARGE_BODY_BYTES) await new Turns(context.clock).next();
+    return request;
   } catch (error) {
     if (error instanceof JsonDecodeError || error instanceof HclError) return error.message;
     throw error;
