@@ -9,8 +9,8 @@ import type { Overview } from '../../../src/model/federation/overview.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
-import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { LONE_SERVER, startReloadingAgent } from '../../support/agents/reloading-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const SLOW = { timeout: 600_000 };
 const LIMIT_BYTES = 400_000;
@@ -126,6 +126,7 @@ it('a registration that the catalog refuses fails, and changes nothing', SLOW, a
   expect(await client.register(larger, late, { ...larger, Port: 3 }, larger, late)).toEqual(
     Array(5).fill(507),
   );
+  expect((await client.ask('PUT /v1/agent/expose/db', { Port: 6379 })).status).toBe(507);
   const check = { Name: 'more', ServiceID: 'shop', TTL: '1h' };
   expect((await client.ask('PUT /v1/agent/check/register', check)).status).toBe(507);
   expect(await client.register(shop)).toEqual([200]);

@@ -20,7 +20,6 @@ import { DEFAULT_DISK } from '../../../src/world/simulated/disk.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 const MEBIBYTE = 1024 * 1024;
-const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
 
 function setUp(bytesMax = 256 * MEBIBYTE, simulation = createSimulation({ seed: 1 }), number = 1) {
   const node = `server${number}`;
@@ -65,8 +64,8 @@ function setUp(bytesMax = 256 * MEBIBYTE, simulation = createSimulation({ seed: 
         log.push(entry);
         fsm.apply([entry], index);
       },
-      put(Key: string, value: string, more: Partial<LogCommand> = {}, Flags = 0n): void {
-        const DirEnt = DirEntry.of({ Key, Value: Buffer.from(value), Flags });
+      put(Key: string, value: string, more: Partial<LogCommand> = {}): void {
+        const DirEnt = DirEntry.of({ Key, Value: Buffer.from(value) });
         const data = encodeCommand(
           COMMAND_TYPES.KVS,
           KVSRequest,
@@ -124,8 +123,7 @@ it('stays within its limit, says from when on it is complete, and lets locks pus
   const server = await start();
   server.put('kept', 'old');
   for (let round = 0; round < 30; round++) {
-    for (let at = 0; at < 100; at++)
-      server.put('semaphore', `${at}`.repeat(200), {}, SEMAPHORE_FLAGS);
+    for (let at = 0; at < 100; at++) server.put('_rexec/job', `${at}`.repeat(200));
     await server.write();
     expect(host.disk.usedBytes).toBeLessThan(MEBIBYTE);
   }
