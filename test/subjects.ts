@@ -32,7 +32,7 @@ const TABLE = {
     isFoundation: true,
   },
   world: {
-    paths: `world/ compliance/ interop/running/hosts`,
+    paths: `world/ compliance/ interop/running/hosts interop/running/unix-host`,
     names: `descriptors hung- silent-resolver shared-fate`,
     isFoundation: true,
   },
@@ -214,7 +214,8 @@ const TABLE = {
   status: {
     paths: `
       federation/diagnosis/ federation/links/ federation/metrics/ federation/overview/
-      federation/status/ server/precautions deploy/monitoring/ simulation/diagnosis/
+      federation/problems/ federation/status/ server/precautions deploy/monitoring/
+      interop/programs/alert-rules simulation/diagnosis/
       simulation/federation/links simulation/federation/monitoring`,
     names: `
       overview monitoring status-text status-parts status.drill federation-status federation-explain
@@ -240,7 +241,9 @@ const TABLE = {
     sample: 'simulation/shares/sharing',
   },
   history: {
-    paths: `server/history/ model/history/ agent/audit/ api/http/audit api/http/request-trace simulation/history/`,
+    paths: `
+      server/history model/history/ agent/audit/ api/http/audit api/http/history- api/http/request-trace
+      simulation/history/ interop/programs/rsyslog`,
     names: `history`,
     sample: 'simulation/history/history',
   },
