@@ -141,13 +141,15 @@ export function withService(
   const central = service.central ?? (isSameKind ? before.central : undefined);
   const local = central === undefined ? service : { ...service, central };
   services.set(ID, { local, sync: 'pending', token: service.token });
-  let next: LocalState = { ...state, services };
-  for (const definition of definitions) next = withCheck(next, definition);
+  // One copy for all checks, since one for each would cost the square of their number.
+  const checks = new Map(state.checks);
+  const next: LocalState = { ...state, services, checks };
+  for (const definition of definitions) checks.set(definition.id, entryOf(next, definition));
   if (others === 'replace') {
     const kept = new Set(definitions.map((definition) => definition.id));
     for (const id of checksOfService(next, ID)) {
       const isAgents = next.checks.get(id)?.local?.definition.run.kind === 'proxy';
-      if (!kept.has(id) && !isAgents) next = withoutCheck(next, id);
+      if (!kept.has(id) && !isAgents) markRemoved(checks, id);
     }
   }
   return withAliases(next);
@@ -175,11 +177,10 @@ export function withCentral(state: LocalState, id: string, central: CentralSetti
 export function withoutService(state: LocalState, id: string): LocalState {
   const entry = state.services.get(id);
   if (entry === undefined || entry.local === null) return state;
-  let next = state;
-  for (const checkId of checksOfService(state, id)) next = withoutCheck(next, checkId);
-  const services = new Map(next.services);
+  const [services, checks] = [new Map(state.services), new Map(state.checks)];
+  for (const checkId of checksOfService(state, id)) markRemoved(checks, checkId);
   services.set(id, { local: null, sync: 'removed', token: entry.token });
-  next = { ...next, services };
+  let next: LocalState = { ...state, services, checks };
   // A service with this ID may also have been registered separately; only a sidecar is removed.
   const sidecar = services.get(sidecarId(id))?.local?.service;
   if (sidecar?.LocallyRegisteredAsSidecar) next = withoutService(next, sidecar.ID);
@@ -195,6 +196,11 @@ export function checksOfService(state: LocalState, serviceId: string): readonly 
 
 /** Adds or replaces a check. If the kind is the same, it keeps its status and output. */
 export function withCheck(state: LocalState, definition: CheckDefinition): LocalState {
+  const checks = new Map(state.checks).set(definition.id, entryOf(state, definition));
+  return withAliases({ ...state, checks });
+}
+
+function entryOf(state: LocalState, definition: CheckDefinition): CheckEntry {
   const before = state.checks.get(definition.id)?.local ?? null;
   const service = state.services.get(definition.serviceId)?.local?.service;
   const { run } = definition;
@@ -213,18 +219,20 @@ export function withCheck(state: LocalState, definition: CheckDefinition): Local
     Interval: 'intervalMs' in run ? goDurationText(Math.round(run.intervalMs * NS_PER_MS)) : '',
     Timeout: definition.shownTimeout ?? '',
   });
-  const checks = new Map(state.checks);
   const token = definition.token || (state.services.get(definition.serviceId)?.token ?? '');
-  checks.set(definition.id, { local: { check, definition }, sync: 'pending', token });
-  return withAliases({ ...state, checks });
+  return { local: { check, definition }, sync: 'pending', token };
 }
 
 export function withoutCheck(state: LocalState, id: string): LocalState {
   const entry = state.checks.get(id);
   if (entry === undefined || entry.local === null) return state;
   const checks = new Map(state.checks);
-  checks.set(id, { local: null, sync: 'removed', token: entry.token });
+  markRemoved(checks, id);
   return withAliases({ ...state, checks });
+}
+
+function markRemoved(checks: Map<string, CheckEntry>, id: string): void {
+  checks.set(id, { local: null, sync: 'removed', token: checks.get(id)?.token ?? '' });
 }
 
 /** Applies check results. Results of removed checks and unchanged results are ignored. */

@@ -3,35 +3,44 @@
 const INDENT = '    ';
 
 /**
+ * The deepest level that gets lines of its own. Each level adds four spaces to each of its values, so
+ * a list within hundreds of levels would grow a thousandfold.
+ */
+const INDENTED_DEPTH_MAX = 16;
+
+/** By depth, a line break with the indentation of the next line. */
+const BREAKS = Array.from({ length: INDENTED_DEPTH_MAX + 1 }, (_, at) => `\n${INDENT.repeat(at)}`);
+
+/**
  * Takes compact JSON in pieces, each of which must end after a value. Indents by four spaces a
- * level; empty lists and objects stay on one line.
+ * level; empty lists and objects stay on one line, and so does what is nested very deeply.
  */
 export class Indenter {
   #depth = 0;
 
   indent(piece: string): string {
     const out: string[] = [];
-    let at = 0;
-    while (at < piece.length) {
-      const char = piece[at] as string;
-      if (char === '"') {
-        const end = endOfString(piece, at);
-        out.push(piece.slice(at, end));
-        at = end;
-        continue;
+    let copied = 0;
+    const insert = (at: number, space: string | undefined): void => {
+      if (this.#depth > INDENTED_DEPTH_MAX) return;
+      out.push(piece.slice(copied, at), space ?? '');
+      copied = at;
+    };
+    for (let at = 0; at < piece.length; at += 1) {
+      const [char, next] = [piece[at], piece[at + 1]];
+      if (char === '"') at = endOfString(piece, at) - 1;
+      else if ((char === '{' && next === '}') || (char === '[' && next === ']')) at += 1;
+      else if (char === ':') insert(at + 1, ' ');
+      else if (char === ',') insert(at + 1, BREAKS[this.#depth]);
+      else if (char === '{' || char === '[') {
+        this.#depth += 1;
+        insert(at + 1, BREAKS[this.#depth]);
+      } else if (char === '}' || char === ']') {
+        insert(at, BREAKS[this.#depth - 1]);
+        this.#depth -= 1;
       }
-      const next = piece[at + 1];
-      if ((char === '{' && next === '}') || (char === '[' && next === ']')) {
-        out.push(char, next);
-        at += 2;
-        continue;
-      }
-      if (char === '{' || char === '[') this.#depth += 1;
-      if (char === '}' || char === ']') this.#depth -= 1;
-      out.push(punctuated(char, this.#depth));
-      at += 1;
     }
-    return out.join('');
+    return out.join('') + piece.slice(copied);
   }
 }
 
@@ -46,22 +55,6 @@ export function indentedLength(text: string): number {
     if (char === '}' || char === ']') depth = Math.max(0, depth - 1);
   }
   return length;
-}
-
-function punctuated(char: string, depth: number): string {
-  switch (char) {
-    case '{':
-    case '[':
-    case ',':
-      return `${char}\n${INDENT.repeat(depth)}`;
-    case '}':
-    case ']':
-      return `\n${INDENT.repeat(depth)}${char}`;
-    case ':':
-      return ': ';
-    default:
-      return char;
-  }
 }
 
 /** The offset after the closing quote of the string that starts at `start`. */

@@ -3,7 +3,7 @@
  * the text is safe inside HTML. Lone surrogates become U+FFFD, because UTF-8 cannot encode them.
  */
 
-const SPECIAL = /[<>&\u2028\u2029]/g;
+const SPECIAL = ['<', '>', '&', '\u2028', '\u2029'];
 const NEEDS_CARE = /[<>&\u2028\u2029\b\f]|[\ud800-\udfff]/;
 /** Text without any character that is escaped. */
 const PLAIN = /^[ !#-%'-;=?-[\]-\u2027\u202a-\ud7ff\ue000-\uffff]*$/;
@@ -14,15 +14,17 @@ export function jsonString(value: string): string {
   // Nearly all texts are plain, and `JSON.stringify` is slower.
   if (PLAIN.test(value)) return `"${value}"`;
   if (!NEEDS_CARE.test(value)) return JSON.stringify(value);
-  return htmlSafe(JSON.stringify(Buffer.from(value).toString())).replace(
-    /\\\\|\\b|\\f/g,
-    (found) => GO_CONTROLS[found] ?? found,
-  );
+  const json = JSON.stringify(Buffer.from(value).toString());
+  return htmlSafe(json.replace(/\\\\|\\b|\\f/g, (found) => GO_CONTROLS[found] ?? found));
 }
 
 /** Escapes characters with a meaning in HTML. In JSON they occur only inside strings. */
 export function htmlSafe(json: string): string {
-  return json.replace(SPECIAL, escapeUnit);
+  let safe = json;
+  // For a text that is full of them, `replace` with a function takes eight times as long.
+  for (const unit of SPECIAL)
+    if (safe.includes(unit)) safe = safe.split(unit).join(escapeUnit(unit));
+  return safe;
 }
 
 /** Go (up to 1.21) has no short form for backspace and form feed. */

@@ -12,3 +12,14 @@ const SHOWN_NAME_LENGTH_MAX = 256;
 export function shortName(name: string): string {
   return shortened(name, SHOWN_NAME_LENGTH_MAX);
 }
+
+/** Twice the limit of a name, since agents make the IDs of checks and sidecars by adding to one. */
+const REPORTED_NAME_LENGTH_MAX = 2_048;
+
+/**
+ * For a field of a report that programs read, or from which a command is made: every name within the
+ * limits stays whole. One that has bypassed them is shortened, and so cannot fill the report.
+ */
+export function reportedName(name: string): string {
+  return shortened(name, REPORTED_NAME_LENGTH_MAX);
+}

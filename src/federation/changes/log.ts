@@ -1,5 +1,6 @@
 /** The last changes that this server has seen. They are lost when it stops. */
 
+import { reportedName } from '../../base/text/short-name.ts';
 import type { Change } from '../../model/federation/change-log.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
@@ -37,7 +38,9 @@ export class ChangeLog {
       const kept = this.#byKind.get(change.Kind) ?? [];
       this.#byKind.set(change.Kind, kept);
       this.#lastId += 1;
-      if (kept.push({ ...change, ID: this.#lastId, Time }) > CHANGES_PER_KIND_MAX) kept.shift();
+      const [Node, Service] = [reportedName(change.Node), reportedName(change.Service)];
+      kept.push({ ...change, ID: this.#lastId, Time, Node, Service });
+      if (kept.length > CHANGES_PER_KIND_MAX) kept.shift();
     }
     for (const wake of [...this.#waiting]) wake();
   }

@@ -1,7 +1,7 @@
 /** Makes one problem from its kind and its fields, and words it as the table says. */
 
 import type { Remedy } from '../../base/shell/remedy.ts';
-import { shortName } from '../../base/text/short-name.ts';
+import { reportedName, shortName } from '../../base/text/short-name.ts';
 import {
   type AnyDeclaration,
   type Fields,
@@ -35,7 +35,7 @@ export function found<K extends Kind>(kind: K, given: GivenFor<K>): Found {
   const declared = PROBLEMS.get(kind) as AnyDeclaration;
   const values: Readonly<Record<string, unknown>> = given;
   const fields = Object.keys(declared.fields)
-    .map((name) => [name, sent(values[name] as Value | undefined)] as const)
+    .map((name) => [name, sent(values[name] as Value | undefined).map(reportedName)] as const)
     .filter(([, texts]) => texts.length > 0);
   return worded(kind, declared, Object.fromEntries(fields));
 }

@@ -5,7 +5,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
-import { shortName } from '../../base/text/short-name.ts';
+import { reportedName, shortName } from '../../base/text/short-name.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import { HEALTH_CRITICAL } from '../../model/catalog/health-check.ts';
 import type { GatewayStatus } from '../../model/federation/federation-status.ts';
@@ -85,12 +85,15 @@ export function gatewayStatuses(
   };
   const health = gateways.some((one) => troubleOf(one) === undefined) ? 'warning' : 'critical';
   return gateways.map((gateway) => {
-    const [ID, Node] = [gateway.Service?.ID ?? '', gateway.Node?.Node ?? ''];
+    const [ID, Node] = [
+      reportedName(gateway.Service?.ID ?? ''),
+      reportedName(gateway.Node?.Node ?? ''),
+    ];
     const place = {
       ID,
       Node,
-      Address: lanAddress(gateway),
-      WANAddress: wanAddress(gateway),
+      Address: reportedName(lanAddress(gateway)),
+      WANAddress: reportedName(wanAddress(gateway)),
       DialsOut: dialsOut(gateway.Service),
     };
     const trouble = troubleOf(gateway);

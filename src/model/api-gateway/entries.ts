@@ -79,7 +79,7 @@ export type ApiListener = TypeOf<typeof ApiListener>;
 
 export const ApiGatewayEntry = openRecord('APIGatewayConfigEntry', {
   ...HEAD,
-  Listeners: listOf(ApiListener, SOME),
+  Listeners: listOf(ApiListener, FEW),
   /** The connection limits for services that have none in their route. */
   Defaults: Limits,
   ...TAIL,

@@ -8,8 +8,8 @@ import { without } from '../record.ts';
 import { CheckDescription } from './check-description.ts';
 import { ConnectProxyConfig, instanceFields } from './service.ts';
 
-/** The most checks in one registration. Every server applies it in one step, and answers nothing meanwhile. */
-export const CHECKS_MAX = 8_192;
+/** The most checks in one registration. The agent stores and starts all of them in one step. */
+const CHECKS_MAX = 256;
 
 export const AgentCheckRegistration = storedRecord('CheckDefinition', {
   ID: shortText,

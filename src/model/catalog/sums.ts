@@ -1,5 +1,6 @@
 /** The numbers of nodes, services and checks in a catalog (since Consul 1.14). */
 
+import { reportedName } from '../../base/text/short-name.ts';
 import { bool, i64, map, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
@@ -58,7 +59,7 @@ export function* usageOf(nodes: Iterable<NodeInfo>): Steps<Usage> {
       services.add(Service);
       counts.ServiceInstances += 1;
       if (Kind === '' && Service !== SERVERS) counts.BillableServiceInstances += 1;
-      const kind = Connect.Native ? NATIVE : Kind;
+      const kind = Connect.Native ? NATIVE : reportedName(Kind);
       if (kind !== '') kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
       yield;
     }

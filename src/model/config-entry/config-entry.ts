@@ -150,7 +150,7 @@ export const ConfigEntryRequest: Codec<ConfigEntryRequest> = {
 const NO_INDEX: RaftIndex = { CreateIndex: 0, ModifyIndex: 0 };
 
 /** An entry is decoded, checked and encoded several times, and each item may become a large struct. */
-const ENTRY_ITEMS_MAX = 32_768;
+export const ENTRY_ITEMS_MAX = 32_768;
 
 /** Why an entry, as plain values or as parsed JSON, is too large to be written; else `null`. */
 export function entrySizeViolation(entry: unknown): string | null {

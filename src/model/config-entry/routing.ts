@@ -18,7 +18,6 @@ import {
   fileText,
   listOf,
   longText,
-  MANY,
   mapOf,
   metadata,
   orNull,
@@ -27,6 +26,7 @@ import {
   storedRecord,
 } from '../limits/limits.ts';
 import { field, optional } from '../record.ts';
+import { ENTRY_ITEMS_MAX } from './config-entry.ts';
 import { HEADER_FIELDS } from './header-changes.ts';
 
 const HeaderMatch = storedRecord('ServiceRouteHTTPMatchHeader', {
@@ -94,7 +94,7 @@ export type ServiceRoute = TypeOf<typeof ServiceRoute>;
 export const ServiceRouterEntry = storedRecord('ServiceRouterConfigEntry', {
   Kind: shortText,
   Name: shortText,
-  Routes: listOf(ServiceRoute, MANY),
+  Routes: listOf(ServiceRoute, ENTRY_ITEMS_MAX),
   Meta: optional(metadata),
   ...RaftIndex.fields,
 });
@@ -114,7 +114,7 @@ export type ServiceSplit = TypeOf<typeof ServiceSplit>;
 export const ServiceSplitterEntry = storedRecord('ServiceSplitterConfigEntry', {
   Kind: shortText,
   Name: shortText,
-  Splits: listOf(ServiceSplit, MANY),
+  Splits: listOf(ServiceSplit, SOME),
   Meta: optional(metadata),
   ...RaftIndex.fields,
 });

@@ -12,10 +12,16 @@ export interface Page<Change> {
 }
 
 /** The bytes that a server sends for a change, without those that every change has. */
-export function sentBytesOf({ Author, Old, New, ...others }: StoredChange): number {
-  let bytes = (Old?.Bytes?.length ?? 0) + (New?.Bytes?.length ?? 0);
-  for (const value of [...Object.values(others), ...Object.values(Author)]) {
-    if (typeof value === 'string') bytes += Buffer.byteLength(value);
+export function sentBytesOf(change: StoredChange): number {
+  const values = (change.Old?.Bytes?.length ?? 0) + (change.New?.Bytes?.length ?? 0);
+  return values + textBytesOf(change) + textBytesOf(change.Author);
+}
+
+function textBytesOf(fields: Readonly<Record<string, unknown>>): number {
+  let bytes = 0;
+  for (const name in fields) {
+    const value = fields[name];
+    if (typeof value === 'string' && value !== '') bytes += Buffer.byteLength(value);
   }
   return bytes;
 }

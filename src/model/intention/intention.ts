@@ -15,7 +15,6 @@ import {
   MANY,
   metadata,
   orNull,
-  SOME,
   shortText,
   storedRecord,
 } from '../limits/limits.ts';
@@ -91,7 +90,7 @@ export const Intention = keepingLater(
       SourcePeer: field(shortText, { since: '1.13', filter: false }),
       SourceType: shortText,
       Action: optional(shortText),
-      Permissions: optional(listOf(IntentionPermission, SOME), { filter: false }),
+      Permissions: optional(listOf(IntentionPermission, FEW), { filter: false }),
       /** That of the entry: it applies to all sources. */
       JWT,
       DefaultAddr: field(shortText, { internal: true }),
@@ -113,7 +112,7 @@ export const SourceIntention = keepingLater(
   storedRecord('SourceIntention', {
     Name: shortText,
     Action: optional(shortText),
-    Permissions: optional(listOf(IntentionPermission, SOME)),
+    Permissions: optional(listOf(IntentionPermission, FEW)),
     Precedence: i64,
     LegacyID: optional(shortText),
     Type: shortText,

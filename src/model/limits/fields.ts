@@ -5,11 +5,15 @@ import type { FieldNotes } from '../record.ts';
 import { type Limit, limitOf } from './limit.ts';
 
 /** In a path, the steps to any item of a list, and to any value of a map. */
-const ITEM = '[]';
-const VALUE = '[key]';
+export const ITEM = '[]';
+export const VALUE = '[key]';
 
 export type LimitedField =
-  | { readonly path: readonly string[]; readonly limit: Exclude<Limit, { kind: 'of parts' }> }
+  | {
+      readonly path: readonly string[];
+      readonly codec: Codec<unknown>;
+      readonly limit: Exclude<Limit, { kind: 'of parts' }>;
+    }
   /** A record that has occurred before, at the path `like`. */
   | { readonly path: readonly string[]; readonly like: readonly string[] };
 
@@ -22,7 +26,7 @@ export function limitedFields(root: Codec<unknown>): readonly LimitedField[] {
     if (codec.notes?.internal) return;
     const { shape } = codec;
     const limit = limitOf(codec);
-    if (limit !== undefined && limit.kind !== 'of parts') found.push({ path, limit });
+    if (limit !== undefined && limit.kind !== 'of parts') found.push({ path, codec, limit });
     if ('fields' in codec) visitFields(codec.fields as Record<string, Codec<unknown>>, path);
     else if (shape?.kind === 'pointer') visit(shape.of, path);
     else if (shape?.kind === 'list') visit(shape.of, [...path, ITEM]);

@@ -41,12 +41,15 @@ export const fileBytes = limited(bytes, { kind: 'bytes', lengthMax: FILE_LENGTH_
 /** A hash that the servers compute. */
 export const hashBytes = limited(bytes, { kind: 'bytes', lengthMax: SHORT_LENGTH_MAX });
 
-/** The count of a list whose items are chosen from a few, such as the methods of HTTP. */
-export const FEW = 256;
+/** The count of a list that seldom has more than ten items, such as the headers of one route. */
+export const FEW = 1_024;
 /** The count of a list that people write, or that a program makes for one service. */
 export const SOME = 4_096;
-/** The count of a list that may have an item for each service of a datacenter. */
-export const MANY = 32_768;
+/**
+ * The count of a list that may have an item for each service of a datacenter. A server handles a record
+ * in one step, which takes a slow one most of a second at this size.
+ */
+export const MANY = 8_192;
 
 export function listOf<T>(item: Bounded<T>, countMax: number): Limited<readonly T[] | null> {
   return limited(slice<T>(item), { kind: 'list', countMax });

@@ -1,7 +1,6 @@
 /** Checks and completes a registration before it is written to the log. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import { CHECKS_MAX } from '../../model/catalog/agent-registration.ts';
 import type { NodeService, RegisterRequest } from '../../model/catalog/catalog.ts';
 import {
   type HealthCheck,
@@ -14,6 +13,9 @@ import { uuidViolation } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { Needs } from './deps.ts';
+
+/** Every server applies a registration in one step, during which it answers nothing else. */
+const CHECKS_MAX = 8_192;
 
 /** The registration as it will be written. Throws an RpcError with Consul's text. */
 export function preparedRegistration(request: RegisterRequest): RegisterRequest {

@@ -9,7 +9,7 @@ import {
   HISTORY_KINDS,
   type HistoryQuery,
   type Position,
-  type StoredChange,
+  StoredChange,
   type Version,
 } from '../../model/history/change.ts';
 import { mergedPages, PAGE_BYTES_MAX, type Page, sentBytesOf } from '../../model/history/pages.ts';
@@ -173,14 +173,12 @@ export class Selection {
     }
     const through = erasedThrough(this.#rules, Kind, draft.Name);
     const erased = IsOfFormerLog && through >= 0 ? Infinity : through;
-    const change: StoredChange = {
-      ...{ TimeMs, Index, Part, Author, IsOfFormerLog, Count: 0, IsFlapping: false },
-      TimeIsApproximate: record.isApproximate,
-      SeenBy,
-      ...draft,
-      Old: this.#shown(unlessErased(draft.Old, erased)),
-      New: this.#shown(unlessErased(draft.New, erased)),
-    };
+    const Old = this.#shown(unlessErased(draft.Old, erased));
+    const New = this.#shown(unlessErased(draft.New, erased));
+    const TimeIsApproximate = record.isApproximate;
+    const known = { TimeMs, Index, Part, TimeIsApproximate, IsOfFormerLog, Author, SeenBy };
+    // Not a literal with spreads, which is slow, and one write may have thousands of changes.
+    const change: StoredChange = Object.assign(StoredChange.zero(), draft, known, { Old, New });
     this.#found.push(change);
     this.#bytes += sentBytesOf(change);
     if (key !== '' && group === undefined) {

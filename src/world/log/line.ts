@@ -1,7 +1,8 @@
 /** Log lines in Consul's form, which users and tools expect in the monitor and on terminals. */
 
+import { shortened } from '../../base/text/detached.ts';
 import { printable } from '../../base/text/printable.ts';
-import type { LogLine } from './log.ts';
+import { LOGGED_LENGTH_MAX, type LogLine } from './log.ts';
 
 export type LineForm = 'text' | 'json';
 
@@ -31,7 +32,7 @@ const MISTAKES = [TypeError, ReferenceError, RangeError, SyntaxError];
 /** The text of an operating error, which names what was attempted; the stack trace of a bug. */
 export function loggedError(error: Error): string {
   const mistake = MISTAKES.some((kind) => error instanceof kind);
-  return mistake ? (error.stack ?? error.message) : error.message;
+  return shortened(mistake ? (error.stack ?? error.message) : error.message, LOGGED_LENGTH_MAX);
 }
 
 function fieldText(value: unknown): string {

@@ -4,6 +4,8 @@
  * to a list in tests.
  */
 
+import { shortened } from '../../base/text/detached.ts';
+
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export type LogFields = Readonly<Record<string, unknown>>;
@@ -28,12 +30,33 @@ export interface LogLine {
 
 const NO_FIELDS: LogFields = {};
 
+/**
+ * The longest text in a line. The output of a check fits, which has 4 KiB. A name or an error may quote
+ * what a caller has stored, at any length.
+ */
+export const LOGGED_LENGTH_MAX = 4_608;
+
+function withShortTexts(fields: LogFields): LogFields {
+  let short = fields;
+  for (const name in fields) {
+    const value = fields[name];
+    if (typeof value !== 'string' || value.length <= LOGGED_LENGTH_MAX) continue;
+    short = { ...short, [name]: shortened(value, LOGGED_LENGTH_MAX) };
+  }
+  return short;
+}
+
 /** A log that passes every line to `write`. */
 export function createLog(write: (line: LogLine) => void, actor = ''): Log {
   const at =
     (level: LogLevel) =>
     (text: string, fields: LogFields = NO_FIELDS): void =>
-      write({ level, actor, text, fields });
+      write({
+        level,
+        actor,
+        text: shortened(text, LOGGED_LENGTH_MAX),
+        fields: withShortTexts(fields),
+      });
   return {
     debug: at('debug'),
     info: at('info'),

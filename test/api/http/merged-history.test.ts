@@ -35,7 +35,7 @@ it('counts every text that a server sends', () => {
 });
 
 it('shows a value whole, but not indented, if indenting would multiply its size', async () => {
-  const json = `${'['.repeat(400)}${Array(100_000).fill(1)}${']'.repeat(400)}`;
+  const json = `${'['.repeat(15)}${Array(100_000).fill(1)}${']'.repeat(15)}`;
   const page = await pageOf(1, { Kind: 'service', New: Version.of({ Bytes: Buffer.from(json) }) });
   expect(page.Entries[0]?.New?.Text).toBe(json);
 });

@@ -31,7 +31,7 @@ it.each([
   [{}],
   [{ Parts: [{ Name: text(1024) }, {}], ByKey: { [text(1024)]: null, b: {} } }],
   [{ Config: { a: nested(31), b: text(1_048_576), c: null, d: true } }],
-  [{ Config: { a: Array(32_767).fill(0) } }],
+  [{ Config: { a: Array(8_191).fill(0) } }],
 ])('accepts what is within the limits (%#)', (value) => {
   expect(limitViolation(Whole, value)).toBeNull();
 });
@@ -43,10 +43,7 @@ it.each([
   [`ByKey has a key that ${LONG}`, { ByKey: { [text(1025)]: null } }],
   [`ByKey["${text(64)}…"].Name ${LONG}`, { ByKey: { [text(65)]: { Name: text(1025) } } }],
   ['Config is nested too deeply: it may have at most 32 levels', { Config: { a: nested(32) } }],
-  [
-    'Config is too large: it may have at most 32768 values',
-    { Config: { a: Array(32_768).fill(0) } },
-  ],
+  ['Config is too large: it may have at most 8192 values', { Config: { a: Array(8_192).fill(0) } }],
   [`Config["a"][0] has a key that ${LONG}`, { Config: { a: [{ [text(1025)]: 1 }] } }],
   [
     'Config["a"] is too long: it has 1048577 characters, and may have at most 1048576',

@@ -13,9 +13,12 @@ import {
 import { recordOf } from '../../../model/record.ts';
 import type { Codec } from '../../../wire/msgpack/codec.ts';
 
-const MASK = 0xffff_ffff_ffff_ffffn;
-const OFFSET = 0xcbf2_9ce4_8422_2325n;
-const PRIME = 0x100_0000_01b3n;
+/** The halves of FNV's offset basis. Its prime is 2^40 + `PRIME_LOW`. */
+const [OFFSET_HIGH, OFFSET_LOW] = [0xcbf2_9ce4, 0x8422_2325];
+const PRIME_LOW = 0x1b3;
+
+/** The bytes of the one number, or the two hashes, that are being hashed. */
+const [NUMBER, PAIR] = [Buffer.alloc(8), Buffer.alloc(16)];
 
 export function serviceHash(service: NodeService): string {
   const { Weights, ...shown } = agentService(service, '');
@@ -62,10 +65,15 @@ function ofField(codec: Codec<unknown>, value: unknown): bigint {
   }
 }
 
+/** It computes in two halves, because a `bigint` for each byte would take a second for a large service. */
 function ofBytes(bytes: Uint8Array): bigint {
-  let hash = OFFSET;
-  for (const byte of bytes) hash = ((hash * PRIME) & MASK) ^ BigInt(byte);
-  return hash;
+  let [high, low] = [OFFSET_HIGH, OFFSET_LOW];
+  for (let at = 0; at < bytes.length; at += 1) {
+    const product = low * PRIME_LOW;
+    high = (high * PRIME_LOW + Math.floor(product / 2 ** 32) + (low << 8)) >>> 0;
+    low = (product ^ (bytes[at] as number)) >>> 0;
+  }
+  return (BigInt(high) << 32n) | BigInt(low);
 }
 
 function ofText(text: string): bigint {
@@ -73,9 +81,8 @@ function ofText(text: string): bigint {
 }
 
 function ofInt(value: number | bigint): bigint {
-  const bytes = Buffer.alloc(8);
-  bytes.writeBigInt64LE(BigInt(value));
-  return ofBytes(bytes);
+  NUMBER.writeBigInt64LE(BigInt(value));
+  return ofBytes(NUMBER);
 }
 
 function ofBool(value: boolean): bigint {
@@ -86,10 +93,9 @@ function ofBool(value: boolean): bigint {
 const NIL = ofInt(0);
 
 function ofPair(first: bigint, second: bigint): bigint {
-  const bytes = Buffer.alloc(16);
-  bytes.writeBigUInt64LE(first);
-  bytes.writeBigUInt64LE(second, 8);
-  return ofBytes(bytes);
+  PAIR.writeBigUInt64LE(first);
+  PAIR.writeBigUInt64LE(second, 8);
+  return ofBytes(PAIR);
 }
 
 function ofList(hashes: readonly bigint[]): bigint {
@@ -112,9 +118,8 @@ function ofAny(value: unknown): bigint {
   if (typeof value === 'string') return ofText(value);
   if (typeof value === 'boolean') return ofBool(value);
   if (typeof value === 'number') {
-    const bytes = Buffer.alloc(8);
-    bytes.writeDoubleLE(value);
-    return ofBytes(bytes);
+    NUMBER.writeDoubleLE(value);
+    return ofBytes(NUMBER);
   }
   if (typeof value === 'bigint') return ofInt(value);
   if (Array.isArray(value)) return ofList(value.map(ofAny));
