@@ -28,7 +28,7 @@ export const SHARED_DIRECTORIES = `
 
 const TABLE = {
   base: {
-    paths: `base/ model/ wire/ fuzz/ vectors/`,
+    paths: `base/ model/ wire/ fuzz/ vectors/ simulation/limits/`,
     isFoundation: true,
   },
   world: {

@@ -11,7 +11,7 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 export const RELEASES = ['449ac89', '58d3023a', '18dcdde0'] as const;
 
 /** Returns the path of the program, which is built below `folder`. */
-export function buildRelease(commit: (typeof RELEASES)[number], folder: string): string {
+export function buildRelease(commit: string, folder: string): string {
   const [tree, archive] = [join(folder, commit), join(folder, `${commit}.tar`)];
   mkdirSync(tree, { recursive: true });
   execFileSync('git', ['archive', `--output=${archive}`, commit, '--', ':!test'], { cwd: ROOT });

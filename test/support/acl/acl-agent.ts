@@ -28,6 +28,8 @@ export interface RequestOptions {
   readonly from?: string;
   /** Gets the pieces of a stream. The answer comes when the stream has ended. */
   readonly heard?: (text: string) => void;
+  /** Only so much of the body becomes the `text`. The rest is made, and dropped. */
+  readonly keptBytes?: number;
 }
 
 export interface Answered {
@@ -81,7 +83,7 @@ export async function answerOf(
   { context }: Pick<RunningAgent, 'context'>,
   method: string,
   target: string,
-  { token, body: given, heard, from = '127.0.0.1' }: RequestOptions,
+  { token, body: given, heard, keptBytes, from = '127.0.0.1' }: RequestOptions,
 ): Promise<Answered> {
   const text = given === undefined || typeof given === 'string' ? given : JSON.stringify(given);
   const body = Buffer.from(text ?? '');
@@ -106,5 +108,13 @@ export async function answerOf(
   const chunks: Uint8Array[] = [];
   for await (const chunk of answer.chunks ?? [Buffer.from(answer.body ?? '')]) chunks.push(chunk);
   const { status, headers } = answer;
-  return { status, headers, text: Buffer.concat(chunks).toString('utf8') };
+  return {
+    status,
+    headers,
+    text: Buffer.concat(keptBytes === undefined ? chunks : chunks.slice(0, 1)).toString(
+      'utf8',
+      0,
+      keptBytes,
+    ),
+  };
 }
