@@ -3,6 +3,7 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { diagnosisToken } from '../../src/acl/diagnosis.ts';
 import { hubIn } from '../../src/federation/sites/records.ts';
+import { intentionsDefault } from '../../src/model/intention/default.ts';
 import { serve } from '../../src/rpc/method.ts';
 import { SITE_REMOVE } from '../../src/rpc/methods/sites.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
@@ -55,6 +56,7 @@ export function siteParts(
     forwarder: rpc.router.forwarder,
     wanAddress: () => managed.record.wanAddress,
     diagnosisToken: () => diagnosisToken(base.tokens.secret('agent')),
+    byDefault: intentionsDefault(given),
     publish: base.own('siteLinks'),
     peeringOpened: (id, stream) => {
       if (!plan.connect.peering) return stream.destroy();
@@ -71,7 +73,7 @@ export function siteParts(
   base.metrics.gauges(() =>
     [...views.siteLinks].flatMap(([to, { isOnline, told }]) => [
       { name: 'federation.site.online', labels: { to }, value: Number(isOnline) },
-      ...(isOnline && told
+      ...(isOnline && told && hubIn(store.view()) === null
         ? [{ name: 'federation.site.problems', labels: { to }, value: told.Problems.length }]
         : []),
     ]),

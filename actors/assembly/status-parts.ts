@@ -117,6 +117,7 @@ export function overviewDeps({ views, world: { clock } }: Foundation, changes: C
     wan: () => views.wan,
     peerings: () => views.peerings,
     keptReports: () => views.keptReports,
+    siteLinks: () => views.siteLinks,
     startedMs: clock.monotonic(),
   };
   return { overview, refusals: new RecentRefusals(clock, () => leadingSinceMs(changes)) };

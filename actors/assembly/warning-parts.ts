@@ -4,6 +4,7 @@ import { isExpired } from '../../src/acl/expiry.ts';
 import type { LocalView } from '../../src/agent/local/definitions.ts';
 import { Memo } from '../../src/base/memoize.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import { sitesIn } from '../../src/federation/sites/records.ts';
 import { RefusedClaims } from '../../src/federation/status/claims.ts';
 import { namesOf, type StatusSources } from '../../src/federation/status/server-report.ts';
 import { setupOf } from '../../src/federation/status/setups.ts';
@@ -31,6 +32,7 @@ export function addServerWarnings(
     spareWarnings({
       setup: setup(),
       isFederated: sources.links().size > 0,
+      isHub: sitesIn(sources.store.view()).length > 0,
       autopilot: sources.leading() ? views.autopilot : null,
       alive: namesOf(sources.servers('lan').filter(({ status }) => status === 'alive')),
     }),

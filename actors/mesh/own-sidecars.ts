@@ -14,6 +14,7 @@ import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { fetchHostToken } from '../../src/mesh/own/access.ts';
+import { PortReporter } from '../../src/mesh/own/port-reports.ts';
 import {
   type RegisteredSidecar,
   reachSettings,
@@ -30,12 +31,16 @@ import { refuse } from '../replies.ts';
 
 /** A host without a permit asks for a token no more often. */
 const RENEWAL_PAUSE_MS = 2_000;
+/** A port that has not listened for so long is reported. A restart of its process takes less. */
+const OPENING_MS = 15_000;
 const REGISTER_TIMEOUT_MS = 30_000;
 
 interface Running {
   readonly sidecar: RegisteredSidecar;
   state: SidecarState;
   token: string;
+  /** When it was last seen to listen, or was set up, on the monotonic clock. */
+  openAtMs: number;
   renewal?: { readonly atMs: number; readonly done: Promise<void> };
 }
 
@@ -65,6 +70,7 @@ class SidecarPool {
   /** By `keyOf`. */
   readonly #running = new Map<string, Running>();
   readonly #calls = new OpenCalls();
+  readonly #ports: PortReporter;
   /** The keys that the runner was last told, as JSON. An agent without sidecars tells it nothing. */
   #told = '[]';
 
@@ -72,21 +78,29 @@ class SidecarPool {
     this.#base = base;
     this.#api = api;
     this.#publish = base.own('sidecars');
+    this.#ports = new PortReporter(
+      () => api.context,
+      () => base.tokens.secret('agent'),
+      base.log.child('sidecar'),
+    );
     this.#warn = limitedWarnings(base.log.child('sidecar'), base.world.clock);
   }
 
   reconcile(view: LocalView): void {
+    const nowMs = this.#base.world.clock.monotonic();
     const wanted = new Map(registeredSidecars(view).map((one) => [keyOf(one), one]));
     for (const key of this.#running.keys()) if (!wanted.has(key)) this.#running.delete(key);
     for (const [key, sidecar] of wanted) {
       const { token } = sidecar;
       const known = this.#running.get(key);
-      if (known === undefined) this.#running.set(key, { sidecar, state: 'no certificate', token });
+      if (known === undefined)
+        this.#running.set(key, { sidecar, state: 'no certificate', token, openAtMs: nowMs });
       else known.token = token;
     }
     if (this.#keys() !== this.#told) {
       this.#publishStates();
       this.#tellRunner();
+      this.#reportPorts();
     }
     this.#base.bus.postFor('own-sidecars').send('backups', { type: 'own-sidecars.changed' });
   }
@@ -106,6 +120,7 @@ class SidecarPool {
 
   async checkTokens(): Promise<void> {
     const all = [...this.#running.values()];
+    this.#reportPorts();
     // A process that has failed to start is tried again only for a new message.
     if (all.some(({ state }) => state === 'no certificate')) this.#tellRunner();
     for (const running of all.filter(({ token }) => token !== '')) {
@@ -120,6 +135,7 @@ class SidecarPool {
     running.state = state;
     this.#publishStates();
     if (state !== 'listening') return;
+    this.#reportPorts();
     const post = this.#base.bus.postFor('own-sidecars');
     post.send('checks', { type: 'local-proxy.listens', id: running.sidecar.ID });
   }
@@ -132,6 +148,17 @@ class SidecarPool {
 
   cancel(call: number): void {
     this.#calls.cancel(call);
+  }
+
+  #reportPorts(): void {
+    const nowMs = this.#base.world.clock.monotonic();
+    const closed = [...this.#running.values()].flatMap((running) => {
+      const { sidecar, state } = running;
+      if (state === 'listening') running.openAtMs = nowMs;
+      const isClosed = sidecar.Kind === 'reach' && nowMs - running.openAtMs >= OPENING_MS;
+      return isClosed ? { ...sidecar, State: state } : [];
+    });
+    this.#ports.report(closed);
   }
 
   #keys(): string {

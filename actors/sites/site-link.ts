@@ -15,7 +15,7 @@ import type { Publish } from '../../src/base/views.ts';
 import { dialFault } from '../../src/federation/sites/faults.ts';
 import { SiteLink } from '../../src/federation/sites/link.ts';
 import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
-import type { SiteReport } from '../../src/model/federation/site.ts';
+import { SiteReport } from '../../src/model/federation/site.ts';
 import { dialRound, type HubDialDeps } from '../../src/server/sites/dial.ts';
 import type { EndDeps } from '../../src/server/sites/end.ts';
 import { HubEnd } from '../../src/server/sites/hub-end.ts';
@@ -77,7 +77,9 @@ function sessionActor(deps: SessionDeps) {
       told = report;
     };
     const end = row.dials
-      ? new SiteEnd(deps, row.name, current.address)
+      ? new SiteEnd(deps, row.name, current.address, (Details) =>
+          reported(SiteReport.of({ Details })),
+        )
       : new HubEnd(deps, row.name, current.address, reported);
     const link = new SiteLink({
       connection: objectOf(current.offer).take(),

@@ -19,3 +19,6 @@ export const REMEDY_FIELDS = { Remedy: str, RemedyParts: list(RemedyPart) };
  * them for each kind. Earlier releases send none.
  */
 export const PROBLEM_FIELDS = { Fields: field(map(list(str)), { internal: true }) };
+
+/** The field with which a hub marks a problem that an untrusted site has reported. It has its name. */
+export const CLAIMED = 'claimedBy';

@@ -15,7 +15,13 @@ import {
 } from '../../model/json/config-entry-input.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
 import type { Disk } from '../../world/world.ts';
-import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
+import {
+  AGENT_FLAGS,
+  type AgentApi,
+  attempt,
+  DATACENTER_FLAGS,
+  withAgentApi,
+} from '../agent-api.ts';
 import {
   ALL_DATACENTERS_FLAGS,
   mapReads,
@@ -23,6 +29,7 @@ import {
   readInDatacenters,
   sectionsOf,
 } from '../all-datacenters.ts';
+import { cutOffWarnings } from '../call-problems.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { FORMAT, jsonForm } from '../json-output.ts';
@@ -116,6 +123,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
           throw new CommandError(`Config entry not deleted: ${name}`);
         }
         terminal.out(`Config entry deleted: ${name}\n`);
+        await warnOfCalls(api, terminal, entry.kind, entry.name);
         return 0;
       }),
     },
@@ -164,9 +172,23 @@ for the whole mesh and for gateways need mesh = "write".`,
       const warning =
         entry.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, encode(any, entry)));
       if (warning) terminal.err(`Warning: ${warning}.\n`);
+      await warnOfCalls(api, terminal, `${entry.Kind}`, `${entry.Name}`);
       return 0;
     }),
   };
+}
+
+/** Warns of the declared calls that an entry which decides on them has cut off. */
+async function warnOfCalls(
+  api: AgentApi,
+  terminal: Terminal,
+  kind: string,
+  name: string,
+): Promise<void> {
+  const isOfAll = kind === 'proxy-defaults' || kind === 'exported-services';
+  if (!isOfAll && kind !== 'service-defaults' && kind !== 'service-intentions') return;
+  const warnings = await cutOffWarnings(api, isOfAll ? '*' : name);
+  if (warnings !== '') terminal.err(warnings);
 }
 
 function deletionIndex(flags: Flags): number | undefined {

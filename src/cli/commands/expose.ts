@@ -7,6 +7,7 @@ import { isSocket, placeArgument, placeOf } from '../../model/catalog/own-sideca
 import type { ReplyOf } from '../../wire/http/api.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
+import { declaredCalls, problemText } from '../call-problems.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
 import { FORMAT, formatted, jsonForm } from '../json-output.ts';
@@ -30,6 +31,13 @@ const SIDECAR = {
 const SIDECARS = jsonForm(
   'Without arguments, or with -remove: a list of the present or removed ones.',
   SIDECAR,
+);
+const REACHED = jsonForm(
+  'Without arguments: a list of the ports. With -remove: of the removed ones, without Problem.',
+  {
+    ...SIDECAR,
+    Problem: 'Why its calls would fail beyond the port; empty if nothing is known to stop them.',
+  },
 );
 const MADE = jsonForm('After a new one, one object.', {
   Sidecar: 'An object as in that list.',
@@ -116,7 +124,7 @@ gives.`,
         FORMAT,
         ...AGENT_FLAGS,
       ],
-      json: [SIDECARS, MADE],
+      json: [REACHED, MADE],
       run: asHost(disk, (api, flags) => {
         const mode = modeOf(flags, 'as', ['PORT'], ['NAME', 'PORT']);
         if (mode === 'list') return listReached(api, flags);
@@ -236,12 +244,29 @@ async function listExposed(api: AgentApi, flags: Flags): Promise<string> {
 }
 
 async function listReached(api: AgentApi, flags: Flags): Promise<string> {
-  const all = await sidecarsOf(api, 'reach');
-  const rows = all.map((one) => [
+  const ports = await sidecarsOf(api, 'reach');
+  const calls = ports.length > 0 ? await declaredCalls(api) : [];
+  const problems = ports.map(({ As, Service, Datacenter }) => {
+    // The state of a port is in its own column, and that of another host does not matter here.
+    const own = calls?.find(
+      (one) =>
+        one.Source === As &&
+        one.Service === Service &&
+        one.Place === Datacenter &&
+        one.Problem?.Kind !== 'calls.port',
+    );
+    return own?.Problem ?? undefined;
+  });
+  const rows = ports.map((one) => [
     ...[placeArgument(one), one.Service, one.Datacenter || '(nearest)', one.As, one.State],
   ]);
   const table = columns([['Port', 'Service', 'Datacenter', 'As', 'State'], ...rows]);
-  return formatted(flags, SIDECARS, all, all.length > 0 ? table : 'This host reaches nothing.');
+  const notes = new Set(problems.flatMap((one) => (one ? `Warning: ${problemText(one)}` : [])));
+  if (calls === undefined)
+    notes.add('The servers do not say whether these calls would get through.');
+  const all = ports.map((one, at) => ({ ...one, Problem: problems[at]?.Cause ?? '' }));
+  const text = ports.length > 0 ? [table, ...notes].join('\n\n') : 'This host reaches nothing.';
+  return formatted(flags, REACHED, all, text);
 }
 
 function permitNote(state: string, name: string): string {

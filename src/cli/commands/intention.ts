@@ -27,6 +27,7 @@ import {
   sectionsOf,
   tableOf,
 } from '../all-datacenters.ts';
+import { cutOffWarnings } from '../call-problems.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
@@ -176,6 +177,8 @@ removes one, and leaves the decision to one with * or to the default.`,
           terminal.out(`Created: ${text}\n`);
         }
         terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
+        if (intention.Action === 'deny')
+          terminal.err(await cutOffWarnings(api, intention.DestinationName));
       }
       return 0;
     }),
@@ -443,6 +446,7 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
       : removeByNames(api, first, destination),
   );
   terminal.out('Intention deleted.\n');
+  terminal.err(await cutOffWarnings(api, destination ?? '*'));
   return 0;
 }
 

@@ -10,6 +10,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import type { GaugeValue } from '../../world/metrics/metrics.ts';
 import { charterIn } from '../charter/charter.ts';
 import { timeText } from '../links/faults.ts';
+import { hubIn, sitesIn } from '../sites/records.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
 import { factsOf } from './names.ts';
@@ -82,8 +83,12 @@ export function noCopyWarnings(
   { router, primary }: { readonly router: RouterView; readonly primary: string },
 ): Warning[] {
   if (storeNames(settings, ordersIn(reader)).some((store) => store !== LOCAL)) return [];
-  // A single server without a federation is taken for a test setup, and gets no warning.
-  if (router.datacenters.flatMap(({ servers }) => servers).length <= 1) return [];
+  const hub = hubIn(reader)?.name;
+  if (hub !== undefined)
+    return [warning('backup.no-copy', { datacenter, candidate: hub, isSite: true })];
+  // A single server without a federation or sites is taken for a trial, and gets no warning.
+  const isAlone = router.datacenters.flatMap(({ servers }) => servers).length <= 1;
+  if (isAlone && sitesIn(reader).length === 0) return [];
   const others = router.datacenters
     .map(({ name }) => name)
     .filter((name) => name !== datacenter)

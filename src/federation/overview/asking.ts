@@ -46,6 +46,8 @@ export interface Question {
   readonly Token: string;
   /** Waits for another answer than that of this index; with 0 it does not wait. */
   readonly MinQueryIndex: number;
+  /** Set if only its columns are wanted, for which it need not ask other datacenters. */
+  readonly UseCache?: boolean;
 }
 
 export class ReportFetcher {

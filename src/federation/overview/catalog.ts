@@ -11,6 +11,7 @@ import {
   type HealthCheck,
   SERF_HEALTH_CHECK_ID,
 } from '../../model/catalog/health-check.ts';
+import { type DeclaredCall, declaredCall } from '../../model/catalog/own-sidecar.ts';
 import type { NamedProblem, Tally } from '../../model/federation/overview.ts';
 import { onNode } from '../../state/store/index-rows.ts';
 import { checksInState } from '../../state/store/read/health.ts';
@@ -19,7 +20,6 @@ import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { GATEWAY_KIND } from '../gateway-addresses.ts';
-import { type DeclaredCall, declaredCall } from './calls.ts';
 import { addTo, nodeCheckProblem, serviceProblem } from './checks.ts';
 import {
   type JudgedNode,
@@ -68,7 +68,9 @@ export function* catalogHealth(sources: CatalogSources): Steps<CatalogHealth> {
   for (const { node, service } of reader.rows(servicesTable)) {
     yield;
     const call = declaredCall(service);
-    if (call !== undefined) declared.set(JSON.stringify(call), call);
+    // The problem of a node that does not run explains its ports.
+    if (call && nodes.get(nameKey(node))?.state === 'alive')
+      declared.set(JSON.stringify(call), call);
     if (!isCounted(service)) continue;
     const condition = conditionOf(nameKey(node));
     names.all.add(service.Service);

@@ -11,6 +11,7 @@ import type {
   Finding,
 } from '../../model/federation/federation-status.ts';
 import type { Problem } from '../../model/federation/overview.ts';
+import { CLAIMED } from '../../model/remedy.ts';
 import {
   rankOf,
   type Symptom,
@@ -71,7 +72,8 @@ export function causesOf(evidence: Evidence): readonly Problem[] {
     const { Kind: kind, Health: health, Site: site } = one.problem;
     const isOfServer =
       'isServer' in one.fields || nodes.get(site)?.includes(fieldOf(one, 'node')) === true;
-    return { ...one, kind, health, site, isOfServer, isAccepted: evidence.isAccepted(one.problem) };
+    const [isAccepted, isClaim] = [evidence.isAccepted(one.problem), CLAIMED in one.fields];
+    return { ...one, kind, health, site, isOfServer, isAccepted, isClaim };
   });
   return withDistinctKeys(
     eachSymptomOnce(withoutConsequences(weighed)).map(({ problem }) => problem),
@@ -137,7 +139,7 @@ function ofDatacenter(one: DatacenterStatus, evidence: Evidence): readonly Seen[
 function withLostServers(all: readonly Seen[], datacenters: readonly DatacenterStatus[]): Seen[] {
   return all.map((one) => {
     const { Kind, Site: datacenter } = one.problem;
-    if (Kind !== 'leader.none') return one;
+    if (Kind !== 'leader.none' || CLAIMED in one.fields) return one;
     const isLost = (node: string): boolean =>
       all.some(
         ({ problem: { Kind, Site, Subject } }) =>
@@ -232,9 +234,10 @@ function eachSymptomOnce(all: readonly Seen[]): readonly Seen[] {
  * a key get one each, so that accepting one does not silence the other.
  */
 function withDistinctKeys(problems: readonly Problem[]): readonly Problem[] {
-  // These have their whole identity in the key: calls, clones, and what the token may not read.
-  const isKeyed = ({ Kind, Key }: Problem): boolean =>
+  // These have their whole identity in the key: calls, clones, the claims of sites, and what the token may not read.
+  const isKeyed = ({ Kind, Key, Fields }: Problem): boolean =>
     Key.includes(':hidden-') ||
+    CLAIMED in (Fields ?? {}) ||
     Kind === 'server.cloned' ||
     (hasTrait(Kind, 'of-workloads') && PROBLEMS.get(Kind)?.subject === 'service');
   const timedFirst = problems.toSorted((a, b) => Number(a.Since === '') - Number(b.Since === ''));

@@ -51,7 +51,7 @@ export async function keepReports(
   const next = new Map([...schedule].filter(isLinked));
   const asked = due.map(async (Datacenter) => {
     const found = await within(clock, LIMIT_MS, (signal) =>
-      fetcher.ask({ Datacenter, Token, MinQueryIndex: 0 }, signal),
+      fetcher.ask({ Datacenter, Token, MinQueryIndex: 0, UseCache: true }, signal),
     ).catch(() => undefined);
     if (found) kept.set(Datacenter, { ...found.status, atMs: clock.now() });
     const doubled = 2 * (schedule.get(Datacenter)?.pauseMs ?? 0);

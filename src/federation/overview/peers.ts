@@ -10,7 +10,9 @@ import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { type Found, found } from '../problems/found.ts';
 import { firstFew } from '../problems/words.ts';
+import { claimedProblems } from '../sites/claims.ts';
 import { isLinked, siteNamed } from '../sites/records.ts';
+import type { SiteLinksView } from '../sites/view.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Warning } from '../status/warnings.ts';
 import { keyOf, namedProblem } from './problems.ts';
@@ -30,6 +32,8 @@ export interface PeerSources {
   readonly streams: ReadonlyMap<string, PeerStream>;
   /** Those of the leader, among them what is wrong with each site; empty on a follower. */
   readonly warnings: readonly Warning[];
+  /** With what each site has reported; empty on a follower. */
+  readonly links: SiteLinksView;
 }
 
 export interface PeerRow {
@@ -75,12 +79,12 @@ function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
     return { row, problems: [lost] };
   }
   const problems = warnings
-    .filter(({ peer }) => isSite && peer === Name)
-    .map(({ kind, sinceMs, ...said }): NamedProblem => {
-      const one = problem({ ...said, id: kind }, { since: optionalTime(sinceMs) });
-      // One key stands for whatever the site reports, so an acceptance would silence its next fault.
-      return { ...one, Problem: { ...one.Problem, Acceptable: kind !== 'site.unhealthy' } };
-    });
+    .filter(({ peer, kind }) => isSite && peer === Name && kind !== 'site.unhealthy')
+    .map(({ kind, sinceMs, ...said }) =>
+      problem({ ...said, id: kind }, { since: optionalTime(sinceMs) }),
+    );
+  const told = sources.links.get(Name)?.told;
+  if (isSite && told) problems.push(...claimedProblems(datacenter, Name, told));
   const { problem: fault } = stream.facts;
   if (fault !== null) problems.push(problem(fault));
   if (down.length > 0) {

@@ -8,10 +8,13 @@ import type { MembersView } from '../../model/cluster/member.ts';
 import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
 import type { BackupElsewhere, NamedProblem, SiteReport } from '../../model/federation/overview.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
+import { CLAIMED } from '../../model/remedy.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { checksTable, nodesTable, servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
+import { inTurns } from '../../world/turns.ts';
+import { within } from '../../world/within.ts';
 import { factsOf } from '../backups/names.ts';
 import { ordersIn, resultIn } from '../backups/records.ts';
 import { keeperOf, LOCAL } from '../backups/settings.ts';
@@ -19,11 +22,15 @@ import type { ChangeLog } from '../changes/log.ts';
 import { timeText } from '../links/faults.ts';
 import { rankOf } from '../problems/consequences.ts';
 import { found as foundProblem } from '../problems/found.ts';
+import type { SiteLinksView } from '../sites/view.ts';
 import type { GatheredPart } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
 import { acceptedIn } from './accepted.ts';
-import { callProblems } from './calls.ts';
+import { type HealthSources, type JudgedCall, judgedCalls } from './call-health.ts';
+import { type CallSources, callProblems } from './calls.ts';
 import { type CatalogHealth, catalogHealth } from './catalog.ts';
+import type { ClosedPorts } from './closed-ports.ts';
+import type { Presence, RemoteInstances, Target } from './instances.ts';
 import { onsetsIn } from './onsets.ts';
 import { type PeerStream, peerRows } from './peers.ts';
 import { namedProblem, worstOf } from './problems.ts';
@@ -51,11 +58,15 @@ const PROBLEMS_MAX = 50;
 /** An unchanged catalog is read again after this time, because a missing node becomes offline. */
 const CATALOG_KEPT_MS = 10 * SECOND_MS;
 
+/** For the answers of other datacenters. The server that has asked for the report waits 1.5 s. */
+const INSTANCES_MS = SECOND_MS;
+
 export interface OverviewViews {
   lan(): MembersView | undefined;
   wan(): MembersView | undefined;
   peerings(): ReadonlyMap<string, PeerStream>;
   keptReports(): ReadonlyMap<string, LastReports>;
+  siteLinks(): SiteLinksView;
   /** When this server was started, on the monotonic clock. */
   readonly startedMs: number;
 }
@@ -67,7 +78,12 @@ export interface SiteSources {
   readonly refusals: Pick<RecentRefusals, 'pairs' | 'total'>;
   readonly unregistered: Pick<UnregisteredReports, 'problems'>;
   readonly byDefault: IntentionPolicy;
+  readonly ports: Pick<ClosedPorts, 'all'>;
+  readonly instances: RemoteInstances;
 }
+
+/** How other datacenters are asked for instances: with this token, or not at all for this reason. */
+export type Asking = { readonly token: string } | { readonly error: string };
 
 type OfCatalog = CatalogHealth & Pick<SiteReport, 'Releases'>;
 
@@ -79,17 +95,64 @@ export class SiteReporter {
     this.#sources = sources;
   }
 
-  *report(): Steps<SiteReport> {
-    const { status, views, refusals, byDefault } = this.#sources;
+  async report(asking: Asking, signal: AbortSignal): Promise<SiteReport> {
+    const calls = await this.calls(asking, signal);
+    return inTurns(this.#report(calls), this.#sources.status.clock, signal);
+  }
+
+  /** Judges the declared calls, and again when other datacenters have said what it needs to know. */
+  async calls(asking: Asking, signal: AbortSignal): Promise<readonly JudgedCall[]> {
+    const { status, instances } = this.#sources;
+    const { clock } = status;
+    const untilMs = clock.monotonic() + INSTANCES_MS;
+    for (;;) {
+      const wanted: Target[] = [];
+      const presence = (target: Target): Presence => {
+        wanted.push(target);
+        const late = { error: `${target.datacenter} has not answered yet` };
+        return instances.presence(target) ?? ('error' in asking ? asking : late);
+      };
+      const calls = await inTurns(this.#judged(presence), clock, signal);
+      const leftMs = untilMs - clock.monotonic();
+      const renewed = 'token' in asking && leftMs > 0 && instances.renew(wanted, asking.token);
+      if (!renewed) return calls;
+      // An answer that comes later is in the next report.
+      await within(clock, leftMs, () => renewed).catch(() => {});
+    }
+  }
+
+  #callSources(reader: StoreReader): CallSources {
+    const { status, byDefault } = this.#sources;
     const { datacenter, clock } = status;
-    const reader = status.store.view();
-    const { problems, declared, ...columns } = yield* this.#catalog(reader);
-    const warnings = status.leading() ? status.warnings.of('leader') : [];
-    const peers = yield* peerRows({ datacenter, reader, streams: views.peerings(), warnings });
     const datacenters = new Set([datacenter, ...status.links().keys()]);
+    return { datacenter, datacenters, reader, byDefault, nowMs: clock.now() };
+  }
+
+  *#judged(presence: HealthSources['presence']): Steps<readonly JudgedCall[]> {
+    const { status, views, ports, instances } = this.#sources;
+    const reader = status.store.view();
+    const { declared } = yield* this.#catalog(reader);
+    const isLikely = (target: Target): number => Number(instances.presence(target) === true);
+    const sources: HealthSources = {
+      ...this.#callSources(reader),
+      ...{ links: status.links(), siteLinks: views.siteLinks(), ports: ports.all(), presence },
+      isLost: (id) => views.peerings().get(id)?.isConnected === false,
+      likelyFirst: (targets) => targets.toSorted((a, b) => isLikely(b) - isLikely(a)),
+    };
+    return yield* judgedCalls(sources, declared);
+  }
+
+  *#report(judged: readonly JudgedCall[]): Steps<SiteReport> {
+    const { status, views, refusals } = this.#sources;
+    const { datacenter } = status;
+    const reader = status.store.view();
+    const { problems, declared: _, ...columns } = yield* this.#catalog(reader);
+    const warnings = status.leading() ? status.warnings.of('leader') : [];
+    const [streams, links] = [views.peerings(), views.siteLinks()];
+    const peers = yield* peerRows({ datacenter, reader, streams, warnings, links });
     const calls = callProblems(
-      { datacenter, datacenters, reader, byDefault, nowMs: clock.now() },
-      declared,
+      this.#callSources(reader),
+      judged.flatMap(({ problem, isClaimed }) => (problem && !isClaimed ? problem : [])),
       status.leading() ? refusals.pairs() : [],
     );
     const absent = status.leading() ? this.#sources.unregistered.problems(datacenter) : [];
@@ -134,9 +197,14 @@ export function limited(
   const isQuiet = ({ Problem }: NamedProblem) => Problem.Acceptable && accepted.has(Problem.Key);
   const open = problems.filter((one) => !isQuiet(one));
   if (open.length <= PROBLEMS_MAX) return problems;
+  // What untrusted sites report must not take the place of the problems of their hub.
+  const isClaim = ({ Fields, Acceptable }: NamedProblem['Problem']): number =>
+    Number(Acceptable && CLAIMED in (Fields ?? {}));
   open.sort(
     ({ Problem: a }, { Problem: b }) =>
-      rankOf(a.Health) - rankOf(b.Health) || Number(a.Since < b.Since) - Number(a.Since > b.Since),
+      isClaim(a) - isClaim(b) ||
+      rankOf(a.Health) - rankOf(b.Health) ||
+      Number(a.Since < b.Since) - Number(a.Since > b.Since),
   );
   const others = open.splice(PROBLEMS_MAX).map(({ Problem }) => Problem);
   const rest = foundProblem('report.more', { datacenter, more: others.length });

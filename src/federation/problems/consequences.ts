@@ -27,6 +27,8 @@ export interface Weighed extends Candidate {
   readonly symptom?: Symptom;
   /** An accepted warning is not shown, so nothing may be dropped for it. */
   readonly isAccepted?: boolean;
+  /** What an untrusted site has reported explains nothing, and has been weighed by that site. */
+  readonly isClaim?: boolean;
 }
 
 /** Without `of`, a problem of any kind can be the cause. */
@@ -83,7 +85,7 @@ const EXPLAIN_WHILE_DROPPED: readonly (Trait | undefined)[] = ['offline', 'cut-o
 
 /** The problems that no other one explains, in their order. */
 export function withoutConsequences<One extends Weighed>(problems: readonly One[]): readonly One[] {
-  const shown = problems.filter(({ isAccepted }) => !isAccepted);
+  const shown = problems.filter(({ isAccepted, isClaim }) => !isAccepted && !isClaim);
   const byTrait = new Map<Trait | undefined, readonly One[]>([[undefined, shown]]);
   const having = (trait: Trait | undefined): readonly One[] => {
     const known = byTrait.get(trait) ?? shown.filter(({ kind }) => trait && hasTrait(kind, trait));
@@ -109,5 +111,5 @@ export function withoutConsequences<One extends Weighed>(problems: readonly One[
     verdicts.set(one, !isExplained);
     return !isExplained;
   };
-  return problems.filter(stays);
+  return problems.filter((one) => one.isClaim || stays(one));
 }

@@ -99,6 +99,8 @@ export type Trait =
   | 'spare-used'
   /** The services in `service` or `services` lack an instance. */
   | 'service-out'
+  /** A declared call of `service` cannot get through. */
+  | 'call-blocked'
   | 'unwritable'
   /** The site or peer in `peer` is not connected. */
   | 'unlinked'

@@ -47,7 +47,7 @@ export function fault<K extends Kind>(kind: K, given: GivenFor<K>): Fault {
 }
 
 /** `fields` may be anything that was received: what the kind does not declare is not looked at. */
-function worded(id: string, declared: AnyDeclaration, fields: Fields): Found {
+export function worded(id: string, declared: AnyDeclaration, fields: Fields): Found {
   const values = (shown: (name: string) => string) =>
     Object.fromEntries(
       Object.entries(declared.fields).map(([name, type]) => {

@@ -10,7 +10,10 @@ export interface LinkReport {
   /** The address of the other end of the open link, or of the last one. */
   readonly address: string;
   readonly fault: LinkFault | null;
-  /** At the hub: the last report of the site on the open link, cut to size. */
+  /**
+   * At the hub: the last report of the site on the open link, cut to size, with its last `Details`. At
+   * a site it has only the `Details` of the hub.
+   */
   readonly told: SiteReport | null;
 }
 

@@ -9,6 +9,8 @@ import { warning, warningOf } from './warnings.ts';
 export interface Spares {
   readonly setup: Setup;
   readonly isFederated: boolean;
+  /** Whether untrusted sites depend on this datacenter. */
+  readonly isHub?: boolean;
   /** The state of autopilot; `null` unless this server leads. */
   readonly autopilot: AutopilotState | null;
   /** Node names of the living servers. */
@@ -19,12 +21,12 @@ export function spareWarnings(spares: Spares): readonly Warning[] {
   return [...serverWarning(spares), ...gatewayWarning(spares)];
 }
 
-function serverWarning({ setup, isFederated, autopilot }: Spares): readonly Warning[] {
+function serverWarning({ setup, isFederated, isHub, autopilot }: Spares): readonly Warning[] {
   if (autopilot === null || autopilot.FailureTolerance > 0) return [];
   const { datacenter, server } = setup;
   const all = Object.values(autopilot.Servers ?? {});
-  // A single server without a federation is probably a trial, and gets no warning.
-  if (all.length === 1 && !isFederated) return [];
+  // A single server on which no other place depends is a trial or a small site, and gets no warning.
+  if (all.length === 1 && !isFederated && !isHub) return [];
   if (all.length < 3) {
     const servers = all.length === 1 ? 'one' : 'two';
     return [warning('spare.server', { datacenter, servers, isManaged: server?.Renews })];

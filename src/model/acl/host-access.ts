@@ -5,6 +5,7 @@
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { bool, list, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { isPlainName } from '../catalog/own-sidecar.ts';
 import { type Caller, callerText, parseCaller } from '../intention/caller.ts';
 import { peerNameViolation } from '../peering/peering.ts';
 import { record } from '../record.ts';
@@ -53,7 +54,7 @@ export function hostUseOf(description: string): HostUse | undefined {
 
 /** The name goes into rules, server names and certificates. */
 export function serviceNameViolation(name: string): string | undefined {
-  if (/^[A-Za-z0-9][\w-]{0,62}$/.test(name)) return undefined;
+  if (isPlainName(name)) return undefined;
   return `${JSON.stringify(name)} is no name of a service: use up to 63 letters, digits, "-" and "_"`;
 }
 

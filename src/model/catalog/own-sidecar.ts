@@ -4,6 +4,7 @@ import { joinHostPort } from '../../base/text/host-port.ts';
 import { bool, list, str, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
 import { optional, record } from '../record.ts';
 import { REMEDY_FIELDS } from '../remedy.ts';
+import type { NodeService } from './catalog.ts';
 
 /** The key of `Meta` that marks the registration of a port of `reach`, and names the caller. */
 export const REACH_AS = 'reach-as';
@@ -16,6 +17,33 @@ export const REACH_META = {
 } as const;
 /** The key in `Meta` of a port of `reach` that names the site or peer to which it leads. */
 export const REACH_PEER_META = 'reach-peer';
+
+/** The call that a port of `reach` is registered for. */
+export interface DeclaredCall {
+  readonly source: string;
+  readonly service: string;
+  /** The datacenter, site or peer that it names; '' for the nearest datacenter. */
+  readonly place: string;
+  readonly isPeer: boolean;
+}
+
+/** Whether `expose` and `reach` would take this as the name of a service or a place. */
+export function isPlainName(name: string): boolean {
+  return /^[A-Za-z0-9][\w-]{0,62}$/.test(name);
+}
+
+/**
+ * The call that a registration declares. Any service can write this `Meta`, so it counts only under the
+ * name of the caller's sidecar, which the token of the registration had to be allowed to write.
+ */
+export function declaredCall({ Kind, Service, Meta }: NodeService): DeclaredCall | undefined {
+  const source = Meta?.[REACH_AS];
+  if (source === undefined || Kind !== '' || Service !== `${source}-sidecar-proxy`)
+    return undefined;
+  const [service = '', place = ''] = [Meta?.[REACH_META.service], Meta?.[REACH_META.datacenter]];
+  if (![source, service, place || source].every(isPlainName)) return undefined;
+  return { source, service, place, isPeer: Meta?.[REACH_PEER_META] !== undefined };
+}
 
 export const Exposure = record('Exposure', { Host: str, Port: u64, Allow: list(str) });
 

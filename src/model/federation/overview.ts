@@ -118,6 +118,32 @@ export type Overview = TypeOf<typeof Overview>;
 const NamedProblem = struct({ Problem, Nodes: list(str), Services: list(str) });
 export type NamedProblem = TypeOf<typeof NamedProblem>;
 
+/**
+ * The health of a call that a port of `reach` is for. One that comes from an untrusted site or its hub
+ * has a `Source` such as `till@shop`.
+ */
+export const CallHealth = record('CallHealth', {
+  Source: str,
+  Service: str,
+  /** The datacenter, site or peer that the port names; empty for the nearest datacenter. */
+  Place: str,
+  /** Why the call would fail; `null` if nothing is known to stop it. */
+  Problem: pointer(Problem),
+});
+export type CallHealth = TypeOf<typeof CallHealth>;
+
+/** A port of `reach` that does not listen. `Port` is `HOST:PORT` or the path of a socket. */
+const ClosedPort = struct({ Source: str, Service: str, Place: str, Port: str, IsTaken: bool });
+export type ClosedPort = TypeOf<typeof ClosedPort>;
+
+export const ClosedPortsRequest = struct({
+  Datacenter: str,
+  Node: str,
+  Ports: list(ClosedPort),
+  Token: str,
+});
+export type ClosedPortsRequest = TypeOf<typeof ClosedPortsRequest>;
+
 const Acceptance = struct({ Key: str, At: str });
 export type Acceptance = TypeOf<typeof Acceptance>;
 

@@ -3,7 +3,17 @@
  * it. Consul has none of them. docs/internals/site-link.md describes when each is sent.
  */
 
-import { bool, bytes, list, str, struct, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
+import {
+  bool,
+  bytes,
+  list,
+  map,
+  pointer,
+  str,
+  struct,
+  type TypeOf,
+  u64,
+} from '../../wire/msgpack/schema.ts';
 import { WriteRequest } from '../blocks.ts';
 import { optional, record } from '../record.ts';
 import { REMEDY_FIELDS } from '../remedy.ts';
@@ -23,25 +33,54 @@ export type LinkRefusal = (typeof LINK_REFUSALS)[number];
 /** A datacenter that a site may dial: its gateways as `host:port`, and the certificate of its CA. */
 const HubPlace = struct({ Datacenter: str, Addresses: list(str), Authority: str });
 
+/** A problem as its kind and fields. The hub words it itself, and believes none of it. */
+const ClaimedProblem = struct({ Kind: str, Key: str, Health: str, Fields: map(list(str)) });
+export type ClaimedProblem = TypeOf<typeof ClaimedProblem>;
+
+/** The call that a port of `reach` is for, if it crosses the link of a site. */
+const LinkCall = struct({ Source: str, Service: str, Peer: str, Refusal: str });
+export type LinkCall = TypeOf<typeof LinkCall>;
+
+/**
+ * What the two ends tell each other only when it has changed. Earlier releases know none of it.
+ *
+ * - from a site: its problems, and its calls, of which `Peer` is the place that they lead to
+ * - from a hub: the calls that lead to the site from `Peer`, and those of the site's own calls that
+ *   the hub would refuse, with `intention` or `protocol` as their `Refusal`
+ */
+export const LinkDetails = struct({ Problems: list(ClaimedProblem), Calls: list(LinkCall) });
+export type LinkDetails = TypeOf<typeof LinkDetails>;
+
 /** What a site tells its hub at intervals. The hub shows it as the site's own claim. */
-export const SiteReport = struct({
-  Servers: u64,
-  /** What the site's own status finds wrong, the worst first. */
-  Problems: list(str),
-  /** The other sites that it exports a service to, or calls. */
-  Wanted: list(str),
-  /** The `Key` of each partner that it has. A partner that is offline stays one only if it is here. */
-  Known: list(str),
-});
+export const SiteReport = struct(
+  {
+    Servers: u64,
+    /** Its critical problems as sentences, the worst first; only for a hub that takes no `Details`. */
+    Problems: list(str),
+    /** The other sites that it exports a service to, or calls. */
+    Wanted: list(str),
+    /** The `Key` of each partner that it has. A partner that is offline stays one only if it is here. */
+    Known: list(str),
+    /** An earlier hub refuses this field, so it is sent only after `WantsDetails`. */
+    Details: pointer(LinkDetails),
+  },
+  { omitEmpty: ['Details'] },
+);
 export type SiteReport = TypeOf<typeof SiteReport>;
 
 /** The hub's answer to a report. */
-export const HubNews = struct({
-  /** The hub first, and then the datacenters that could replace it. */
-  Places: list(HubPlace),
-  /** Those of the wanted sites that want this one too. `Key` changes if one is invited again. */
-  Partners: list(struct({ Name: str, Key: str })),
-});
+export const HubNews = struct(
+  {
+    /** The hub first, and then the datacenters that could replace it. */
+    Places: list(HubPlace),
+    /** Those of the wanted sites that want this one too. `Key` changes if one is invited again. */
+    Partners: list(struct({ Name: str, Key: str })),
+    /** Set until the site has sent its `Details` on this link. */
+    WantsDetails: bool,
+    Details: pointer(LinkDetails),
+  },
+  { omitEmpty: ['WantsDetails', 'Details'] },
+);
 export type HubNews = TypeOf<typeof HubNews>;
 
 /** A call for a site, on its way to the leader of the hub. `Body` is the request without a token. */

@@ -8,6 +8,8 @@ import { DCSpecificRequest } from '../../model/blocks.ts';
 import { BriefRequest } from '../../model/federation/federation-status.ts';
 import {
   AcceptRequest,
+  CallHealth,
+  ClosedPortsRequest,
   type NamedProblem,
   type Overview,
   OverviewReply,
@@ -16,7 +18,8 @@ import {
   SiteReportReply,
   UnregisteredReport,
 } from '../../model/federation/overview.ts';
-import { bool } from '../../wire/msgpack/schema.ts';
+import { CLAIMED } from '../../model/remedy.ts';
+import { bool, list } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import type { StatusMethod } from './federation-status.ts';
@@ -33,6 +36,27 @@ export const OPERATOR_SITE_REPORT: StatusMethod<SiteReport> = {
     shown: (reply, may) => ({ ...reply, Status: readablePart(reply.Status, may) }),
   },
   routing: { to: 'here' },
+};
+
+/** Whether the calls that ports of `reach` are for would get through. It is no blocking query. */
+export const OPERATOR_CALL_HEALTH: RpcMethod<DCSpecificRequest, readonly CallHealth[]> = {
+  name: 'Operator.CallHealth',
+  request: DCSpecificRequest,
+  reply: list(CallHealth),
+  effect: ONLY_READS,
+  feature: 'status',
+  needs: { shown: (calls, may) => calls.filter((one) => seesCall(one, may)) },
+  routing: { to: 'leader', access: 'read' },
+};
+
+/** An agent repeats this while one of its ports of `reach` does not listen, and once afterwards. */
+export const OPERATOR_CLOSED_PORTS: RpcMethod<ClosedPortsRequest, boolean> = {
+  name: 'Operator.ClosedPorts',
+  request: ClosedPortsRequest,
+  reply: bool,
+  effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
+  feature: 'status',
+  needs: { rights: ({ Node }) => [['node:write', Node]] },
 };
 
 /** All that the overview needs of a datacenter, in one short reply. */
@@ -102,6 +126,14 @@ export const OPERATOR_REPORT_UNREGISTERED: RpcMethod<UnregisteredReport, boolean
   routing: { to: 'leader', access: 'read' },
 };
 
+function seesCall({ Source, Service, Problem }: CallHealth, may: Authorizer): boolean {
+  const nodes = Problem?.Fields?.['node'] ?? [];
+  return (
+    [Source, Service].every((name) => may.allows('service:read', name)) &&
+    nodes.every((name) => may.allows('node:read', name))
+  );
+}
+
 /** A problem of a node or service that the token may not read is still reported, without names. */
 function readablePart(report: SiteReport, may: Authorizer): SiteReport {
   const seesNode = (name: string): boolean => may.allows('node:read', name);
@@ -144,7 +176,8 @@ function nameless({ Problem }: NamedProblem, acceptedAt: string): NamedProblem {
       Cause: `${Site} has a problem of the kind ${Kind}, with a node or service that this token may not read.`,
       Remedy: 'Use a token that may read all nodes and services.',
       RemedyParts: [],
-      Fields: {},
+      // That it is the claim of an untrusted site names nothing, and must stay known.
+      Fields: Problem.Fields?.[CLAIMED] ? { [CLAIMED]: Problem.Fields[CLAIMED] } : {},
       Acceptable: false,
       AcceptedAt,
     },

@@ -23,13 +23,22 @@ export const SITE_CALL: RpcMethod<SiteCall, TypeOf<typeof SiteAnswer>> = {
   needs: { rights: () => [['operator:write'], ['acl:write']] },
 };
 
+/** Stands for a problem of a site, which may name its nodes and services and quote their checks. */
+const UNREADABLE = 'A problem that only a token for all nodes and services may read.';
+
 export const SITE_LIST: RpcMethod<DCSpecificRequest, readonly SiteStatus[]> = {
   name: 'Site.List',
   request: DCSpecificRequest,
   reply: list(SiteStatus),
   effect: ONLY_READS,
   feature: 'status',
-  needs: { rights: () => [['operator:read']] },
+  needs: {
+    rights: () => [['operator:read']],
+    shown: (sites, may) =>
+      may.allows('node:read-all') && may.allows('service:read-all')
+        ? sites
+        : sites.map((one) => ({ ...one, Problems: one.Problems.map(() => UNREADABLE) })),
+  },
   routing: { to: 'leader', staleness: 'refused' },
 };
 

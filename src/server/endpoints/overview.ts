@@ -14,10 +14,13 @@ import {
   writeAcceptance,
 } from '../../federation/overview/accepted.ts';
 import { type EarlierTokens, ReportFetcher } from '../../federation/overview/asking.ts';
+import { ClosedPorts } from '../../federation/overview/closed-ports.ts';
 import { overviewOf } from '../../federation/overview/compose.ts';
+import { RemoteInstances } from '../../federation/overview/instances.ts';
 import { packedSite } from '../../federation/overview/packing.ts';
 import type { RecentRefusals } from '../../federation/overview/refusals.ts';
 import {
+  type Asking,
   type LastReports,
   type OverviewViews,
   type Reports,
@@ -48,7 +51,6 @@ import { OPERATOR_DATACENTER_STATUS } from '../../rpc/methods/federation-status.
 import * as method from '../../rpc/methods/overview.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { pauseUnless } from '../../world/pause.ts';
-import { inTurns } from '../../world/turns.ts';
 import { within } from '../../world/within.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
@@ -76,7 +78,20 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
   if (!status || !views || !refusals || !changes) return [];
   const byDefault = intentionsDefault(deps);
   const unregistered = new UnregisteredReports(deps.clock);
-  const reporter = new SiteReporter({ status, views, changes, refusals, unregistered, byDefault });
+  const [ports, instances] = [
+    new ClosedPorts(deps.clock),
+    new RemoteInstances(deps.rpc, deps.clock),
+  ];
+  const reporter = new SiteReporter({
+    status,
+    views,
+    changes,
+    refusals,
+    unregistered,
+    byDefault,
+    ports,
+    instances,
+  });
   const gathered = <Part, Whole>(how: (token: string) => Gathering<Part, Whole>) => {
     const gather = sharedGathering(how);
     return async ({ Token, MinQueryIndex, MaxQueryTime }: Waiting, { signal }: RpcOrigin) => {
@@ -85,16 +100,31 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
       return { Status: found.status, ...queryMeta(deps, found.index) };
     };
   };
-  const ofDatacenter = gathered(askingServers(deps, status));
+  const ofDatacenter = gathered(askingServers(deps, status, { UseCache: false }));
+  const ofColumns = gathered(askingServers(deps, status, { UseCache: true }));
   const trials = new LinkTrials(status, deps.rpc);
   const ofAll = gathered(askingDatacenters(deps, status, views, trials));
   return [
-    serve(method.OPERATOR_SITE_REPORT, async (_, { signal }) => ({
-      Status: await inTurns(reporter.report(), deps.clock, signal),
+    serve(method.OPERATOR_SITE_REPORT, async (asked, { signal }) => ({
+      Status: await reporter.report(await askingFor(deps, asked), signal),
       ...queryMeta(deps, 1),
     })),
+    serve(method.OPERATOR_CALL_HEALTH, async (asked, { signal }) => {
+      const calls = await reporter.calls(await askingFor(deps, asked), signal);
+      return calls.map(({ Source, Service, Place, problem }) => ({
+        ...{ Source, Service, Place },
+        Problem: problem?.Problem ?? null,
+      }));
+    }),
+    serve(method.OPERATOR_CLOSED_PORTS, ({ Node, Ports }) => {
+      ports.note(Node, Ports);
+      return true;
+    }),
     serve(method.OPERATOR_PACKED_REPORTS, async (asked, origin) => {
-      const { Status: found, ...meta } = await ofDatacenter(asked, origin);
+      const { Status: found, ...meta } = await (asked.UseCache ? ofColumns : ofDatacenter)(
+        asked,
+        origin,
+      );
       if ('error' in found) throw new RpcError(found.error);
       return { ...meta, Status: packed(found.status, asked.Names), Site: packedSite(found.site) };
     }),
@@ -123,7 +153,11 @@ type OwnReports =
   | { readonly error: string };
 
 /** Gathers the two reports of this datacenter. That of the site has no blocking query, and is polled. */
-function askingServers({ rpc, clock, datacenter }: OverviewDeps, sources: StatusSources) {
+function askingServers(
+  { rpc, clock, datacenter }: OverviewDeps,
+  sources: StatusSources,
+  how: Pick<DCSpecificRequest, 'UseCache'>,
+) {
   const siteReport = async (request: DCSpecificRequest, signal: AbortSignal) => {
     const own = () => rpc.call(method.OPERATOR_SITE_REPORT, request, signal);
     const leader = sources.leader();
@@ -151,7 +185,7 @@ function askingServers({ rpc, clock, datacenter }: OverviewDeps, sources: Status
       }
       if (MinQueryIndex > 0) await pauseUnless(signal, clock, LOOK_MS);
       signal.throwIfAborted();
-      return withContentIndex((await siteReport(request, signal)).Status);
+      return withContentIndex((await siteReport({ ...request, ...how }, signal)).Status);
     },
     compose(parts) {
       const none = { error: 'it was not asked yet' };
@@ -213,9 +247,24 @@ async function tokensForEarlier(deps: OverviewDeps, token: string): Promise<Earl
   if (!may || !isDiagnosisToken(token)) {
     return { status: token, catalog: readsAll && !isLocal ? token : undefined };
   }
-  const managed = new ManagedTokens(deps.store.view());
-  const catalog = managed.marked(tokenDescription(deps.datacenter, 'gateway'))?.SecretID;
-  return { status: deps.status?.tokenForOthers?.(token) ?? token, catalog };
+  return { status: deps.status?.tokenForOthers?.(token) ?? token, catalog: gatewayToken(deps) };
+}
+
+/** Under `start`, a token that reads all nodes and services in all datacenters. */
+function gatewayToken({ store, datacenter }: OverviewDeps): string | undefined {
+  return new ManagedTokens(store.view()).marked(tokenDescription(datacenter, 'gateway'))?.SecretID;
+}
+
+async function askingFor(
+  deps: OverviewDeps,
+  { Token, UseCache }: DCSpecificRequest,
+): Promise<Asking> {
+  if (UseCache || deps.status?.links().size === 0)
+    return { error: 'no other datacenter was asked' };
+  const token = gatewayToken(deps) ?? (await tokensForEarlier(deps, Token)).catalog;
+  return token === undefined
+    ? { error: 'the token may not read the other datacenters' }
+    : { token };
 }
 
 /** The datacenters in which an acceptance is written, or from which it is deleted. */

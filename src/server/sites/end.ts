@@ -3,6 +3,7 @@
 import { SECOND_MS } from '../../base/time.ts';
 import type { StreamKind } from '../../federation/sites/link.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
+import type { IntentionPolicy } from '../../model/intention/default.ts';
 import type { RpcForwarder } from '../../rpc/forwarder.ts';
 import type { RpcRegistry } from '../../rpc/server/registry.ts';
 import { turnAway } from '../../world/join.ts';
@@ -24,6 +25,8 @@ export interface EndDeps extends MeshDeps, Needs<'datacenter' | 'raftApply' | 'r
   readonly wanAddress: () => string;
   /** The token with which `mobius status` is run on this host. */
   readonly diagnosisToken: () => string;
+  /** What applies to a call for which there is no intention. */
+  readonly byDefault: IntentionPolicy;
   /** Hands a stream to the peering with this ID. */
   readonly peeringOpened: (id: string, stream: PeerLink) => void;
 }

@@ -10,6 +10,7 @@
  * | either of the last two, for another site | the same there, if each of the two wants the other |
  */
 
+import { sameValue } from '../../base/same-value.ts';
 import { printable } from '../../base/text/printable.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { FEDERATION_META, wanAddress } from '../../federation/gateway-addresses.ts';
@@ -19,11 +20,13 @@ import { dialsOut } from '../../federation/paths/marks.ts';
 import { shapeAmong } from '../../federation/paths/stored.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { presentAuthority } from '../../federation/secrets/succession.ts';
+import { callsForSite } from '../../federation/sites/calls.ts';
+import { checkedDetails, wordedClaim } from '../../federation/sites/claims.ts';
 import { LINK_LIMITS, type StreamKind } from '../../federation/sites/link.ts';
 import { siteNamed } from '../../federation/sites/records.ts';
 import type { LinkEnd } from '../../federation/sites/view.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
-import type { HubNews, SiteReport } from '../../model/federation/site.ts';
+import type { HubNews, LinkDetails, SiteReport } from '../../model/federation/site.ts';
 import { RpcError, serve } from '../../rpc/method.ts';
 import { SITE_REPORT } from '../../rpc/methods/sites.ts';
 import { serveConversation } from '../../rpc/server/conversation.ts';
@@ -71,6 +74,8 @@ export class HubEnd implements LinkServer {
   #calls = fullBucket(CALLS);
   #reports = fullBucket(REPORTS);
   #relays = fullBucket(RELAYED);
+  /** The last that the site has sent, and the last that it was sent since. */
+  #details: { readonly ofSite: LinkDetails; ofHub?: LinkDetails } | undefined;
 
   constructor(deps: EndDeps, site: string, address: string, reported: (told: SiteReport) => void) {
     this.#deps = deps;
@@ -80,10 +85,11 @@ export class HubEnd implements LinkServer {
       const { bucket } = takeToken(this.#reports, REPORTS, deps.clock.monotonic());
       if (bucket.tokens < 0) throw new RpcError('the site reports too often');
       this.#reports = bucket;
-      const told = cutToSize(sent);
+      if (sent.Details) this.#details = { ofSite: checkedDetails(site, sent.Details) };
+      const told = cutToSize(sent, this.#details?.ofSite ?? null);
       const news = newsFor(deps, site, told.Wanted, sent.Known);
       reported(told);
-      return news;
+      return { ...news, WantsDetails: told.Details === null, Details: this.#newDetails(news) };
     });
     this.#registry = new RpcRegistry([report, ...deps.registry.forSites()]);
   }
@@ -96,6 +102,21 @@ export class HubEnd implements LinkServer {
     else if (kind === 'calls' && this.#conversations < 2 * LINK_LIMITS.calls)
       this.#converse(stream);
     else turnAway(stream);
+  }
+
+  /** A site that may have missed an answer sends its own details again, and so gets these again. */
+  #newDetails({ Partners }: Pick<HubNews, 'Partners'>): LinkDetails | null {
+    if (this.#details === undefined) return null;
+    const { store, links, datacenter: hub, byDefault } = this.#deps;
+    const Calls = callsForSite(
+      { reader: store.view(), links: links(), hub, byDefault },
+      { name: this.#site, calls: this.#details.ofSite.Calls },
+      Partners.map(({ Name }) => Name),
+    );
+    const details = { Problems: [], Calls };
+    if (sameValue(details, this.#details.ofHub)) return null;
+    this.#details.ofHub = details;
+    return details;
   }
 
   #relay(stream: ByteStream, kind: StreamKind, party: string): void {
@@ -161,13 +182,20 @@ export class HubEnd implements LinkServer {
   }
 }
 
-function cutToSize({ Servers, Problems, Wanted }: SiteReport): SiteReport {
+/** `Problems` of the result has the critical ones, as the site or else the hub has worded them. */
+function cutToSize(
+  { Servers, Problems: said, Wanted }: SiteReport,
+  Details: LinkDetails | null,
+): SiteReport {
+  const critical = Details?.Problems.filter(({ Health }) => Health === 'critical');
+  const Problems = critical?.map((one) => wordedClaim(one).cause) ?? said;
   const names = Wanted.slice(0, WANTED_MAX).filter((name) => !nameViolation('datacenter', name));
   return {
     Servers: Math.min(Servers, 99),
     Problems: Problems.slice(0, PROBLEMS_MAX).map((text) => printable(excerpt(text))),
     Wanted: [...new Set(names.map(excerpt))],
     Known: [],
+    Details,
   };
 }
 
@@ -186,7 +214,7 @@ function newsFor(
   site: string,
   wanted: readonly string[],
   known: readonly string[],
-): HubNews {
+): Pick<HubNews, 'Places' | 'Partners'> {
   const { store, links, datacenter } = deps;
   const view = store.view();
   const before = links().get(site)?.told?.Wanted ?? [];

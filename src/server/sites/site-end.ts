@@ -8,12 +8,14 @@ import { isExpired } from '../../acl/expiry.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { HOUR_MS, NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import { isAuthorityOf } from '../../federation/joining/authority.ts';
+import { callsToPeers } from '../../federation/sites/calls.ts';
+import { CLAIMS_MAX, LINK_CALLS_MAX } from '../../federation/sites/claims.ts';
 import type { SiteLink, StreamKind } from '../../federation/sites/link.ts';
 import { type Hub, hubIn, isLinked, writeHub } from '../../federation/sites/records.ts';
 import { ACLToken } from '../../model/acl/acl.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { REACH_PEER_META } from '../../model/catalog/own-sidecar.ts';
-import { HubNews, SiteReport } from '../../model/federation/site.ts';
+import { HubNews, type LinkDetails, SiteReport } from '../../model/federation/site.ts';
 import { OPERATOR_OWN_STATUS } from '../../rpc/methods/federation-status.ts';
 import { SITE_REPORT } from '../../rpc/methods/sites.ts';
 import { serveConversation } from '../../rpc/server/conversation.ts';
@@ -32,6 +34,8 @@ import { passToGateway } from './mesh.ts';
 import { OwnProblems } from './own-problems.ts';
 import { linkedPeering } from './peerings.ts';
 
+/** A hub of an earlier release takes problems as sentences, and keeps no more. */
+const SENTENCES_MAX = 3;
 const REPORT_LIMIT_MS = 15 * SECOND_MS;
 /** The token for the hub's operators is replaced after one hour, and expires after two. */
 const TOKEN_USE_MS = HOUR_MS;
@@ -45,7 +49,17 @@ export class SiteEnd implements LinkServer {
   readonly #problems: OwnProblems;
   #token: { readonly secret: Promise<string>; readonly atMs: number } | undefined;
 
-  constructor(deps: EndDeps, hub: string, address: string) {
+  readonly #heard: (details: LinkDetails) => void;
+  /** Whether the hub takes details, and the last ones that it has certainly got. */
+  #details: { readonly sent?: LinkDetails } | undefined;
+
+  constructor(
+    deps: EndDeps,
+    hub: string,
+    address: string,
+    heard: (details: LinkDetails) => void = () => {},
+  ) {
+    this.#heard = heard;
     this.#deps = deps;
     this.#hub = hub;
     this.#peerings = new PeeringStreams(deps, address);
@@ -80,10 +94,24 @@ export class SiteEnd implements LinkServer {
     const { store, forwarder, raftApply } = this.#deps;
     this.hasNews = false;
     const { Status } = await forwarder.call(OPERATOR_OWN_STATUS, DCSpecificRequest.zero(), signal);
+    const lasting = await this.#problems.lasting(signal);
+    const known = this.#details;
+    const details = known && {
+      Problems: lasting
+        .slice(0, CLAIMS_MAX)
+        .map(({ Kind, Key, Health, Fields }) => ({ Kind, Key, Health, Fields })),
+      Calls: callsToPeers(store.view(), this.#deps.links()).slice(0, LINK_CALLS_MAX),
+    };
     const findings = Status.Findings.flatMap(({ Fault }) => Fault?.Cause ?? []);
+    const critical = lasting
+      .filter(({ Health }) => Health === 'critical')
+      .map(({ Cause }) => Cause);
+    // Until the answer has come, it is not known what the hub has.
+    if (known) this.#details = {};
     const report = encode(SiteReport, {
       Servers: Status.Datacenters[0]?.Servers.length ?? 0,
-      Problems: [...new Set([...(await this.#problems.lasting(signal)), ...findings])],
+      Problems: known ? [] : [...new Set([...critical.slice(0, SENTENCES_MAX), ...findings])],
+      Details: details && !sameValue(details, known?.sent) ? details : null,
       Wanted,
       Known: hubIn(store.view())?.partners.map(({ key }) => key) ?? [],
     });
@@ -91,9 +119,14 @@ export class SiteEnd implements LinkServer {
       signal,
       timeoutMs: REPORT_LIMIT_MS,
     });
+    const news = decode(HubNews, answer);
+    if (news.WantsDetails) this.#details = {};
+    else if (details) this.#details = { sent: details };
+    this.hasNews ||= news.WantsDetails;
+    if (news.Details) this.#heard(news.Details);
     const before = hubIn(store.view());
     if (before?.name !== this.#hub || signal.aborted) return;
-    const hub = withNews(before, decode(HubNews, answer));
+    const hub = withNews(before, news);
     if (!sameValue(hub, before)) await writeHub(raftApply, hub);
   }
 

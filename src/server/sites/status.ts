@@ -95,9 +95,8 @@ export function lookUp(
 export function linkWarnings(links: SiteLinksView): readonly Warning[] {
   return [...links].flatMap(([name, { fault, told, isOnline, sinceMs }]): readonly Warning[] => {
     if (fault !== null) return [{ ...warningOf(fault), peer: name, ...(!isOnline && { sinceMs }) }];
-    const [account] = told?.Problems ?? [];
-    if (account === undefined) return [];
-    return [{ ...warning('site.unhealthy', { peer: name, account }), peer: name }];
+    const isUnhealthy = told !== null && told.Problems.length > 0;
+    return isUnhealthy ? [{ ...warning('site.unhealthy', { peer: name }), peer: name }] : [];
   });
 }
 

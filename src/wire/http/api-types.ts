@@ -214,6 +214,7 @@ export interface Operations {
   'GET /v1/overview': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Overview'] };
   'PUT /v1/overview/accepted': { values: { dc?: Text; key?: Text }; body: null; reply: boolean };
   'DELETE /v1/overview/accepted': { values: { dc?: Text; key?: Text }; body: null; reply: boolean };
+  'GET /v1/overview/calls': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['CallHealth'])[] };
   'POST /v1/peering/establish': { values: Record<string, never>; body: Schemas['PeeringEstablishRequestInput']; reply: unknown };
   'POST /v1/peering/token': { values: Record<string, never>; body: Schemas['PeeringGenerateTokenRequestInput']; reply: Readonly<{ PeeringToken: string }> };
   'GET /v1/peering/{name}': { values: { name: string; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Peering'] };
@@ -288,6 +289,7 @@ export interface Schemas {
   CAConfiguration: Readonly<{ Provider: string; Config: Readonly<Record<string, unknown>> | null; State: Readonly<Record<string, string>> | null; ForceWithoutCrossSigning: boolean; CreateIndex: number; ModifyIndex: number }>;
   CAConfigurationInput: Readonly<{ Provider?: string | null; Config?: Readonly<Record<string, unknown>> | null; State?: Readonly<Record<string, string | null>> | null; ForceWithoutCrossSigning?: boolean | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   CARoot: Readonly<{ ID: string; Name: string; SerialNumber: number; SigningKeyID: string; ExternalTrustDomain: string; NotBefore: string; NotAfter: string; RootCert: string; IntermediateCerts: readonly (string)[] | null; Active: boolean; RotatedOutAt?: string; PrivateKeyType: string; PrivateKeyBits: number; CreateIndex: number; ModifyIndex: number }>;
+  CallHealth: Readonly<{ Source: string; Service: string; Place: string; Problem: Schemas['Problem'] | null }>;
   CallHop: Readonly<{ Hop: string; OK: boolean; Text: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null }>;
   Calls: Readonly<{ SeenBy: string; Source: string; SourceDatacenter: string; Destination: string; DestinationDatacenter: string; Connections: number; Open: number; Refused: number; BytesSent: number; BytesReceived: number; Reason: string }>;
   CallsInput: Readonly<{ SeenBy?: string | null; Source?: string | null; SourceDatacenter?: string | null; Destination?: string | null; DestinationDatacenter?: string | null; Connections?: number | null; Open?: number | null; Refused?: number | null; BytesSent?: number | null; BytesReceived?: number | null; Reason?: string | null }>;

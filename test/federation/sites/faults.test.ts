@@ -123,7 +123,7 @@ describe('the status of a site', () => {
 describe('the warnings', () => {
   const { fields, cause, remedy } = OFFLINE;
 
-  test('have the fault of a link, or else the first problem that its site reports', () => {
+  test('have the fault of a link, or else that its site reports a problem, without its words', () => {
     const told = SiteReport.of({ Problems: ['a "disk" is full', 'more'] });
     const { ends } = new Leader()
       .end('well')
@@ -138,7 +138,7 @@ describe('the warnings', () => {
       {
         ...{ kind: 'site.unhealthy', peer: 'shop', remedy: expect.anything() },
         fields: expect.anything(),
-        cause: 'The site shop reports: "a \\"disk\\" is full"',
+        cause: 'The site shop reports a critical problem, which "mobius status" names.',
       },
     ]);
     expect(remedyText(warnings[2]?.remedy ?? [])).toBe(

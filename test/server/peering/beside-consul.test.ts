@@ -175,5 +175,8 @@ it('names ports.grpc_tls for each server without it, while a group with Consul a
   expect([remedies(own), remedies(tagged('8503'), consul)]).toEqual([[], []]);
   for (const without of [own, tagged('8300')]) {
     expect(remedies(without, consul).join()).toContain('Set ports.grpc_tls on own');
+    expect(portWarnings(server.state.view, 'own', [without, consul])).toMatchObject([
+      { kind: 'peering.server-without-port' },
+    ]);
   }
 });

@@ -87,23 +87,36 @@ describe('the status of a source', () => {
   });
 
   test.each([
-    [behind(10_000), 'starting', 'warning', 'behind', UNENDED],
-    [behind(59_999), 'starting', 'warning', 'behind', UNENDED],
-    [behind(60_000), 'starting', 'critical', 'behind', UNENDED],
-    [{ ...behind(60_000), ...held('failing') }, 'failing', 'critical', 'behind', '"p/": why'],
-    [held('own-keys'), 'stopped', 'warning', 'own-keys', '"p/": why'],
-    [{ ...behind(60_000), ...held('refused') }, 'stopped', 'warning', 'refused', '"p/": why'],
+    [behind(10_000), 'starting', 'warning', 'copy.keys.behind', UNENDED],
+    [behind(59_999), 'starting', 'warning', 'copy.keys.behind', UNENDED],
+    [behind(60_000), 'starting', 'critical', 'copy.keys.behind', UNENDED],
+    [
+      { ...behind(60_000), ...held('failing') },
+      'failing',
+      'critical',
+      'copy.keys.behind',
+      '"p/": why',
+    ],
+    [held('empty-source'), 'stopped', 'warning', 'copy.keys.empty-source', '"p/": why'],
+    [held('own-keys'), 'stopped', 'warning', 'copy.keys.own-keys', '"p/": why'],
+    [
+      { ...behind(60_000), ...held('refused') },
+      'stopped',
+      'warning',
+      'copy.keys.refused',
+      '"p/": why',
+    ],
     [
       { ...behind(10_000), ...held('refused'), error: 'cut' },
       'failing',
       'warning',
-      'behind',
+      'copy.keys.behind',
       'cut',
     ],
   ])('with %j is %s and %s', async (following, State, Health, id, problem) => {
     const Cause = `shop does not get the shared keys of hub: ${problem}.`;
     expect(sharedKeyCopies(...(await shopWith(following)))).toMatchObject([
-      { State, Health, Fault: { ID: `copy.keys.${id}`, Cause } },
+      { State, Health, Fault: { ID: id, Cause } },
     ]);
   });
 

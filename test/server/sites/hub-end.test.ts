@@ -167,11 +167,12 @@ describe('a report', () => {
     expect(reports).toEqual([
       {
         Servers: 99,
+        Details: null,
         Problems: ['\\u001b', 'x'.repeat(301), 'c'],
         Wanted: numbered(254),
         Known: [],
       },
-      { Servers: 3, Problems: [], Wanted: [], Known: [] },
+      { Servers: 3, Problems: [], Wanted: [], Known: [], Details: null },
     ]);
   });
 

@@ -97,6 +97,7 @@ export class Leader extends Datacenter {
     this.ends = ends;
   };
   readonly wanAddress = () => '10.0.0.1:8443';
+  readonly byDefault = 'deny';
   readonly diagnosisToken = () => 'diagnosis';
   readonly peeringOpened = (id: string, link: PeerLink) => void this.peerLinks.push([id, link]);
 

@@ -25,6 +25,7 @@ const critical = (Key: string, more = {}) => ({
   Key,
   Cause: `cause of ${Key}`,
   Health: 'critical',
+  Site: 'shop',
   ...more,
 });
 
@@ -183,13 +184,37 @@ describe('a report', () => {
     await report();
     const sent = (Servers: number, Problems: string[], Known: string[]) => [
       ...['Site.Report', 15_000],
-      { Servers, Problems, Wanted: ['plant'], Known },
+      { Servers, Problems, Wanted: ['plant'], Known, Details: null },
     ];
     expect([end.hasNews, ...calls]).toEqual([
       false,
       sent(3, ['cause of b', 'old'], ['plant 1', 'store 1', 'unsettled 1']),
       sent(0, ['cause of a', 'cause of b', 'old'], ['new']),
     ]);
+  });
+
+  test('has details only for a hub that asks for them, and again only when they change', async () => {
+    const news = { WantsDetails: true };
+    const { shop, end, calls, report } = await reporting(news);
+    const standing = {
+      Kind: 'backup.no-copy',
+      Key: 'k',
+      Health: 'warning',
+      Fields: { datacenter: ['shop'] },
+    };
+    shop.status.Problems.push({ ...standing, Site: 'shop' });
+    await report();
+    expect(end.hasNews).toBe(true);
+    news.WantsDetails = false;
+    await report();
+    await report();
+    shop.status.Problems = [];
+    await report();
+    expect(calls).toMatchObject(
+      [null, { Problems: [standing] }, null, { Problems: [] }].map((Details) => [
+        ...['Site.Report', 15_000, { Problems: [], Details }],
+      ]),
+    );
   });
 
   test('stores the places whose authorities fit their names, and writes only what is new', async () => {
@@ -236,7 +261,11 @@ describe('the own problems of a site', () => {
     const problems = new OwnProblems(shop, 'hub');
     await problems.lasting(NEVER);
     await shop.clock.advance(20_000);
-    return problems.lasting(NEVER);
+    return causes(problems);
+  }
+
+  async function causes(problems: OwnProblems) {
+    return (await problems.lasting(NEVER)).map(({ Cause }) => Cause);
   }
 
   test('are reported when they have lasted for 20 s without a break', async () => {
@@ -245,7 +274,7 @@ describe('the own problems of a site', () => {
     const foundAfter = async (ms: number, keys: string) => {
       await shop.clock.advance(ms);
       shop.status.Problems = [...keys].map((key) => critical(key));
-      return problems.lasting(NEVER);
+      return causes(problems);
     };
     expect([
       await foundAfter(5, 'ab'),
@@ -254,7 +283,7 @@ describe('the own problems of a site', () => {
     ]).toEqual([[], [], ['cause of a']]);
   });
 
-  test('are the first three critical ones that the hub does not see itself', async () => {
+  test('are those that the hub does not see itself', async () => {
     const shop = new Leader('shop').exports({ web: 'hub', db: 'plant' });
     shop.status.Problems = [
       critical('warning', { Health: 'warning' }),
@@ -263,7 +292,9 @@ describe('the own problems of a site', () => {
       critical('node', { Kind: 'node.failed', Subject: 'web' }),
       ...['third', 'fourth'].map((key) => critical(key)),
     ];
-    expect(await lasting(shop)).toEqual(['cause of db', 'cause of node', 'cause of third']);
+    expect(await lasting(shop)).toEqual(
+      ['warning', 'db', 'node', 'third', 'fourth'].map((key) => `cause of ${key}`),
+    );
   });
 
   test('include that they could not be checked with the diagnosis token', async () => {
@@ -273,7 +304,7 @@ describe('the own problems of a site', () => {
       requests.push(request);
       return Promise.reject(new Error('denied'));
     };
-    expect(await lasting(shop)).toEqual(['Its nodes and services could not be checked: denied']);
+    expect(await lasting(shop)).toEqual(['shop does not report its status: denied.']);
     expect(requests[0]).toMatchObject({ Datacenter: 'shop', Token: 'diagnosis', AllowStale: true });
   });
 });

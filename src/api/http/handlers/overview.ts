@@ -11,12 +11,13 @@ import {
   unregisteredProblem,
 } from '../../../federation/overview/unregistered.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
-import { NOT_ACCEPTED, Overview } from '../../../model/federation/overview.ts';
-import { bool } from '../../../model/json/output.ts';
+import { CallHealth, NOT_ACCEPTED, Overview } from '../../../model/federation/overview.ts';
+import { bool, list } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { isUnknownMethod, NO_PATH_TO_DATACENTER, reasonOf } from '../../../rpc/errors.ts';
 import {
   OPERATOR_ACCEPT_WARNING,
+  OPERATOR_CALL_HEALTH,
   OPERATOR_OVERVIEW,
   readableProblem,
 } from '../../../rpc/methods/overview.ts';
@@ -34,7 +35,7 @@ import {
 import { type Operation, routesOf } from '../operation.ts';
 import { datacenterOf, tokenOf } from '../options.ts';
 import { READ, text } from '../parameters.ts';
-import { call } from '../plain-operations.ts';
+import { ask, call } from '../plain-operations.ts';
 import { answerRead } from '../read.ts';
 
 const NOT_OURS =
@@ -53,6 +54,11 @@ export const OVERVIEW_ROUTES = routesOf({
     reply: overviewJson,
     handler: overview,
   },
+  'GET /v1/overview/calls': ask({
+    says: 'Lists the calls that ports of `reach` are for, each with the problem that would stop it.',
+    rpc: OPERATOR_CALL_HEALTH,
+    reply: list(jsonOf(CallHealth)),
+  }),
   'PUT /v1/overview/accepted': accepting(
     { Accept: true },
     'Accepts a warning, which then stays quiet. Says whether it was not accepted before.',

@@ -3,6 +3,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { isAnonymous, isKnownCaller } from '../../../acl/known-caller.ts';
 import { textOf } from '../../../base/errors/text.ts';
+import { sameValue } from '../../../base/same-value.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
   holdsWithin,
@@ -28,6 +29,7 @@ import {
   PermitRequest,
   serviceNameViolation,
 } from '../../../model/acl/host-access.ts';
+import { DCSpecificRequest } from '../../../model/blocks.ts';
 import {
   CallHop,
   Exposure,
@@ -38,13 +40,16 @@ import {
   Reach,
 } from '../../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../../model/catalog/service-rules.ts';
+import type { CallHealth } from '../../../model/federation/overview.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
 import { allowedCallers, intentionFor } from '../../../model/intention/enforced.ts';
 import { ipFamily, isLoopback } from '../../../model/ip.ts';
 import { list, object, str } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { CLAIMED } from '../../../model/remedy.ts';
 import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
+import { OPERATOR_CALL_HEALTH } from '../../../rpc/methods/overview.ts';
 import { HOST_REVOKE } from '../../../rpc/methods/permits.ts';
 import { checkFreePort } from '../../../world/free-port.ts';
 import type { HttpContext, OwnSidecars } from '../context.ts';
@@ -396,5 +401,24 @@ async function troubleshoot(
     { world, client, ...context.agent.own, byDefault: intentionsDefault(context) },
     { As, Service, Datacenter, peer, ports: ports.map((one) => shown(context, one)) },
   );
-  return jsonAnswer(hopsJson.text(hops));
+  const call = { Source: As, Service, Place: Datacenter };
+  const known =
+    peer && hops.at(-1)?.OK === false ? await refusalOf(context, caller, call) : undefined;
+  return jsonAnswer(hopsJson.text(known ? [...hops.slice(0, -1), known] : hops));
+}
+
+/** The other end of a site's link closes a refused call without a reason, but has told the leader why. */
+async function refusalOf(
+  { rpc, agent }: HttpContext,
+  { token: Token }: SidecarCaller,
+  call: Omit<CallHealth, 'Problem'>,
+): Promise<CallHop | undefined> {
+  const request = DCSpecificRequest.of({ Datacenter: agent.own.datacenter, Token });
+  // Without an answer, as from an earlier release, the hop that has failed is all that is known.
+  const all = await rpc.call(OPERATOR_CALL_HEALTH, request).catch(() => []);
+  const { Problem } = all.find(({ Problem: _, ...one }) => sameValue(one, call)) ?? {};
+  if (!Problem || !(Problem.Kind === 'calls.refused' || Problem.Fields?.[CLAIMED]))
+    return undefined;
+  const { Cause: Text, Remedy, RemedyParts } = Problem;
+  return { Hop: 'service', OK: false, Text, Remedy, RemedyParts };
 }

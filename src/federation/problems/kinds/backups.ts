@@ -89,11 +89,19 @@ export const BACKUP_PROBLEMS = {
     health: 'warning',
     traits: ['standing'],
     /** `candidate` could keep them. Only the primary's first server has the management token. */
-    fields: { datacenter: 'name', candidate: 'text?', isPrimary: 'flag' },
+    fields: { datacenter: 'name', candidate: 'text?', isPrimary: 'flag', isSite: 'flag' },
     follows: [],
     cause: ({ datacenter }) =>
       `${datacenter} has no copy of its backups elsewhere: they are lost with its servers.`,
-    remedy({ datacenter, candidate, isPrimary }) {
+    remedy({ datacenter, candidate, isPrimary, isSite }) {
+      if (isSite) {
+        const send = mobius(
+          'backup to',
+          { datacenter, 'recovery-key': `${datacenter}.key` },
+          candidate,
+        );
+        return advice`Run ${runAt({ datacenter: candidate }, send)} on a server of ${candidate}, or set backup.directory or backup.s3.url in ${datacenter}.`;
+      }
       const token = isPrimary ? {} : { 'token-file': blank('MANAGEMENT_TOKEN_FILE') };
       return candidate === ''
         ? advice`Set backup.directory or backup.s3.url on all its servers, and run ${runAt({ datacenter }, mobius('backup key'))} on one of them.`

@@ -1,9 +1,17 @@
 /** The problems of calls between services. */
 
-import { mobius } from '../../../base/shell/command.ts';
+import { blank, mobius, runAt } from '../../../base/shell/command.ts';
 import { advice } from '../../../base/shell/remedy.ts';
-import { type Consequence, fieldOf, problem } from '../declaration.ts';
-import { sentence } from '../words.ts';
+import {
+  type Candidate,
+  type Consequence,
+  fieldOf,
+  inSamePlace,
+  onSameNode,
+  problem,
+  type Values,
+} from '../declaration.ts';
+import { listed, sentence } from '../words.ts';
 
 const OF_CALL = { health: 'warning', traits: ['of-workloads'], subject: 'service' } as const;
 
@@ -15,7 +23,133 @@ const AFTER_SERVICE: Consequence = {
     ),
 };
 
+/** The call that a port of `reach` is for. `place` is empty for the nearest datacenter. */
+const DECLARED = {
+  ...OF_CALL,
+  traits: ['of-workloads', 'call-blocked'],
+  fields: {
+    datacenter: 'name',
+    source: 'service',
+    service: 'service',
+    place: 'name?',
+    isPeer: 'flag',
+  },
+} as const;
+
+function callOf({ datacenter, source, service, place }: Values<typeof DECLARED.fields>): string {
+  return `${source} in ${datacenter} cannot call ${service}${place && ` in ${place}`}`;
+}
+
+/** A problem without a `source` blocks all callers. */
+function isSameCall(call: Candidate, cause: Candidate): boolean {
+  const isOfCaller = ['', fieldOf(call, 'source')].includes(fieldOf(cause, 'source'));
+  return isOfCaller && fieldOf(call, 'service') === fieldOf(cause, 'service');
+}
+
+function isAtTarget(call: Candidate, { site }: Candidate): boolean {
+  return ['', site].includes(fieldOf(call, 'place'));
+}
+
+const AFTER_OUTAGE: readonly Consequence[] = [
+  { of: 'offline', when: isAtTarget },
+  { of: 'unlinked', when: (call, cause) => fieldOf(call, 'place') === fieldOf(cause, 'peer') },
+  { of: 'dial-failed', when: (call) => 'isPeer' in call.fields },
+  { of: 'leaderless', when: (call, cause) => isAtTarget(call, cause) || inSamePlace(call, cause) },
+];
+
 export const CALL_PROBLEMS = {
+  'calls.port': problem({
+    ...DECLARED,
+    means: 'a port of `reach` does not listen: another program has it, or it has no certificate',
+    fields: { ...DECLARED.fields, node: 'node', port: 'name', lacks: ['certificate', 'port'] },
+    follows: [{ of: 'node-out', when: onSameNode }],
+    cause: (one) =>
+      one.lacks === 'port'
+        ? `${callOf(one)}: on ${one.node}, ${one.port} is in use by another program, which gets the calls.`
+        : `${callOf(one)}: on ${one.node}, ${one.port} does not listen, because it has no certificate.`,
+    remedy: ({ datacenter, node, source, service, place, lacks }) =>
+      lacks === 'port'
+        ? advice`Stop that program; the agent then takes the port within seconds.`
+        : advice`Run ${runAt({ datacenter, node }, mobius('troubleshoot call', { as: source }, place ? `${service}.${place}` : service))} on ${node}: it says why.`,
+  }),
+  'calls.no-instance': problem({
+    ...DECLARED,
+    means: 'a port of `reach` leads to a service that has no healthy instance with a sidecar',
+    follows: [
+      {
+        of: 'service-out',
+        when: (call, cause) => AFTER_SERVICE.when(call, cause) && isAtTarget(call, cause),
+      },
+      ...AFTER_OUTAGE,
+    ],
+    cause: (one) =>
+      one.isPeer
+        ? `${callOf(one)}: ${one.place} exports no healthy instance of it to ${one.datacenter}.`
+        : `${callOf(one)}: it has no healthy instance with a sidecar${one.place === '' ? ' in any datacenter' : ''}.`,
+    remedy({ datacenter, source, service, isPeer }) {
+      const allow = isPeer ? `${source}@${datacenter}` : source;
+      return advice`Run ${mobius('expose', { allow }, service, blank('PORT'))} on the host of ${service}. If nobody needs the call any more, run ${mobius('reach', { remove: true }, service)} on the host of ${source}.`;
+    },
+  }),
+  'calls.no-way': problem({
+    ...DECLARED,
+    means:
+      'a port of `reach` leads to a datacenter, site or peer that is offline, is kept apart or does not exist',
+    fields: { ...DECLARED.fields, why: ['offline', 'apart', 'unknown'] },
+    follows: AFTER_OUTAGE,
+    cause: (one) =>
+      ({
+        offline: `${callOf(one)}: ${one.place} is not reached.`,
+        apart: `${callOf(one)}: the shape of the federation keeps the two apart.`,
+        unknown: `${callOf(one)}: ${one.datacenter} knows no place of that name.`,
+      })[one.why],
+    remedy({ datacenter, source, service, place, why }) {
+      const remove = advice`run ${mobius('reach', { remove: true }, `${service}.${place}`)} on the host of ${source}.`;
+      if (why === 'offline') return advice`Bring ${place} back. If it is gone for good, ${remove}`;
+      return why === 'apart'
+        ? advice`If they should talk, run ${mobius('federation shape', { direct: [`${datacenter}:${place}`] })}. Otherwise ${remove}`
+        : advice`If ${place} was removed, ${remove}`;
+    },
+  }),
+  'calls.unchecked': problem({
+    ...DECLARED,
+    means: 'it is not known whether the service behind a port of `reach` has an instance',
+    health: 'unknown',
+    traits: ['of-workloads'],
+    fields: { ...DECLARED.fields, error: 'text' },
+    follows: [...AFTER_OUTAGE, { of: 'breaks-calls', when: () => true }],
+    cause: ({ datacenter, source, service, error }) =>
+      sentence(`It is not known whether ${source} in ${datacenter} can call ${service}: ${error}`),
+    remedy: () =>
+      advice`Try again in a moment, with a global token that may read all nodes and services.`,
+  }),
+  'calls.refused': problem({
+    ...DECLARED,
+    means: 'at a site: its hub says that it would refuse a call that a port of `reach` is for',
+    fields: { ...DECLARED.fields, why: ['intention', 'protocol'] },
+    follows: [],
+    cause: (one) =>
+      `${callOf(one)}: ${one.why === 'intention' ? 'no intention there allows it' : 'its protocol there is not tcp, which sites need'}.`,
+    remedy: ({ place }) => advice`${mobius('status')} in ${place} shows the remedy.`,
+  }),
+  'calls.protocol': problem({
+    ...OF_CALL,
+    means: 'a service is exported through the link of a site, and has a protocol other than `tcp`',
+    traits: DECLARED.traits,
+    /** `places` has the first few of the `total` to which it is exported. */
+    fields: {
+      datacenter: 'name',
+      service: 'service',
+      protocol: 'text',
+      places: 'texts',
+      total: 'count',
+    },
+    follows: [],
+    cause: ({ datacenter, service, protocol, places, total }) =>
+      `All calls from ${listed(places, total)} to ${service} in ${datacenter} fail: it has the protocol ${protocol}, and the link of a site carries only tcp.`,
+    remedy: ({ service }) =>
+      advice`Write its service-defaults with Protocol = "tcp": ${mobius('config write', {}, blank('FILE'))}. ${mobius('config read', { kind: 'service-defaults', name: service })} shows the present entry; without one, the protocol is that of proxy-defaults.`,
+  }),
   'calls.denied': problem({
     ...OF_CALL,
     means:
@@ -33,7 +167,7 @@ export const CALL_PROBLEMS = {
   'calls.failing': problem({
     ...OF_CALL,
     means:
-      'calls have failed in the last 20 s, and no other problem explains it. A caller in an untrusted site or a peer is named `CALLER@SITE`, and one whose certificate was refused is not named.',
+      'calls have failed in the last 20 s, and no other problem explains it; or intentions deny a call that a port of `reach` in a site or its hub is for. A caller in an untrusted site or a peer is named `CALLER@SITE`, and one whose certificate was refused is not named.',
     /** A `caller` in a site or a peer may have the name of a local service, and is not that one. */
     fields: {
       datacenter: 'name',
@@ -46,6 +180,7 @@ export const CALL_PROBLEMS = {
     },
     follows: [
       AFTER_SERVICE,
+      { of: 'call-blocked', when: isSameCall },
       { of: 'offline', when: () => true },
       { of: 'breaks-calls', when: (_, { health }) => health === 'critical' },
     ],

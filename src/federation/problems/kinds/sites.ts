@@ -47,9 +47,14 @@ export const SITE_PROBLEMS = {
   }),
   'site.unhealthy': problem({
     ...OF_SITE,
-    means: 'a site reports a critical problem; this cannot be accepted',
-    fields: { peer: 'name', account: 'text' },
-    cause: ({ peer, account }) => `The site ${peer} reports: ${JSON.stringify(account)}`,
+    means:
+      'a site reports a critical problem; this cannot be accepted. Its warnings have their own kinds.',
+    /** `federation status` has no `account`, which may name what its reader may not see. */
+    fields: { peer: 'name', account: 'text?' },
+    cause: ({ peer, account }) =>
+      account === ''
+        ? `The site ${peer} reports a critical problem, which "mobius status" names.`
+        : `The site ${peer} reports: ${JSON.stringify(account)}`,
     remedy: ({ peer }) =>
       advice`${mobius('status')} on a host of ${peer} shows each problem with its remedy.`,
   }),

@@ -1,8 +1,8 @@
 /** Follows the remedies that the status prints, as an operator would. */
 
-import { attempt } from '../operator.ts';
+import { attempt, nodeAt } from '../operator.ts';
 import type { Scene } from '../scene.ts';
-import { type Shown, textOfProblems } from './status.ts';
+import { problemsAt, type Shown, textOfProblems } from './status.ts';
 
 /**
  * The commands of remedies that the operator runs without further thought, and the flags that they
@@ -18,6 +18,13 @@ const HARMLESS: Readonly<Record<string, readonly string[]>> = {
 /** Resolves with whether the remedy has a command to run. */
 export async function followRemedy(scene: Scene, problem: Shown): Promise<boolean> {
   if (problem.Kind === 'copy.keys.own-keys') return shareAgain(scene, problem);
+  const site = scene.datacenters.find(({ name, kind }) => name === problem.Site && kind === 'site');
+  // What a site has reported has its remedy in the status of that site.
+  if (site !== undefined && problem.at.datacenter !== site) {
+    for (const own of await problemsAt(scene, nodeAt(scene, site))) {
+      if (own.Kind === problem.Kind && (await followRemedy(scene, own))) return true;
+    }
+  }
   let hasCommand = false;
   for (const { Args, Blanks, Datacenter } of problem.RemedyParts ?? []) {
     const command = Args?.slice(0, 2).join(' ') ?? '';

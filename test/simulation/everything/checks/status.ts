@@ -36,8 +36,8 @@ export async function problemsAt(scene: Scene, at: Node): Promise<readonly Shown
 }
 
 function isIntended({ routes, endedRoutes }: Scene, { Kind, Key }: Problem): boolean {
-  // A caller in a site or a peer is named with its place, as in `till@shop`.
-  const withoutPlace = Key.replace(/@[^:]*/, '');
+  // A caller in a site or a peer is named with its place, as in `till@shop`, and so may a service be.
+  const withoutPlace = Key.replace(/@[^:]*/g, '');
   const isOfDenied = [...routes, ...endedRoutes].some(
     ({ state, caller, service }) =>
       (state === 'closing' || state === 'denied') && withoutPlace.endsWith(`:${caller}:${service}`),

@@ -1,0 +1,95 @@
+/**
+ * Judges the declared calls that cross the link of a site. Only the end that has the service knows its
+ * intentions and its protocol, so the other end tells it which calls its ports of `reach` are for.
+ */
+
+import { type DeclaredCall, declaredCall } from '../../model/catalog/own-sidecar.ts';
+import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
+import type { LinkCall } from '../../model/federation/site.ts';
+import type { IntentionPolicy } from '../../model/intention/default.ts';
+import { intentionFor } from '../../model/intention/enforced.ts';
+import { maxIndex } from '../../state/store/index-rows.ts';
+import { protocolOfService } from '../../state/store/read/discovery-chain.ts';
+import { consumersOf } from '../../state/store/read/exports.ts';
+import { matchingIntentions } from '../../state/store/read/intentions.ts';
+import { compoundKey } from '../../state/store/table.ts';
+import { servicesTable } from '../../state/store/tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { LINK_CALLS_MAX } from './claims.ts';
+import { hubIn } from './records.ts';
+import type { SiteLinksView } from './view.ts';
+
+/** By the links of a leader, so that the reports of all its sites share one pass over the catalog. */
+const DECLARED = new WeakMap<SiteLinksView, { index: number; calls: readonly LinkCall[] }>();
+
+/** The calls that ports of this datacenter make to sites, a hub or peers. */
+export function callsToPeers(reader: StoreReader, links: SiteLinksView): readonly LinkCall[] {
+  const index = maxIndex(reader.unwatched, servicesTable.name);
+  const known = DECLARED.get(links);
+  if (known?.index === index) return known.calls;
+  const all = new Map<string, DeclaredCall>();
+  for (const { service } of reader.unwatched.rows(servicesTable.by.kind, compoundKey('', ''))) {
+    const call = declaredCall(service);
+    if (call?.isPeer) all.set(JSON.stringify(call), call);
+  }
+  const calls = [...all.values()].map(({ source: Source, service: Service, place: Peer }) => ({
+    ...{ Source, Service, Peer, Refusal: '' },
+  }));
+  DECLARED.set(links, { index, calls });
+  return calls;
+}
+
+/** The calls that lead to this datacenter through a link. `Peer` is where each comes from. */
+export function incomingCalls(
+  reader: StoreReader,
+  links: SiteLinksView,
+  own: string,
+): readonly LinkCall[] {
+  const isSite = hubIn(reader) !== null;
+  return [...links].flatMap(([name, { told }]) =>
+    (told?.Details?.Calls ?? []).flatMap((call) => {
+      if (isSite) return call.Refusal === '' ? call : [];
+      return call.Peer === own ? { ...call, Peer: name } : [];
+    }),
+  );
+}
+
+/** Why an incoming call would be refused; '' if it would not, or if its service is not exported. */
+export function refusalOf(
+  reader: StoreReader,
+  { Source: Name, Service, Peer }: LinkCall,
+  byDefault: IntentionPolicy,
+): '' | 'intention' | 'protocol' {
+  if (!consumersOf(reader, Service).has(Peer)) return '';
+  if (isHttpLike(protocolOfService(reader, Service))) return 'protocol';
+  const intentions = matchingIntentions(reader, 'destination', Service).result;
+  return (intentionFor(intentions, { Name, Peer })?.Action ?? byDefault) === 'deny'
+    ? 'intention'
+    : '';
+}
+
+/** What a hub tells `site` about calls, as `LinkDetails` describes it. `partners` may call it too. */
+export function callsForSite(
+  { reader, links, hub, byDefault }: HubCalls,
+  site: { readonly name: string; readonly calls: readonly LinkCall[] },
+  partners: readonly string[],
+): readonly LinkCall[] {
+  const from = (Peer: string, calls: readonly LinkCall[]) =>
+    calls.filter((call) => call.Peer === site.name).map((call) => ({ ...call, Peer }));
+  const refused = site.calls.flatMap((call) => {
+    const Refusal = call.Peer === hub && refusalOf(reader, { ...call, Peer: site.name }, byDefault);
+    return Refusal ? { ...call, Refusal } : [];
+  });
+  return [
+    ...refused,
+    ...from(hub, callsToPeers(reader, links)),
+    ...partners.flatMap((name) => from(name, links.get(name)?.told?.Details?.Calls ?? [])),
+  ].slice(0, LINK_CALLS_MAX);
+}
+
+interface HubCalls {
+  readonly reader: StoreReader;
+  readonly links: SiteLinksView;
+  readonly hub: string;
+  readonly byDefault: IntentionPolicy;
+}

@@ -1,0 +1,98 @@
+/**
+ * Shows at a hub the problems that an untrusted site has reported. The site sends kinds and fields, and
+ * the hub words them by its own table. So a token sees only the names that it may read, no word of the
+ * site becomes a command, and nothing that a site claims is critical or explains another problem.
+ */
+
+import { sentRemedy } from '../../base/shell/remedy.ts';
+import { shortened } from '../../base/text/detached.ts';
+import { printable } from '../../base/text/printable.ts';
+import { isPlainName } from '../../model/catalog/own-sidecar.ts';
+import type { NamedProblem } from '../../model/federation/overview.ts';
+import type { ClaimedProblem, LinkDetails, SiteReport } from '../../model/federation/site.ts';
+import { CLAIMED } from '../../model/remedy.ts';
+import { keyOf, namedProblem } from '../overview/problems.ts';
+import { type Found, found, worded } from '../problems/found.ts';
+import { PROBLEMS } from '../problems/table.ts';
+import { firstFew } from '../problems/words.ts';
+
+/** Of one site. It sends the worst first. */
+export const CLAIMS_MAX = 10;
+/** In one direction of one link. */
+export const LINK_CALLS_MAX = 256;
+const TEXT_LENGTH_MAX = 300;
+const KEY_LENGTH_MAX = 200;
+/** Stands for the names in a sentence of an earlier release: only a rule for all names covers it. */
+const ANY_NAME = ['*'];
+
+function plain(text: string): string {
+  return shortened(text.slice(0, KEY_LENGTH_MAX).replace(/[^\w.:@-]/g, '_'), KEY_LENGTH_MAX);
+}
+
+/** Keeps of what a site has sent only what the table declares, and only so much of it. */
+export function checkedDetails(site: string, { Problems, Calls }: LinkDetails): LinkDetails {
+  const checked = ({ Kind, Key, Health, Fields }: ClaimedProblem): ClaimedProblem => {
+    const fields = Object.keys(PROBLEMS.get(Kind)?.fields ?? {}).flatMap((name) => {
+      const sent = name === 'datacenter' ? [site] : firstFew(Fields?.[name] ?? []);
+      const texts = sent.map((text) => printable(shortened(text, TEXT_LENGTH_MAX)));
+      return texts.length > 0 ? [[name, texts] as const] : [];
+    });
+    const health = ['warning', 'unknown'].find((one) => one === Health) ?? 'critical';
+    const kind = /^[a-z.-]{1,40}$/.test(Kind) ? Kind : 'site.unhealthy';
+    return { Kind: kind, Key: plain(Key), Health: health, Fields: Object.fromEntries(fields) };
+  };
+  return {
+    Problems: Problems.slice(0, CLAIMS_MAX).map(checked),
+    Calls: Calls.slice(0, LINK_CALLS_MAX)
+      .filter(({ Source, Service, Peer }) => [Source, Service, Peer].every(isPlainName))
+      .map(({ Source, Service, Peer }) => ({ Source, Service, Peer, Refusal: '' })),
+  };
+}
+
+/** A site may run a later release, whose kinds the table lacks, or have servers that send no fields. */
+export function wordedClaim({ Kind, Fields }: ClaimedProblem): Found {
+  const [declared, fields] = [PROBLEMS.get(Kind), Fields ?? {}];
+  return declared && Object.keys(fields).some((name) => name in declared.fields)
+    ? worded(Kind, declared, fields)
+    : { id: Kind, fields: {}, cause: `A problem of the kind ${Kind}.`, remedy: [] };
+}
+
+/** The problems in the row of `site`. A critical one is a warning here, which cannot be accepted. */
+export function claimedProblems(
+  hub: string,
+  site: string,
+  told: SiteReport,
+): readonly NamedProblem[] {
+  const reported = (account: string) => found('site.unhealthy', { peer: site, account });
+  const unhealthy = keyOf('site.unhealthy', hub, site);
+  const claimed = (one: NamedProblem, more: Partial<NamedProblem['Problem']>): NamedProblem => {
+    const Fields = { ...(more.Fields ?? one.Problem.Fields), [CLAIMED]: [site] };
+    return { ...one, Problem: { ...one.Problem, ...more, Fields } };
+  };
+  if (told.Details === null) {
+    return told.Problems.slice(0, 1).map((account) => {
+      const one = namedProblem(reported(account), { site, key: unhealthy });
+      return claimed({ ...one, Nodes: ANY_NAME, Services: ANY_NAME }, { Acceptable: false });
+    });
+  }
+  const firstCritical = told.Details.Problems.find(({ Health }) => Health === 'critical');
+  return told.Details.Problems.map((claim) => {
+    const { Kind, Key, Health } = claim;
+    const own = wordedClaim(claim);
+    const one = {
+      ...namedProblem(own),
+      Problem: namedProblem(reported(own.cause), { site }).Problem,
+    };
+    if (Health === 'critical') {
+      const key = claim === firstCritical ? unhealthy : `${unhealthy}:${Key}`;
+      return claimed(one, { Key: key, Acceptable: false });
+    }
+    const rest = Key.split(':').slice(1);
+    const key = keyOf(Kind, hub, [site, ...rest.slice(Number(rest[0] === site))].join(':'));
+    // This remedy is carried out at the hub, and has no word of the site.
+    const remedy =
+      Kind === 'backup.no-copy' &&
+      sentRemedy(found(Kind, { datacenter: site, candidate: hub, isSite: true }).remedy);
+    return claimed(one, { Kind, Key: key, Health, Fields: own.fields, ...remedy });
+  });
+}
