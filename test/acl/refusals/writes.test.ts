@@ -178,12 +178,17 @@ it('allows the same token to write what is its own', async () => {
 it('lets an agent move a check to a service with another token', async () => {
   const { local } = cluster.agents.client.context;
   const Check = { Node: 'client', CheckID: 'moved', ServiceID: 'db' };
-  await cluster.root('PUT /v1/catalog/register', { Node: 'client', SkipNodeUpdate: true, Check });
-  await send('client', [
-    'PUT /v1/agent/check/register',
-    { Name: 'moved', ServiceID: 'web', TTL: '1h' },
-  ]);
-  expect(local.view().checks.has('moved')).toBe(true);
+  const plant = () =>
+    cluster.root('PUT /v1/catalog/register', { Node: 'client', SkipNodeUpdate: true, Check });
+  const body = { Name: 'moved', ServiceID: 'web', TTL: '1h' };
+  const register = async () =>
+    (await send('client', ['PUT /v1/agent/check/register', body])).status;
+  // The token may not replace the catalog's check, which the agent's next comparison removes.
+  await plant();
+  expect([await register(), local.view().checks.has('moved')]).toEqual([403, false]);
+  await cluster.simulation.run(130_000);
+  expect(await register()).toBe(200);
+  await plant();
   await cluster.simulation.run(130_000);
   expect(await cluster.root('GET /v1/health/node/client?filter=CheckID==moved')).toMatchObject([
     { ServiceID: 'web' },
