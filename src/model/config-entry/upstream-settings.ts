@@ -6,7 +6,7 @@
 import { joinedErrors } from '../../base/errors/joined.ts';
 import { duration, i64, pointer, type TypeOf, u32 } from '../../wire/msgpack/schema.ts';
 import { MeshGatewayConfig } from '../catalog/service-parts.ts';
-import { fileText, listOf, MANY, orNull, shortText, storedRecord } from '../limits/limits.ts';
+import { fileText, listOf, orNull, SOME, shortText, storedRecord } from '../limits/limits.ts';
 import type { OpaqueMap } from '../opaque.ts';
 import { field, optional } from '../record.ts';
 
@@ -47,7 +47,7 @@ export type UpstreamSettings = TypeOf<typeof UpstreamSettings>;
 
 export const UpstreamConfiguration = storedRecord('UpstreamConfiguration', {
   /** Each must have a name. */
-  Overrides: optional(listOf(UpstreamSettings, MANY)),
+  Overrides: optional(listOf(UpstreamSettings, SOME)),
   /** Must not have a name. */
   Defaults: optional(orNull(UpstreamSettings)),
 });
