@@ -20,6 +20,7 @@ import { NEEDS_LATER_SERVERS } from '../../src/server/backups/stores.ts';
 import { unlessSilent } from '../../src/server/backups/time-limits.ts';
 import type { InvitingSetup } from '../../src/server/endpoints/deps.ts';
 import { ConsensusError } from '../../src/state/consensus.ts';
+import { fateOf } from '../../src/state/rows/table.ts';
 import { policies } from '../../src/state/store/read/acl.ts';
 import { systemMetadataEntries } from '../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
@@ -27,9 +28,6 @@ import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
 import { backupInput, createBackupActor } from './backup.ts';
-
-/** Matches the rows of system metadata that hold the members, their secrets, and the shares of keys. */
-const MEMBERSHIP_ROW = /^(agent-ca|members-(?!secret-backup)|(federation-charter|key-shares)$)/;
 
 export interface BackupDutyDeps extends MakingDeps, Pick<SetupDeps, 'lanMembers'> {
   readonly log: Log;
@@ -93,7 +91,7 @@ function versionOf(reader: StoreReader): string {
  */
 function digestOf({ settings, inviting, sidecars }: BackupDutyDeps, view: StoreReader): string {
   const orders = ordersIn(view);
-  const rows = systemMetadataEntries(view).result.filter(({ Key }) => MEMBERSHIP_ROW.test(Key));
+  const rows = systemMetadataEntries(view).result.filter(({ Key }) => fateOf(Key).triggersBackup);
   const invited = policies(view).result.filter(({ Name }) => Name.startsWith('agent-ca-'));
   const parts = [
     [...rows, ...invited].map(({ ModifyIndex }) => ModifyIndex),

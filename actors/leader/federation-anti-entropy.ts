@@ -9,7 +9,6 @@ import { textOf } from '../../src/base/errors/text.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
 import { identityConflict } from '../../src/federation/replication/conflict.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
-import { FOLLOWED_ROW } from '../../src/federation/replication/identity.ts';
 import type { CheckServiceNode } from '../../src/model/catalog/catalog.ts';
 import {
   FederationState,
@@ -19,6 +18,7 @@ import type { RpcCaller } from '../../src/rpc/method.ts';
 import { FEDERATION_STATE_APPLY } from '../../src/rpc/methods/federation-state.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { ROWS } from '../../src/state/rows/table.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
 import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
 import { federationState, systemMetadata } from '../../src/state/store/read/small-tables.ts';
@@ -87,7 +87,7 @@ async function readOwn(
         const gateways = serviceDumpByKind(reader, GATEWAY_KIND);
         // A primary that is refused may lack the record. It needs it to reach this datacenter.
         const isRefused = identityConflict(reader, deps) !== null;
-        const refusedAt = isRefused ? systemMetadata(reader, FOLLOWED_ROW).index : 0;
+        const refusedAt = isRefused ? systemMetadata(reader, ROWS.followed.name).index : 0;
         return {
           index: Math.max(record.index, gateways.index, refusedAt),
           result: { record: isRefused ? null : record.result, gateways: gateways.result },

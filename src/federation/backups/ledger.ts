@@ -8,38 +8,21 @@
  * clock that jumps ahead by a year makes no backup old.
  */
 
-import * as z from 'zod/mini';
 import { MINUTE_MS } from '../../base/time.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { recordIn, type WriteCommand, writeRecord } from '../replication/identity.ts';
+import type { WriteCommand } from '../replication/identity.ts';
 
-/**
- * The row of system metadata with the ledger, the list of the backups that this datacenter has
- * written. A restore keeps rows with this prefix.
- */
-const LEDGER_ROW = 'members-secret-backup-ledger';
 /**
  * Between two backups, the clock by which their ages are measured may advance by the backup
  * interval plus this margin, which covers an election or a slow store. Larger jumps are cut off.
  */
 const MARGIN_MS = 15 * MINUTE_MS;
 
-const Entry = z.object({
-  store: z.string(),
-  name: z.string(),
-  life: z.string(),
-  /**
-   * When the backup was made, by the ledger's own clock, which follows real time but never jumps.
-   */
-  atMs: z.number(),
-  /** `backup.max_age` when it was made. */
-  ageMaxMs: z.number(),
-  /** False from before the upload until it is verified: the file may be missing or damaged. */
-  isSaved: z.boolean(),
-});
-export type LedgerEntry = Readonly<z.infer<typeof Entry>>;
-
-const Stored = z.object({ nowMs: z.number(), clockMs: z.number(), entries: z.array(Entry) });
+export type LedgerEntry = Readonly<RecordOf<typeof ROWS.backupLedger>['entries'][number]>;
 
 export interface Ledger {
   /**
@@ -57,12 +40,12 @@ export interface Ledger {
  * most one interval and a margin, so a wrong system clock cannot make backups expire.
  */
 export function ledgerAt(reader: StoreReader, clockMs: number, intervalMs: number): Ledger {
-  const last = Stored.safeParse(recordIn(reader, LEDGER_ROW)).data;
-  if (last === undefined) return { nowMs: clockMs, clockMs, entries: [] };
+  const last = checkedRecordIn(reader, ROWS.backupLedger);
+  if (last === null) return { nowMs: clockMs, clockMs, entries: [] };
   const passedMs = Math.max(1, Math.min(clockMs - last.clockMs, intervalMs + MARGIN_MS));
   return { nowMs: last.nowMs + passedMs, clockMs, entries: last.entries };
 }
 
 export function writeLedger(raftApply: WriteCommand, ledger: Ledger): Promise<void> {
-  return writeRecord(raftApply, LEDGER_ROW, ledger);
+  return writeRecord(raftApply, ROWS.backupLedger, ledger);
 }

@@ -4,23 +4,13 @@
  * changes when the state moves to new servers.
  */
 
-import * as z from 'zod/mini';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Random } from '../../world/world.ts';
-import { recordIn, type WriteCommand, writeRecord } from '../replication/identity.ts';
+import type { WriteCommand } from '../replication/identity.ts';
 import { SIGNING_SEED_BYTES, signerOf } from './label.ts';
-
-/**
- * The row with the key that signs backups; the next has the HMAC keys that mark them as genuine. A
- * restore keeps rows with this prefix, and no other datacenter gets them.
- */
-const SIGNER_ROW = 'members-secret-backup-signer';
-const PROOF_KEYS_ROW = 'members-secret-backup-proofs';
-/**
- * The row with the ID of this group of servers (its "life"). A restore onto new servers deletes
- * rows with this prefix, so those servers get a new ID.
- */
-const LIFE_ROW = 'upkeep-backup-life';
 
 const LIFE_BYTES = 8;
 /**
@@ -28,10 +18,6 @@ const LIFE_BYTES = 8;
  * this many of the newest proof keys are kept even if they are not in use.
  */
 const SPARE_PROOF_KEYS_MAX = 32;
-
-const Signer = z.object({ seed: z.string() });
-const Life = z.object({ id: z.string(), servers: z.array(z.string()) });
-const ProofKeys = z.array(z.object({ recipient: z.string(), key: z.string() }));
 
 export interface Signing {
   readonly seed: string;
@@ -41,7 +27,7 @@ export interface Signing {
 
 /** The fingerprint of this datacenter's signing key; empty before the first backup. */
 export function signerIn(reader: StoreReader): string {
-  const seed = Signer.safeParse(recordIn(reader, SIGNER_ROW)).data?.seed;
+  const seed = checkedRecordIn(reader, ROWS.backupSigner)?.seed;
   return seed === undefined ? '' : signerOf(seed);
 }
 
@@ -53,9 +39,9 @@ export async function ensureSigningKey(
   raftApply: WriteCommand,
   random: Random,
 ): Promise<Omit<Signing, 'life'>> {
-  const stored = Signer.safeParse(recordIn(reader, SIGNER_ROW)).data;
+  const stored = checkedRecordIn(reader, ROWS.backupSigner);
   const seed = stored?.seed ?? Buffer.from(random.bytes(SIGNING_SEED_BYTES)).toString('base64');
-  if (stored === undefined) await writeRecord(raftApply, SIGNER_ROW, { seed });
+  if (stored === null) await writeRecord(raftApply, ROWS.backupSigner, { seed });
   return { seed, signer: signerOf(seed) };
 }
 
@@ -71,16 +57,16 @@ export async function ensureLife(
   random: Random,
   servers: readonly string[],
 ): Promise<string> {
-  const stored = Life.safeParse(recordIn(reader, LIFE_ROW)).data;
+  const stored = checkedRecordIn(reader, ROWS.backupLife);
   if (stored?.servers.join() === servers.join()) return stored.id;
   const goesOn = stored?.servers.some((server) => servers.includes(server));
   const id = stored && goesOn ? stored.id : Buffer.from(random.bytes(LIFE_BYTES)).toString('hex');
-  await writeRecord(raftApply, LIFE_ROW, { id, servers });
+  await writeRecord(raftApply, ROWS.backupLife, { id, servers });
   return id;
 }
 
-function storedProofKeys(reader: StoreReader): z.infer<typeof ProofKeys> {
-  return ProofKeys.safeParse(recordIn(reader, PROOF_KEYS_ROW)).data ?? [];
+function storedProofKeys(reader: StoreReader) {
+  return checkedRecordIn(reader, ROWS.backupProofKeys) ?? [];
 }
 
 /**
@@ -108,5 +94,5 @@ export function addProofKeys(
     ...storedProofKeys(reader).filter(({ recipient }) => !Object.hasOwn(added, recipient)),
   ];
   const kept = all.filter((one, at) => at < SPARE_PROOF_KEYS_MAX || inUse.includes(one.recipient));
-  return writeRecord(raftApply, PROOF_KEYS_ROW, kept);
+  return writeRecord(raftApply, ROWS.backupProofKeys, kept);
 }

@@ -3,29 +3,16 @@
  * out. The record holds the current phase, so that the next leader can go on with it.
  */
 
-import * as z from 'zod/mini';
 import type { Move } from '../../model/federation/charter.ts';
-import { checkedRecordIn, TEXTS } from '../../state/store/read/checked-record.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
-import { charterIn, generationOf, StoredMove } from './charter.ts';
+import type { WriteCommand } from '../replication/identity.ts';
+import { charterIn, generationOf } from './charter.ts';
 
-const CHANGE_ROW = 'federation-change';
-
-/** `machines/leader/federation-change.ts` describes the phases and their order. */
-const PHASES = [
-  'preparing',
-  'draining',
-  'released',
-  'taking',
-  'removing',
-  'spreading',
-  'trusting',
-  'revoking',
-  'done',
-  'failed',
-] as const;
-export type Phase = (typeof PHASES)[number];
+export type Phase = RecordOf<typeof ROWS.change>['phase'];
 
 export interface Change {
   readonly id: string;
@@ -49,24 +36,12 @@ export interface Change {
   readonly error?: string;
 }
 
-const StoredChange: z.ZodMiniType<Change> = z.object({
-  id: z.string(),
-  name: z.string(),
-  phase: z.enum(PHASES),
-  move: z.exactOptional(StoredMove),
-  crossSigned: z.exactOptional(TEXTS),
-  tokens: z.exactOptional(TEXTS),
-  unanswered: z.exactOptional(TEXTS),
-  asking: z.exactOptional(TEXTS),
-  error: z.exactOptional(z.string()),
-});
-
 export function changeIn(reader: StoreReader): Change | null {
-  return checkedRecordIn(reader, CHANGE_ROW, StoredChange);
+  return checkedRecordIn(reader, ROWS.change);
 }
 
 export function writeChange(raftApply: WriteCommand, change: Change | null): Promise<void> {
-  return writeRecord(raftApply, CHANGE_ROW, change);
+  return writeRecord(raftApply, ROWS.change, change);
 }
 
 /**

@@ -4,13 +4,12 @@
  * find. It is a row of system metadata.
  */
 
-import * as z from 'zod/mini';
 import type { Charter, Move } from '../../model/federation/charter.ts';
-import { checkedRecordIn, TEXTS } from '../../state/store/read/checked-record.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
-
-export const CHARTER_ROW = 'federation-charter';
+import type { WriteCommand } from '../replication/identity.ts';
 
 export interface StoredCharter {
   readonly charter: Charter;
@@ -30,27 +29,10 @@ export interface StoredCharter {
   readonly aheadUntilMs?: number;
 }
 
-export const StoredMove: z.ZodMiniType<Move> = z.object({
-  From: z.string(),
-  To: z.string(),
-  Generation: z.number(),
-  Forced: z.boolean(),
-  AtMs: z.number(),
-  Digest: z.string(),
-  Behind: TEXTS,
-  Tokens: TEXTS,
-});
-
-const CharterRow: z.ZodMiniType<StoredCharter> = z.object({
-  charter: z.object({ Revision: z.number(), Moves: z.array(StoredMove), Removed: TEXTS }),
-  arrival: z.exactOptional(z.object({ clusterId: z.string(), crossSigned: TEXTS })),
-  aheadUntilMs: z.exactOptional(z.number()),
-});
-
 const NONE: StoredCharter = { charter: { Revision: 0, Moves: [], Removed: [] } };
 
 export function storedCharter(reader: StoreReader): StoredCharter {
-  return checkedRecordIn(reader, CHARTER_ROW, CharterRow) ?? NONE;
+  return checkedRecordIn(reader, ROWS.charter) ?? NONE;
 }
 
 export function charterIn(reader: StoreReader): Charter {
@@ -58,7 +40,7 @@ export function charterIn(reader: StoreReader): Charter {
 }
 
 export function writeCharter(raftApply: WriteCommand, stored: StoredCharter): Promise<void> {
-  return writeRecord(raftApply, CHARTER_ROW, stored);
+  return writeRecord(raftApply, ROWS.charter, stored);
 }
 
 /**

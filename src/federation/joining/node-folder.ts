@@ -11,11 +11,11 @@ import { basename, dirname } from 'node:path';
 import * as z from 'zod/mini';
 import { checkedJson, readCheckedJson } from '../../agent/data/checked-json.ts';
 import { writeSpare } from '../../agent/data/spare.ts';
+import { StoredHubPlace } from '../../state/rows/federation-shapes.ts';
+import { StoredExpulsion } from '../../state/rows/member-shapes.ts';
 import type { Disk } from '../../world/world.ts';
-import { StoredExpulsion } from '../members/records.ts';
 import { KeptSecrets, NO_SECRETS } from '../secrets/delivery.ts';
 import type { Authority } from '../secrets/succession.ts';
-import { HubPlace } from '../sites/records.ts';
 import { NODE_FILES, type NodeFile } from './node-files.ts';
 
 export const NodeRecord = z.object({
@@ -28,7 +28,7 @@ export const NodeRecord = z.object({
    * On the first server of an untrusted site, which is also the first of a federation: the ID of its
    * invitation, and its hub when it joined. The present hub is in raft.
    */
-  site: z.optional(z.object({ invitation: z.string(), hub: HubPlace })),
+  site: z.optional(z.object({ invitation: z.string(), hub: StoredHubPlace })),
   /** Whether this is the first server of its datacenter, and has not stored its CA in raft yet. */
   founding: z.boolean(),
   /** The IP address that the node binds to. If it is empty, the host's private address is used. */

@@ -4,9 +4,10 @@
  */
 
 import type { Barred } from '../../model/federation/membership.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { CHARTER_ROW, charterIn } from '../charter/charter.ts';
+import { charterIn } from '../charter/charter.ts';
 import { removedText } from '../charter/refusal.ts';
 import { expulsionsIn, membershipIndex } from './records.ts';
 
@@ -29,7 +30,7 @@ export function barredIn(reader: StoreReader, own: string) {
       ...(Seal ?? NO_SEAL),
     })),
   };
-  const charterIndex = systemMetadata(reader, CHARTER_ROW).result?.ModifyIndex ?? 0;
+  const charterIndex = systemMetadata(reader, ROWS.charter.name).result?.ModifyIndex ?? 0;
   return { index: Math.max(membershipIndex(reader, ''), charterIndex), result: { Barred: barred } };
 }
 

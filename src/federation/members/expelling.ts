@@ -3,18 +3,16 @@
  * continue it from its phase.
  */
 
-import * as z from 'zod/mini';
 import type { Expulsion } from '../../model/federation/membership.ts';
-import { checkedRecordIn, TEXTS } from '../../state/store/read/checked-record.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
-import { expulsionsIn, StoredExpulsion } from './records.ts';
+import type { WriteCommand } from '../replication/identity.ts';
+import { expulsionsIn } from './records.ts';
 
-const ROW = 'upkeep-expelling';
-
-/** `machines/leader/expulsion.ts` describes the phases and their order. */
-const PHASES = ['unseating', 'clearing', 'sealing', 'spreading', 'done', 'failed'] as const;
-export type ExpelPhase = (typeof PHASES)[number];
+export type ExpelPhase = RecordOf<typeof ROWS.expelling>['phase'];
 
 export interface Expelling {
   /**
@@ -27,15 +25,8 @@ export interface Expelling {
   readonly error?: string;
 }
 
-const StoredExpelling: z.ZodMiniType<Expelling> = z.object({
-  expulsion: StoredExpulsion,
-  phase: z.enum(PHASES),
-  unanswered: z.exactOptional(TEXTS),
-  error: z.exactOptional(z.string()),
-});
-
 export function expellingIn(reader: StoreReader): Expelling | null {
-  return checkedRecordIn(reader, ROW, StoredExpelling);
+  return checkedRecordIn(reader, ROWS.expelling);
 }
 
 export function runningExpelling(reader: StoreReader): Expelling | undefined {
@@ -50,7 +41,7 @@ export function isExpelled(reader: StoreReader, nodeId: string): boolean {
 }
 
 export function writeExpelling(raftApply: WriteCommand, expelling: Expelling): Promise<void> {
-  return writeRecord(raftApply, ROW, expelling);
+  return writeRecord(raftApply, ROWS.expelling, expelling);
 }
 
 /**

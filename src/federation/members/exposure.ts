@@ -5,9 +5,10 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { Expulsion } from '../../model/federation/membership.ts';
+import { fateOf, ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn, jsonIn } from '../../state/store/read/checked-record.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { recordIn } from '../replication/identity.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
 import { spkiIn } from './check.ts';
@@ -18,15 +19,15 @@ import { digestOf, expulsionsIn } from './records.ts';
  * the system metadata. The authority of the mesh is not among them.
  */
 export function authorityKeysIn(reader: StoreReader): readonly string[] {
-  const rows = ['agent-ca', 'members-secret-', 'upkeep-secret-'].flatMap((prefix) =>
-    reader.scan(systemMetadataTable, prefix).map(({ Key }) => recordIn(reader, Key)),
-  );
-  return [...new Set(rows.flatMap(keysOf))];
+  const rows = reader
+    .scan(systemMetadataTable, '')
+    .filter(({ Key }) => Key !== ROWS.serverToken.name && fateOf(Key).isSecret);
+  return [...new Set(rows.map(jsonIn).flatMap(keysOf))];
 }
 
 /** Digest of the key that signs for the agents of this datacenter now. */
 export function signingKeyIn(reader: StoreReader): string {
-  return keysOf(recordIn(reader, 'agent-ca'))[0] ?? '';
+  return keysOf(checkedRecordIn(reader, ROWS.authority))[0] ?? '';
 }
 
 function keysOf(value: unknown): readonly string[] {

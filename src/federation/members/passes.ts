@@ -8,20 +8,17 @@
  */
 
 import { sign, verify, X509Certificate } from 'node:crypto';
-import * as z from 'zod/mini';
 import type { Seal } from '../../model/federation/membership.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { createKey, parseSigningKey, readPublicKey } from '../../wire/tls/pki/keys.ts';
 import type { Random } from '../../world/world.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
+import type { WriteCommand } from '../replication/identity.ts';
 import { digestOf } from './records.ts';
 
-const SEAL_PREFIX = 'members-secret-seal-';
 const PASS_PREFIX = 'mobius://pass/';
-
-const SealKey = z.object({ publicKey: z.string(), keyPem: z.string() });
-type SealKey = z.infer<typeof SealKey>;
 
 /**
  * Creates and stores a seal: a key pair that an expelled server does not know, with which the keys
@@ -29,8 +26,8 @@ type SealKey = z.infer<typeof SealKey>;
  */
 export async function createSealKey(raftApply: WriteCommand, random: Random): Promise<string> {
   const { pem, spki } = createKey(random);
-  const key: SealKey = { publicKey: spki.toString('base64'), keyPem: pem };
-  await writeRecord(raftApply, SEAL_PREFIX + digestOf(key.publicKey), key);
+  const key = { publicKey: spki.toString('base64'), keyPem: pem };
+  await writeRecord(raftApply, ROWS.sealKeys.at(digestOf(key.publicKey)), key);
   return key.publicKey;
 }
 
@@ -39,11 +36,11 @@ export async function createSealKey(raftApply: WriteCommand, random: Random): Pr
  * with which the keys of real members are countersigned.
  */
 export function sealKeysIn(reader: StoreReader): readonly string[] {
-  return checkedRecordsIn(reader, SEAL_PREFIX, SealKey).map(({ publicKey }) => publicKey);
+  return checkedRecordsIn(reader, ROWS.sealKeys).map(({ publicKey }) => publicKey);
 }
 
 export function deleteSealKey(raftApply: WriteCommand, publicKey: string): Promise<void> {
-  return writeRecord(raftApply, SEAL_PREFIX + digestOf(publicKey), null);
+  return writeRecord(raftApply, ROWS.sealKeys.at(digestOf(publicKey)), null);
 }
 
 /**
@@ -52,7 +49,7 @@ export function deleteSealKey(raftApply: WriteCommand, publicKey: string): Promi
  * server has not forged the certificate, so the caller must have checked the membership.
  */
 export function passesFor(reader: StoreReader, spki: Uint8Array): readonly string[] {
-  return checkedRecordsIn(reader, SEAL_PREFIX, SealKey).map(({ publicKey, keyPem }) => {
+  return checkedRecordsIn(reader, ROWS.sealKeys).map(({ publicKey, keyPem }) => {
     const signature = sign('sha256', spki, parseSigningKey(keyPem).key);
     return prefixOf(publicKey) + signature.toString('base64url');
   });

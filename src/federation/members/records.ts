@@ -3,21 +3,17 @@
  * expulsions of the whole federation.
  *
  * They are rows of system metadata, which Consul's servers and earlier releases keep without
- * reading them. The name of a row decides what a restore does with it (`restoring.ts`).
+ * reading them.
  */
 
 import { createHash } from 'node:crypto';
-import * as z from 'zod/mini';
 import type { Expulsion } from '../../model/federation/membership.ts';
-import { checkedRecordIn, checkedRecordsIn, TEXTS } from '../../state/store/read/checked-record.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
-
-const NODE_PREFIX = 'members-node-';
-const EXPELLED_PREFIX = 'members-expelled-';
-const RETIRED_PREFIX = 'members-retired-';
-const KEPT_PREFIX = 'members-token-';
+import type { WriteCommand } from '../replication/identity.ts';
 
 export interface MemberNode {
   readonly name: string;
@@ -26,27 +22,6 @@ export interface MemberNode {
   readonly spki: string;
   readonly sinceMs: number;
 }
-
-export const StoredMember: z.ZodMiniType<MemberNode> = z.object({
-  name: z.string(),
-  role: z.enum(['server', 'client']),
-  spki: z.string(),
-  sinceMs: z.number(),
-});
-
-export const StoredExpulsion: z.ZodMiniType<Expulsion> = z.object({
-  ID: z.string(),
-  Datacenter: z.string(),
-  Node: z.string(),
-  Role: z.string(),
-  NodeID: z.string(),
-  Key: z.string(),
-  AtMs: z.number(),
-  GossipKeys: TEXTS,
-  Tokens: TEXTS,
-  Policies: TEXTS,
-  Seal: z.nullable(z.object({ PublicKey: z.string(), Authorities: TEXTS, Servers: TEXTS })),
-});
 
 /** A short hash that identifies a key or a secret without revealing it. */
 export function digestOf(value: Uint8Array | string): string {
@@ -58,11 +33,11 @@ export function keyOf({ spki }: Pick<MemberNode, 'spki'>): string {
 }
 
 export function memberIn(reader: StoreReader, name: string): MemberNode | undefined {
-  return checkedRecordIn(reader, NODE_PREFIX + name, StoredMember) ?? undefined;
+  return checkedRecordIn(reader, ROWS.members.at(name)) ?? undefined;
 }
 
 export function membersIn(reader: StoreReader): readonly MemberNode[] {
-  return checkedRecordsIn(reader, NODE_PREFIX, StoredMember);
+  return checkedRecordsIn(reader, ROWS.members);
 }
 
 export function memberWithKey(reader: StoreReader, spki: Uint8Array): MemberNode | undefined {
@@ -71,15 +46,15 @@ export function memberWithKey(reader: StoreReader, spki: Uint8Array): MemberNode
 }
 
 export function writeMember(raftApply: WriteCommand, node: MemberNode): Promise<void> {
-  return writeRecord(raftApply, NODE_PREFIX + node.name, node);
+  return writeRecord(raftApply, ROWS.members.at(node.name), node);
 }
 
 export function deleteMember(raftApply: WriteCommand, name: string): Promise<void> {
-  return writeRecord(raftApply, NODE_PREFIX + name, null);
+  return writeRecord(raftApply, ROWS.members.at(name), null);
 }
 
 export function expulsionsIn(reader: StoreReader): readonly Expulsion[] {
-  return checkedRecordsIn(reader, EXPELLED_PREFIX, StoredExpulsion);
+  return checkedRecordsIn(reader, ROWS.expulsions);
 }
 
 /**
@@ -92,8 +67,8 @@ export function isByRestore({ ID, Key, NodeID }: Expulsion): boolean {
 
 /** The index for a blocking query: it rises when an expulsion or the row of `node` changes. */
 export function membershipIndex(reader: StoreReader, node: string): number {
-  const own = reader.first(systemMetadataTable, NODE_PREFIX + node.toLowerCase()) ?? [];
-  const rows = reader.scan(systemMetadataTable, EXPELLED_PREFIX).concat(own);
+  const own = reader.first(systemMetadataTable, ROWS.members.at(node.toLowerCase()).name) ?? [];
+  const rows = reader.scan(systemMetadataTable, ROWS.expulsions.prefix).concat(own);
   return Math.max(1, ...rows.map(({ ModifyIndex }) => ModifyIndex));
 }
 
@@ -105,7 +80,7 @@ export function membershipOf(reader: StoreReader, node: string) {
 }
 
 export function writeExpulsion(raftApply: WriteCommand, expulsion: Expulsion): Promise<void> {
-  return writeRecord(raftApply, EXPELLED_PREFIX + expulsion.ID, expulsion);
+  return writeRecord(raftApply, ROWS.expulsions.at(expulsion.ID), expulsion);
 }
 
 /**
@@ -143,12 +118,12 @@ export async function retireSecrets(
 ): Promise<void> {
   if (secrets.length === 0) return;
   const digests = secrets.map(digestOf);
-  await writeRecord(raftApply, RETIRED_PREFIX + digestOf(digests.join()), digests);
+  await writeRecord(raftApply, ROWS.retiredSecrets.at(digestOf(digests.join())), digests);
 }
 
 /** The digests of all secrets that `retireSecrets` has recorded. */
 export function retiredIn(reader: StoreReader): readonly string[] {
-  return checkedRecordsIn(reader, RETIRED_PREFIX, TEXTS).flat();
+  return checkedRecordsIn(reader, ROWS.retiredSecrets).flat();
 }
 
 /**
@@ -156,7 +131,7 @@ export function retiredIn(reader: StoreReader): readonly string[] {
  * start` manages do anyway.
  */
 export function keepToken(raftApply: WriteCommand, accessorId: string): Promise<void> {
-  return writeRecord(raftApply, KEPT_PREFIX + accessorId, [accessorId]);
+  return writeRecord(raftApply, ROWS.keptTokens.at(accessorId), [accessorId]);
 }
 
 export async function forgetKeptTokens(
@@ -165,16 +140,11 @@ export async function forgetKeptTokens(
   accessorIds: readonly string[],
 ): Promise<void> {
   for (const id of keptTokensIn(reader).filter((one) => accessorIds.includes(one))) {
-    await writeRecord(raftApply, KEPT_PREFIX + id, null);
+    await writeRecord(raftApply, ROWS.keptTokens.at(id), null);
   }
 }
 
 /** The accessor IDs of the tokens that `keepToken` has marked. */
 export function keptTokensIn(reader: StoreReader): readonly string[] {
-  return checkedRecordsIn(reader, KEPT_PREFIX, TEXTS).flat();
-}
-
-/** Whether the row has a private key or another secret of this datacenter. */
-export function isSecretRow(key: string): boolean {
-  return /^(agent-ca|members-secret-|upkeep-secret-)/.test(key);
+  return checkedRecordsIn(reader, ROWS.keptTokens).flat();
 }

@@ -14,17 +14,17 @@ import { MANAGEMENT_PURPOSE, purposeOf } from '../../model/acl/token-purpose.ts'
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import type { FederationState } from '../../model/federation/federation-state.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
+import { fateOf, ROWS } from '../../state/rows/table.ts';
 import { policyByName } from '../../state/store/read/acl.ts';
 import { checkedRecordIn, checkedRow } from '../../state/store/read/checked-record.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import * as tables from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { CHARTER_ROW, charterIn } from '../charter/charter.ts';
+import { charterIn } from '../charter/charter.ts';
 import { isNewer, isSameMove } from '../charter/order.ts';
 import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { isSuperseded } from '../secrets/managed-tokens.ts';
 import { sharedSecretsIn } from '../secrets/shared-secrets.ts';
-import { Authority } from '../secrets/succession.ts';
 import { holderOf, invitedDatacenters } from './holders.ts';
 import {
   digestOf,
@@ -35,16 +35,8 @@ import {
   memberIn,
   mergedExpulsions,
   retiredIn,
-  StoredMember,
 } from './records.ts';
 
-/**
- * Matches the rows of system metadata for which a restore keeps the current version, not the
- * snapshot's. The store ignores the case of names, and so do these patterns.
- */
-const PRESENT_WINS = /^(members-|agent-ca)/i;
-const ONLY_PRESENT = /^(upkeep-|invitation-)/i;
-const ONLY_GROWS = /^members-(expelled|retired)-/;
 const MANAGED_POLICY = /^(agent-ca-|federation-(replication$|discovery$|gateway-))/;
 
 export interface Restoring {
@@ -91,29 +83,26 @@ export function restoredTables(restoring: Restoring): RestoredTables {
 
 function restoredMetadata(merge: Merge): readonly SystemMetadataEntry[] {
   const { present, snapshot, expulsions } = merge;
-  const authority = (reader: StoreReader) => checkedRecordIn(reader, 'agent-ca', Authority)?.keyPem;
+  const authority = (reader: StoreReader) => checkedRecordIn(reader, ROWS.authority)?.keyPem;
   // The snapshot's members and keys come back only if it has the same CA. Otherwise they are those
   // of another datacenter, or have been replaced. The private keys are compared, because every
   // datacenter has the certificate, and a token with which to restore.
   const isSameAuthority = authority(present) === authority(snapshot);
   const returns = ({ Key }: SystemMetadataEntry): boolean => {
-    // The name is put into lower case as the store does it. A pattern that ignores case would miss
-    // the Kelvin sign.
-    const name = Key.toLowerCase();
-    if (ONLY_PRESENT.test(name)) return false;
-    if (!PRESENT_WINS.test(name) || ONLY_GROWS.test(Key)) return true;
-    return isSameAuthority;
+    const kept = fateOf(Key).onSnapshotRestore;
+    return kept === 'present-or-own' ? isSameAuthority : kept !== 'present';
   };
   const isExpelledNode = (row: SystemMetadataEntry): boolean =>
-    row.Key.startsWith('members-node-') &&
-    expulsions.some((one) => isOf(one, merge.datacenter, checkedRow(row, StoredMember)));
-  const stays = ({ Key }: SystemMetadataEntry) => PRESENT_WINS.test(Key) || ONLY_PRESENT.test(Key);
+    row.Key.startsWith(ROWS.members.prefix) &&
+    expulsions.some((one) => isOf(one, merge.datacenter, checkedRow(row, ROWS.members)));
+  const stays = ({ Key }: SystemMetadataEntry): boolean =>
+    !['snapshot', 'compared'].includes(fateOf(Key).onSnapshotRestore);
   const rows = [
     ...snapshot.scan(tables.systemMetadataTable, '').filter(returns),
     ...present.scan(tables.systemMetadataTable, '').filter(stays),
     ...laterCharter(merge),
   ];
-  return lastOfEach(rows, ({ Key }) => Key).filter((row) => !isExpelledNode(row));
+  return lastOfEach(rows, ({ Key }) => Key.toLowerCase()).filter((row) => !isExpelledNode(row));
 }
 
 function isOf({ Datacenter, Node, Key, AtMs }: Expulsion, datacenter: string, node: MemberNode) {
@@ -128,7 +117,7 @@ function isOf({ Datacenter, Node, Key, AtMs }: Expulsion, datacenter: string, no
  */
 function laterCharter({ present, snapshot }: Merge): readonly SystemMetadataEntry[] {
   const [now, then] = [charterIn(present), charterIn(snapshot)];
-  const row = systemMetadata(present, CHARTER_ROW).result;
+  const row = systemMetadata(present, ROWS.charter.name).result;
   const isLater = isNewer(now, then) && isSameMove(now.Moves.at(-1), then.Moves.at(-1));
   return isLater && row !== null ? [row] : [];
 }

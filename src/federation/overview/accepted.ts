@@ -6,28 +6,25 @@
  * while that datacenter is cut off.
  */
 
-import * as z from 'zod/mini';
 import type { Acceptance } from '../../model/federation/overview.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
+import type { WriteCommand } from '../replication/identity.ts';
 
-/** `snapshot restore` does not turn back rows that begin with `upkeep-`. */
-const PREFIX = 'upkeep-accepted-';
 /** Of one datacenter. All of them are part of each of its reports. */
 export const ACCEPTED_MAX = 256;
 export const KEY_LENGTH_MAX = 600;
 
-const StoredAcceptance = z.object({ Key: z.string(), At: z.string() });
-
 export function acceptedIn(reader: StoreReader): readonly Acceptance[] {
-  return checkedRecordsIn(reader, PREFIX, StoredAcceptance).map(({ Key, At }) => ({ Key, At }));
+  return checkedRecordsIn(reader, ROWS.acceptances).map(({ Key, At }) => ({ Key, At }));
 }
 
 export function writeAcceptance(raftApply: WriteCommand, one: Acceptance): Promise<void> {
-  return writeRecord(raftApply, PREFIX + one.Key, one);
+  return writeRecord(raftApply, ROWS.acceptances.at(one.Key), one);
 }
 
 export function deleteAcceptance(raftApply: WriteCommand, key: string): Promise<void> {
-  return writeRecord(raftApply, PREFIX + key, null);
+  return writeRecord(raftApply, ROWS.acceptances.at(key), null);
 }

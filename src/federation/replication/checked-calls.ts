@@ -17,17 +17,12 @@ import {
   type CopyRequest,
   withStamps,
 } from '../../rpc/methods/copied.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { Clock } from '../../world/world.ts';
 import { NOT_THE_KNOWN_PRIMARY } from './failures.ts';
-import {
-  FOLLOWED_ROW,
-  type Followed,
-  followedOf,
-  type Position,
-  type WriteCommand,
-  writeRecord,
-} from './identity.ts';
+import { type Followed, followedOf, type Position, type WriteCommand } from './identity.ts';
 import { judgeClusterId, judgeStamp, knownOf, type Verdict } from './verdict.ts';
 
 export interface CheckedCallsDeps {
@@ -101,7 +96,7 @@ export class CheckedCalls implements RpcCaller {
       const refused = followedOf(store.view(), primaryDatacenter)?.refused;
       if (refused === undefined) return;
       const { why: _, sinceMs: __, ...position } = refused;
-      await writeRecord(raftApply, FOLLOWED_ROW, position);
+      await writeRecord(raftApply, ROWS.followed, position);
     });
   }
 
@@ -171,7 +166,7 @@ export class CheckedCalls implements RpcCaller {
         why: verdict,
         sinceMs: before?.sinceMs ?? Math.floor(clock.now()),
       };
-      await writeRecord(raftApply, FOLLOWED_ROW, { ...known, refused });
+      await writeRecord(raftApply, ROWS.followed, { ...known, refused });
     }
     throw new RpcError(NOT_THE_KNOWN_PRIMARY);
   }
@@ -202,7 +197,7 @@ export class CheckedCalls implements RpcCaller {
     const isSameEpoch = next.epoch === stored?.epoch && next.clusterId === stored.clusterId;
     if (!isSameEpoch || next.index > stored.index || stored.refused !== undefined) {
       const index = isSameEpoch ? Math.max(next.index, stored.index) : next.index;
-      await writeRecord(raftApply, FOLLOWED_ROW, { ...next, index });
+      await writeRecord(raftApply, ROWS.followed, { ...next, index });
     }
     this.#indexes.set(method, answer.reply.Index);
   }

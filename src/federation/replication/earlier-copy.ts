@@ -5,6 +5,7 @@
  */
 
 import { type ConfigEntryRow, isShared } from '../../model/config-entry/config-entry.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
 import {
   configEntries,
@@ -14,7 +15,7 @@ import {
   systemMetadata,
 } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { FOLLOWED_ROW, lineageIn } from './identity.ts';
+import { lineageIn } from './identity.ts';
 
 /**
  * The local index since which an earlier version has run this datacenter as a secondary of
@@ -23,7 +24,7 @@ import { FOLLOWED_ROW, lineageIn } from './identity.ts';
 export function secondarySince(reader: StoreReader, primary: string): number | undefined {
   if (joinedPrimary(reader) !== undefined || lineageIn(reader) !== null) return undefined;
   const copied = federationState(reader, primary).result;
-  const upgraded = systemMetadata(reader, FOLLOWED_ROW).result?.CreateIndex ?? Infinity;
+  const upgraded = systemMetadata(reader, ROWS.followed.name).result?.CreateIndex ?? Infinity;
   return copied !== null && copied.CreateIndex < upgraded ? copied.CreateIndex : undefined;
 }
 

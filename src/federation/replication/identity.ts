@@ -6,12 +6,10 @@
  * reading them.
  */
 
-import * as z from 'zod/mini';
-import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/cluster/system-metadata.ts';
-import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
-import { caConfiguration, systemMetadata } from '../../state/store/read/small-tables.ts';
+import { caConfiguration } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
 export interface PrimaryIdentity {
@@ -55,27 +53,6 @@ export interface Lineage extends PrimaryIdentity {
   readonly restoredAtMs: number;
 }
 
-const IDENTITY = { name: z.string(), clusterId: z.string(), generation: z.number() };
-const POSITION = { ...IDENTITY, epoch: z.string(), index: z.number(), atMs: z.number() };
-
-const StoredFollowed: z.ZodMiniType<Followed> = z.object({
-  ...POSITION,
-  refused: z.exactOptional(
-    z.object({ ...POSITION, why: z.enum(['other-cluster', 'rolled-back']), sinceMs: z.number() }),
-  ),
-});
-
-const StoredLineage: z.ZodMiniType<Lineage> = z.object({
-  ...IDENTITY,
-  epoch: z.string(),
-  term: z.number(),
-  earlier: z.array(z.tuple([z.string(), z.number()])),
-  restoredAtMs: z.number(),
-});
-
-export const FOLLOWED_ROW = 'primary-followed';
-export const LINEAGE_ROW = 'primary-lineage';
-
 export interface DatacenterNames {
   readonly datacenter: string;
   readonly primaryDatacenter: string;
@@ -83,7 +60,7 @@ export interface DatacenterNames {
 
 /** `null` if this datacenter has never copied from a primary with this version. */
 export function followedIn(reader: StoreReader): Followed | null {
-  return checkedRecordIn(reader, FOLLOWED_ROW, StoredFollowed);
+  return checkedRecordIn(reader, ROWS.followed);
 }
 
 /** The same, if the record is about the primary with this name. */
@@ -94,7 +71,7 @@ export function followedOf(reader: StoreReader, primary: string): Followed | nul
 
 /** `null` if no secondary has asked this datacenter yet. */
 export function lineageIn(reader: StoreReader): Lineage | null {
-  return checkedRecordIn(reader, LINEAGE_ROW, StoredLineage);
+  return checkedRecordIn(reader, ROWS.lineage);
 }
 
 /** The primary as this datacenter knows it; `null` in a secondary that has never reached it. */
@@ -109,25 +86,4 @@ export function knownPrimary(reader: StoreReader, names: DatacenterNames): Prima
   return { name, clusterId, generation: lineage?.generation ?? 1 };
 }
 
-/** Rows are immutable, so each is parsed once. */
-const PARSED = new WeakMap<SystemMetadataEntry, unknown>();
-
-export function recordIn(reader: StoreReader, key: string): unknown {
-  const row = systemMetadata(reader, key).result;
-  if (row === null) return null;
-  if (!PARSED.has(row)) PARSED.set(row, JSON.parse(row.Value));
-  return PARSED.get(row);
-}
-
 export type WriteCommand = (...command: Parameters<RaftApply>) => Promise<unknown>;
-
-/** Writes one of the records; `null` deletes it. */
-export async function writeRecord(
-  raftApply: WriteCommand,
-  Key: string,
-  record: object | null,
-): Promise<void> {
-  const Entry = SystemMetadataEntry.of({ Key, Value: JSON.stringify(record) });
-  const request = SystemMetadataRequest.of({ Op: record === null ? 'delete' : 'upsert', Entry });
-  await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
-}

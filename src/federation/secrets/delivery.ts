@@ -4,8 +4,8 @@
  */
 
 import * as z from 'zod/mini';
+import { StoredAuthority } from '../../state/rows/member-shapes.ts';
 import { NO_SHARED_SECRETS, SharedSecrets } from './shared-secrets.ts';
-import { Authority } from './succession.ts';
 
 const ServerKey = z.object({ name: z.string(), spki: z.string() });
 
@@ -27,7 +27,7 @@ export const KeptSecrets = z.object({
    * The datacenter's CA with its key. Only servers have it, and only after the first rotation of
    * the CA.
    */
-  authority: z.optional(Authority),
+  authority: z.optional(StoredAuthority),
   /** The public keys of the datacenter's servers. The list is empty on a client agent. */
   servers: z.readonly(z.array(ServerKey)),
   /**

@@ -6,112 +6,30 @@
  * take facts from any other, from its own files, or after a restore, and no fact ever goes back.
  */
 
-import * as z from 'zod/mini';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { digestOf } from '../members/records.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
+import type { WriteCommand } from '../replication/identity.ts';
 
-const ROW = 'members-secret-rotation';
-/** A leader of a release without sites rewrites `ROW` without them, but leaves this row alone. */
-const SITES_ROW = 'members-secret-sites';
-
-export const PARTS = ['gossip-key', 'tokens', 'agent-ca', 'mesh-ca'] as const;
-export type Part = (typeof PARTS)[number];
-
-const PHASES = ['introducing', 'switching', 'retiring', 'renewing', 'distrusting', 'done'] as const;
-export type Phase = (typeof PHASES)[number];
-
-const version = z.number();
-const texts = z.readonly(z.array(z.string()));
-
-/**
- * The gossip keys of the federation in base64, the one in use first. `seenBy` names the server that
- * has recorded a change made with `mobius keyring`.
- */
-const GossipFact = z.object({ version, keys: texts, seenBy: z.optional(z.string()) });
-
-/**
- * Tells current tokens from replaced ones: the accessor IDs of current tokens begin with `mark`.
- * Once `alone` is set, the replaced ones are deleted.
- */
-const TokensFact = z.object({ version, mark: z.string(), alone: z.boolean() });
-export type TokensFact = z.infer<typeof TokensFact>;
-
-const DatacenterSecrets = z.object({
-  tokens: z.optional(TokensFact),
-  /**
-   * Says that the rotation `id` has asked the datacenter to replace the certificate authority whose
-   * certificate has the hash `pin`.
-   */
-  order: z.optional(z.object({ version, id: z.string(), pin: z.string() })),
-  /**
-   * The datacenter's current CA certificate, to be trusted in place of the earlier ones, whose
-   * hashes are in `former`.
-   */
-  authority: z.optional(z.object({ version, certPem: z.string(), former: texts })),
-});
-export type DatacenterSecrets = z.infer<typeof DatacenterSecrets>;
-
-const Rotation = z.object({
-  version,
-  id: z.string(),
-  phase: z.enum(PHASES),
-  parts: z.readonly(z.array(z.enum(PARTS))),
-  /** The datacenters whose tokens and certificate authorities are replaced. */
-  datacenters: texts,
-  /**
-   * How often the primary role had moved to another datacenter when the rotation began. A former
-   * primary that has not learned of the last move has a lower number, and must not act.
-   */
-  generation: z.number(),
-  /** The accessor ID of the token with which the operator has started the rotation. */
-  by: z.string(),
-  /** The gossip key that this rotation introduces; '' if it does not replace the gossip key. */
-  gossipKey: z.string(),
-  /** Datacenters and nodes that have not confirmed the last phase. */
-  absent: texts,
-  /** What could not be replaced, as sentences. */
-  left: texts,
-});
-export type Rotation = z.infer<typeof Rotation>;
-
-/**
- * An untrusted site: the datacenter that has invited it, and its public key in base64. `removed` comes
- * before these, so that of two entries with the same version the removal wins.
- */
-const SiteFact = z.object({ version, removed: z.boolean(), hub: z.string(), key: z.string() });
-export type SiteFact = z.infer<typeof SiteFact>;
-
-export const SharedSecrets = z.object({
-  gossip: z.optional(GossipFact),
-  management: z.optional(TokensFact),
-  /**
-   * The IDs of the service mesh's CA roots that must no longer sign (`replaced`), and of those that
-   * must no longer be trusted (`distrusted`).
-   */
-  mesh: z.optional(z.object({ version, replaced: texts, distrusted: texts })),
-  rotation: z.optional(Rotation),
-  /**
-   * The state of the tokens and the CA of each datacenter that takes part in rotations, sorted by
-   * name.
-   */
-  datacenters: z.readonly(z.array(z.readonly(z.tuple([z.string(), DatacenterSecrets])))),
-  /** The untrusted sites, sorted by name. Earlier releases know none. */
-  sites: z.optional(z.readonly(z.array(z.readonly(z.tuple([z.string(), SiteFact]))))),
-});
-export type SharedSecrets = z.infer<typeof SharedSecrets>;
+export type SharedSecrets = RecordOf<typeof ROWS.sharedSecrets>;
+export type TokensFact = NonNullable<SharedSecrets['management']>;
+export type DatacenterSecrets = SharedSecrets['datacenters'][number][1];
+export type SiteFact = NonNullable<SharedSecrets['sites']>[number][1];
+export type Rotation = NonNullable<SharedSecrets['rotation']>;
+export type Phase = Rotation['phase'];
+export type Part = Rotation['parts'][number];
 
 export const NO_SHARED_SECRETS: SharedSecrets = { datacenters: [] };
-
-const StoredSites = z.object({ sites: SharedSecrets.shape.sites });
 
 /** The two rows are joined once for each pair of their versions, since every call to a site reads them. */
 const JOINED = new WeakMap<object, { readonly others: object; readonly all: SharedSecrets }>();
 
 export function sharedSecretsIn(reader: StoreReader): SharedSecrets {
-  const others = checkedRecordIn(reader, ROW, SharedSecrets) ?? NO_SHARED_SECRETS;
-  const stored = checkedRecordIn(reader, SITES_ROW, StoredSites);
+  const others = checkedRecordIn(reader, ROWS.sharedSecrets) ?? NO_SHARED_SECRETS;
+  const stored = checkedRecordIn(reader, ROWS.sites);
   if (stored === null) return others;
   const known = JOINED.get(stored);
   if (known?.others === others) return known.all;
@@ -126,12 +44,12 @@ export async function writeSharedSecrets(
   before: StoreReader,
   { sites, ...others }: SharedSecrets,
 ): Promise<void> {
-  const storedSites = checkedRecordIn(before, SITES_ROW, StoredSites);
+  const storedSites = checkedRecordIn(before, ROWS.sites);
   if (sites !== undefined && JSON.stringify(sites) !== JSON.stringify(storedSites?.sites)) {
-    await writeRecord(raftApply, SITES_ROW, { ...storedSites, sites });
+    await writeRecord(raftApply, ROWS.sites, { ...storedSites, sites });
   }
-  if (JSON.stringify(others) !== JSON.stringify(checkedRecordIn(before, ROW, SharedSecrets))) {
-    await writeRecord(raftApply, ROW, others);
+  if (JSON.stringify(others) !== JSON.stringify(checkedRecordIn(before, ROWS.sharedSecrets))) {
+    await writeRecord(raftApply, ROWS.sharedSecrets, others);
   }
 }
 

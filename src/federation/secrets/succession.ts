@@ -8,7 +8,8 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import * as z from 'zod/mini';
+import type { RecordOf } from '../../state/rows/row.ts';
+import type { ROWS } from '../../state/rows/table.ts';
 import type { Making } from '../../wire/tls/pki/certificate.ts';
 import {
   createAuthority,
@@ -27,18 +28,8 @@ export const CHAIN_MAX = 16;
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/g;
 
-/** A datacenter's CA with its key. The optional fields are set only if it has replaced another. */
-export const Authority = z.object({
-  certPem: z.string(),
-  keyPem: z.string(),
-  /** The certificates that link this CA to the former ones. */
-  chainPem: z.optional(z.string()),
-  /** The SHA-256 hashes of the former CAs' certificates, the oldest first. */
-  former: z.optional(z.readonly(z.array(z.string()))),
-  /** The ID of the rotation that has created this CA. */
-  madeFor: z.optional(z.string()),
-});
-export type Authority = z.infer<typeof Authority>;
+/** A datacenter's CA with its key. */
+export type Authority = RecordOf<typeof ROWS.authority>;
 
 export function successorOf(
   old: Authority,

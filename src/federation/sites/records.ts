@@ -6,16 +6,15 @@
  * its datacenters know them, and no restore undoes a removal. A site has one row about its hub.
  */
 
-import * as z from 'zod/mini';
 import type { Peering } from '../../model/peering/peering.ts';
-import { checkedRecordIn, TEXTS } from '../../state/store/read/checked-record.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
-import { type WriteCommand, writeRecord } from '../replication/identity.ts';
+import type { WriteCommand } from '../replication/identity.ts';
 import { type SiteFact, sharedSecretsIn } from '../secrets/shared-secrets.ts';
-
-const HUB_ROW = 'members-secret-hub';
-const GIVEN_ADDRESS_ROW = 'members-hub-address';
 
 /**
  * The key in `Meta` of a peering whose stream and calls use the link between a site and its hub. Its
@@ -50,40 +49,23 @@ function presentHub(reader: StoreReader, inviter: string): string {
   return Removed.includes(inviter) ? (Moves.at(-1)?.To ?? inviter) : inviter;
 }
 
-export const HubPlace = z.object({
-  datacenter: z.string(),
-  addresses: TEXTS,
-  authority: z.string(),
-});
-export type HubPlace = z.infer<typeof HubPlace>;
-
-const Hub = z.object({
-  name: z.string(),
-  /** The private key with which this site proves its name. */
-  keyPem: z.string(),
-  /** The hub, and the datacenters that could replace it. */
-  places: z.readonly(z.array(HubPlace)),
-  /** The other sites with which this one exchanges services. */
-  partners: z.readonly(z.array(z.object({ name: z.string(), key: z.string() }))),
-});
-export type Hub = z.infer<typeof Hub>;
+export type Hub = RecordOf<typeof ROWS.hub>;
+export type HubPlace = Hub['places'][number];
 
 /** The hub of this datacenter; `null` unless it is a site. */
 export function hubIn(reader: StoreReader): Hub | null {
-  return checkedRecordIn(reader, HUB_ROW, Hub);
+  return checkedRecordIn(reader, ROWS.hub);
 }
 
 export function writeHub(raftApply: WriteCommand, hub: Hub): Promise<void> {
-  return writeRecord(raftApply, HUB_ROW, hub);
+  return writeRecord(raftApply, ROWS.hub, hub);
 }
-
-const GivenAddress = z.object({ address: z.string() });
 
 /** The address of the hub that an operator has given with `federation set-address`, if any. */
 export function givenAddressIn(reader: StoreReader): string | undefined {
-  return checkedRecordIn(reader, GIVEN_ADDRESS_ROW, GivenAddress)?.address;
+  return checkedRecordIn(reader, ROWS.hubAddress)?.address;
 }
 
 export function writeGivenAddress(raftApply: WriteCommand, address: string): Promise<void> {
-  return writeRecord(raftApply, GIVEN_ADDRESS_ROW, { address });
+  return writeRecord(raftApply, ROWS.hubAddress, { address });
 }

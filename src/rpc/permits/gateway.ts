@@ -6,6 +6,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { NodeService } from '../../model/catalog/catalog.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import { same } from '../../state/store/same.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -21,7 +22,7 @@ const GATEWAY = 'mesh-gateway';
  * agents.
  */
 export function isStarted(stored: StoreReader): boolean {
-  return systemMetadata(stored, 'agent-ca').result !== null;
+  return systemMetadata(stored, ROWS.authority.name).result !== null;
 }
 
 /**

@@ -5,38 +5,26 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import * as z from 'zod/mini';
-import { recordIn, type WriteCommand, writeRecord } from '../../federation/replication/identity.ts';
+import type { WriteCommand } from '../../federation/replication/identity.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { rewrittenRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
-const ROW = 'upkeep-backup-sidecars';
-
-const Sidecar = z.object({
-  Kind: z.string(),
-  As: z.string(),
-  Service: z.string(),
-  Datacenter: z.string(),
-  IsPeer: z.optional(z.boolean()),
-  /** Earlier releases have none. */
-  Host: z._default(z.string(), ''),
-  Port: z.int(),
-  SidecarPort: z.int(),
-});
-export type Sidecar = z.infer<typeof Sidecar>;
-
-const HostSidecars = z.object({ node: z.string(), sidecars: z.array(Sidecar) });
-export type HostSidecars = z.infer<typeof HostSidecars>;
+export type HostSidecars = RecordOf<typeof ROWS.backupSidecars>;
+export type Sidecar = HostSidecars['sidecars'][number];
 
 export function recordedSidecars(reader: StoreReader): HostSidecars | null {
-  return HostSidecars.safeParse(recordIn(reader, ROW)).data ?? null;
+  return rewrittenRecordIn(reader, ROWS.backupSidecars);
 }
 
 /** The record of these sidecars, without their tokens; `null` if there are no sidecars. */
 export function sidecarRecord(node: string, sidecars: readonly Sidecar[]): HostSidecars | null {
   return sidecars.length === 0
     ? null
-    : HostSidecars.parse({
+    : ROWS.backupSidecars.shape.parse({
         node,
         sidecars: sidecars.map(({ IsPeer, ...one }) => ({ ...one, ...(IsPeer && { IsPeer }) })),
       });
@@ -47,6 +35,6 @@ export async function keepSidecars(
   record: HostSidecars | null,
 ): Promise<void> {
   if (!isDeepStrictEqual(record, recordedSidecars(store.view()))) {
-    await writeRecord(raftApply, ROW, record);
+    await writeRecord(raftApply, ROWS.backupSidecars, record);
   }
 }

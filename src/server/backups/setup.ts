@@ -5,9 +5,11 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { joinHostPort } from '../../base/text/host-port.ts';
-import { setupIn, writeSetup } from '../../federation/backups/records.ts';
+import { writeSetup } from '../../federation/backups/records.ts';
 import { memberIn } from '../../federation/members/records.ts';
 import type { Member } from '../../model/cluster/member.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { rewrittenRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { InvitingSetup, Needs } from '../endpoints/deps.ts';
 
@@ -24,7 +26,7 @@ export async function keepSetup(deps: SetupDeps, inviting: InvitingSetup): Promi
   const clients = clientsToRecord(deps.store.view(), [...(deps.lanMembers?.() ?? [])]);
   const gossipKey = inviting.gossipKey();
   const setup = { gossipKey, certificateLifeMs, endorsement, primary, primaryGateways, clients };
-  if (!isDeepStrictEqual(setup, setupIn(deps.store.view())))
+  if (!isDeepStrictEqual(setup, rewrittenRecordIn(deps.store.view(), ROWS.backupSetup)))
     await writeSetup(deps.raftApply, setup);
 }
 
@@ -38,7 +40,10 @@ function clientsToRecord(reader: StoreReader, pool: readonly Member[]) {
       .filter((member) => member.tags['role'] === 'node' && isChosen(member))
       .map(({ name, address, port }) => [name, joinHostPort(address, port)] as const);
   const alive = new Map(addressesOf(({ status }) => status === 'alive').sort());
-  const former = new Map([...(setupIn(reader)?.clients ?? []), ...addressesOf(() => true)]);
+  const former = new Map([
+    ...(rewrittenRecordIn(reader, ROWS.backupSetup)?.clients ?? []),
+    ...addressesOf(() => true),
+  ]);
   const off = [...former].filter(([name]) => !alive.has(name) && memberIn(reader, name));
   return [...alive, ...off.sort()].slice(0, CLIENTS_MAX).sort();
 }

@@ -4,7 +4,6 @@
  * server's own disk. So raft remembers which servers have saved copies there, and on which mount.
  */
 
-import * as z from 'zod/mini';
 import { inSentence, programCommand } from '../../base/shell/command.ts';
 import { BackupDirectory } from '../../federation/backups/directory.ts';
 import { isWithin, type Mounting, mountingOf } from '../../federation/backups/mounts.ts';
@@ -12,8 +11,12 @@ import { factsOf } from '../../federation/backups/names.ts';
 import { resultIn } from '../../federation/backups/records.ts';
 import { type BackupSettings, DIRECTORY } from '../../federation/backups/settings.ts';
 import type { BackupStore } from '../../federation/backups/store.ts';
-import { recordIn, type WriteCommand, writeRecord } from '../../federation/replication/identity.ts';
+import type { WriteCommand } from '../../federation/replication/identity.ts';
 import type { StoreStatus } from '../../model/federation/backup.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { guardedDisk, type Patience } from '../../world/guarded-disk.ts';
@@ -29,11 +32,6 @@ interface ShareDeps {
   readonly raftApply: WriteCommand;
 }
 
-/**
- * The row of system metadata that records which servers have saved backups in the directory, and on
- * which mount. `snapshot restore` keeps the current version of rows with this prefix.
- */
-const USES_ROW = 'upkeep-backup-directory';
 const USES_MAX = 16;
 /**
  * An operator creates this file in the backup directory to confirm that it is the right one,
@@ -41,19 +39,14 @@ const USES_MAX = 16;
  */
 const CONSENT_FILE = 'mobius-use-this-directory';
 
-/**
- * The record that the server `node` has saved backups in the directory `path`, which was then on
- * the mount point `mount`. `node` is '' for a server that was lost before a restore.
- */
-const DirectoryUse = z.object({ node: z.string(), path: z.string(), mount: z.string() });
-export type DirectoryUse = z.infer<typeof DirectoryUse>;
+export type DirectoryUse = RecordOf<typeof ROWS.backupDirectoryUses>[number];
 
 export function directoryUsesIn(reader: StoreReader): readonly DirectoryUse[] {
-  return z.array(DirectoryUse).safeParse(recordIn(reader, USES_ROW)).data ?? [];
+  return checkedRecordIn(reader, ROWS.backupDirectoryUses) ?? [];
 }
 
 export function writeDirectoryUses(raftApply: WriteCommand, uses: readonly DirectoryUse[]) {
-  return writeRecord(raftApply, USES_ROW, uses.slice(-USES_MAX));
+  return writeRecord(raftApply, ROWS.backupDirectoryUses, uses.slice(-USES_MAX));
 }
 
 function shareDisk({ world, patience }: ShareDeps) {

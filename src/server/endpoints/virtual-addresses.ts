@@ -6,11 +6,8 @@
 import {
   type ManualAddressesResponse,
   ServiceVirtualIP,
-  VIRTUAL_ADDRESSES,
-  VIRTUAL_ADDRESSES_OF_GATEWAYS,
   virtualAddress,
 } from '../../model/catalog/virtual-ip.ts';
-import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/cluster/system-metadata.ts';
 import { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
 import {
   ASSIGNED_ADDRESSES,
@@ -22,6 +19,8 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { CATALOG_VIRTUAL_IP } from '../../rpc/methods/catalog.ts';
 import { INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS } from '../../rpc/methods/internal.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { writeText } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import {
   entryWithAddress,
@@ -87,11 +86,8 @@ function isOwed(deps: AddressDeps, service: string, peer = ''): boolean {
 async function assignNow(deps: AddressDeps, service: string, peer = ''): Promise<void> {
   const { store, raftApply, datacenter: Datacenter } = deps;
   const catalog = () => catalogReader(store.view(), peer);
-  for (const Key of [VIRTUAL_ADDRESSES, VIRTUAL_ADDRESSES_OF_GATEWAYS]) {
-    if (isAssigning(store.view(), Key)) continue;
-    const Entry = SystemMetadataEntry.of({ Key, Value: 'true' });
-    const request = SystemMetadataRequest.of({ Datacenter, Op: 'upsert', Entry });
-    await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+  for (const row of [ROWS.virtualAddresses, ROWS.virtualAddressesOfGateways]) {
+    if (!isAssigning(store.view(), row.name)) await writeText(raftApply, row, 'true');
   }
   // A proxy needs the address on one instance of its upstream only.
   const instances = instancesWithAddress(catalog(), service).slice(0, TXN_OPS_MAX);

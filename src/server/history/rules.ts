@@ -5,17 +5,17 @@
  */
 
 import { createHash } from 'node:crypto';
-import * as z from 'zod/mini';
-import { type WriteCommand, writeRecord } from '../../federation/replication/identity.ts';
-import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
+import type { WriteCommand } from '../../federation/replication/identity.ts';
 import type { Version } from '../../model/history/change.ts';
 import type { RuleRequest } from '../../model/history/undo.ts';
 import { RpcError } from '../../rpc/errors.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import type { RecordOf } from '../../state/rows/row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { checkedRow } from '../../state/store/read/checked-record.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
-const ROW_PREFIX = 'history-rule-';
 /** Each write of a key is compared with all rules. */
 const EXCLUSIONS_MAX = 64;
 /** Beyond this, the oldest erasure is forgotten. The servers that were running have carried it out. */
@@ -23,16 +23,7 @@ const RULES_MAX = 256;
 const NAME_LENGTH_MAX = 2_048;
 const INTENTIONS_ENTRY = /^service-intentions\/(.+)/i;
 
-const Rule = z.object({
-  kind: z.string(),
-  name: z.string(),
-  isPrefix: z.boolean(),
-  /** The versions that were written up to this index are erased. */
-  through: z.number(),
-  /** `now`: changes are not recorded. A number: they were not, until this time. */
-  excluded: z.optional(z.union([z.literal('now'), z.number()])),
-});
-export type Rule = Readonly<z.infer<typeof Rule>>;
+export type Rule = Readonly<RecordOf<typeof ROWS.historyRules>>;
 
 /** A rule that cannot be read must not allow more: it then excludes and erases all keys. */
 const STRICTEST: Rule = {
@@ -43,14 +34,10 @@ const STRICTEST: Rule = {
   excluded: 'now',
 };
 
-export function ruleRowsIn(reader: StoreReader): readonly SystemMetadataEntry[] {
-  return reader.scan(systemMetadataTable, ROW_PREFIX);
-}
-
 export function rulesIn(reader: StoreReader): readonly Rule[] {
-  return ruleRowsIn(reader).map((row) => {
+  return reader.scan(systemMetadataTable, ROWS.historyRules.prefix).map((row) => {
     try {
-      return checkedRow(row, Rule);
+      return checkedRow(row, ROWS.historyRules);
     } catch {
       return STRICTEST;
     }
@@ -99,8 +86,10 @@ function hashOf(text: string): string {
 }
 
 /** Exclusions have rows of their own, so that an erasure of the same prefix does not replace them. */
-function rowOf({ kind, name, isPrefix, excluded }: Rule): string {
-  return ROW_PREFIX + hashOf(JSON.stringify([kind, name, isPrefix, excluded !== undefined]));
+function rowOf({ kind, name, isPrefix, excluded }: Rule) {
+  return ROWS.historyRules.at(
+    hashOf(JSON.stringify([kind, name, isPrefix, excluded !== undefined])),
+  );
 }
 
 interface Present {
@@ -137,7 +126,7 @@ export async function writeRule(
   const rule: Rule = { kind, name, isPrefix, through: index, ...(Op !== 'erase' && { excluded }) };
   await writeRecord(raftApply, rowOf(rule), rule);
   const [oldest] = rules
-    .filter((one) => one.excluded !== 'now' && rowOf(one) !== rowOf(rule))
+    .filter((one) => one.excluded !== 'now' && rowOf(one).name !== rowOf(rule).name)
     .sort((a, b) => a.through - b.through);
   if (oldest && rules.length >= RULES_MAX) await writeRecord(raftApply, rowOf(oldest), null);
 }

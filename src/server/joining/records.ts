@@ -4,26 +4,16 @@
  * datacenters. Consul's servers keep such rows too.
  */
 
-import * as z from 'zod/mini';
-import { Authority } from '../../federation/secrets/succession.ts';
-import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/cluster/system-metadata.ts';
-import {
-  INVITATION_KINDS,
-  type InvitationKind,
-  type InvitationStatus,
-} from '../../model/federation/invitation.ts';
-import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
-import { checkedRecordIn, checkedRow, TEXTS } from '../../state/store/read/checked-record.ts';
-import { systemMetadataEntries } from '../../state/store/read/small-tables.ts';
+import type { Authority } from '../../federation/secrets/succession.ts';
+import type { InvitationKind, InvitationStatus } from '../../model/federation/invitation.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { RaftApply } from '../endpoints/deps.ts';
 
-const INVITATION_PREFIX = 'invitation-';
-/** Servers of earlier releases must not find the invitations of sites, which they cannot read. */
-const SITE_PREFIX = 'upkeep-site-invitation-';
-
-function rowOf({ id, kind }: InvitationRecord): string {
-  return (kind === 'site' ? SITE_PREFIX : INVITATION_PREFIX) + id;
+function rowOf({ id, kind }: InvitationRecord) {
+  return (kind === 'site' ? ROWS.siteInvitations : ROWS.invitations).at(id);
 }
 
 export interface Maker {
@@ -55,26 +45,12 @@ export interface InvitationRecord {
   readonly granted?: true;
 }
 
-const StoredInvitation: z.ZodMiniType<InvitationRecord> = z.object({
-  id: z.string(),
-  kind: z.enum(INVITATION_KINDS),
-  name: z.string(),
-  secretHash: z.string(),
-  expiresAtMs: z.number(),
-  wrongTries: z.number(),
-  maker: z.exactOptional(
-    z.object({ accessorId: z.string(), secretHash: z.string(), datacenters: TEXTS }),
-  ),
-  revoked: z.exactOptional(z.string()),
-  used: z.exactOptional(z.object({ node: z.string(), keyHash: z.string() })),
-  granted: z.exactOptional(z.literal(true)),
-});
-
 /** `agent-ca` signs for the agents of this datacenter, `agent-ca-endorser` for new datacenters. */
-export type AuthorityRow = 'agent-ca' | 'agent-ca-endorser';
+const AUTHORITY_ROWS = { 'agent-ca': ROWS.authority, 'agent-ca-endorser': ROWS.endorser };
+export type AuthorityRow = keyof typeof AUTHORITY_ROWS;
 
 export function storedAuthority(reader: StoreReader, row: AuthorityRow): Authority | undefined {
-  return checkedRecordIn(reader, row, Authority) ?? undefined;
+  return checkedRecordIn(reader, AUTHORITY_ROWS[row]) ?? undefined;
 }
 
 export function storeAuthority(
@@ -82,28 +58,27 @@ export function storeAuthority(
   row: AuthorityRow,
   ca: Authority,
 ): Promise<void> {
-  return write(raftApply, 'upsert', row, ca);
+  return writeRecord(raftApply, AUTHORITY_ROWS[row], ca);
 }
 
 export function storedInvitation(reader: StoreReader, id: string): InvitationRecord | undefined {
-  const under = (prefix: string) => checkedRecordIn(reader, prefix + id, StoredInvitation);
-  return under(INVITATION_PREFIX) ?? under(SITE_PREFIX) ?? undefined;
+  const ofSite = () => checkedRecordIn(reader, ROWS.siteInvitations.at(id));
+  return checkedRecordIn(reader, ROWS.invitations.at(id)) ?? ofSite() ?? undefined;
 }
 
 /** All stored invitations, in the order in which they expire. */
 export function storedInvitations(reader: StoreReader): readonly InvitationRecord[] {
-  return systemMetadataEntries(reader)
-    .result.filter(({ Key }) => Key.startsWith(INVITATION_PREFIX) || Key.startsWith(SITE_PREFIX))
-    .map((row) => checkedRow(row, StoredInvitation))
+  return [ROWS.invitations, ROWS.siteInvitations]
+    .flatMap((rows) => checkedRecordsIn(reader, rows))
     .sort((a, b) => a.expiresAtMs - b.expiresAtMs);
 }
 
 export function storeInvitation(raftApply: RaftApply, record: InvitationRecord): Promise<void> {
-  return write(raftApply, 'upsert', rowOf(record), record);
+  return writeRecord(raftApply, rowOf(record), record);
 }
 
 export function deleteInvitation(raftApply: RaftApply, record: InvitationRecord): Promise<void> {
-  return write(raftApply, 'delete', rowOf(record), null);
+  return writeRecord(raftApply, rowOf(record), null);
 }
 
 export function statusOf(record: InvitationRecord, nowMs: number): InvitationStatus {
@@ -118,10 +93,4 @@ export function statusOf(record: InvitationRecord, nowMs: number): InvitationSta
     MadeBy: record.maker?.accessorId ?? '',
     EndsWith: record.maker?.datacenters ?? [],
   };
-}
-
-async function write(raftApply: RaftApply, Op: 'upsert' | 'delete', Key: string, value: unknown) {
-  const Entry = SystemMetadataEntry.of({ Key, Value: JSON.stringify(value) });
-  const request = SystemMetadataRequest.of({ Op, Entry });
-  await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
 }

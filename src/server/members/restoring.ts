@@ -10,10 +10,11 @@ import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts
 import type { LocalSnapshots } from '../../rpc/snapshots.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import type { StateEdit } from '../../state/fsm/rewrite.ts';
+import { fateOf } from '../../state/rows/table.ts';
+import { systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
-import { ruleRowsIn } from '../history/rules.ts';
 import { storedAuthority } from '../joining/records.ts';
 import { keepingCharter, type PrimaryRestoreDeps, restorePrimary } from '../primary/restore.ts';
 import { restoredSharesRow } from '../shares/restoring.ts';
@@ -64,7 +65,10 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
 /** The rows that replace those of the snapshot, also in a datacenter that was set up by hand. */
 function rowsThatStay(present: StoreReader, snapshot: StoreReader): readonly SystemMetadataEntry[] {
   const shares = restoredSharesRow(present, snapshot);
-  return [...(shares ? [shares] : []), ...ruleRowsIn(present)];
+  const lasting = systemMetadataEntries(present).result.filter(
+    ({ Key }) => fateOf(Key).onSnapshotRestore === 'present-or-any',
+  );
+  return [...(shares ? [shares] : []), ...lasting];
 }
 
 function editOf(

@@ -10,10 +10,10 @@ import type { CASignRequest } from '../../model/ca/connect-ca.ts';
 import { requestedIdentity } from '../../model/ca/identity.ts';
 import { serverOfMember, type Tags } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
-import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/cluster/system-metadata.ts';
 import { dials } from '../../model/peering/peering.ts';
 import { randomUuid } from '../../model/uuid.ts';
-import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { writeText } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { peerings } from '../../state/store/read/peering.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -24,7 +24,7 @@ import { isSecret } from './accept.ts';
  * The key of the system metadata that holds Consul's server management token. A server of Consul
  * needs that token to request the certificate with which it accepts cluster peers.
  */
-const SERVER_TOKEN = 'server-management-token';
+const SERVER_TOKEN = ROWS.serverToken.name;
 
 function hasConsulServer(members: Iterable<Member>): boolean {
   return [...members].some((member) => {
@@ -63,9 +63,7 @@ export async function provideServerToken(
 ): Promise<void> {
   if (systemMetadata(deps.store.view(), SERVER_TOKEN).result !== null) return;
   if (!hasConsulServer(deps.lanMembers?.('servers') ?? [])) return;
-  const Entry = SystemMetadataEntry.of({ Key: SERVER_TOKEN, Value: randomUuid(deps.random) });
-  const request = SystemMetadataRequest.of({ Op: 'upsert', Entry });
-  await deps.raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+  await writeText(deps.raftApply, ROWS.serverToken, randomUuid(deps.random));
 }
 
 /**

@@ -8,13 +8,10 @@
 
 import { ANONYMOUS_SECRET, anonymousToken } from '../../acl/builtin.ts';
 import {
-  FOLLOWED_ROW,
   followedIn,
-  LINEAGE_ROW,
   type Lineage,
   lineageIn,
   type WriteCommand,
-  writeRecord,
 } from '../../federation/replication/identity.ts';
 import { stampOf } from '../../federation/replication/verdict.ts';
 import { ACLTokenBootstrapRequest } from '../../model/acl/acl.ts';
@@ -23,6 +20,8 @@ import { randomUuid } from '../../model/uuid.ts';
 import type { Consensus } from '../../state/consensus.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { recordJoined } from '../../state/fsm/primary-join.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { policies, tokenBySecret } from '../../state/store/read/acl.ts';
 import {
   caConfiguration,
@@ -77,7 +76,7 @@ export class LineageKeeper {
       await this.#write({ clusterId, generation, earlier: [], restoredAtMs: 0 });
     }
     await recordJoined(raftApply, '');
-    if (followed !== null) await writeRecord(raftApply, FOLLOWED_ROW, null);
+    if (followed !== null) await writeRecord(raftApply, ROWS.followed, null);
   }
 
   /**
@@ -182,7 +181,7 @@ export class LineageKeeper {
     // From now on this datacenter has data of its own, so it needs an operator's consent before it
     // replicates a primary again.
     await recordJoined(raftApply, '');
-    if (followed !== null) await writeRecord(raftApply, FOLLOWED_ROW, null);
+    if (followed !== null) await writeRecord(raftApply, ROWS.followed, null);
     const former = followed?.name ?? joinedPrimary(view) ?? '';
     log.info('this datacenter was a secondary and is the primary now', {
       datacenter,
@@ -213,7 +212,7 @@ export class LineageKeeper {
   ): Promise<void> {
     const { store, raftApply, consensus, random, datacenter: name } = this.#deps;
     const ofAuthority = caConfiguration(store.view()).result?.ClusterID;
-    await writeRecord(raftApply, LINEAGE_ROW, {
+    await writeRecord(raftApply, ROWS.lineage, {
       ...parts,
       name,
       clusterId: ofAuthority || parts.clusterId || randomUuid(random),

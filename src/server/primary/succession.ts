@@ -17,18 +17,14 @@ import {
 import { sharedDigest } from '../../federation/charter/digest.ts';
 import { isNewer, isSameMove, mayBeAhead, withMove } from '../../federation/charter/order.ts';
 import type { PrimaryEpoch, Role } from '../../federation/charter/role.ts';
-import {
-  FOLLOWED_ROW,
-  followedIn,
-  knownPrimary,
-  LINEAGE_ROW,
-  writeRecord,
-} from '../../federation/replication/identity.ts';
+import { followedIn, knownPrimary } from '../../federation/replication/identity.ts';
 import { isVault } from '../../model/ca/provider-config.ts';
 import type { Charter, Move } from '../../model/federation/charter.ts';
 import type { Offer, Standing } from '../../model/federation/standing.ts';
 import { hasJoined, recordJoined } from '../../state/fsm/primary-join.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { caConfiguration, federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -203,9 +199,9 @@ export class Succession {
     const { To: name, Generation: generation } = move;
     await changeCa('keep-signing', {});
     await recordJoined(raftApply, aheadUntilMs === undefined ? name : '');
-    await writeRecord(raftApply, LINEAGE_ROW, null);
+    await writeRecord(raftApply, ROWS.lineage, null);
     const start = { name, clusterId, generation, epoch: '', index: 0, atMs: 0 };
-    await writeRecord(raftApply, FOLLOWED_ROW, start);
+    await writeRecord(raftApply, ROWS.followed, start);
     log.info('this datacenter follows another primary now', { primary: name, former: move.From });
   }
 }

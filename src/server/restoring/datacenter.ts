@@ -250,12 +250,7 @@ export async function joinAgain(
 
 /** Forgets the former authority with its members and their tokens: they need new invitations. */
 async function replaceAuthority(draft: Draft, datacenter: string, authority: Authority) {
-  // The backups' signing key, proof keys and list are kept, so that a later restore can tell that
-  // old and new backups are by the same datacenter.
-  const ofBackups = 'backup-(signer|proofs|ledger)$';
-  // Linear: nothing in it repeats.
-  const rows = new RegExp(`^(members-(secret-(?!${ofBackups})|node-)|agent-ca)`);
-  await succession.forgetRows(draft, rows);
+  await succession.forgetRows(draft, 'new-authority');
   await succession.deleteTokens(draft, (token) => datacenterOfToken(token) === datacenter);
   await storeAuthority(draft.raftApply, 'agent-ca', authority);
 }

@@ -21,7 +21,6 @@ import {
 import { replicationWrites } from '../../federation/replication/acl-writes.ts';
 import {
   merged,
-  SharedSecrets,
   sharedSecretsIn,
   writeSharedSecrets,
 } from '../../federation/secrets/shared-secrets.ts';
@@ -31,6 +30,7 @@ import { purposeOf } from '../../model/acl/token-purpose.ts';
 import { FederationStateRequest } from '../../model/federation/federation-state.ts';
 import type { PresentFederation } from '../../model/federation/restore.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { policies, policyById, roleById } from '../../state/store/read/acl.ts';
 import { allTokens } from '../joining/access-writes.ts';
 import { hasAllRights, isManagedToken } from './access.ts';
@@ -51,7 +51,7 @@ export async function takePresent(
       store.view(),
       merged(
         sharedSecretsIn(store.view()),
-        checkedJson(SharedSecrets, json, 'the facts of another server'),
+        checkedJson(ROWS.sharedSecrets.shape, json, 'the facts of another server'),
       ),
     );
     for (const expulsion of newExpulsions(expulsionsIn(store.view()), Expulsions)) {

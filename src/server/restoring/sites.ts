@@ -9,13 +9,13 @@ import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import {
   after,
   merged,
-  SharedSecrets,
   type SiteFact,
   sharedSecretsIn,
   writeSharedSecrets,
 } from '../../federation/secrets/shared-secrets.ts';
 import { siteNamed, sitesIn } from '../../federation/sites/records.ts';
 import type { PresentFederation } from '../../model/federation/restore.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import type { RestoreOrder } from './datacenter.ts';
 import type { Draft } from './draft.ts';
 import type { FoundBackup } from './finding/found.ts';
@@ -104,5 +104,7 @@ async function removeSites(draft: Draft, hasEnded: (name: string, site: SiteFact
 
 /** A datacenter of an earlier release, or one that was set up by hand, keeps no record of sites. */
 function knowsSites({ Facts }: PresentFederation): boolean {
-  return checkedJson(SharedSecrets, Facts, 'the facts of another server').sites !== undefined;
+  return (
+    checkedJson(ROWS.sharedSecrets.shape, Facts, 'the facts of another server').sites !== undefined
+  );
 }

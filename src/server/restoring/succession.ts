@@ -6,7 +6,6 @@
 import { GLOBAL_MANAGEMENT_ID } from '../../acl/builtin.ts';
 import { expires } from '../../acl/expiry.ts';
 import { ordersIn, writeOrders } from '../../federation/backups/records.ts';
-import { changeIn, writeChange } from '../../federation/charter/change.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
 import {
@@ -20,7 +19,6 @@ import {
   writeExpulsion,
   writeMember,
 } from '../../federation/members/records.ts';
-import { writeRecord } from '../../federation/replication/identity.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
@@ -28,6 +26,9 @@ import { FederationStateRequest } from '../../model/federation/federation-state.
 import { Expulsion } from '../../model/federation/membership.ts';
 import type { PresentFederation } from '../../model/federation/restore.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { deleteRow } from '../../state/fsm/write-row.ts';
+import { RENEWALS, type Renewal } from '../../state/rows/row.ts';
+import { fateOf } from '../../state/rows/table.ts';
 import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { federationState, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import { silentLog } from '../../world/log/log.ts';
@@ -43,9 +44,11 @@ import { deregisterServers, lostServers } from './servers.ts';
 
 type Rows = Pick<Draft, 'store' | 'raftApply'>;
 
-export async function forgetRows({ store, raftApply }: Rows, names: RegExp): Promise<void> {
-  for (const { Key } of systemMetadataEntries(store.view()).result) {
-    if (names.test(Key)) await writeRecord(raftApply, Key, null);
+/** Deletes the stored rows that do not outlast this kind of restore. */
+export async function forgetRows({ store, raftApply }: Rows, renewal: Renewal): Promise<void> {
+  const reached: readonly string[] = RENEWALS.slice(0, RENEWALS.indexOf(renewal) + 1);
+  for (const row of systemMetadataEntries(store.view()).result) {
+    if (reached.includes(fateOf(row.Key).forgottenOn)) await deleteRow(raftApply, row);
   }
 }
 
@@ -57,15 +60,14 @@ export async function forgetRows({ store, raftApply }: Rows, names: RegExp): Pro
 export async function forgetUnfinished(draft: Rows): Promise<void> {
   const { store, raftApply } = draft;
   const [orders, uses] = [ordersIn(store.view()), directoryUsesIn(store.view())];
-  await forgetRows(draft, /^(upkeep|invitation)-/);
+  await forgetRows(draft, 'new-servers');
   await forgetConsents(store.view(), raftApply);
-  const hasOrders = orders.keepers.length + orders.recipients.length > 0;
-  if (hasOrders) await writeOrders(raftApply, { ...orders, ordered: 0 });
+  // The result, which has counted the orders that were served, is gone.
+  if (orders.ordered > 0) await writeOrders(raftApply, { ...orders, ordered: 0 });
   // The records of where the backup directory was mounted stay, without their node names: the new
   // server has saved nothing yet, but must find the same network share.
   const ofLost = uses.map((use) => ({ ...use, node: '' }));
   if (ofLost.length > 0) await writeDirectoryUses(raftApply, ofLost);
-  if (changeIn(store.view()) !== null) await writeChange(raftApply, null);
 }
 
 /**

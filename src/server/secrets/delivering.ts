@@ -4,7 +4,6 @@
  * confirms that it uses it.
  */
 
-import * as z from 'zod/mini';
 import { NS_PER_MS } from '../../base/time.ts';
 import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
 import { signAgent } from '../../federation/joining/authority.ts';
@@ -17,13 +16,14 @@ import {
   memberIn,
   membersIn,
 } from '../../federation/members/records.ts';
-import { writeRecord } from '../../federation/replication/identity.ts';
 import type { Delivery } from '../../federation/secrets/delivery.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { secretsOfDatacenter, sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { FetchReply, FetchRequest } from '../../model/federation/rotation.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { SECRETS_FETCH } from '../../rpc/methods/secrets.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { blockingQuery } from '../../state/store/blocking-query.ts';
 import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
@@ -32,26 +32,12 @@ import { readable } from '../endpoints/read.ts';
 import { storedAuthority } from '../joining/records.ts';
 import type { SecretsDeps } from './keeping.ts';
 
-/**
- * The row with a digest of the managed tokens. Waiting nodes watch this row, so that writes of
- * other tokens do not wake them.
- */
-const TOKENS_ROW = 'upkeep-tokens';
-/**
- * The row in which a secondary keeps the replication token that it got directly from the primary.
- * Replication cannot bring that token, since it needs it.
- */
-const REPLICATION_ROW = 'upkeep-secret-replication';
-
-const TokensRow = z.object({ digest: z.string() });
-const ReplicationRow = z.object({ secret: z.string() });
-
 const TOKENS_BY_ROW = new WeakMap<object, ManagedTokens>();
 
 export async function publishTokens(deps: SecretsDeps, tokens: ManagedTokens): Promise<void> {
   const digest = digestOf(tokens.accessors().join());
-  const row = checkedRecordIn(deps.store.view(), TOKENS_ROW, TokensRow);
-  if (row?.digest !== digest) await writeRecord(deps.raftApply, TOKENS_ROW, { digest });
+  const row = checkedRecordIn(deps.store.view(), ROWS.tokensDigest);
+  if (row?.digest !== digest) await writeRecord(deps.raftApply, ROWS.tokensDigest, { digest });
 }
 
 /**
@@ -59,7 +45,7 @@ export async function publishTokens(deps: SecretsDeps, tokens: ManagedTokens): P
  * after a restore.
  */
 export function publishedTokens(view: StoreReader): ManagedTokens | undefined {
-  const row = checkedRecordIn(view, TOKENS_ROW, TokensRow);
+  const row = checkedRecordIn(view, ROWS.tokensDigest);
   if (row === null) return undefined;
   if (!TOKENS_BY_ROW.has(row)) TOKENS_BY_ROW.set(row, new ManagedTokens(view.unwatched));
   return TOKENS_BY_ROW.get(row);
@@ -68,7 +54,7 @@ export function publishedTokens(view: StoreReader): ManagedTokens | undefined {
 /** Stores the replication token of this secondary. An empty `secret` deletes it. */
 export async function keepReplicationToken(deps: SecretsDeps, secret: string): Promise<void> {
   if (secret === (fetchedReplicationToken(deps.store.view()) ?? '')) return;
-  await writeRecord(deps.raftApply, REPLICATION_ROW, secret === '' ? null : { secret });
+  await writeRecord(deps.raftApply, ROWS.replicationToken, secret === '' ? null : { secret });
 }
 
 /**
@@ -85,7 +71,7 @@ export function replicatedSuccessor(deps: SecretsDeps, tokens: ManagedTokens): s
 }
 
 function fetchedReplicationToken(view: StoreReader): string | undefined {
-  return checkedRecordIn(view, REPLICATION_ROW, ReplicationRow)?.secret;
+  return checkedRecordIn(view, ROWS.replicationToken)?.secret;
 }
 
 /** The secrets that `member` should have now. Its certificate is signed and added later. */

@@ -12,7 +12,6 @@ import { anyServerEntry } from '../../federation/join-addresses.ts';
 import { tokenDescription } from '../../federation/joining/access.ts';
 import {
   digestWithoutSites,
-  SharedSecrets,
   sharedSecretsDigest,
   sharedSecretsIn,
 } from '../../federation/secrets/shared-secrets.ts';
@@ -22,6 +21,7 @@ import { NO_LEADER } from '../../rpc/errors.ts';
 import { RpcError, type RpcOrigin } from '../../rpc/method.ts';
 import { SECRETS_EXCHANGE } from '../../rpc/methods/secrets.ts';
 import { denied } from '../../rpc/needs.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { readable } from '../endpoints/read.ts';
 import { keepReplicationToken, publishedTokens } from './delivering.ts';
 import { aliveIn, learn, type SecretsCaller, takesPart, writesGlobally } from './keeping.ts';
@@ -93,7 +93,7 @@ export async function tellOfSites(deps: SecretsCaller, datacenter: string, signa
 
 async function take(deps: SecretsCaller, json: string): Promise<void> {
   if (json !== '')
-    await learn(deps, checkedJson(SharedSecrets, json, 'the facts of another server'));
+    await learn(deps, checkedJson(ROWS.sharedSecrets.shape, json, 'the facts of another server'));
 }
 
 /**

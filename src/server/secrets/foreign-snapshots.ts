@@ -4,13 +4,13 @@
  * since the leader cannot tell where a forwarded request came from.
  */
 
-import { isSecretRow } from '../../federation/members/records.ts';
 import { SNAPSHOT_SAVE } from '../../model/cluster/operator.ts';
 import type { SnapshotSpool } from '../../rpc/snapshot-spool.ts';
 import type { SnapshotCaller } from '../../rpc/snapshots.ts';
 import { packArchive } from '../../state/fsm/archive/pack.ts';
 import { readArchive } from '../../state/fsm/archive/read.ts';
 import { rewriteState } from '../../state/fsm/rewrite.ts';
+import { fateOf } from '../../state/rows/table.ts';
 import { paced } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -46,7 +46,7 @@ async function withoutKeys(
     const meta = await readArchive(archive, (piece) => state.append(piece));
     const rewritten = () =>
       rewriteState(paced(state.chunks(), clock), {
-        metadata: (rows) => rows.filter(({ Key }) => !isSecretRow(Key)),
+        metadata: (rows) => rows.filter(({ Key }) => !fateOf(Key).isSecret),
       });
     // The size comes first in an archive, so the state is rewritten twice: once only to count its
     // bytes.

@@ -7,13 +7,13 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import { changeIn } from '../../federation/charter/change.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import {
-  PARTS,
   type Part,
   secretsOfDatacenter,
   sharedSecretsIn,
 } from '../../federation/secrets/shared-secrets.ts';
 import { CHAIN_MAX } from '../../federation/secrets/succession.ts';
 import type { RotateRequest, RotationPlan } from '../../model/federation/rotation.ts';
+import { ROTATION_PARTS } from '../../state/rows/federation-shapes.ts';
 import { siteKeyLines } from '../sites/membership.ts';
 import type { SecretsDeps } from './keeping.ts';
 import { meshObstacle } from './mesh-roots.ts';
@@ -36,8 +36,9 @@ export function propose(
   standings: readonly Standing[],
 ): Proposal {
   const named = request.Datacenters.map((name) => name.toLowerCase());
-  const usual = named.length > 0 ? OF_DATACENTERS : PARTS;
-  const asked = request.Parts.length > 0 ? PARTS.filter((p) => request.Parts.includes(p)) : usual;
+  const usual = named.length > 0 ? OF_DATACENTERS : ROTATION_PARTS;
+  const asked =
+    request.Parts.length > 0 ? ROTATION_PARTS.filter((p) => request.Parts.includes(p)) : usual;
   const obstacle = asked.includes('mesh-ca') ? meshObstacle(deps) : undefined;
   const parts = asked.filter((part) => part !== 'mesh-ca' || obstacle === undefined);
   const chosen = OF_DATACENTERS.some((part) => parts.includes(part))
@@ -121,8 +122,8 @@ function misuse(
   const names = standings.map(({ name }) => name);
   const isIdle = named.length > 0 && !OF_DATACENTERS.some((part) => parts.includes(part));
   return [
-    ...Parts.filter((given) => !PARTS.some((part) => part === given)).map(
-      (given) => `${JSON.stringify(given)} is no part. There are ${PARTS.join(', ')}.`,
+    ...Parts.filter((given) => !ROTATION_PARTS.some((part) => part === given)).map(
+      (given) => `${JSON.stringify(given)} is no part. There are ${ROTATION_PARTS.join(', ')}.`,
     ),
     ...named
       .filter((name) => !names.includes(name))

@@ -8,7 +8,6 @@
 import { SECOND_MS } from '../../base/time.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { datacenterOfToken } from '../../federation/joining/access.ts';
-import { writeRecord } from '../../federation/replication/identity.ts';
 import {
   createMark,
   MANAGEMENT_DESCRIPTION,
@@ -23,6 +22,8 @@ import {
 import { KeyringRequest } from '../../model/cluster/event.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { KEYRING_OPERATION_THERE } from '../../rpc/methods/internal.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { tokenByAccessor } from '../../state/store/read/acl.ts';
 import { pause } from '../../world/pause.ts';
 import { allTokens } from '../joining/access-writes.ts';
@@ -64,7 +65,7 @@ export async function beginRotation(
   // one.
   const endsEndorser =
     parts.includes('agent-ca') && standings.every(({ kind }) => kind !== 'other');
-  if (endsEndorser) await writeRecord(deps.raftApply, 'agent-ca-endorser', null);
+  if (endsEndorser) await writeRecord(deps.raftApply, ROWS.endorser, null);
   deps.log.info('an operator has begun a rotation of secrets', { parts, datacenters });
 }
 

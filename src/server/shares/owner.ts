@@ -4,8 +4,10 @@
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { type WriteCommand, writeRecord } from '../../federation/replication/identity.ts';
+import type { WriteCommand } from '../../federation/replication/identity.ts';
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { isFor, matches } from './patterns.ts';
@@ -14,11 +16,9 @@ import {
   findClaim,
   hasSource,
   overlaps,
-  SHARES_ROW,
   type Share,
   sharesIn,
   sourceIn,
-  sourceRow,
 } from './records.ts';
 
 const TARGETS_MAX = 1000;
@@ -59,7 +59,7 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
     const shares = [...others, ...(share ? [share] : [])];
     shares.sort((one, other) => (one.prefix < other.prefix ? -1 : 1));
     // An empty list stays, so that a restore can tell that the shares of its snapshot were ended.
-    return writeRecord(raftApply, SHARES_ROW, { shares });
+    return writeRecord(raftApply, ROWS.shares, { shares });
   };
   return {
     async share(added) {
@@ -102,7 +102,7 @@ function claimChanges(deps: ShareOwnerDeps): Pick<ShareChanges, 'follow' | 'clai
   return {
     async follow({ source }) {
       if (hasSource(store.view(), source)) return;
-      await writeRecord(raftApply, sourceRow(source), { source, claims: [] });
+      await writeRecord(raftApply, ROWS.replicas.at(source), { source, claims: [] });
     },
     async claim({ source, prefix, isSettled }) {
       const before = sourceIn(store.view(), source);
@@ -113,11 +113,11 @@ function claimChanges(deps: ShareOwnerDeps): Pick<ShareChanges, 'follow' | 'clai
         ...before.claims.filter((one) => one.prefix !== prefix),
         { prefix, isSettled },
       ];
-      await writeRecord(raftApply, sourceRow(source), { ...before, claims });
+      await writeRecord(raftApply, ROWS.replicas.at(source), { ...before, claims });
       return '';
     },
     async release({ source, offered }) {
-      const row = sourceRow(source);
+      const row = ROWS.replicas.at(source);
       if (!hasSource(store.view(), source)) return;
       // Without reading the record, so that a damaged one can be removed.
       if (offered.length === 0) return writeRecord(raftApply, row, null);

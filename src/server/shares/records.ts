@@ -3,16 +3,13 @@
  * shares. A replica has one row for each source, with the prefixes that it has claimed for it.
  */
 
-import * as z from 'zod/mini';
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { checkedRecordIn, checkedRecordsIn, TEXTS } from '../../state/store/read/checked-record.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import { type StoreReader, StoreView } from '../../state/store/view.ts';
 import { isFor } from './patterns.ts';
-
-export const SHARES_ROW = 'key-shares';
-const REPLICA_ROWS = 'key-replicas/';
 
 export interface Share {
   readonly prefix: string;
@@ -38,22 +35,11 @@ export interface SourceRecord {
   readonly claims: readonly Claim[];
 }
 
-const StoredShares = z.object({
-  shares: z.readonly(
-    z.array(z.object({ prefix: z.string(), to: TEXTS, overwrite: TEXTS, mayEmpty: z.boolean() })),
-  ),
-});
-
-const StoredSource: z.ZodMiniType<SourceRecord> = z.object({
-  source: z.string(),
-  claims: z.readonly(z.array(z.object({ prefix: z.string(), isSettled: z.boolean() }))),
-});
-
 const NO_SHARES: readonly Share[] = [];
 
 /** In order of prefixes. The list keeps its identity while the row is unchanged. */
 export function sharesIn(reader: StoreReader): readonly Share[] {
-  return checkedRecordIn(reader, SHARES_ROW, StoredShares)?.shares ?? NO_SHARES;
+  return checkedRecordIn(reader, ROWS.shares)?.shares ?? NO_SHARES;
 }
 
 /** `undefined` if the record is damaged. The calls of replicas and of operators report that. */
@@ -65,13 +51,9 @@ export function readableShares(reader: StoreReader): readonly Share[] | undefine
   }
 }
 
-export function sourceRow(source: string): string {
-  return `${REPLICA_ROWS}${source}`;
-}
-
 /** Whether there is a row for this source, even a damaged one. */
 export function hasSource(reader: StoreReader, source: string): boolean {
-  return systemMetadata(reader, sourceRow(source)).result !== null;
+  return systemMetadata(reader, ROWS.replicas.at(source).name).result !== null;
 }
 
 /** By the frozen rows of system metadata, because each write of a key asks for them. */
@@ -82,13 +64,13 @@ export function sourcesIn(reader: StoreReader): readonly SourceRecord[] {
   const rows = reader instanceof StoreView ? reader.trees[systemMetadataTable.slot] : undefined;
   const known = rows && SOURCES.get(rows);
   if (known !== undefined) return known;
-  const sources = checkedRecordsIn(reader, REPLICA_ROWS, StoredSource);
+  const sources = checkedRecordsIn(reader, ROWS.replicas);
   if (rows !== undefined) SOURCES.set(rows, sources);
   return sources;
 }
 
 export function sourceIn(reader: StoreReader, source: string): SourceRecord | null {
-  return checkedRecordIn(reader, sourceRow(source), StoredSource);
+  return checkedRecordIn(reader, ROWS.replicas.at(source));
 }
 
 export function overlaps(one: string, other: string): boolean {

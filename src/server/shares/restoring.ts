@@ -4,11 +4,13 @@
  * datacenter that has never shared anything, such as a new one, takes the shares of the snapshot.
  */
 
-import { type WriteCommand, writeRecord } from '../../federation/replication/identity.ts';
+import type { WriteCommand } from '../../federation/replication/identity.ts';
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { readableShares, SHARES_ROW, type Share } from './records.ts';
+import { readableShares, type Share } from './records.ts';
 
 /** A yes was for the keys that a replica had then. It may have written others since. */
 function withoutConsents(shares: readonly Share[]): readonly Share[] {
@@ -21,7 +23,7 @@ function presentStay(present: StoreReader): boolean {
 }
 
 function rowIn(reader: StoreReader): SystemMetadataEntry | null {
-  return systemMetadata(reader, SHARES_ROW).result;
+  return systemMetadata(reader, ROWS.shares.name).result;
 }
 
 /** The row of the shares after `snapshot restore`; `undefined` if the snapshot needs no change. */
@@ -39,7 +41,7 @@ export function restoredSharesRow(
 export async function forgetConsents(reader: StoreReader, raftApply: WriteCommand): Promise<void> {
   const shares = readableShares(reader) ?? [];
   if (!shares.some(({ overwrite, mayEmpty }) => mayEmpty || overwrite.length > 0)) return;
-  await writeRecord(raftApply, SHARES_ROW, { shares: withoutConsents(shares) });
+  await writeRecord(raftApply, ROWS.shares, { shares: withoutConsents(shares) });
 }
 
 /** For the plan of a restore: the shares that hold afterwards, and those of the snapshot that do not. */

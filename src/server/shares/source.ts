@@ -20,6 +20,7 @@ import {
   type ShareOffer,
 } from '../../model/kv/key-share.ts';
 import { NO_LEADER, RpcError } from '../../rpc/errors.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import { wakeQueue } from '../../state/store/wake-turns.ts';
 import { WatchSet } from '../../state/store/watch.ts';
@@ -28,7 +29,7 @@ import type { RequestChange } from '../record-change.ts';
 import { Feed, type FeedDeps } from './feed.ts';
 import type { ShareChanges } from './owner.ts';
 import { isFor } from './patterns.ts';
-import { readableShares, SHARES_ROW, type Share, sharesFor, sharesIn } from './records.ts';
+import { readableShares, type Share, sharesFor, sharesIn } from './records.ts';
 
 /** The longest that a replica waits for news. Both sides then know that the other is still there. */
 const PULL_WAIT_MS = 60 * SECOND_MS;
@@ -238,7 +239,7 @@ export class ShareSource {
     const wakeInTurn = (): void => queue.inTurn(wake);
     const lists = shares.map(({ prefix }) => this.#feedOf(prefix).waiting.add(wakeInTurn));
     const watches = new WatchSet();
-    watches.key(systemMetadataTable.slot, SHARES_ROW);
+    watches.key(systemMetadataTable.slot, ROWS.shares.name);
     const unwatch = store.watch(watches, wakeInTurn);
     const timer = clock.setTimeout(wake, Math.max(ms, 1));
     signal.addEventListener('abort', wake);

@@ -5,13 +5,13 @@
  * store.
  */
 
-import { inSentence, mobius } from '../../base/shell/command.ts';
-import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/cluster/system-metadata.ts';
 import { type BlockingDeps, blockingQuery } from '../store/blocking-query.ts';
-import { JOINED_ROW, joinedPrimary, systemMetadata } from '../store/read/small-tables.ts';
+import { joinedPrimary, systemMetadata } from '../store/read/small-tables.ts';
 import type { StoreReader } from '../store/view.ts';
-import { COMMAND_TYPES } from './command-types.ts';
 import type { RaftApply } from './raft-apply.ts';
+import { writeText } from './write-row.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { ROWS } from '../rows/table.ts';
 
 /** A local object that the primary does not have, or has with other content. */
 export interface Loss {
@@ -32,7 +32,7 @@ export async function whenRecorded(
   let minQueryIndex = 0;
   for (;;) {
     const read = (reader: StoreReader) => {
-      const { index } = systemMetadata(reader, JOINED_ROW);
+      const { index } = systemMetadata(reader, ROWS.joined.name);
       return { index, result: holds(reader) };
     };
     const options = { minQueryIndex, maxQueryTimeMs: 0, signal };
@@ -46,9 +46,7 @@ export async function recordJoined(
   raftApply: (...command: Parameters<RaftApply>) => Promise<unknown>,
   primary: string,
 ): Promise<void> {
-  const Entry = SystemMetadataEntry.of({ Key: JOINED_ROW, Value: primary });
-  const request = SystemMetadataRequest.of({ Op: 'upsert', Entry });
-  await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+  await writeText(raftApply, ROWS.joined, primary);
 }
 
 /** Maximum number of names in a message; the command lists all of them. */

@@ -12,7 +12,6 @@ import {
   writeResult,
 } from '../../../src/federation/backups/records.ts';
 import type { BackupStore } from '../../../src/federation/backups/store.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import { StoreStatus } from '../../../src/model/federation/backup.ts';
 import { recordedSidecars } from '../../../src/server/backups/own-sidecars.ts';
 import { directoryUsesIn } from '../../../src/server/backups/share.ts';
@@ -43,6 +42,7 @@ import {
 } from '../../server/backups/leader.ts';
 import { addPolicy, policyOf } from '../../server/restoring/drafts.ts';
 import { makeBackup } from '../../support/federation/backed-up.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();

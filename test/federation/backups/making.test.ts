@@ -13,7 +13,6 @@ import { buildPlan } from '../../../src/config/build.ts';
 import { backupGauges, backupWarnings } from '../../../src/federation/backups/health.ts';
 import { ordersIn, writeOrders, writeResult } from '../../../src/federation/backups/records.ts';
 import { StoreDenial, StoreLoss } from '../../../src/federation/backups/store.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import {
   BackupOrder,
   KeeperRequest,
@@ -35,6 +34,7 @@ import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { Disk } from '../../../src/world/world.ts';
 import { makeBackup } from '../../support/federation/backed-up.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 
 const world = createNodeWorld();
 const identity = await newIdentity();

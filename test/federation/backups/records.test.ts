@@ -18,7 +18,6 @@ import {
   signerIn,
 } from '../../../src/federation/backups/signing.ts';
 import { deleteMember, writeMember } from '../../../src/federation/members/records.ts';
-import { recordIn, writeRecord } from '../../../src/federation/replication/identity.ts';
 import {
   keepSidecars,
   recordedSidecars,
@@ -27,6 +26,7 @@ import {
 import { keepSetup, type SetupDeps } from '../../../src/server/backups/setup.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { invitingWith, SETUP, SIDECAR } from '../../server/backups/leader.ts';
+import { recordIn, writeRecord } from '../../support/raw-rows.ts';
 import { asText, emptyState, upTo } from './builders.ts';
 
 async function stateWith(row: string, record: object) {
@@ -99,6 +99,12 @@ describe('the records for signing', () => {
     expect(recordIn(view(), 'members-secret-backup-signer')).toEqual({ seed: first.seed });
   });
 
+  test('never replace a signing key that cannot be read', async () => {
+    const { view, raftApply } = emptyState();
+    await writeRecord(raftApply, 'members-secret-backup-signer', { seed: 1 });
+    await expect(ensureSigningKey(view(), raftApply, random)).rejects.toThrow('cannot be read');
+  });
+
   test('keep the life while one server remains from each backup to the next', async () => {
     const { view, raftApply, writes } = emptyState();
     const life = (...servers: string[]) => ensureLife(view(), raftApply, random, servers);
@@ -151,7 +157,8 @@ describe('a stored record', () => {
   test('of the setup may lack the clients', async () => {
     const { clients: _, ...old } = SETUP;
     expect(setupIn(await stateWith('members-secret-backup-setup', old))).toEqual(SETUP);
-    expect(setupIn(await stateWith('members-secret-backup-setup', {}))).toBeNull();
+    const damaged = await stateWith('members-secret-backup-setup', {});
+    expect(() => setupIn(damaged)).toThrow('cannot be read');
   });
 
   test('of sidecars may lack their hosts', async () => {

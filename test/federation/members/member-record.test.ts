@@ -12,7 +12,6 @@ import {
   writeMember,
 } from '../../../src/federation/members/records.ts';
 import { restoredTables } from '../../../src/federation/members/restoring.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import { ManagedTokens } from '../../../src/federation/secrets/managed-tokens.ts';
 import {
   sharedSecretsIn,
@@ -29,6 +28,7 @@ import type { SecretsDeps } from '../../../src/server/secrets/keeping.ts';
 import { deleteTokens } from '../../../src/server/secrets/token-upkeep.ts';
 import { systemMetadataEntries } from '../../../src/state/store/read/small-tables.ts';
 import { MemberRecord } from '../../support/federation/member-record.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 
 const FORGED = 'the certificate is not that of a member';
 

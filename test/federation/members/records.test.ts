@@ -8,6 +8,7 @@ import * as expelling from '../../../src/federation/members/expelling.ts';
 import * as exposure from '../../../src/federation/members/exposure.ts';
 import { holderOf, invitedDatacenters } from '../../../src/federation/members/holders.ts';
 import * as records from '../../../src/federation/members/records.ts';
+import { fateOf } from '../../../src/state/rows/table.ts';
 import {
   authority,
   digest,
@@ -141,7 +142,7 @@ describe('tokens', () => {
     ['upkeep-secret-a', true],
     ['members-node-agent-ca', false],
   ])('the row %s holds a secret: %s', (row, isSecret) => {
-    expect(records.isSecretRow(row)).toBe(isSecret);
+    expect(fateOf(row).isSecret).toBe(isSecret);
   });
 
   test.each([

@@ -6,10 +6,10 @@ import {
   SecondaryTokens,
   type SecondaryTokensOptions,
 } from '../../../src/rpc/tokens/secondary-tokens.ts';
-import { JOINED_ROW } from '../../../src/state/store/read/small-tables.ts';
 import { AclStore, links, refusalOf, START_MS, timeAt } from '../../acl/builders.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 import { TokenServer } from './token-server.ts';
+import { ROWS } from '../../../src/state/rows/table.ts';
 
 const KEYS = ['all of the primary', 'token of the primary', 'all local'];
 const reads = (at: number) => `key "${KEYS[at]}" { policy = "read" }`;
@@ -20,7 +20,7 @@ function secondary(has: string, options: Partial<SecondaryTokensOptions> = {}) {
   rpc.state.policy(1, reads(0)).token(1, { Policies: links(1), Description: 'primary' });
   if (has.includes('policies')) state.policy(1, reads(1)).policy(2, reads(2));
   if (has.includes('tokens')) state.token(1, { Policies: links(2), Description: 'local' });
-  if (has.includes('joined')) state.metadata(JOINED_ROW, 'dc1');
+  if (has.includes('joined')) state.metadata(ROWS.joined.name, 'dc1');
   const shared = { store: state.store, clock, datacenter: 'dc2', defaultPolicy: 'deny' } as const;
   const tokens = new SecondaryTokens({
     ...{ ...shared, rpc, own: new StoreTokens(shared), primaryDatacenter: 'dc1' },

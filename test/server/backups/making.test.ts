@@ -9,7 +9,6 @@ import { markIn } from '../../../src/federation/backups/owner-mark.ts';
 import { writeOrders } from '../../../src/federation/backups/records.ts';
 import { addProofKeys, signerIn } from '../../../src/federation/backups/signing.ts';
 import { type BackupStore, StoreDenial, StoreLoss } from '../../../src/federation/backups/store.ts';
-import { recordIn } from '../../../src/federation/replication/identity.ts';
 import * as steps from '../../../src/server/backups/making.ts';
 import { localDirectory, storeNamed } from '../../../src/server/backups/stores.ts';
 import { decrypted, encrypted, headerOf } from '../../../src/wire/age.ts';
@@ -26,6 +25,7 @@ import {
   sealedName,
   storeInMemory,
 } from '../../federation/backups/builders.ts';
+import { recordIn } from '../../support/raw-rows.ts';
 import { unpacked } from '../../support/store/archives.ts';
 import { WorkingClock } from '../../support/world/working-clock.ts';
 import { setClusterId } from '../restoring/drafts.ts';

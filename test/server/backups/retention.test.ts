@@ -11,7 +11,6 @@ import {
   unrecorded,
 } from '../../../src/federation/backups/retention-rule.ts';
 import { type BackupStore, StoreDenial } from '../../../src/federation/backups/store.ts';
-import { recordIn } from '../../../src/federation/replication/identity.ts';
 import { entriesFor, ledgerWith } from '../../../src/server/backups/plan.ts';
 import { ownFiles, prune } from '../../../src/server/backups/retention.ts';
 import {
@@ -28,6 +27,7 @@ import {
   storeInMemory,
   upTo,
 } from '../../federation/backups/builders.ts';
+import { recordIn } from '../../support/raw-rows.ts';
 
 const OWNER = { datacenter: 'east', signer: 'own', life: 'one', nowMs: NOW, ageMaxMs: 30 * DAY };
 const namesOf = (entries: readonly LedgerEntry[]) => entries.map(({ name }) => name);

@@ -1,12 +1,12 @@
 /** The exact limits of the capture, and what it must not mistake or forget. */
 
 import { describe, expect, it } from 'vitest';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import { ACLToken, ACLTokenBatchSetRequest } from '../../../src/model/acl/acl.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import type { AppliedCommand } from '../../../src/state/fsm/fsm.ts';
 import { trailerOf } from '../../../src/state/fsm/trailer.ts';
 import { configEntriesTable } from '../../../src/state/store/tables.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { blockOf, DEPLOY, draft, KIB, MIB, rule, T0, textIn, version } from './builders.ts';
 import { started, type TestServer } from './server.ts';
 

@@ -1,8 +1,8 @@
 /** The operator's exclusions and erasures: what they are about, and how they are stored. */
 
 import { describe, expect, it } from 'vitest';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import * as rules from '../../../src/server/history/rules.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { rule, T0, version, withheld } from './builders.ts';
 import { TestServer } from './server.ts';
 

@@ -1,7 +1,6 @@
 /** What an undo reads from the history, and what it decides for each object. */
 
 import { describe, expect, it } from 'vitest';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import {
   HistoryPage,
   type HistoryQuery,
@@ -11,7 +10,8 @@ import {
 import { UndoRequest } from '../../../src/model/history/undo.ts';
 import { type Past, pastOf, rightsFor, stepFor } from '../../../src/server/history/undo-plan.ts';
 import { NO_LIMIT } from '../../../src/server/quota/limit.ts';
-import { sourceRow } from '../../../src/server/shares/records.ts';
+import { ROWS } from '../../../src/state/rows/table.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { sessionId } from '../../support/store/store-harness.ts';
 import { entryRow, MIB, numbered, position, span, T0, version, withheld } from './builders.ts';
 import { TestServer } from './server.ts';
@@ -296,7 +296,7 @@ describe('the step for a key', () => {
     'or other %s, %s, under the primary %s is a copy of %s',
     async (kind, name, primary, origin) => {
       const server = new TestServer();
-      await writeRecord(server.raftApply, sourceRow('west'), {
+      await writeRecord(server.raftApply, ROWS.replicas.at('west').name, {
         source: 'west',
         claims: [{ prefix: 'shared/', isSettled: true }],
       });

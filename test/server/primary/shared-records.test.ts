@@ -11,12 +11,13 @@ import {
   recordOwnerSpec,
 } from '../../../actors/server/record-owner.ts';
 import { ordersIn } from '../../../src/federation/backups/records.ts';
-import { CHARTER_ROW, charterIn, writeCharter } from '../../../src/federation/charter/charter.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
+import { charterIn, writeCharter } from '../../../src/federation/charter/charter.ts';
 import type { MemberChanges } from '../../../src/server/members/changes.ts';
 import type { CharterChanges } from '../../../src/server/primary/changes.ts';
+import { ROWS } from '../../../src/state/rows/table.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { committingTo } from '../../support/store/simulated-server.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
 
@@ -51,12 +52,12 @@ test('a watcher reports a damaged row, and goes on when the row is replaced', as
     ({ Revision }) => seen.push(Revision),
     ({ message }) => seen.push(message),
   );
-  await writeRecord(raftApply, CHARTER_ROW, { charter: 'none' });
+  await writeRecord(raftApply, ROWS.charter.name, { charter: 'none' });
   await setImmediate();
   await writeCharter(raftApply, { charter: { Revision: 2, Moves: [], Removed: [] } });
   await setImmediate();
   stop();
-  expect(seen).toEqual([0, expect.stringContaining(`${CHARTER_ROW} cannot be read`), 2]);
+  expect(seen).toEqual([0, expect.stringContaining(`${ROWS.charter.name} cannot be read`), 2]);
 });
 
 test('the orders for backups keep later fields, and damaged ones are not taken for none', async () => {

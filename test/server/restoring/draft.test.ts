@@ -1,10 +1,10 @@
 /** Goal: a backup is loaded only if it fits, and goes on above all that its servers can have written. */
 
 import { describe, expect, test } from 'vitest';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import { openDraft } from '../../../src/server/restoring/draft.ts';
 import { systemMetadata } from '../../../src/state/store/read/small-tables.ts';
 import { chunksOf, DAY, errorOf, hostInMemory, NOW } from '../../federation/backups/builders.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { packed } from '../../support/store/archives.ts';
 import { useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { addNode, archiveOf, emptyDraft } from './drafts.ts';

@@ -8,7 +8,6 @@ import {
   retiredIn,
   writeExpulsion,
 } from '../../../src/federation/members/records.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import { sharedSecretsIn } from '../../../src/federation/secrets/shared-secrets.ts';
 import { ACLRole, ACLRoleBatchSetRequest } from '../../../src/model/acl/acl.ts';
 import { FederationState } from '../../../src/model/federation/federation-state.ts';
@@ -20,6 +19,7 @@ import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { policies, policyById } from '../../../src/state/store/read/acl.ts';
 import { federationStates } from '../../../src/state/store/read/small-tables.ts';
 import { errorOf, never, routerOf, SECOND } from '../../federation/backups/builders.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { from, isServerOf } from '../backups/keeper-servers.ts';
 import { invitingWith } from '../backups/leader.ts';
 import {

@@ -19,7 +19,7 @@ import {
   writeExpulsion,
   writeMember,
 } from '../../../src/federation/members/records.ts';
-import { lineageIn, recordIn, writeRecord } from '../../../src/federation/replication/identity.ts';
+import { lineageIn } from '../../../src/federation/replication/identity.ts';
 import { NodeService } from '../../../src/model/catalog/catalog.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import {
@@ -43,6 +43,7 @@ import {
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { goTimeFromUnixMs } from '../../../src/wire/msgpack/time.ts';
 import { DAY, errorOf, hostInMemory, NOW, upTo } from '../../federation/backups/builders.ts';
+import { recordIn, writeRecord } from '../../support/raw-rows.ts';
 import { SETUP } from '../backups/leader.ts';
 import {
   ALL_RIGHTS,
@@ -202,6 +203,13 @@ describe('the restored state', () => {
     await writeChange(draft.raftApply, { id: 'a', name: 'west', phase: 'removing' });
     await succession.forgetUnfinished(draft);
     expect(changeIn(draft.view())).toBeNull();
+  });
+
+  test('keeps the warnings that were accepted', async () => {
+    const draft = emptyDraft();
+    await writeRecord(draft.raftApply, 'upkeep-accepted-spare.server:east', {});
+    await succession.forgetUnfinished(draft);
+    expect(rowsIn(draft)).toEqual(['upkeep-accepted-spare.server:east']);
   });
 
   test.each([

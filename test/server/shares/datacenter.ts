@@ -1,7 +1,6 @@
 /** The store of one datacenter with the owner of its shares, in memory and on a clock that tests move. */
 
 import { setMaxListeners } from 'node:events';
-import { CHARTER_ROW } from '../../../src/federation/charter/charter.ts';
 import { writeHub } from '../../../src/federation/sites/records.ts';
 import {
   SystemMetadataEntry,
@@ -14,6 +13,7 @@ import { type ShareChanges, shareChanges } from '../../../src/server/shares/owne
 import type { Claim, Share } from '../../../src/server/shares/records.ts';
 import { type KeyRows, type Tally, wholeTally } from '../../../src/server/shares/tally.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { ROWS } from '../../../src/state/rows/table.ts';
 import { systemMetadata } from '../../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
@@ -124,7 +124,7 @@ export class Datacenter {
   }
 
   hasRemoved(...Removed: readonly string[]): this {
-    return this.setRow(CHARTER_ROW, { charter: { Revision: 1, Moves: [], Removed } });
+    return this.setRow(ROWS.charter.name, { charter: { Revision: 1, Moves: [], Removed } });
   }
 
   becomeSiteOf(name: string): Promise<void> {

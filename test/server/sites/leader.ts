@@ -1,7 +1,6 @@
 /** The leader of a hub or of a site: its store, its links, and a network of streams in memory. */
 
 import { createPublicKey, X509Certificate } from 'node:crypto';
-import { CHARTER_ROW } from '../../../src/federation/charter/charter.ts';
 import { createAuthority } from '../../../src/federation/joining/authority.ts';
 import type { SiteLink } from '../../../src/federation/sites/link.ts';
 import type { Hub } from '../../../src/federation/sites/records.ts';
@@ -21,6 +20,7 @@ import { writeBundle, writePeering } from '../../../src/server/peering/writes.ts
 import type { EndDeps } from '../../../src/server/sites/end.ts';
 import { createSitePort, type SitePortDeps } from '../../../src/server/sites/port.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { ROWS } from '../../../src/state/rows/table.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { JoinedStreams } from '../../../src/world/join.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
@@ -125,7 +125,7 @@ export class Leader extends Datacenter {
   /** `primaries`: where the primary has moved, in order. */
   charter(primaries: readonly string[], ...Removed: readonly string[]): this {
     const Moves = primaries.map((To) => ({ ...Move.zero(), To, Behind: [], Tokens: [] }));
-    return this.setRow(CHARTER_ROW, { charter: { Revision: 1, Moves, Removed } });
+    return this.setRow(ROWS.charter.name, { charter: { Revision: 1, Moves, Removed } });
   }
 
   /** Without a mark it is an ordinary peering. Its trust domain is `NAME.consul`. */

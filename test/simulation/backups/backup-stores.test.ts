@@ -11,7 +11,6 @@ import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts
 import { BackupDirectory } from '../../../src/federation/backups/directory.ts';
 import { factsOf } from '../../../src/federation/backups/names.ts';
 import { type BackupStore, StoreDenial } from '../../../src/federation/backups/store.ts';
-import { recordIn } from '../../../src/federation/replication/identity.ts';
 import { openDraft } from '../../../src/server/restoring/draft.ts';
 import { loadBackup } from '../../../src/server/restoring/finding/found.ts';
 import { findBackup } from '../../../src/server/restoring/finding/sources.ts';
@@ -29,6 +28,7 @@ import {
   type State,
   withoutWebCrypto,
 } from '../../support/federation/backed-up.ts';
+import { recordIn } from '../../support/raw-rows.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useSynchronousZlib } from '../../support/world/repeatable.ts';
 

@@ -6,13 +6,13 @@ import { createActor } from 'xstate';
 import { backupDuty } from '../../../actors/leader/backups.ts';
 import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { ordersIn, resultIn, writeOrders } from '../../../src/federation/backups/records.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import { type HostSidecars, recordedSidecars } from '../../../src/server/backups/own-sidecars.ts';
 import { newIdentity, recipientOf } from '../../../src/wire/age.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../../src/world/memory-disk.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { freshState, leaderOf } from '../../support/federation/backed-up.ts';
+import { writeRecord } from '../../support/raw-rows.ts';
 import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 const STEP_MS = 20;

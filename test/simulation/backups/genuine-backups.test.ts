@@ -10,7 +10,6 @@ import { timeAndAge } from '../../../src/cli/backup-origin.ts';
 import { LABEL_STANZA, readLabel } from '../../../src/federation/backups/label.ts';
 import { backupName } from '../../../src/federation/backups/names.ts';
 import { signerIn } from '../../../src/federation/backups/signing.ts';
-import { recordIn } from '../../../src/federation/replication/identity.ts';
 import { openDraft } from '../../../src/server/restoring/draft.ts';
 import type { Trust } from '../../../src/server/restoring/finding/choice.ts';
 import {
@@ -31,6 +30,7 @@ import {
   type State,
   withoutWebCrypto,
 } from '../../support/federation/backed-up.ts';
+import { recordIn } from '../../support/raw-rows.ts';
 import { useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();

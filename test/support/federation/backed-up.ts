@@ -6,7 +6,6 @@ import { backupInput, createBackupActor } from '../../../actors/leader/backup.ts
 import { buildPlan } from '../../../src/config/build.ts';
 import { proofKeyOf } from '../../../src/federation/backups/label.ts';
 import { addProofKeys } from '../../../src/federation/backups/signing.ts';
-import { writeRecord } from '../../../src/federation/replication/identity.ts';
 import type { MakingDeps } from '../../../src/server/backups/making.ts';
 import type { Draft } from '../../../src/server/restoring/draft.ts';
 import { Fsm } from '../../../src/state/fsm/fsm.ts';
@@ -14,6 +13,7 @@ import { createRaftApply } from '../../../src/state/fsm/raft-apply.ts';
 import { recipientOf } from '../../../src/wire/age.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import type { World } from '../../../src/world/world.ts';
+import { writeRecord } from '../raw-rows.ts';
 
 export type State = Pick<Draft, 'store' | 'raftApply' | 'freeze'>;
 

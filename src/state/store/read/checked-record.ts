@@ -6,14 +6,11 @@
  * expulsions, or no removed datacenters, would let hosts in that must stay out.
  */
 
-import * as z from 'zod/mini';
 import type { SystemMetadataEntry } from '../../../model/cluster/system-metadata.ts';
+import type { Rewritten, Row, Rows } from '../../rows/row.ts';
 import { systemMetadataTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { systemMetadata } from './small-tables.ts';
-
-/** The shape of a list of texts, which most records have. */
-export const TEXTS = z.readonly(z.array(z.string()));
 
 /** A stored record is not JSON, or does not have its shape. The message names the row. */
 export class DamagedRecordError extends Error {
@@ -23,29 +20,51 @@ export class DamagedRecordError extends Error {
 /** Rows are immutable, so each is parsed and checked once, and its record keeps its identity. */
 const CHECKED = new WeakMap<object, { readonly shape: object; readonly record: unknown }>();
 
-/** The record in the row `key`; `null` if there is no such row. Throws if it is damaged. */
-export function checkedRecordIn<Shape>(
+/** The record of a row; `null` if there is no such row. Throws if it is damaged. */
+export function checkedRecordIn<Shape>(reader: StoreReader, row: Row<Shape>): Shape | null {
+  const stored = systemMetadata(reader, row.name).result;
+  return stored === null ? null : checkedRow(stored, row);
+}
+
+/** The records of all these rows. Throws if one is damaged. */
+export function checkedRecordsIn<Shape>(reader: StoreReader, rows: Rows<Shape>): readonly Shape[] {
+  return reader.scan(systemMetadataTable, rows.prefix).map((row) => checkedRow(row, rows));
+}
+
+/**
+ * The record of a row that the leader writes again, with the defaults of its shape. Only here does a
+ * damaged record count as missing: an error would stop the very work that replaces it.
+ */
+export function rewrittenRecordIn<Shape>(
   reader: StoreReader,
-  key: string,
-  shape: z.ZodMiniType<Shape>,
+  row: Row<Shape> & Rewritten,
 ): Shape | null {
-  const row = systemMetadata(reader, key).result;
-  return row === null ? null : checkedRow(row, shape);
+  try {
+    const record = checkedRecordIn(reader, row);
+    return record === null ? null : row.shape.parse(record);
+  } catch (error) {
+    if (error instanceof DamagedRecordError) return null;
+    throw error;
+  }
 }
 
-/** The records of all rows whose names begin with `prefix`. Throws if one is damaged. */
-export function checkedRecordsIn<Shape>(
-  reader: StoreReader,
-  prefix: string,
-  shape: z.ZodMiniType<Shape>,
-): readonly Shape[] {
-  return reader.scan(systemMetadataTable, prefix).map((row) => checkedRow(row, shape));
+/** The JSON of a row of any kind, also of one that a later release has written. Throws if it is none. */
+export function jsonIn(row: SystemMetadataEntry): unknown {
+  try {
+    return JSON.parse(row.Value);
+  } catch {
+    // The parser's own message quotes the text, which may be a private key.
+    throw damaged(row, 'it is not JSON', new SyntaxError('invalid JSON'));
+  }
 }
 
-export function checkedRow<Shape>(row: SystemMetadataEntry, shape: z.ZodMiniType<Shape>): Shape {
+export function checkedRow<Shape>(
+  row: SystemMetadataEntry,
+  { shape }: Row<Shape> | Rows<Shape>,
+): Shape {
   const known = CHECKED.get(row);
   if (known?.shape === shape) return known.record as Shape;
-  const record = parsed(row);
+  const record = jsonIn(row);
   const { error } = shape.safeParse(record);
   if (error !== undefined) {
     const path = error.issues[0]?.path.join('.') ?? '';
@@ -57,15 +76,6 @@ export function checkedRow<Shape>(row: SystemMetadataEntry, shape: z.ZodMiniType
   }
   CHECKED.set(row, { shape, record });
   return record as Shape;
-}
-
-function parsed(row: SystemMetadataEntry): unknown {
-  try {
-    return JSON.parse(row.Value);
-  } catch {
-    // The parser's own message quotes the text, which may be a private key.
-    throw damaged(row, 'it is not JSON', new SyntaxError('invalid JSON'));
-  }
 }
 
 function damaged({ Key }: SystemMetadataEntry, why: string, cause: unknown): Error {

@@ -12,6 +12,7 @@ import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts
 import type { FederationState } from '../../../model/federation/federation-state.ts';
 import type { Intention } from '../../../model/intention/intention.ts';
 import type { Session } from '../../../model/kv/session.ts';
+import { ROWS } from '../../rows/table.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex, onNode } from '../index-rows.ts';
 import { compoundKey, nameKey, type Table } from '../table.ts';
@@ -116,7 +117,7 @@ export function systemMetadata(
 }
 
 /** System metadata that is set once intentions have been migrated to config entries. */
-export const INTENTION_FORMAT = { Key: 'intention-format', Value: 'config-entry' } as const;
+export const INTENTION_FORMAT = { Key: ROWS.intentionFormat.name, Value: 'config-entry' } as const;
 
 export function intentionsAreConfigEntries(reader: StoreReader): boolean {
   return systemMetadata(reader, INTENTION_FORMAT.Key).result?.Value === INTENTION_FORMAT.Value;
@@ -128,11 +129,9 @@ export function systemMetadataEntries(
   return whole(reader, systemMetadataTable);
 }
 
-export const JOINED_ROW = 'replication-source';
-
 /** Empty in a former secondary that is a primary now; `undefined` if it has never joined one. */
 export function joinedPrimary(reader: StoreReader): string | undefined {
-  return systemMetadata(reader, JOINED_ROW).result?.Value;
+  return systemMetadata(reader, ROWS.joined.name).result?.Value;
 }
 
 function single<Row>(reader: StoreReader, table: Table<Row>, key: string): Indexed<Row | null> {
