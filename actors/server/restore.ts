@@ -17,6 +17,7 @@ import { keeperIn } from '../../src/server/restoring/finding/sources.ts';
 import { keptState, type LaterSearch, laterBackup } from '../../src/server/restoring/later.ts';
 import * as marks from '../../src/server/restoring/marks.ts';
 import { deregisterServers, lostServers } from '../../src/server/restoring/servers.ts';
+import { askHub, forgetSecrets } from '../../src/server/restoring/site.ts';
 import { keepRemovals } from '../../src/server/restoring/sites.ts';
 import { forgetUnfinished } from '../../src/server/restoring/succession.ts';
 import { keepExpulsions, type RestoreRisk } from '../../src/server/restoring/unconfirmed.ts';
@@ -64,6 +65,9 @@ interface Materials {
   later: Promise<LaterSearch>;
   risk: RestoreRisk;
   removalNotes: readonly string[];
+  /** Why the hub of a site could not confirm that it is lost. */
+  hubDoubts: readonly string[];
+  siteNotes: readonly string[];
   server: federated.RestoredNode;
   before: marks.BeforeMark;
   report: RestoreReport;
@@ -86,6 +90,7 @@ export async function runRestore(world: World, request: RestoreRequest) {
       join: fromPromise(() => steps.join()),
       ask: fromPromise(() => steps.ask()),
       dropServers: fromPromise(() => steps.dropServers()),
+      forgetSecrets: fromPromise(() => steps.forgetSecrets()),
       update: fromPromise(() => steps.update()),
       replaceServers: fromPromise(() => steps.replaceServers()),
       writeCredentials: fromPromise(() => steps.writeCredentials()),
@@ -151,6 +156,7 @@ class RestoreSteps {
     this.#made.order = { ...order, keeper: keeperIn(this.#request.source) };
     const { datacenter } = order.place;
     const standing = await federated.standingIn(this.#files, draft, order);
+    if (order.invitation?.kind === 'site') return { kind: 'new site', datacenter };
     if (standing === undefined) return { kind: 'invitation', datacenter };
     this.#made.standing = standing;
     return { kind: 'key in the backup', datacenter };
@@ -160,7 +166,10 @@ class RestoreSteps {
   async probeAndAsk(): Promise<readonly string[]> {
     const [probed, asked] = [this.probe(), this.ask()];
     await Promise.allSettled([probed, asked]);
-    return probed.then(() => asked);
+    await probed;
+    // The hub is asked last, because it takes the question for a short link of the site.
+    this.#made.hubDoubts = await askHub(this.#world, this.made('draft'), this.made('order'));
+    return asked;
   }
 
   probe(): Promise<void> {
@@ -175,7 +184,7 @@ class RestoreSteps {
       this.made('found').name,
       later,
     );
-    this.#made.risk = risk;
+    this.#made.risk = { ...risk, text: [...this.made('hubDoubts'), risk.text].join('. ') };
     this.#made.removalNotes = [...notes, ...(await this.#keepRemovals())];
   }
 
@@ -195,6 +204,11 @@ class RestoreSteps {
   async dropServers(): Promise<void> {
     await forgetUnfinished(this.made('draft'));
     await deregisterServers(this.made('draft'));
+  }
+
+  async forgetSecrets(): Promise<void> {
+    const { datacenter } = this.made('order').place;
+    this.#made.siteNotes = await forgetSecrets(this.made('draft'), datacenter);
   }
 
   async update(): Promise<void> {
@@ -217,7 +231,11 @@ class RestoreSteps {
     await writeClients(this.#world.disk, this.#request.folder, clients);
     const host = { ...this.#request, place: order?.place };
     const ofSidecars = await writeSidecars(this.#world, draft, this.made('sidecars'), host);
-    const notes = [...ofSidecars, ...(this.#made.removalNotes ?? [])];
+    const notes = [
+      ...ofSidecars,
+      ...(this.#made.removalNotes ?? []),
+      ...(this.#made.siteNotes ?? []),
+    ];
     const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     this.#made.report = { datacenter, found, atMs: timeOf(found, draft.madeAtMs), notes };
   }

@@ -12,7 +12,7 @@ import { assign, fromPromise, setup } from 'xstate';
 import { outputOf } from '../invoked.ts';
 
 /** How the new server gets its place in a federation. */
-export type RestoreKind = 'no federation' | 'key in the backup' | 'invitation';
+export type RestoreKind = 'no federation' | 'key in the backup' | 'invitation' | 'new site';
 
 export interface CheckedRestore {
   readonly kind: RestoreKind;
@@ -49,6 +49,7 @@ const s = setup({
     join: step(),
     ask: step<readonly string[]>(),
     dropServers: step(),
+    forgetSecrets: step(),
     update: step(),
     replaceServers: step(),
     writeCredentials: step(),
@@ -67,6 +68,7 @@ const s = setup({
     needsRestore: ({ event }) => outputOf<boolean>(event),
     isUnanswered: ({ event }) => outputOf<readonly string[]>(event).length === 0,
     isInvited: ({ context }) => context.kind === 'invitation',
+    isNewSite: ({ context }) => context.kind === 'new site',
     hasOwnKey: ({ context }) => context.kind === 'key in the backup',
   },
 });
@@ -112,7 +114,7 @@ export const restoreMachine = s.createMachine({
     },
     probingAndAsking: {
       description:
-        'Refuses if a lost server still answers, and asks the other datacenters what has changed.',
+        'Refuses if a lost server still answers, and asks the other datacenters, or the hub of a site.',
       invoke: {
         src: 'probeAndAsk',
         onDone: [
@@ -142,14 +144,23 @@ export const restoreMachine = s.createMachine({
         onDone: [
           { guard: 'hasOwnKey', target: 'updating' },
           { guard: 'isInvited', target: 'joining' },
+          { guard: 'isNewSite', target: 'forgettingSecrets' },
           { target: 'droppingServers' },
         ],
         onError: fails,
       },
     },
+    forgettingSecrets: {
+      description: 'Takes all secrets of the former site out of the loaded state.',
+      invoke: { src: 'forgetSecrets', onDone: 'joining', onError: undoes },
+    },
     joining: {
-      description: 'Redeems the invitation, which gives the datacenter a new authority.',
-      invoke: { src: 'join', onDone: 'asking', onError: undoes },
+      description: 'Redeems the invitation, which gives the datacenter or site a new authority.',
+      invoke: {
+        src: 'join',
+        onDone: [{ guard: 'isNewSite', target: 'writingRaft' }, { target: 'asking' }],
+        onError: undoes,
+      },
     },
     asking: {
       description: 'Asks the other datacenters what has changed, with the new certificate.',

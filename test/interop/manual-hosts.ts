@@ -44,6 +44,8 @@ const ADDRESSES: Readonly<Record<string, string>> = {
   'west-1': '10.2.0.11',
   'west-2': '10.2.0.12',
   'shop-1': '10.2.0.31',
+  'kiosk-1': '10.2.0.41',
+  'kiosk-2': '10.2.0.42',
   admin: '',
   backup: '',
 };

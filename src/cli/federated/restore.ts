@@ -12,6 +12,7 @@ import type { Flags } from '../../config/flag-syntax.ts';
 import { JoinRefusal } from '../../federation/joining/invitation.ts';
 import { hasGateway, ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { withProxy } from '../../federation/paths/far-dial.ts';
+import { hubIn } from '../../federation/sites/records.ts';
 import { isPlain } from '../../server/restoring/contents.ts';
 import { datacenterIn, type RestoreOrder } from '../../server/restoring/datacenter.ts';
 import type { Draft } from '../../server/restoring/draft.ts';
@@ -110,7 +111,7 @@ async function restore(
     find: () => backupAt(surroundings.world, flags, source, reach),
     orderFor: async (draft) => {
       const datacenter = datacenterIn(draft);
-      if (datacenter) return federationOrder(surroundings, order, datacenter);
+      if (datacenter) return federationOrder(surroundings, order, datacenter, draft);
       refuseUnlessPlain(draft, flags);
       return undefined;
     },
@@ -146,15 +147,21 @@ async function federationOrder(
   { world, hostname }: StartSurroundings,
   order: StartOrder,
   datacenter: string,
+  { store }: Draft,
 ): Promise<RestoreOrder> {
   const { flags, folder } = order;
   const invitation = await invitationOf(world, order);
   const named = flags.string('datacenter')?.toLowerCase() ?? datacenter;
   if (named !== datacenter)
     throw new RestoreRefusal(`the backup is of ${datacenter}, not of ${named}`);
-  if (invitation && (invitation.kind !== 'datacenter' || invitation.name !== datacenter)) {
+  const kind = hubIn(store.view()) === null ? 'datacenter' : 'site';
+  // A site may also come back as a trusted datacenter.
+  if (
+    invitation &&
+    (![kind, 'datacenter'].includes(invitation.kind) || invitation.name !== datacenter)
+  ) {
     throw new RestoreRefusal(
-      `the backup is of the datacenter ${datacenter}, and the invitation is for the ${invitation.kind} ${invitation.name}`,
+      `the backup is of the ${kind} ${datacenter}, and the invitation is for the ${invitation.kind} ${invitation.name}`,
     );
   }
   // A directory without raft, such as a copy of "federation", supplies what the flags leave out.

@@ -5,7 +5,8 @@
 
 import * as z from 'zod/mini';
 import { StoredAuthority } from '../../state/rows/member-shapes.ts';
-import { NO_SHARED_SECRETS, SharedSecrets } from './shared-secrets.ts';
+import { NO_SHARED_SECRETS } from './shared-secrets.ts';
+import { StoredSecrets } from '../../state/rows/federation-shapes.ts';
 
 const ServerKey = z.object({ name: z.string(), spki: z.string() });
 
@@ -22,7 +23,7 @@ export const KeptSecrets = z.object({
    * which tokens and CAs are current, and the running rotation. A client agent gets only the gossip
    * keys and its datacenter's CA certificate.
    */
-  facts: SharedSecrets,
+  facts: StoredSecrets,
   /**
    * The datacenter's CA with its key. Only servers have it, and only after the first rotation of
    * the CA.

@@ -13,6 +13,7 @@ import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { digestOf } from '../members/records.ts';
 import type { WriteCommand } from '../replication/identity.ts';
+import { StoredDatacenterSecrets, StoredSecrets, StoredSiteFact } from '../../state/rows/federation-shapes.ts';
 
 export type SharedSecrets = RecordOf<typeof ROWS.sharedSecrets>;
 export type TokensFact = NonNullable<SharedSecrets['management']>;
@@ -74,7 +75,7 @@ export function after<Value extends object>(
  * stored in `known` stay as they are, and those in `offered` are not taken.
  */
 export function merged(known: SharedSecrets, offered: Partial<SharedSecrets>): SharedSecrets {
-  const theirs = SharedSecrets.parse({ ...NO_SHARED_SECRETS, ...offered });
+  const theirs = StoredSecrets.parse({ ...NO_SHARED_SECRETS, ...offered });
   const {
     gossip,
     management,
@@ -90,8 +91,8 @@ export function merged(known: SharedSecrets, offered: Partial<SharedSecrets>): S
   }
   const sites = new Map(ownSites);
   for (const [name, one] of theirs.sites ?? [])
-    sites.set(name, later(SiteFact, sites.get(name), one) ?? one);
-  const { shape } = SharedSecrets;
+    sites.set(name, later(StoredSiteFact, sites.get(name), one) ?? one);
+  const { shape } = StoredSecrets;
   return {
     gossip: later(shape.gossip, gossip, theirs.gossip),
     management: later(shape.management, management, theirs.management),
@@ -105,7 +106,7 @@ export function merged(known: SharedSecrets, offered: Partial<SharedSecrets>): S
 
 function mergedDatacenter(known: DatacenterSecrets, theirs: DatacenterSecrets): DatacenterSecrets {
   const { tokens, order, authority, ...unknown } = known;
-  const { shape } = DatacenterSecrets;
+  const { shape } = StoredDatacenterSecrets;
   return {
     tokens: later(shape.tokens, tokens, theirs.tokens),
     order: later(shape.order, order, theirs.order),
@@ -131,7 +132,7 @@ function later<Fact extends { readonly version: number }>(
 
 /** Covers only the fields that this release knows, since an exchange does not take any others. */
 export function sharedSecretsDigest(secrets: SharedSecrets): string {
-  return digestOf(JSON.stringify(SharedSecrets.parse(secrets)));
+  return digestOf(JSON.stringify(StoredSecrets.parse(secrets)));
 }
 
 /** The digest that a leader of a release without sites has when it knows all other facts. */

@@ -55,6 +55,11 @@ import {
   storeNamed,
 } from '../backups/stores.ts';
 import { listedInTime } from '../backups/time-limits.ts';
+import {
+  type InvitationRecord,
+  statusOf as statusOfInvitation,
+  storedInvitations,
+} from '../joining/records.ts';
 import { siteKeyRefusal } from '../sites/recovery-keys.ts';
 
 const RECIPIENTS_MAX = 16;
@@ -212,13 +217,21 @@ async function keepForSite(deps: BackupDeps, request: KeeperRequest, writing: Se
     : reply;
 }
 
-/** The copies of a removed site stay for the hub's operators, but no ticket opens them any more. */
-function isOfRemovedSite({ store, router }: BackupDeps, backup: string): boolean {
+/**
+ * The copies of a removed site stay for the hub's operators. No ticket opens them, except while the site
+ * has an open invitation, with which its new server is restored.
+ */
+function isOfRemovedSite({ store, router, world }: BackupDeps, backup: string): boolean {
   const owner = factsOf(backup)?.datacenter ?? '';
+  const isOpen = (one: InvitationRecord): boolean =>
+    one.kind === 'site' &&
+    one.name === owner &&
+    statusOfInvitation(one, world.clock.now()).State === 'open';
   const isDatacenter = router().datacenters.some(({ name }) => name === owner);
   return (
     siteNamed(store.view(), owner)?.removed === true &&
     !isDatacenter &&
+    !storedInvitations(store.view()).some(isOpen) &&
     !federationState(store.view(), owner).result
   );
 }

@@ -7,6 +7,7 @@
 import type { Role } from '../../federation/charter/role.ts';
 import { type RestoredTables, restoredTables } from '../../federation/members/restoring.ts';
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
+import { RpcError } from '../../rpc/method.ts';
 import type { LocalSnapshots } from '../../rpc/snapshots.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import type { StateEdit } from '../../state/fsm/rewrite.ts';
@@ -18,6 +19,7 @@ import type { Clock } from '../../world/world.ts';
 import { storedAuthority } from '../joining/records.ts';
 import { keepingCharter, type PrimaryRestoreDeps, restorePrimary } from '../primary/restore.ts';
 import { restoredSharesRow } from '../shares/restoring.ts';
+import { identityRefusal } from '../sites/identity.ts';
 import { restorePlan } from './restore-plan.ts';
 
 export interface RestoreDeps extends PrimaryRestoreDeps {
@@ -36,12 +38,17 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
     if (storedAuthority(present, 'agent-ca') === undefined) return undefined;
     return restoredTables({ datacenter, present, snapshot, caller });
   };
+  const requireIdentity = (snapshot: StoreReader): void => {
+    const refusal = identityRefusal(datacenter, store.view(), snapshot);
+    if (refusal !== undefined) throw new RpcError(refusal);
+  };
   return {
     // The present members are written into the snapshot before raft gets it, so a crash cannot
     // leave the snapshot's old members in effect.
     restoring: (shared, replace, caller) =>
       deps.withOwnersSuspended(async () => {
         await deps.barrier();
+        requireIdentity(shared);
         const tables = () => kept(shared, caller);
         const replaceAll = () =>
           keepingCharter(deps, () => replace(editOf(tables(), rowsThatStay(store.view(), shared))));
@@ -49,6 +56,7 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
       }),
     planning: async (snapshot, caller) => {
       await deps.barrier();
+      requireIdentity(snapshot);
       const steps = restorePlan({
         datacenter,
         present: store.view(),

@@ -237,7 +237,8 @@ export async function joinAgain(
 ): Promise<Standing> {
   if (invitation === undefined) throw new Error(`there is no invitation for ${place.datacenter}`);
   const before = await ManagedNode.open(files);
-  const isRepeated = before?.record.invitation === invitation.id;
+  const isRepeated =
+    (before?.record.site?.invitation ?? before?.record.invitation) === invitation.id;
   if (before !== undefined && !isRepeated) await files.discard();
   const { record } = before && isRepeated ? before : await join(world, files, place, invitation);
   return {

@@ -122,8 +122,9 @@ function claimChanges(deps: ShareOwnerDeps): Pick<ShareChanges, 'follow' | 'clai
       // Without reading the record, so that a damaged one can be removed.
       if (offered.length === 0) return writeRecord(raftApply, row, null);
       const before = sourceIn(store.view(), source);
-      const claims = before?.claims.filter((one) => one.isSettled && offered.includes(one.prefix));
-      if (claims?.length === before?.claims.length) return;
+      if (before === null) return;
+      const claims = before.claims.filter((one) => one.isSettled && offered.includes(one.prefix));
+      if (claims.length === before.claims.length) return;
       await writeRecord(raftApply, row, { ...before, claims });
     },
   };

@@ -91,6 +91,7 @@ export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeReques
     Steps: [
       `${hub} closes the link of the untrusted site ${name}, and refuses its key from then on.`,
       `${hub} forgets the services and the certificate authority of ${name}.`,
+      `${hub} keeps the backups that it has of ${name}. To bring the site back with its data and new secrets, invite it again, and give "mobius start" both -join and -restore.`,
     ],
     Warnings: [exported.length > 0 && stays, prefixes.length > 0 && shared, !isHub && atHub].filter(
       (one) => one !== false,

@@ -5,13 +5,13 @@
  * store.
  */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { ROWS } from '../rows/table.ts';
 import { type BlockingDeps, blockingQuery } from '../store/blocking-query.ts';
 import { joinedPrimary, systemMetadata } from '../store/read/small-tables.ts';
 import type { StoreReader } from '../store/view.ts';
 import type { RaftApply } from './raft-apply.ts';
 import { writeText } from './write-row.ts';
-import { inSentence, mobius } from '../../base/shell/command.ts';
-import { ROWS } from '../rows/table.ts';
 
 /** A local object that the primary does not have, or has with other content. */
 export interface Loss {

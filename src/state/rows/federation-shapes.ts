@@ -31,7 +31,7 @@ const GossipFact = z.object({ version, keys: TEXTS, seenBy: z.optional(z.string(
  */
 const TokensFact = z.object({ version, mark: z.string(), alone: z.boolean() });
 
-const DatacenterSecrets = z.object({
+export const StoredDatacenterSecrets = z.object({
   tokens: z.optional(TokensFact),
   /**
    * Says that the rotation `id` has asked the datacenter to replace the certificate authority whose
@@ -71,7 +71,7 @@ const Rotation = z.object({
  * An untrusted site: the datacenter that has invited it, and its public key in base64. `removed` comes
  * before these, so that of two entries with the same version the removal wins.
  */
-const SiteFact = z.object({ version, removed: z.boolean(), hub: z.string(), key: z.string() });
+export const StoredSiteFact = z.object({ version, removed: z.boolean(), hub: z.string(), key: z.string() });
 
 export const StoredSecrets = z.object({
   gossip: z.optional(GossipFact),
@@ -86,9 +86,9 @@ export const StoredSecrets = z.object({
    * The state of the tokens and the CA of each datacenter that takes part in rotations, sorted by
    * name.
    */
-  datacenters: z.readonly(z.array(z.readonly(z.tuple([z.string(), DatacenterSecrets])))),
+  datacenters: z.readonly(z.array(z.readonly(z.tuple([z.string(), StoredDatacenterSecrets])))),
   /** The untrusted sites, sorted by name. Earlier releases know none. */
-  sites: z.optional(z.readonly(z.array(z.readonly(z.tuple([z.string(), SiteFact]))))),
+  sites: z.optional(z.readonly(z.array(z.readonly(z.tuple([z.string(), StoredSiteFact]))))),
 });
 
 export const StoredSites = z.object({ sites: StoredSecrets.shape.sites });

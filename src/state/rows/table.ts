@@ -7,12 +7,15 @@
  */
 
 import type * as z from 'zod/mini';
+import {
+  VIRTUAL_ADDRESSES,
+  VIRTUAL_ADDRESSES_OF_GATEWAYS,
+} from '../../model/catalog/virtual-ip.ts';
 import * as backup from './backup-shapes.ts';
 import * as federation from './federation-shapes.ts';
 import * as key from './key-shapes.ts';
 import * as member from './member-shapes.ts';
 import { type Fate, type Rewritten, type Row, type Rows, TEXTS, type TextRow } from './row.ts';
-import { VIRTUAL_ADDRESSES, VIRTUAL_ADDRESSES_OF_GATEWAYS } from '../../model/catalog/virtual-ip.ts';
 
 function row<Shape>(name: string, shape: z.ZodMiniType<Shape>, fate: Fate): Row<Shape> {
   return { name, shape, ...fate } as Row<Shape>;

@@ -59,6 +59,7 @@ const AFTER_THE_TUTORIAL = [
   'mesh/envoy-limits.md',
   'operate/untrusted-sites.md',
   'operate/troubleshooting.md',
+  'operate/stolen-site.md',
 ];
 
 async function follow(pages: readonly string[], offset: number): Promise<void> {

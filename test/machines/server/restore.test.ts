@@ -11,6 +11,7 @@ const ORDERS: Readonly<Record<RestoreKind, readonly string[]>> = {
   'no federation': [...CHECKS, 'marking', 'droppingServers', ...LAST],
   'key in the backup': [...CHECKS, 'probingAndAsking', 'marking', ...FEDERATED, ...LAST],
   invitation: [...CHECKS, 'probing', 'marking', 'joining', 'asking', ...FEDERATED, ...LAST],
+  'new site': [...CHECKS, 'marking', 'forgettingSecrets', 'joining', ...LAST],
 };
 /** These come before `marking` if no other datacenter has answered. */
 const UNANSWERED = ['recalling', 'warning'];

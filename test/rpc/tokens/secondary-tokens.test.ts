@@ -6,10 +6,10 @@ import {
   SecondaryTokens,
   type SecondaryTokensOptions,
 } from '../../../src/rpc/tokens/secondary-tokens.ts';
+import { ROWS } from '../../../src/state/rows/table.ts';
 import { AclStore, links, refusalOf, START_MS, timeAt } from '../../acl/builders.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 import { TokenServer } from './token-server.ts';
-import { ROWS } from '../../../src/state/rows/table.ts';
 
 const KEYS = ['all of the primary', 'token of the primary', 'all local'];
 const reads = (at: number) => `key "${KEYS[at]}" { policy = "read" }`;

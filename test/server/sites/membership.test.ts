@@ -146,6 +146,9 @@ describe('the removal of a site', () => {
       Steps: [
         'west closes the link of the untrusted site far, and refuses its key from then on.',
         'west forgets the services and the certificate authority of far.',
+        expect.stringMatching(
+          /^west keeps the backups that it has of far\..* -join and -restore\.$/,
+        ),
       ],
     });
     expect(done).toEqual([]);

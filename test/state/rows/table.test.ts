@@ -69,12 +69,9 @@ test('only a declared row with a record of its shape can be written', async () =
   const written: unknown[] = [];
   const raftApply = async (_type: unknown, _codec: unknown, request: unknown) =>
     written.push(request);
-  // @ts-expect-error a name is no declaration
-  await writeRecord(
-    raftApply,
-    { name: 'natural', shape: ROWS.hubAddress.shape, ...fateOf('') },
-    null,
-  );
+  const undeclared = { name: 'natural', shape: ROWS.hubAddress.shape, ...fateOf('') };
+  // @ts-expect-error only the table declares rows
+  await writeRecord(raftApply, undeclared, null);
   // @ts-expect-error the record has another shape
   await writeRecord(raftApply, ROWS.hubAddress, { port: 1 });
   expect(written).toHaveLength(2);

@@ -172,7 +172,9 @@ function keeperAt(
       backups.push(...Backups);
     }
     if (backups.length + unasked.size > 0) return { backups, unasked: [...unasked] };
-    throw new Error(`${host} keeps no backups for this recovery key`);
+    throw new Error(
+      `${host} keeps no backups for this recovery key. Those of a removed site open once it is invited again`,
+    );
   };
   return {
     listReachable,

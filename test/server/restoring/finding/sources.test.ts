@@ -172,7 +172,13 @@ describe('at a keeper,', () => {
     `. To go on without ${them}, name the newest that the others have, of 2027-01-07T00:00:00Z: ${flag}${PLACE}/${OLD}`;
 
   test.each<[string[], string[], string, Partial<SourceOptions>, string]>([
-    [[], [], '', {}, `${PLACE} cannot be listed: west keeps no backups for this recovery key`],
+    [
+      [],
+      [],
+      '',
+      {},
+      `${PLACE} cannot be listed: west keeps no backups for this recovery key. Those of a removed site open once it is invited again`,
+    ],
     [[OLD], [], `/${NEW}`, {}, `${PLACE} has no ${NEW}`],
     [
       [plainName()],

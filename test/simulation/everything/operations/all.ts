@@ -23,6 +23,7 @@ import { restoreWithoutKeeperServer } from './restore-without-keeper-server.ts';
 import { rotate } from './rotate.ts';
 import { setAddress } from './set-address.ts';
 import { share } from './share.ts';
+import { theft } from './theft.ts';
 import { undo } from './undo.ts';
 
 export const OPERATIONS = Object.entries<Operation>({
@@ -49,5 +50,6 @@ export const OPERATIONS = Object.entries<Operation>({
   rotate,
   setAddress,
   share,
+  theft,
   undo,
 });

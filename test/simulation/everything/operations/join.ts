@@ -44,14 +44,18 @@ export async function found(scene: Scene, datacenter: Datacenter): Promise<Datac
   return datacenter;
 }
 
+/** Makes the operator's token with the management token of a first server. */
+export async function operatorToken(scene: Scene, node: Node): Promise<string> {
+  const { host, dataDir } = node;
+  const token = String(await host.files.read(`${dataDir}/management.token`)).trim();
+  const body = JSON.stringify({ Policies: [{ Name: 'global-management' }] });
+  const made = await answerOf(scene, node, { token, method: 'PUT', path: '/v1/acl/token', body });
+  return JSON.parse(made.text).SecretID;
+}
+
 async function takeOver(scene: Scene, node: Node): Promise<void> {
-  const { datacenter, host, dataDir } = node;
-  if (datacenter.token === '') {
-    const token = String(await host.files.read(`${dataDir}/management.token`)).trim();
-    const body = JSON.stringify({ Policies: [{ Name: 'global-management' }] });
-    const made = await answerOf(scene, node, { token, method: 'PUT', path: '/v1/acl/token', body });
-    datacenter.token = JSON.parse(made.text).SecretID;
-  }
+  const { datacenter } = node;
+  if (datacenter.token === '') datacenter.token = await operatorToken(scene, node);
   datacenter.nodes = [node];
   scene.datacenters = [...scene.datacenters, datacenter];
 }

@@ -6,7 +6,7 @@ import { exposeEnd, reachEnd, serve } from './expose.ts';
 
 /**
  * Ends the `lost` nodes, lets `setUp` start their successor, and moves their routes to it. The
- * operator repeats `expose` and `reach` only where the sidecar of a name `isGone`.
+ * operator repeats `expose` and `reach` only where the sidecar of a name `isGone`. Stolen nodes go on running.
  */
 export async function replace(
   scene: Scene,
@@ -14,12 +14,13 @@ export async function replace(
   successor: Node,
   isGone: (lost: Node, name: string) => boolean,
   setUp: () => Promise<void>,
+  fate: 'lost' | 'stolen' = 'lost',
 ): Promise<void> {
   const { datacenter } = successor;
   const routes = scene.routes.filter(({ from, to }) => lost.includes(from) || lost.includes(to));
   const working = routes.filter(({ state }) => state === 'works');
   for (const route of working) route.state = 'changing';
-  for (const node of lost) node.retire();
+  if (fate === 'lost') for (const node of lost) node.retire();
   await setUp();
   datacenter.nodes = [successor, ...datacenter.nodes.filter((one) => !lost.includes(one))];
   for (const route of routes) {

@@ -78,7 +78,7 @@ async function fromKeeper(scene: Scene, { datacenter, host }: Node): Promise<str
   return source;
 }
 
-async function flagsFor(scene: Scene, node: Node, fetch: typeof fromKeeper) {
+export async function flagsFor(scene: Scene, node: Node, fetch = fromKeeper) {
   const { datacenter, host, place, wanName } = node;
   await host.files.write(`${host.home}/recovery.key`, (datacenter.copies as Copies).recoveryKey);
   const source = await fetch(scene, node);
