@@ -31,6 +31,7 @@ import type { ConsensusParts } from './consensus-parts.ts';
 import type { PortDeps } from './endpoint-deps.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
+import { namesOfAble, placesIn } from '../../src/federation/sites/places.ts';
 
 export interface ShareParts {
   readonly owner: ChildSpec;
@@ -107,15 +108,8 @@ function commonDeps(
     ...sharing,
     silenceCause: (replica: string) => silenceCause(sharing, replica),
     pull: pullFrom(base, store, rpc),
-    others: () => {
-      const { Removed } = charterIn(store.view());
-      const names = rpc.router.view().datacenters.map(({ name }) => name);
-      const sites = sitesIn(store.view()).filter(({ hub }) => hub === datacenter);
-      return [
-        ...names.filter((name) => name !== datacenter && !Removed.includes(name)),
-        ...sites.map(({ name }) => name),
-      ];
-    },
+    others: () =>
+      namesOfAble(placesIn(store.view(), datacenter, rpc.router.view().datacenters), 'getsShares'),
     // Releases that announce themselves in gossip know shared keys.
     olderServers: () =>
       [...(endpoints.lanMembers?.('servers') ?? [])].flatMap((member) => {

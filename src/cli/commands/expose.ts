@@ -224,11 +224,14 @@ async function reach(api: AgentApi, flags: Flags): Promise<string> {
 /** A call never goes to a peer that is not named. Empty also if the token may not list the peers. */
 async function peerNotes(api: AgentApi, service: string): Promise<readonly string[]> {
   const peers = await api.read('GET /v1/peerings').catch(() => []);
-  const notes = peers.slice(0, PEERS_ASKED_MAX).map(async ({ Name: peer }) => {
+  const notes = peers.slice(0, PEERS_ASKED_MAX).map(async ({ Name: peer, Meta }) => {
     const found = await api
       .read('GET /v1/health/service/{service}', { service, peer })
       .catch(() => []);
-    const note = `The peer ${peer} has ${service}, but this port does not lead there. To call that one, name it as ${service}.${peer}.`;
+    // The peering of a link has this key, with the value `hub` in a site.
+    const mark = Meta?.['mobius-site'];
+    const word = mark === undefined ? 'peer' : mark === 'hub' ? 'hub' : 'site';
+    const note = `The ${word} ${peer} has ${service}, but this port does not lead there. To call that one, name it as ${service}.${peer}.`;
     return found.length > 0 ? [printable(note)] : [];
   });
   return (await Promise.all(notes)).flat();

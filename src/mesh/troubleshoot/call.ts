@@ -31,6 +31,8 @@ import type { Destination } from '../proxy/destinations.ts';
 import { UpstreamDialer } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
 import { unseenNodes } from './unseen-nodes.ts';
+import { exposeFor, missingPlaceRemedy } from './site-remedies.ts';
+import { callerText } from '../../model/intention/caller.ts';
 
 const CONNECT_MS = 3_000;
 /**
@@ -54,6 +56,8 @@ export interface Call extends Pick<OwnSidecar, 'As' | 'Service' | 'Datacenter'> 
   readonly ports: readonly OwnSidecar[];
   /** Set if `Datacenter` names a site, a hub or a cluster peer. */
   readonly peer?: PeerAnswer | undefined;
+  /** In an untrusted site, for a call that names no place: its hub. */
+  readonly hub?: string;
 }
 
 type HopName =
@@ -147,7 +151,7 @@ interface Target {
   readonly destination: Destination;
   /** The service that the call reaches, after redirects and failover. */
   readonly service: string;
-  /** The datacenter of that service, or `the peer NAME` for a cluster peer. */
+  /** The datacenter of that service, or such as `the peer NAME` for a place outside the federation. */
   readonly datacenter: string;
   readonly peer?: string;
   /** The instances of the service. For a cluster peer, these are its gateways. */
@@ -191,7 +195,9 @@ async function nearestTarget(walk: Walk, dialer: UpstreamDialer, identity: Proxy
     new FailedHop(
       'catalog',
       `${Service} has no instance with a sidecar in ${names.join(', ')}`,
-      advice`Check the name, or run ${expose} on the host of the service.${elsewhere}`,
+      walk.hub
+        ? missingPlaceRemedy(walk, walk.datacenter, walk.hub)
+        : advice`Check the name, or run ${expose} on the host of the service.${elsewhere}`,
     )
   );
 }
@@ -252,24 +258,22 @@ async function peerTarget(
   destination: Destination | undefined,
   lack: string,
 ): Promise<Target | FailedHop> {
-  const expose = mobius(
-    'expose',
-    { allow: `${walk.As}@${walk.datacenter}` },
-    service,
-    blank('PORT'),
-  );
+  const expose = exposeFor({ As: walk.As, Service: service }, walk.datacenter);
   const named =
     walk.peer === undefined
       ? []
       : advice` If ${service} is missing there, run ${expose} on its host in ${peer}, with the name that ${peer} has for this datacenter. ${walk.peer.Note}`;
-  const remedy = advice`Run ${mobius('peering read', { name: peer })}, which shows what is imported, and any fault.${named}`;
+  const remedy = walk.peer?.IsLinked
+    ? advice`Run ${expose} on the host of ${service} in ${peer}. ${walk.peer.Note}`
+    : advice`Run ${mobius('peering read', { name: peer })}, which shows what is imported, and any fault.${named}`;
+  const word = !walk.peer?.IsLinked ? 'peer' : walk.peer.Hub === peer ? 'hub' : 'site';
   if (destination === undefined) return new FailedHop('catalog', lack, remedy);
   try {
     const body = await walk.agent.lookUp(
       api('GET /v1/health/connect/{service}', { service, peer }),
     );
     const instances = parseInstances(body).filter((one) => weightOf(one, false) > 0);
-    return { settings, destination, service, datacenter: `the peer ${peer}`, peer, instances };
+    return { settings, destination, service, datacenter: `the ${word} ${peer}`, peer, instances };
   } catch (error) {
     return new FailedHop(
       'catalog',
@@ -474,7 +478,10 @@ async function service(walk: Walk, target: Target, far: ByteStream): Promise<voi
   const nodes = target.instances.map(({ Node }) => Node.Node).join(', ');
   const text = `the sidecar of ${target.service} has closed the connection at once`;
   if (target.peer !== undefined) {
-    const remedy = advice`Ask the operators of ${target.peer} whether ${target.service} runs, and whether an intention with their name for this cluster in Peer allows ${walk.As}.`;
+    const caller = callerText({ Name: walk.As, Peer: walk.datacenter });
+    const remedy = walk.peer?.IsLinked
+      ? advice`In ${target.peer}, check that ${target.service} runs, and that ${mobius('intention check', {}, caller, target.service)} allows the call.`
+      : advice`Ask the operators of ${target.peer} whether ${target.service} runs, and whether an intention with their name for this cluster in Peer allows ${walk.As}.`;
     throw new FailedHop('service', text, remedy);
   }
   const more = advice` If it does, the log of that sidecar says why it "refused a connection".`;

@@ -60,6 +60,8 @@ const PeerAnswer = struct({
   Note: str,
   LinkFault: str,
   LinkRemedy: str,
+  /** The hub of the datacenter that answers, if that is a site. Earlier releases send none. */
+  Hub: str,
 });
 export type PeerAnswer = TypeOf<typeof PeerAnswer>;
 

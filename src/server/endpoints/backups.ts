@@ -61,6 +61,8 @@ import {
   storedInvitations,
 } from '../joining/records.ts';
 import { siteKeyRefusal } from '../sites/recovery-keys.ts';
+import { namesOfAble, placesIn } from '../../federation/sites/places.ts';
+import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 
 const RECIPIENTS_MAX = 16;
 /** These stores are on the disks of single servers, so a listing must ask every server. */
@@ -175,9 +177,12 @@ async function refusalOf(deps: BackupDeps, { Recipients, AddKeeper, RemoveKeeper
     return `${JSON.stringify(RemoveKeeper)} keeps no backups of ${datacenter}`;
   }
   if (AddKeeper === '') return undefined;
-  const known = deps.router().datacenters.map(({ name }) => name);
-  const hub = hubIn(deps.store.view())?.name ?? [];
-  const others = known.filter((name) => name !== datacenter).concat(hub);
+  const places = placesIn(deps.store.view(), datacenter, deps.router().datacenters);
+  const others = namesOfAble(places, 'keepsBackups');
+  const { kind } = places.find(({ name }) => name === AddKeeper) ?? {};
+  if (kind !== undefined && !others.includes(AddKeeper)) {
+    return `${AddKeeper} is a ${PLACE_KINDS[kind].word}, which keeps no backups of ${datacenter}; those that can are ${others.join(', ') || 'none'}`;
+  }
   if (!others.includes(AddKeeper)) {
     return `${JSON.stringify(AddKeeper)} is not another datacenter; ${datacenter} knows ${others.join(', ') || 'none'}`;
   }

@@ -24,6 +24,7 @@ import type { ShareSource, SourceDeps } from '../shares/source.ts';
 import { type KeyRows, wholeTally } from '../shares/tally.ts';
 import { receivedShares, type SharingSources } from '../shares/view.ts';
 import type { Needs } from './deps.ts';
+import { outsideKind } from '../../federation/sites/places.ts';
 
 const PREFIX_LENGTH_MAX = 512;
 const NAME_OR_PATTERN = /^[a-z0-9_*-]{1,64}$/;
@@ -135,6 +136,9 @@ async function shareRefusal(
   if (unknown !== undefined) {
     const site = sitesIn(store.view()).find(({ name }) => name === unknown);
     if (site !== undefined) return `the site ${unknown} gets keys only from its hub ${site.hub}`;
+    if (outsideKind(store.view(), unknown) === 'peer') {
+ return `${unknown} is a peer, which gets services but no keys`;
+}
     return `${datacenter} knows no datacenter ${unknown}. A pattern such as '${unknown}*' also covers those that join later`;
   }
   if (acls !== null) {

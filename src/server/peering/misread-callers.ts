@@ -11,15 +11,13 @@ import { peeringByName } from '../../state/store/read/peering.ts';
 import { nameKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { outsideKind } from '../../federation/sites/places.ts';
 
 /** The caller that was probably meant by this source; `undefined` if the source is what it says. */
 function meantCaller(reader: StoreReader, { Name, Peer }: Caller): Caller | undefined {
   const meant = parseCaller(Name);
   if (Peer !== '' || meant.Peer === '') return undefined;
-  const isPlace =
-    peeringByName(reader, meant.Peer) !== undefined ||
-    hubIn(reader)?.name === meant.Peer ||
-    sitesIn(reader).some(({ name }) => name === meant.Peer);
+  const isPlace = outsideKind(reader, meant.Peer) !== undefined;
   const isService = reader.lookup(servicesTable.by.name, nameKey(Name)).length > 0;
   return isPlace && !isService ? meant : undefined;
 }

@@ -63,6 +63,7 @@ export function lookUp(
     Note: '',
     LinkFault: '',
     LinkRemedy: '',
+    Hub: hub?.name ?? '',
   };
   if (peering !== undefined && isLive(peering) && !isLinked(peering))
     return { ...none, IsPeer: true };
@@ -71,6 +72,12 @@ export function lookUp(
     return {
       ...none,
       Refusal: `the site ${name} exchanges services only with its hub ${site.hub}`,
+    };
+  }
+  if (hub !== null && name !== hub.name && hub.places.some(({ datacenter }) => datacenter === name)) {
+    return {
+      ...none,
+      Refusal: `${name} is a datacenter of the hub's federation, and the site ${own} exchanges services only with its hub ${hub.name} and with other sites`,
     };
   }
   const via = hub?.name ?? name;

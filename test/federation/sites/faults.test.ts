@@ -167,6 +167,7 @@ describe('what "expose" and "reach" learn of a name', () => {
   const NONE = {
     IsPeer: false,
     IsLinked: false,
+    Hub: expect.any(String),
     Refusal: '',
     Note: '',
     LinkFault: '',

@@ -8,6 +8,9 @@ import { CATALOG_LIST_DATACENTERS } from '../../../rpc/methods/catalog.ts';
 import type { PeerAnswer } from '../../../rpc/methods/sites.ts';
 import type { HttpContext } from '../context.ts';
 import { badRequest, type HttpError } from '../message.ts';
+import { CATALOG_SERVICE_NODES } from '../../../rpc/methods/catalog.ts';
+import { remedyText } from '../../../base/shell/remedy.ts';
+import { missingPlaceRemedy } from '../../../mesh/troubleshoot/site-remedies.ts';
 
 /** `peer` is set unless the name is that of a datacenter of this federation, or empty. */
 export async function placeNamed(
@@ -26,6 +29,29 @@ export async function placeNamed(
     peer?.Refusal ||
       `there is no datacenter ${named}; known are ${known.join(', ')}. No site or peer has that name either`,
   );
+}
+
+/** The hub, if this agent runs in an untrusted site; empty if it does not, or if no server can say. */
+export async function ownHub(context: HttpContext): Promise<string> {
+  const token = context.acls?.tokens.secret('agent');
+  if (token === undefined) return '';
+  // The answer only improves a remedy, so a failure must not end the request that asks.
+  const answer = await lookUpPeer(context, token, context.agent.own.datacenter).catch(() => undefined);
+  return answer?.Hub ?? '';
+}
+
+/** In a site, what to do for a call without a place to a service that the site does not have; else empty. */
+export async function missingPlaceNotes(
+  context: HttpContext,
+  Token: string,
+  call: { readonly As: string; readonly Service: string },
+): Promise<readonly string[]> {
+  const hub = await ownHub(context);
+  if (hub === '') return [];
+  const { datacenter: site } = context.agent.own;
+  const request = { ...CATALOG_SERVICE_NODES.request.zero(), Datacenter: site, Token, ServiceName: call.Service };
+  const own = await context.rpc.call(CATALOG_SERVICE_NODES, request).catch(() => undefined);
+  return own?.ServiceNodes?.length ? [] : [remedyText(missingPlaceRemedy(call, site, hub))];
 }
 
 export function notesOf({ Note, LinkFault }: PeerAnswer): readonly string[] {

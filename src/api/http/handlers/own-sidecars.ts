@@ -64,6 +64,7 @@ import { decodedBody } from './body.ts';
 import { sidecarNotes } from './own-sidecar-notes.ts';
 import { notesOf, peerCallerNotes, placeNamed } from './own-sidecar-places.ts';
 import { withStatus } from './permits.ts';
+import { missingPlaceNotes, ownHub } from './own-sidecar-places.ts';
 
 /** The answer waits this long for the sidecar, so that the next command can use it. */
 const LISTEN_MS = 10_000;
@@ -331,6 +332,8 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   note({ Kind: 'reach', ...wanted }, { allow: [] });
   // The intentions of a site or a peer are its own.
   if (peer !== undefined) return answer(context, is, access, { Notes: notesOf(peer) });
+  const Notes = Datacenter === '' ? await missingPlaceNotes(context, access.SecretID, wanted) : [];
+  if (Notes.length > 0) return answer(context, is, access, { Notes });
   // A token of the caller need not read them.
   const intentions = await intentionsTo(context, access.SecretID, Service).catch(() => undefined);
   const deciding = intentions && intentionFor(intentions, { Name: As, Peer: '' });
@@ -399,7 +402,7 @@ async function troubleshoot(
   const client = ownApiClient({ table: all(), context }, sidecar?.token ?? caller.token);
   const hops = await walkCall(
     { world, client, ...context.agent.own, byDefault: intentionsDefault(context) },
-    { As, Service, Datacenter, peer, ports: ports.map((one) => shown(context, one)) },
+    { As, Service, Datacenter, peer, hub: Datacenter === '' ? await ownHub(context) : '', ports: ports.map((one) => shown(context, one)) },
   );
   const call = { Source: As, Service, Place: Datacenter };
   const known =

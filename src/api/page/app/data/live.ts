@@ -30,6 +30,13 @@ export function useDatacenters(): readonly string[] {
   return useMemo(() => [own, ...(value ?? []).filter((name) => name !== own).sort()], [value]);
 }
 
+/** The untrusted sites of this federation. It has none if the token may not list them. */
+export function useSites(): readonly { readonly Name: string; readonly Hub: string }[] {
+  const { value } = useLive(api('GET /v1/operator/federation/sites'));
+  // A site lists itself.
+  return useMemo(() => (value ?? []).filter(({ Name }) => Name !== settings.datacenter), [value]);
+}
+
 export interface Part<Value> extends Live<Value> {
   readonly dc: string;
 }
@@ -43,7 +50,15 @@ export function useEverywhere<Value>(
   only = '',
 ): readonly Part<Value>[] {
   const all = useDatacenters();
-  const names = path === undefined ? [] : only === '' ? all : [only];
+  return useInPlaces(path, only === '' ? all : [only]);
+}
+
+/** The same in these datacenters or untrusted sites. */
+export function useInPlaces<Value>(
+  path: Target<Value> | undefined,
+  places: readonly string[],
+): readonly Part<Value>[] {
+  const names = path === undefined ? [] : places;
   const states = useAll<Value>(names.map((dc) => withQuery(path ?? '', { dc })));
   const [kept] = useState<{ parts: readonly Part<Value>[] }>({ parts: [] });
   const parts = names.map((dc, at) => ({ dc, ...(states[at] ?? LOADING) }));

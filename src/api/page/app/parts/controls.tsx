@@ -123,10 +123,12 @@ export function ChoiceFilter({ label, name, choices }: ChoiceProps) {
 }
 
 /** Sets the parameter `dc`. It is not drawn while there is nothing to choose. */
-export function DatacenterFilter() {
+export function DatacenterFilter({ sites = [] }: { readonly sites?: readonly { readonly Name: string }[] }) {
   const names = useDatacenters();
-  if (names.length < 2 && parameter('dc') === '') return null;
-  const choices = names.map((name) => [name, name] as const);
+  if (names.length + sites.length < 2 && parameter('dc') === '') return null;
+  const choices = [
+...names.map((name) => [name, name] as const),
+...sites.map(({ Name }) => [Name, `${Name} (site)`] as const)];
   return (
     <ChoiceFilter label="Datacenter" name="dc" choices={[['', 'All datacenters'], ...choices]} />
   );

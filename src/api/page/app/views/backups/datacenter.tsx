@@ -19,6 +19,7 @@ import { Failure, Loaded, Notice } from '../../parts/states.tsx';
 import { Table, TwoLines } from '../../parts/table.tsx';
 import { href } from '../../shell/address.ts';
 import { type BackupStatus, causeOf, keeperOf, type Store, storeName, verdictOf } from './rows.ts';
+import { useSites } from '../../data/live.ts';
 
 interface StatusProps {
   readonly dc: string;
@@ -135,7 +136,9 @@ function StoreLine({ dc, store }: { readonly dc: string; readonly store: Store }
 
 function AddKeeper({ dc, status }: StatusProps) {
   const keepers = status.Stores.map(({ Store: store }) => keeperOf(store));
-  const others = useDatacenters().filter((name) => name !== dc && !keepers.includes(name));
+  const [datacenters, site] = [useDatacenters(), useSites().find(({ Name }) => Name === dc)];
+  // A site has only the link to its hub.
+  const others = (site ? [site.Hub] : datacenters).filter((name) => name !== dc && !keepers.includes(name));
   const [chosen, setChosen] = useState(settings.primary);
   const keeper = others.includes(chosen) ? chosen : others[0];
   if (keeper === undefined || !status.Enabled) return null;

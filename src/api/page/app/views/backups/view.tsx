@@ -13,11 +13,17 @@ import { type Column, Table, TwoLines } from '../../parts/table.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
 import { DatacenterBackups } from './datacenter.tsx';
 import { type BackupStatus, newestIn, storeName, type Verdict, verdictOf } from './rows.ts';
+import { type Part, useInPlaces, useSites } from '../../data/live.ts';
+
+const STATUS = api('GET /v1/operator/backups/status');
+/** Each site that is asked costs a read over its link, for as long as the view is open. */
+const SITES_ASKED_MAX = 30;
 
 interface Row extends Verdict {
   readonly dc: string;
   readonly status: BackupStatus | undefined;
   readonly isOld: boolean;
+  readonly isSite?: boolean;
   /** For a datacenter that does not answer: the newest backup elsewhere that it had reported. */
   readonly reported: Site['Backup'] | undefined;
 }
@@ -43,7 +49,7 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     title: 'Datacenter',
     width: '0.7fr',
-    cell: (row) => <Status health={row.health}>{row.dc}</Status>,
+    cell: (row) => <Status health={row.health}>{row.dc}{row.isSite && <span class="muted"> site</span>}</Status>,
   },
   {
     title: 'Newest elsewhere',
@@ -82,8 +88,26 @@ export function View() {
   return dc ? <DatacenterBackups key={dc} dc={dc} /> : <List />;
 }
 
+/** An untrusted site is asked through its hub, and what it answers is its own claim. */
+function siteRow(dc: string, part: Part<BackupStatus> | undefined): Row {
+  const { value: status, error } = part ?? {};
+  const why = !part
+    ? 'Not asked: there are many sites. Filter by its name.'
+    : error?.status === 403
+      ? 'The token may not ask a site.'
+      : error
+        ? 'It does not answer.'
+        : 'It is being asked.';
+  const verdict: Verdict = status && !error ? verdictOf(status, undefined) : { health: 'unknown', text: why };
+  return { dc, status, reported: undefined, isOld: error !== undefined, isSite: true, ...verdict };
+}
+
 function List() {
-  const { parts } = useInAll(api('GET /v1/operator/backups/status'));
+  const { parts } = useInAll(STATUS);
+  const matches = matcher(parameter('q'));
+  const sites = useSites().map(({ Name }) => Name);
+  const asked = useInPlaces(STATUS, sites.filter((name) => matches([name])).slice(0, SITES_ASKED_MAX));
+  const siteRows = sites.map((name) => siteRow(name, asked.find(({ dc }) => dc === name)));
   const overview = useOverview().value;
   const problems = overview?.Problems ?? [];
   const all = parts
@@ -107,19 +131,19 @@ function List() {
         ...verdict,
       };
     })
+    .concat(siteRows)
     .sort(
       (a, b) =>
         Number(a.health === 'passing') - Number(b.health === 'passing') ||
         RANK[a.health] - RANK[b.health],
     );
-  const matches = matcher(parameter('q'));
   const safe = all.filter(({ health }) => health === 'passing').length;
   return (
     <Page
       title="Backups"
       note={
         all.length > 0
-          ? `${safe} of ${counted(all.length, 'datacenter')} backed up elsewhere`
+          ? `${safe} of ${counted(all.length, sites.length > 0 ? 'place' : 'datacenter')} backed up elsewhere`
           : undefined
       }
       layout="list"

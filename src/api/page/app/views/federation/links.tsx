@@ -13,13 +13,15 @@ import { Drawing, type MapProps, Matrix } from './map.tsx';
 import { fitsStar } from './ring.ts';
 import { Star } from './star.tsx';
 import { hubsOf } from './status.ts';
+import { type Site } from '../../data/overview.ts';
+import { OutsidePlaces } from './outside.tsx';
 
 /** From this many datacenters on, arrows cannot be told apart. */
 const MATRIX_FROM = 9;
 /** From this many on, spokes are drawn around or below their hubs. */
 const HUBS_FROM = 3;
 
-export function Links({ status, paths }: MapProps) {
+export function Links({ status, paths, places }: MapProps & { readonly places: readonly Site[] }) {
   const { ref, width } = useWidth();
   const count = status.Datacenters.length;
   const [hub, ...otherHubs] = count >= HUBS_FROM ? hubsOf(status) : [];
@@ -30,7 +32,8 @@ export function Links({ status, paths }: MapProps) {
   ];
   const chosen = paths.find(({ from, to }) => from === parameter('from') && to === parameter('to'));
   const hasGateways = status.Datacenters.some(({ Gateways }) => Gateways.length > 0);
-  const Form = paths.length === 0 ? Alone : form === 'matrix' ? Matrix : hub ? Hubs : Drawing;
+  const hasOutside = places.some(({ Kind }) => Kind !== 'datacenter');
+  const Form = paths.length === 0 ? (hasOutside ? OnlyBox : Alone) : form === 'matrix' ? Matrix : hub ? Hubs : Drawing;
   const isStar = Form === Hubs && otherHubs.length === 0 && fitsStar(count - 1, width);
   return (
     <Section
@@ -44,9 +47,21 @@ export function Links({ status, paths }: MapProps) {
           ) : (
             <Form status={status} paths={paths} />
           ))}
+        {form !== 'matrix' && <OutsidePlaces places={places} />}
       </div>
       {chosen && <Hops path={chosen} hasGateways={hasGateways} />}
     </Section>
+  );
+}
+
+/** The one datacenter of a federation that has sites or peers, or a site itself. */
+function OnlyBox({ status, paths }: MapProps) {
+  return (
+    <div class="hub-row">
+      {status.Datacenters.map((one) => (
+        <Box key={one.Name} one={one} status={status} paths={paths} />
+      ))}
+    </div>
   );
 }
 

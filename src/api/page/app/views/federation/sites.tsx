@@ -125,12 +125,14 @@ function cellsOf(
   };
 }
 
+export function placeHref({ Name, Kind, PeerOf }: Site): string {
+  return Kind === 'datacenter' ? href(['machines'], { dc: Name }) : href(['peers', Name], { dc: PeerOf });
+}
+
 function Row({ site }: { readonly site: Site }) {
   const { Name, Kind, PeerOf, Primary, Report } = site;
   const isDatacenter = Kind === 'datacenter';
-  const own = isDatacenter
-    ? href(['machines'], { dc: Name })
-    : href(['peers', Name], { dc: PeerOf });
+  const own = placeHref(site);
   const cells = cellsOf(site);
   return (
     <tr class={Report === 'old' ? 'old' : undefined}>

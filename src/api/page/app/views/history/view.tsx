@@ -16,6 +16,7 @@ import { href, parameter, place } from '../../shell/address.ts';
 import { HistoryFailure, Timeline } from './timeline.tsx';
 import { UndoDialog } from './undo.tsx';
 import { type HistoryState, useHistory } from './use-history.ts';
+import { useSites } from '../../data/live.ts';
 
 const READ_MS = 10_000;
 const PAGE_ENTRIES = 100;
@@ -58,6 +59,7 @@ export function View() {
     { dc, kind, name, prefix, by, since, until, id, limit: PAGE_ENTRIES },
     READ_MS,
   );
+  const sites = useSites();
   const [isRewinding, setRewinding] = useState(false);
   const subject = name || (id && `Write ${id}`);
   return (
@@ -79,7 +81,7 @@ export function View() {
           <TextFilter label="Token" name="by" />
           <ChoiceFilter label="Time" name="since" choices={TIMES} />
           {!subject && <ChoiceFilter label="Kind" name="kind" choices={KINDS} />}
-          {!subject && <DatacenterFilter />}
+          {!subject && <DatacenterFilter sites={sites} />}
         </>
       }
     >

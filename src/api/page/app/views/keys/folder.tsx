@@ -20,8 +20,12 @@ import { type KeyRow, mergedPages } from './pages.ts';
 import { headOf, keyHref } from './places.ts';
 import { isFolder } from './store.ts';
 import { type Transfer, TransferDialog } from './transfer.tsx';
+import { useInPlaces, useSites } from '../../data/live.ts';
+import { sitesGetting } from './shared-sites.ts';
 
 const PAGE_KEYS = 1000;
+/** More untrusted sites than this that get a key are only counted. */
+const SITES_NAMED_MAX = 3;
 const TYPING_PAUSE_MS = 200;
 
 /** The search of the address, once the typing has paused: each one reads all keys. */
@@ -46,6 +50,7 @@ export function Folder({ path }: { readonly path: string }) {
   const { rows, next } = useMemo(() => mergedPages(parts), [parts]);
   // Consul's page makes a folder as an empty key with the folder's name.
   const inside = rows.filter(({ key }) => key !== path);
+  const sites = useSites();
   const [transfer, setTransfer] = useState<Transfer>();
   const others = useDatacenters().filter((name) => name !== here());
   function here(): string {
@@ -88,7 +93,7 @@ export function Folder({ path }: { readonly path: string }) {
       tools={
         <>
           <TextFilter label={path === '' ? 'Search all keys' : 'Search below this folder'} />
-          <DatacenterFilter />
+          <DatacenterFilter sites={sites} />
           <div class="folder-actions push">
             {others.length > 0 && (
               <Button kind="quiet" href={keyHref(path, { dc: here(), compare: others[0] })}>
@@ -145,6 +150,21 @@ interface RowsProps {
 
 function Rows({ path, rows, parts, contains }: RowsProps) {
   const dc = parameter('dc');
+  const sites = useSites();
+  const names = useMemo(() => new Set(sites.map(({ Name }) => Name)), [sites]);
+  const hubs = [...new Set(sites.map(({ Hub }) => Hub))];
+  const sharing = useInPlaces(api('GET /v1/operator/kv-shares'), hubs);
+  const sitesOf = ({ key, datacenters }: KeyRow) => {
+    const getting = sharing
+      .filter((hub) => datacenters.includes(hub.dc))
+      .flatMap(({ value }) => sitesGetting(value?.Shared ?? [], names, key));
+    const texts = getting.length > SITES_NAMED_MAX ? [counted(getting.length, 'site')] : getting.map((name) => `site ${name}`);
+    return texts.map((text) => (
+      <Badge key={text} tone="accent" title={`Shared with ${getting.join(', ')}`}>
+        {text}
+      </Badge>
+    ));
+  };
   const columns: readonly Column<KeyRow>[] = [
     {
       title: 'Key',
@@ -157,8 +177,8 @@ function Rows({ path, rows, parts, contains }: RowsProps) {
       ),
     },
     {
-      title: 'Datacenters',
-      cell: ({ datacenters }) => datacenters.map((name) => <Badge key={name}>{name}</Badge>),
+      title: sites.length > 0 ? 'Datacenters and sites' : 'Datacenters',
+      cell: (row) => [...row.datacenters.map((name) => <Badge key={name}>{name}</Badge>), ...sitesOf(row)],
     },
   ];
   const example = command('kv put', { datacenter: dc }, `${path || 'app/'}greeting`, 'hello');

@@ -1,0 +1,52 @@
+/**
+ * The one list of the places that a datacenter deals with: the other datacenters of its federation, its
+ * untrusted sites or its hub, and its peers. Ask it for the places with an ability, not for one kind.
+ */
+
+import { PLACE_KINDS, type PlaceKind } from '../../model/federation/place-kinds.ts';
+import { isLive, peeringByName, peerings } from '../../state/store/read/peering.ts';
+import { federationState } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { charterIn } from '../charter/charter.ts';
+import { dialsOut } from '../paths/marks.ts';
+import { hubIn, isLinked, siteNamed, sitesIn } from './records.ts';
+
+export interface Place {
+  readonly name: string;
+  readonly kind: PlaceKind;
+}
+
+/** `federated` has the datacenters that the router knows, which may include `own` and removed ones. */
+export function placesIn(
+  reader: StoreReader,
+  own: string,
+  federated: readonly { readonly name: string }[],
+): readonly Place[] {
+  const [{ Removed }, hub] = [charterIn(reader), hubIn(reader)];
+  const of = (kind: PlaceKind) => ({ name }: { readonly name: string }) => ({ name, kind });
+  const isSpoke = (name: string): boolean =>
+    federationState(reader, name).result?.MeshGateways?.some(({ Service }) => dialsOut(Service)) ?? false;
+  return [
+    ...federated
+      .filter(({ name }) => name !== own && !Removed.includes(name))
+      .map((one) => of(isSpoke(one.name) ? 'spoke' : 'datacenter')(one)),
+    ...sitesIn(reader).filter((site) => site.hub === own).map(of('site')),
+    ...(hub === null ? [] : [of('hub')(hub), ...hub.partners.map(of('partner'))]),
+    ...peerings(reader)
+      .result.filter((one) => isLive(one) && !isLinked(one))
+      .map(({ Name: name }) => of('peer')({ name })),
+  ];
+}
+
+export function namesOfAble(places: readonly Place[], ability: 'getsShares' | 'keepsBackups'): readonly string[] {
+  return places.flatMap(({ name, kind }) => (PLACE_KINDS[kind][ability] ? name : []));
+}
+
+/** The kind of the place outside the federation that has this name; `undefined` if there is none. */
+export function outsideKind(reader: StoreReader, name: string): PlaceKind | undefined {
+  const [peering, hub] = [peeringByName(reader, name), hubIn(reader)];
+  if (peering !== undefined && !isLinked(peering)) return 'peer';
+  if (hub?.name === name) return 'hub';
+  if (hub?.partners.some((one) => one.name === name)) return 'partner';
+  return siteNamed(reader, name)?.removed === false ? 'site' : undefined;
+}

@@ -1,0 +1,35 @@
+/** Goal: commands know what each kind of place can do, and in a site they give remedies that work there. */
+
+import { expect, test } from 'vitest';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { SiteScene } from './scene.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+test('a site speaks of its hub, and names the way to it', { timeout: 600_000 }, async () => {
+  const scene = await SiteScene.of(1, { 'backup.enabled': true });
+  const { hub } = scene;
+  await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+  const shop = await scene.site('shop');
+  const token = await scene.tokenOf(shop);
+  const inShop = async (line: string) => (await scene.run(shop, line, token)).text;
+
+  const reached = await inShop('reach -as=till orders 9192');
+  const walked = await inShop('troubleshoot call');
+  for (const text of [reached, walked]) {
+    expect(text).toContain('"mobius reach -as=till orders.hub PORT"');
+    expect(text).toContain('"mobius expose -allow=till@shop orders PORT"');
+  }
+  expect(reached).not.toContain('No intention lets');
+  await inShop('reach -remove 9192');
+  await inShop('reach -as=till orders.hub 9193');
+  expect(await inShop('troubleshoot call')).toMatch(/expose -allow=till@shop orders PORT" on the host of orders in hub/);
+  await scene.eventually(async () => {
+    await inShop('reach -remove 9194');
+    expect(await inShop('reach -as=till db.west 9194')).toContain("west is a datacenter of the hub's federation");
+  });
+
+  const refused = await hub.ask(scene.token, 'PUT', '/v1/operator/backups?add-keeper=shop');
+  expect(refused.text).toContain('shop is a site, which keeps no backups of hub; those that can are west');
+});
