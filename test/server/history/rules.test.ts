@@ -5,6 +5,7 @@ import * as rules from '../../../src/server/history/rules.ts';
 import { writeRecord } from '../../support/raw-rows.ts';
 import { rule, T0, version, withheld } from './builders.ts';
 import { TestServer } from './server.ts';
+import { systemMetadataTable } from '../../../src/state/store/tables.ts';
 
 const storedAt = ({ view }: TestServer) =>
   rules.rulesIn(view).toSorted((a, b) => a.through - b.through);
@@ -81,7 +82,8 @@ describe('storing', () => {
       erased,
       rule('a', 6, { isPrefix: true, excluded: T0 }),
     ]);
-    expect(rules.ruleRowsIn(server.view)[0]?.Key).toMatch(/^history-rule-/);
+    expect(server.view.scan(systemMetadataTable, 'history-rule-')).toHaveLength(
+rules.rulesIn(server.view).length);
   });
 
   it('takes a row that cannot be read for a rule that excludes and erases all keys', async () => {

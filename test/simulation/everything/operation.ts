@@ -2,6 +2,7 @@
 
 import type { Scene } from './scene.ts';
 import type { Undo } from './stage.ts';
+import { type Datacenter } from './scene.ts';
 
 /**
  * Chooses what to do, and returns `undefined` if the federation has nothing to do it to. `run` does
@@ -9,7 +10,14 @@ import type { Undo } from './stage.ts';
  */
 export type Operation = (
   scene: Scene,
+  /** Those of the kind of place that was drawn. The operation takes its subject from them. */
+  places: Places,
 ) => { readonly text: string; run(): Promise<void> } | undefined;
+
+export interface Places {
+  readonly kind: Datacenter['kind'];
+  readonly all: readonly Datacenter[];
+}
 
 /** Begins a fault, or returns `undefined` if nothing can have it now. */
 export type Fault = (scene: Scene) => Promise<BegunFault | undefined>;

@@ -10,6 +10,8 @@ import { FAULTS } from './faults/all.ts';
 import type { Fault, Operation } from './operation.ts';
 import { OPERATIONS } from './operations/all.ts';
 import type { Scene } from './scene.ts';
+import { applies, checkRefusals, KINDS } from './kinds.ts';
+import { type Places } from './operation.ts';
 
 /** As the manual says, the earlier release finds out no copy, and has no spares of its files. */
 const AFTER_UPGRADE = ['clone', 'damagedFile', 'damagedRegistration'];
@@ -18,7 +20,7 @@ const ACTS = 2;
 const OPERATIONS_OF_AN_ACT = 3;
 const FAULT_MS_MAX = 60 * SECOND_MS;
 
-type Named<T> = readonly (readonly [name: string, T])[];
+type Named<T, Name extends string = string> = readonly (readonly [name: Name, T])[];
 
 /** How a play with real processes may differ. */
 export interface Variant {
@@ -40,11 +42,11 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
   scene.beside(keepWriting(scene));
   scene.beside(callers.keepCalling());
   // The earlier release has no `mobius status`.
-  if (!upgrade) await untilHealed(scene);
+  if (!upgrade) await untilHealed(scene).then(() => checkRefusals(scene));
   for (let act = upgrade ? 0 : 1; act <= ACTS; act += 1) {
     const count = scene.pick([1, 2, 2, 3]) ?? 1;
     const operated =
-      act === 0 && upgrade ? carryOut(scene, [['upgrade', upgrade]]) : operate(scene, act);
+      act === 0 && upgrade ? carryOut(scene, [['upgrade', upgrade, 'hub']]) : operate(scene, act);
     const ofAct = possible.filter(([name]) => act > 0 || !AFTER_UPGRADE.includes(name));
     const faults = Array.from({ length: count }, async (_, turn) => {
       await untilOnset(scene, operated);
@@ -60,7 +62,7 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
  * depends only on the seed and their names, so neither a change of the product nor a further
  * operation reorders it.
  */
-function drawn<T>(all: Named<T>, seed: number, act: number, turn: number): Named<T> {
+function drawn<T, Name extends string>(all: Named<T, Name>, seed: number, act: number, turn: number): Named<T, Name> {
   const rank = (name: string) => createSeededRandom(`${seed} ${act} ${turn} ${name}`).float();
   return all.toSorted(([one], [other]) => rank(one) - rank(other));
 }
@@ -73,14 +75,18 @@ export function openingOf(seed: number): readonly (string | undefined)[] {
 async function operate(scene: Scene, act: number): Promise<void> {
   for (let turn = 0; turn < OPERATIONS_OF_AN_ACT; turn += 1) {
     await scene.stage.pause(anyScale(scene, 15 * SECOND_MS));
-    await carryOut(scene, drawn(OPERATIONS, scene.seed, act, turn));
+    const kinds = drawn(KINDS.map((kind) => [kind, kind] as const), scene.seed, act, turn);
+    const pairs = drawn(OPERATIONS, scene.seed, act, turn).flatMap(([name, operation]) =>
+      kinds.filter(([kind]) => applies(name, kind)).map(([kind]) => [name, operation, kind] as const),
+    );
+    await carryOut(scene, pairs);
   }
 }
 
 /** Carries out the first of the operations that applies. */
-async function carryOut(scene: Scene, operations: Named<Operation>): Promise<void> {
-  for (const [name, operation] of operations) {
-    const planned = operation(scene);
+async function carryOut(scene: Scene, operations: readonly (readonly [string, Operation, Places['kind']])[]): Promise<void> {
+  for (const [name, operation, kind] of operations) {
+    const planned = operation(scene, { kind, all: scene.datacenters.filter((one) => one.kind === kind) });
     if (planned === undefined) continue;
     scene.say(`The operator ${planned.text}.`);
     scene.played.push(name);

@@ -4,8 +4,8 @@ import type { Operation } from '../operation.ts';
 import { insist } from '../operator.ts';
 import { isDispensable, traceOf } from './remove.ts';
 
-export const admit: Operation = (scene) => {
-  const datacenter = scene.pick(scene.members.slice(1).filter((one) => isDispensable(scene, one)));
+export const admit: Operation = (scene, places) => {
+  const datacenter = scene.pick(places.all.filter((one) => one !== scene.primary && isDispensable(scene, one)));
   if (datacenter === undefined) return undefined;
   const { name } = datacenter;
   return {

@@ -26,7 +26,7 @@ import { share } from './share.ts';
 import { theft } from './theft.ts';
 import { undo } from './undo.ts';
 
-export const OPERATIONS = Object.entries<Operation>({
+const BY_NAME = {
   admit,
   apart,
   backUp,
@@ -52,4 +52,7 @@ export const OPERATIONS = Object.entries<Operation>({
   share,
   theft,
   undo,
-});
+} satisfies Record<string, Operation>;
+
+export type OperationName = keyof typeof BY_NAME;
+export const OPERATIONS = Object.entries(BY_NAME) as [OperationName, Operation][];

@@ -6,13 +6,13 @@ import type { Operation } from '../operation.ts';
 import { answerOf, insist } from '../operator.ts';
 import type { Route, Scene } from '../scene.ts';
 
-export const apart: Operation = (scene) => {
+export const apart: Operation = (scene, places) => {
   const secondaries = scene.members.slice(1);
   const endsOf = ({ from, to }: Route) => [from.datacenter, to.datacenter] as const;
   const between = scene.routes.filter((route) => {
     const [one, other] = endsOf(route);
     const areOthers = one !== other && secondaries.includes(one) && secondaries.includes(other);
-    return areOthers && route.state === 'works';
+    return areOthers && places.all.includes(one) && route.state === 'works';
   });
   const route = scene.pick(between);
   if (route === undefined) return undefined;

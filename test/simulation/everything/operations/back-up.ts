@@ -4,8 +4,8 @@ import type { Operation } from '../operation.ts';
 import { ask, demand, insist, nodeAt } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
 
-export const backUp: Operation = (scene) => {
-  const owner = scene.pick(scene.datacenters.filter(({ kind }) => kind !== 'peer'));
+export const backUp: Operation = (scene, places) => {
+  const owner = scene.pick(places.all);
   const keeper = owner?.partner ?? scene.pick(scene.members.filter((one) => one !== owner));
   if (!owner || !keeper) return undefined;
   if (owner.copies === undefined) {

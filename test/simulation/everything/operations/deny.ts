@@ -5,10 +5,11 @@ import type { Operation } from '../operation.ts';
 import { insist } from '../operator.ts';
 import { isForeign } from './expose.ts';
 
-export const deny: Operation = (scene) => {
-  const route = scene.pick(scene.routes.filter((one) => one.state === 'works' && !isForeign(one)));
+export const deny: Operation = (scene, places) => {
+  const route = scene.pick(scene.routes.filter((one) => one.state === 'works' && places.all.includes(one.from.datacenter)));
   if (route === undefined) return undefined;
-  const { caller, service, to } = route;
+  const { service, from, to } = route;
+  const caller = isForeign(route) ? `${route.caller}@${from.datacenter.name}` : route.caller;
   return {
     text: `denies ${textOfRoute(route)}`,
     async run() {

@@ -8,9 +8,9 @@ import { disconnect } from './expose.ts';
 
 const ALIVE = 1;
 
-export const expel: Operation = (scene) => {
+export const expel: Operation = (scene, places) => {
   const node = scene.pick(
-    scene.nodes.filter((one) => one.role === 'client' || serversOf(one.datacenter).length > 2),
+    places.all.flatMap(({ nodes }) => nodes).filter((one) => one.role === 'client' || serversOf(one.datacenter).length > 2),
   );
   if (node === undefined) return undefined;
   return {

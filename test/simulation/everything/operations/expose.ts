@@ -11,9 +11,11 @@ const REACH_ABOVE = 10_000;
 /** How `-remove` refuses when it is repeated. */
 const GONE = /reaches nothing|no such sidecar|exposes no|not expose/;
 
-export const expose: Operation = (scene) => {
-  const [from, to] = [scene.pick(scene.nodes), scene.pick(scene.nodes)];
-  if (!from || !to || !mayCall(from, to)) return undefined;
+export const expose: Operation = (scene, places) => {
+  const own = scene.pick(places.all.flatMap(({ nodes }) => nodes));
+  const other = own && scene.pick(scene.nodes.filter((one) => mayCall(own, one)));
+  if (!own || !other) return undefined;
+  const [from, to] = scene.random.chance(0.5) ? [own, other] : [other, own];
   const state = scene.random.chance(0.25) ? 'denied' : 'works';
   const text = `connects ${from.name} to ${to.name}${state === 'denied' ? ', for a caller that is not allowed' : ''}`;
   return { text, run: () => connect(scene, from, to, state) };

@@ -6,8 +6,8 @@ import { answerOf, demand, insist, nodeAt } from '../operator.ts';
 import { expel } from './expel.ts';
 import { rotate } from './rotate.ts';
 
-export const goBack: Operation = (scene) => {
-  const datacenter = scene.pick(scene.datacenters);
+export const goBack: Operation = (scene, places) => {
+  const datacenter = scene.pick(places.all);
   if (datacenter === undefined) return undefined;
   return {
     text: `takes a snapshot of ${datacenter.name}, and goes back to it`,
@@ -18,7 +18,7 @@ export const goBack: Operation = (scene) => {
       await insist(scene, saver, ['snapshot save', `${saver.host.home}/${name}`]);
       const snapshot = await saver.host.files.read(`${saver.host.home}/${name}`);
       await insist(scene, datacenter, ['kv put', key, '1']);
-      const meanwhile = scene.pick([expel, rotate, undefined])?.(scene);
+      const meanwhile = scene.pick([expel, rotate, undefined])?.(scene, places);
       if (meanwhile) scene.say(`Meanwhile the operator ${meanwhile.text}.`);
       await meanwhile?.run();
 

@@ -9,16 +9,15 @@ import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 const NODES_MAX = 9;
 const NAMES = { hub: 'west', spoke: 'shop', site: 'kiosk' } as const;
 
-export const joinDatacenter: Operation = (scene) => {
-  const kind = scene.pick(['hub', 'spoke', 'site'] as const);
-  if (kind === undefined || scene.nodes.length >= NODES_MAX) return undefined;
+export const joinDatacenter: Operation = (scene, { kind }) => {
+  if (kind === 'peer' || scene.nodes.length >= NODES_MAX) return undefined;
   // The hub of a site must accept connections.
   if (scene.primary.kind !== 'hub') return undefined;
   return { text: `adds a ${kind}`, run: async () => void (await addDatacenter(scene, kind)) };
 };
 
-export const joinNode: Operation = (scene) => {
-  const datacenter = scene.pick(scene.datacenters);
+export const joinNode: Operation = (scene, places) => {
+  const datacenter = scene.pick(places.all);
   const role = scene.random.chance(0.6) ? 'server' : 'client';
   if (datacenter === undefined || scene.nodes.length >= NODES_MAX) return undefined;
   const text = `adds a ${role} to ${datacenter.name}`;

@@ -12,9 +12,9 @@ import { expelNode } from './expel.ts';
 import { disconnect } from './expose.ts';
 import { switchOff } from './switch-off.ts';
 
-export const loseMajority: Operation = (scene) => {
+export const loseMajority: Operation = (scene, places) => {
   const left = scene.pick(
-    scene.datacenters.map(serversOf).flatMap((servers) => (servers.length > 1 ? servers : [])),
+    places.all.map(serversOf).flatMap((servers) => (servers.length > 1 ? servers : [])),
   );
   if (left === undefined) return undefined;
   const { datacenter, host, name } = left;

@@ -7,9 +7,9 @@ import { recordPrimary } from './promote.ts';
 import { isDispensable, removeDatacenter } from './remove.ts';
 import { switchOff } from './switch-off.ts';
 
-export const promoteByForce: Operation = (scene) => {
+export const promoteByForce: Operation = (scene, places) => {
   const { primary } = scene;
-  const next = scene.pick(scene.members.slice(1).filter(({ kind }) => kind === 'hub'));
+  const next = scene.pick(places.all.filter((one) => one !== primary));
   // What the primary has not passed on may be lost, and the operator would have to repeat it.
   if (next === undefined || !scene.isAsHealed || !isDispensable(scene, primary)) return undefined;
   return {

@@ -4,8 +4,8 @@ import type { Operation } from '../operation.ts';
 import { insist, nodeAt, run } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
 
-export const promote: Operation = (scene) => {
-  const next = scene.pick(scene.members.slice(1).filter(({ kind }) => kind === 'hub'));
+export const promote: Operation = (scene, places) => {
+  const next = scene.pick(places.all.filter((one) => one !== scene.primary));
   if (next === undefined) return undefined;
   return {
     text: `makes ${next.name} the primary`,

@@ -5,8 +5,8 @@ import { ask, insist, nodeAt } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
 import { disconnect } from './expose.ts';
 
-export const remove: Operation = (scene) => {
-  const removed = scene.pick(scene.datacenters.slice(1).filter((one) => isDispensable(scene, one)));
+export const remove: Operation = (scene, places) => {
+  const removed = scene.pick(places.all.filter((one) => one !== scene.primary && isDispensable(scene, one)));
   if (removed === undefined) return undefined;
   return { text: `removes ${removed.name}`, run: () => removeDatacenter(scene, removed) };
 };

@@ -7,10 +7,10 @@ import { type Scene, serversOf, Violation } from '../scene.ts';
 import { backUpNow } from './back-up.ts';
 import { replace } from './replace.ts';
 
-export const repairLog: Operation = (scene) => {
+export const repairLog: Operation = (scene, places) => {
   // Of two servers, the other one alone has no majority with which to invite.
   const damaged = scene.pick(
-    scene.datacenters
+    places.all
       .map(serversOf)
       .filter(({ length }) => length !== 2)
       .flat(),

@@ -8,8 +8,8 @@ import type { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
 import { type Scene, Violation } from '../scene.ts';
 
-export const restart: Operation = (scene) => {
-  const datacenter = scene.pick(scene.datacenters);
+export const restart: Operation = (scene, places) => {
+  const datacenter = scene.pick(places.all);
   if (datacenter === undefined) return undefined;
   return {
     text: `restarts the nodes of ${datacenter.name}, one at a time`,

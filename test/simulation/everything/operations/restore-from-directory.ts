@@ -8,8 +8,8 @@ import { loseAndRestore } from './restore.ts';
 
 const directoryOf = ({ host }: Node): string => `${host.home}/share`;
 
-export const restoreFromDirectory: Operation = (scene) => {
-  const withKey = scene.datacenters.filter(({ copies }) => copies !== undefined).map(serversOf);
+export const restoreFromDirectory: Operation = (scene, places) => {
+  const withKey = places.all.filter(({ copies }) => copies !== undefined).map(serversOf);
   const server = scene.pick(withKey.filter(({ length }) => length === 1).flat());
   if (server === undefined) return undefined;
   const { datacenter } = server;

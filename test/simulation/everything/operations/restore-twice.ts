@@ -5,8 +5,8 @@ import { answerOf } from '../operator.ts';
 import { backUpNow } from './back-up.ts';
 import { loseAndRestore } from './restore.ts';
 
-export const restoreTwice: Operation = (scene) => {
-  const lost = scene.pick(scene.datacenters.filter(({ copies }) => copies !== undefined));
+export const restoreTwice: Operation = (scene, places) => {
+  const lost = scene.pick(places.all.filter(({ copies }) => copies !== undefined));
   if (lost === undefined) return undefined;
   return {
     text: `restores ${lost.name} twice`,

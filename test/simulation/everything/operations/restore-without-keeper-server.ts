@@ -8,9 +8,9 @@ import { loseAndRestore } from './restore.ts';
 
 const OFF_MS = 30 * SECOND_MS;
 
-export const restoreWithoutKeeperServer: Operation = (scene) => {
+export const restoreWithoutKeeperServer: Operation = (scene, places) => {
   const lost = scene.pick(
-    scene.datacenters.filter(({ copies }) => copies && serversOf(copies.keeper).length > 2),
+    places.all.filter(({ copies }) => copies && serversOf(copies.keeper).length > 2),
   );
   const keeper = lost?.copies?.keeper;
   if (!lost || !keeper) return undefined;

@@ -11,8 +11,8 @@ import { replace } from './replace.ts';
 
 type Copies = NonNullable<Datacenter['copies']>;
 
-export const restore: Operation = (scene) => {
-  const lost = scene.pick(scene.datacenters.filter(({ copies }) => copies !== undefined));
+export const restore: Operation = (scene, places) => {
+  const lost = scene.pick(places.all.filter(({ copies }) => copies !== undefined));
   if (lost === undefined) return undefined;
   return {
     text: `restores ${lost.name} after the loss of all its servers`,

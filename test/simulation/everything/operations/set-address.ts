@@ -6,8 +6,8 @@ import { answerOf, ask, attempt, nodeAt, setUp } from '../operator.ts';
 import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 import { replace } from './replace.ts';
 
-export const setAddress: Operation = (scene) => {
-  const hubs = scene.members.filter(({ kind }) => kind === 'hub').map(serversOf);
+export const setAddress: Operation = (scene, places) => {
+  const hubs = places.all.map(serversOf);
   const old = scene.pick(hubs.filter(({ length }) => length === 1).flat());
   if (old === undefined) return undefined;
   const { datacenter: hub, host } = old;

@@ -3,13 +3,9 @@
 import type { Operation } from '../operation.ts';
 import { ask, insist, nodeAt } from '../operator.ts';
 
-export const share: Operation = (scene) => {
-  const source = scene.pick(scene.members);
-  const replica = scene.pick(
-    scene.datacenters.filter(
-      (one) => one !== source && one.kind !== 'peer' && (one.partner ?? source) === source,
-    ),
-  );
+export const share: Operation = (scene, places) => {
+  const replica = scene.pick(places.all);
+  const source = replica?.partner ?? scene.pick(scene.members.filter((one) => one !== replica));
   if (!source || !replica) return undefined;
   const prefix = `prices${scene.number()}/`;
   const doubt = async (): Promise<string | undefined> => {

@@ -13,10 +13,10 @@ import { operatorToken } from './join.ts';
 import { replace } from './replace.ts';
 import { flagsFor } from './restore.ts';
 
-export const theft: Operation = (scene) => {
+export const theft: Operation = (scene, places) => {
   // A new invitation makes the primary the hub.
   const site = scene.pick(
-    scene.datacenters.filter((one) => one.kind === 'site' && one.partner === scene.primary),
+    places.all.filter((one) => one.partner === scene.primary),
   );
   if (site === undefined) return undefined;
   return { text: `brings ${site.name} back after its theft`, run: () => bringBack(scene, site) };

@@ -5,8 +5,8 @@ import { answerOf, attempt, demand, insist } from '../operator.ts';
 
 const KEYS = ['a', 'b', 'c'];
 
-export const undo: Operation = (scene) => {
-  const datacenter = scene.pick(scene.datacenters);
+export const undo: Operation = (scene, places) => {
+  const datacenter = scene.pick(places.all);
   if (datacenter === undefined) return undefined;
   const prefix = `settings${scene.number()}/`;
   return {

@@ -1,0 +1,86 @@
+/**
+ * Each operation is drawn for each kind of place. This table lists the pairs that do not apply, with the
+ * reason. Where an operator could try one all the same, the command must refuse it and name the place.
+ */
+
+import type { OperationName } from './operations/all.ts';
+import { demand, type Line, nodeAt, run } from './operator.ts';
+import type { Datacenter, Scene } from './scene.ts';
+
+export const KINDS = ['hub', 'spoke', 'site', 'peer'] as const satisfies readonly Datacenter['kind'][];
+type Kind = Datacenter['kind'];
+
+interface Exception {
+  readonly reason: string;
+  /** The command at the primary that would ask for it. */
+  readonly line?: (place: string, primary: string) => Line;
+}
+
+const OWN_FEDERATION = 'it is a federation of its own';
+const outside = (line: NonNullable<Exception['line']>) => ({
+  site: { reason: OWN_FEDERATION, line },
+  peer: { reason: OWN_FEDERATION, line },
+});
+const NO_KEEPER = { peer: { reason: 'a peer has no keeper in this federation' } };
+const NO_HUB = { reason: 'the primary must accept connections here, since sites and spokes dial it' };
+const NO_ADDRESS = { reason: 'it only dials out, so it has no address that others know' };
+const NO_SITE = { reason: 'a stolen server of this kind is expelled, and the secrets are rotated' };
+const NO_PEERING = { reason: 'it joins with an invitation' };
+
+const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
+  admit: outside((place) => ['federation admit', place]),
+  apart: outside((place, primary) => ['federation shape', `-apart=${place}:${primary}`]),
+  backUp: {
+    peer: { reason: OWN_FEDERATION, line: (place) => ['backup to', place] },
+  },
+  deny: {},
+  expel: {},
+  expose: {},
+  goBack: {},
+  joinDatacenter: { peer: { reason: 'a peer comes with the operation peer' } },
+  joinNode: {},
+  loseMajority: {},
+  peer: { hub: NO_PEERING, spoke: NO_PEERING, site: NO_PEERING },
+  promote: { spoke: NO_HUB, ...outside((place) => ['federation promote', '-yes', place]) },
+  promoteByForce: { spoke: NO_HUB, ...outside((place) => ['federation promote', '-yes', '-force', place]) },
+  remove: {
+    peer: { reason: 'a peering is deleted', line: (place) => ['federation remove', '-yes', place] },
+  },
+  repairLog: {},
+  restart: {},
+  restore: NO_KEEPER,
+  restoreFromDirectory: NO_KEEPER,
+  restoreTwice: NO_KEEPER,
+  restoreWithoutKeeperServer: NO_KEEPER,
+  rotate: outside((place) => ['federation rotate', '-yes', '-tokens', place]),
+  setAddress: {
+    spoke: NO_ADDRESS,
+    site: NO_ADDRESS,
+    peer: { reason: 'a peer learns new addresses over its peering' },
+  },
+  share: {
+    peer: { reason: 'a peer gets services, but no keys', line: (place) => ['kv share', 'refused/', place] },
+  },
+  theft: { hub: NO_SITE, spoke: NO_SITE, peer: NO_SITE },
+  undo: {},
+};
+
+export function applies(operation: OperationName, kind: Kind): boolean {
+  return EXCEPTIONS[operation][kind] === undefined;
+}
+
+/** Asks for every pair that does not apply, for the places that the scene has. */
+export async function checkRefusals(scene: Scene): Promise<void> {
+  const wrong: string[] = [];
+  for (const { name, kind } of scene.datacenters) {
+    for (const { [kind]: exception } of Object.values(EXCEPTIONS)) {
+      const line = exception?.line?.(name, scene.primary.name);
+      if (line === undefined) continue;
+      const { exit, stdout, stderr } = await run(scene, nodeAt(scene, scene.primary), line);
+      const said = `"mobius ${line.join(' ')}" exits with ${exit}: ${stdout}${stderr}`;
+      scene.say(said);
+      if (exit === 0 || !stderr.includes(name)) wrong.push(`${said} (${exception?.reason})`);
+    }
+  }
+  demand(wrong.length === 0, `these commands must refuse by name:\n${wrong.join('\n')}`);
+}
