@@ -13,21 +13,26 @@ import { SITE_LOOKUP } from '../../rpc/methods/sites.ts';
 import type { HttpContext } from './context.ts';
 import { type HttpRequest, prefixedBadRequest } from './message.ts';
 
-/** Throws an HttpError (400) if `dc` names a site, or in a site any other datacenter. */
-export async function refuseSite(http: HttpRequest, { acls, agent, rpc }: HttpContext) {
+/** Whether the name is that of a site, or in a site that of any other datacenter. */
+export async function isBeyondLink(http: HttpRequest, { acls, agent, rpc }: HttpContext, Name: string): Promise<boolean> {
   // Only a federation of `start` has sites, and that has ACLs.
-  if (acls === undefined) return;
-  const Name = http.query.get('dc').toLowerCase();
+  if (acls === undefined) return false;
   const known = await rpc.call(CATALOG_LIST_DATACENTERS, DCSpecificRequest.zero(), http.signal);
-  if (known?.includes(Name)) return;
+  if (known?.includes(Name)) return false;
   const own = { Node: agent.own.node, Token: acls.tokens.secret('agent'), AllowStale: true };
   const found = await rpc.call(SITE_LOOKUP, { Name, ...own }, http.signal).catch((error) => {
     // These servers are of Consul or older, or this agent was not set up by `start`.
     if (isUnknownMethod(textOf(error)) || isRefusal(textOf(error))) return undefined;
     throw error;
   });
-  if (!found?.IsLinked && !found?.Refusal) return;
+  return Boolean(found?.IsLinked || found?.Refusal);
+}
+
+/** Throws an HttpError (400) if `dc` names a site, or in a site any other datacenter. */
+export async function refuseSite(http: HttpRequest, context: HttpContext) {
+  const Name = http.query.get('dc').toLowerCase();
+  if (!(await isBeyondLink(http, context, Name))) return;
   throw prefixedBadRequest(
-    `this operation does not pass between an untrusted site and its hub, and would act on ${agent.own.datacenter}: run it on a host of ${JSON.stringify(Name)}`,
+    `this operation does not pass between an untrusted site and its hub, and would act on ${context.agent.own.datacenter}: run it on a host of ${JSON.stringify(Name)}`,
   );
 }

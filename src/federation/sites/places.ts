@@ -4,7 +4,8 @@
  */
 
 import { PLACE_KINDS, type PlaceKind } from '../../model/federation/place-kinds.ts';
-import { isLive, peeringByName, peerings } from '../../state/store/read/peering.ts';
+import { isLive } from '../../model/peering/peering.ts';
+import { peeringByName, peerings } from '../../state/store/read/peering.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';

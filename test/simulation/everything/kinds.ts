@@ -78,7 +78,6 @@ export async function checkRefusals(scene: Scene): Promise<void> {
       if (line === undefined) continue;
       const { exit, stdout, stderr } = await run(scene, nodeAt(scene, scene.primary), line);
       const said = `"mobius ${line.join(' ')}" exits with ${exit}: ${stdout}${stderr}`;
-      scene.say(said);
       if (exit === 0 || !stderr.includes(name)) wrong.push(`${said} (${exception?.reason})`);
     }
   }

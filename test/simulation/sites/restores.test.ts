@@ -16,14 +16,12 @@ useSynchronousZlib();
 const LONG = { timeout: 600_000 };
 
 async function save(scene: SiteScene, at: InvitedHost): Promise<Uint8Array> {
-  const saved = await scene.run(at, 'snapshot save /saved.snap', await scene.tokenOf(at));
-  expect(saved.exit, saved.text).toBe(0);
-  return scene.simulation.settle(at.host.world.disk.readFile('/saved.snap'));
+  const saving = at.client(await scene.tokenOf(at), { readsChunks: true }).expectOk({ method: 'GET', path: '/v1/snapshot' });
+  return (await scene.simulation.settle(saving)).body;
 }
 
-async function goBack(scene: SiteScene, at: InvitedHost, bytes: Uint8Array, flag = '') {
-  await scene.simulation.settle(at.host.world.disk.writeFileAtomic('/given.snap', bytes));
-  return scene.run(at, `snapshot restore ${flag}/given.snap`, await scene.tokenOf(at));
+async function goBack(scene: SiteScene, at: InvitedHost, bytes: Uint8Array, route = '') {
+  return at.ask(await scene.tokenOf(at), 'PUT', `/v1/snapshot${route}`, Buffer.from(bytes));
 }
 
 test('start -restore asks the hub whether the site still runs', LONG, async () => {
@@ -65,13 +63,13 @@ test('snapshot restore keeps the identity of a site and of its hub, or refuses',
   await scene.serve(hub, 5432);
   await scene.connectBothWays(shop, 'shop', 1631);
   const [ofHub, own] = [await save(scene, hub), await save(scene, shop)];
-  const refused = (text: string) => ({ exit: 1, text: expect.stringContaining(text) });
-  expect(await goBack(scene, shop, former)).toEqual(refused('before it was invited again'));
-  expect(await goBack(scene, shop, former, '-plan ')).toEqual(refused('before it was invited again'));
-  expect(await goBack(scene, shop, ofHub)).toEqual(refused('is of another datacenter'));
-  expect(await goBack(scene, hub, own)).toEqual(refused('end all calls with the site shop'));
-  expect(await goBack(scene, shop, own)).toMatchObject({ exit: 0 });
-  expect(await goBack(scene, hub, ofHub)).toMatchObject({ exit: 0 });
+  const refused = (text: string) => ({ status: 500, text: expect.stringContaining(text) });
+  expect(await goBack(scene, shop, former)).toMatchObject(refused('before it was invited again'));
+  expect(await goBack(scene, shop, former, '/plan')).toMatchObject(refused('before it was invited again'));
+  expect(await goBack(scene, shop, ofHub)).toMatchObject(refused('is of another datacenter'));
+  expect(await goBack(scene, hub, own)).toMatchObject(refused('end all calls with the site shop'));
+  expect(await goBack(scene, shop, own)).toMatchObject({ status: 200 });
+  expect(await goBack(scene, hub, ofHub)).toMatchObject({ status: 200 });
   await scene.reaches(shop, 15_432, hub);
   await scene.reaches(hub, 1631, shop);
 });

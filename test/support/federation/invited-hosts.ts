@@ -212,10 +212,10 @@ export class InvitedHost {
     }
   }
 
-  client(token: string) {
+  client(token: string, options = { readsChunks: false }) {
     const atWork = () =>
       this.#running && { context: this.#running.agent.context, gone: this.#running.gone.signal };
-    return createSimulatedClient(atWork, this.host.world.clock, token);
+    return createSimulatedClient(atWork, this.host.world.clock, token, options);
   }
 
   #place(datacenter: string) {

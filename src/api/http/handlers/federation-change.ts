@@ -17,6 +17,7 @@ import { routesOf } from '../operation.ts';
 import { written } from '../options.ts';
 import { DC, flag, text } from '../parameters.ts';
 import { ask } from '../plain-operations.ts';
+import { isBeyondLink } from '../site-scope.ts';
 
 export const CONFLICT = 409;
 
@@ -88,6 +89,10 @@ async function change(
 ): Promise<HttpAnswer> {
   const Name = http.query.get('name').toLowerCase();
   if (Name === '') throw prefixedBadRequest('Must specify ?name with the datacenter');
+  // This call goes to the named place itself, and a site is the primary of its own federation.
+  if (asked === method.OPERATOR_TAKE_OVER && (await isBeyondLink(http, context, Name))) {
+    throw prefixedBadRequest(`${Name} is no datacenter of this federation: an untrusted site and its hub never take each other's place`);
+  }
   const request = ChangeRequest.of({
     ...written(http, context),
     ...(asked === method.OPERATOR_TAKE_OVER && { Datacenter: Name }),
