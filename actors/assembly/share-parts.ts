@@ -2,8 +2,8 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { charterIn } from '../../src/federation/charter/charter.ts';
-import { hubIn, siteNamed, sitesIn } from '../../src/federation/sites/records.ts';
+import { namesOfAble, placesIn } from '../../src/federation/sites/places.ts';
+import { hubIn, siteNamed } from '../../src/federation/sites/records.ts';
 import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
 import { releaseOf } from '../../src/model/cluster/release.ts';
 import { NO_LEADER, RpcError } from '../../src/rpc/errors.ts';
@@ -31,7 +31,6 @@ import type { ConsensusParts } from './consensus-parts.ts';
 import type { PortDeps } from './endpoint-deps.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
-import { namesOfAble, placesIn } from '../../src/federation/sites/places.ts';
 
 export interface ShareParts {
   readonly owner: ChildSpec;

@@ -94,8 +94,10 @@ function rowOf(site: ShownSite, all: readonly ShownSite[], nowMs: number): reado
   const cell = (text: string): string =>
     site.Report === 'old' && text !== UNKNOWN ? `(${text})` : text;
   const state = stateOf(site, nowMs);
+  const hub = all.find((one) => one.Kind === 'hub');
   if (Kind !== 'datacenter') {
-    const name = `${Name} (${Kind} of ${PeerOf})`;
+    // The other sites that a site calls are those of its hub.
+    const name = `${Name} (${Kind} of ${(Kind === 'site' && hub?.Name) || PeerOf})`;
     return [name, state, NONE, NONE, cell(tallyText(Services)), NONE, NONE, NONE];
   }
   const covered = span((Calls?.Seconds ?? 0) * SECOND_MS);
@@ -105,7 +107,7 @@ function rowOf(site: ShownSite, all: readonly ShownSite[], nowMs: number): reado
   );
   const backup = Backup?.Time ? `${age(Backup.Time, nowMs)} old, in ${Backup.Store}` : 'none';
   return [
-    Primary ? `${Name} (primary)` : Name,
+    Primary ? `${Name} (${hub ? 'site' : 'primary'})` : Name,
     state,
     ...[
       ...[Servers, Nodes, Services].map(tallyText),

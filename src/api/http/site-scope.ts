@@ -14,7 +14,11 @@ import type { HttpContext } from './context.ts';
 import { type HttpRequest, prefixedBadRequest } from './message.ts';
 
 /** Whether the name is that of a site, or in a site that of any other datacenter. */
-export async function isBeyondLink(http: HttpRequest, { acls, agent, rpc }: HttpContext, Name: string): Promise<boolean> {
+export async function isBeyondLink(
+  http: HttpRequest,
+  { acls, agent, rpc }: HttpContext,
+  Name: string,
+): Promise<boolean> {
   // Only a federation of `start` has sites, and that has ACLs.
   if (acls === undefined) return false;
   const known = await rpc.call(CATALOG_LIST_DATACENTERS, DCSpecificRequest.zero(), http.signal);

@@ -9,6 +9,7 @@ import { decidingIntention, type IntentionPair } from '../../state/store/read/in
 import type { StoreReader } from '../../state/store/view.ts';
 import { timeText } from '../links/faults.ts';
 import { found } from '../problems/found.ts';
+import { misreadIntentions } from '../sites/misread-callers.ts';
 import { namedProblem } from './problems.ts';
 import type { RefusedPair } from './refusals.ts';
 
@@ -30,9 +31,23 @@ export function callProblems(
   declared: readonly NamedProblem[],
   refused: readonly RefusedPair[],
 ): readonly NamedProblem[] {
-  const all = [...refused.flatMap((pair) => ofRefusal(sources, pair) ?? []), ...declared];
+  const all = [
+    ...refused.flatMap((pair) => ofRefusal(sources, pair) ?? []),
+    ...declared,
+    ...misnamed(sources),
+  ];
   // Of two with the same key, the first knows the time.
   return [...new Map(all.reverse().map((one) => [one.Problem.Key, one])).values()];
+}
+
+function misnamed({ reader, datacenter }: CallSources): readonly NamedProblem[] {
+  return misreadIntentions(reader).map(({ intention, meant }) => {
+    const { DestinationName: service, Action } = intention;
+    const fields = { caller: meant.Name, peer: meant.Peer, service, isDeny: Action !== 'allow' };
+    // Without the datacenter: all have the same intentions.
+    const key = `calls.misnamed:${callerText(meant)}:${service}`;
+    return namedProblem(found('calls.misnamed', fields), { site: datacenter, key });
+  });
 }
 
 export function isDenied({ reader, byDefault }: CallSources, pair: IntentionPair): boolean {

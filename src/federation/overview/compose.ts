@@ -242,7 +242,8 @@ function summaryOf(problems: readonly Problem[], sites: readonly Site[]): string
   const count = (kind: string) => sites.filter((one) => one.Kind === kind).length;
   const apart = sites.filter(({ State }) => State === 'apart').length;
   const places = [
-    counted(count('datacenter') - apart, 'datacenter'),
+    count('hub') > 0 ? 'this site' : counted(count('datacenter') - apart, 'datacenter'),
+    ...(count('hub') > 0 ? ['the link to its hub'] : []),
     ...['peer', 'site'].flatMap((kind) => (count(kind) === 0 ? [] : [counted(count(kind), kind)])),
   ].join(' and ');
   const unasked = apart === 0 ? '' : ` The shape keeps ${apart} more apart, which cannot be asked.`;

@@ -2,6 +2,7 @@
 
 import { HEALTH_CRITICAL } from '../../model/catalog/health-check.ts';
 import { type NamedProblem, Site, type Tally } from '../../model/federation/overview.ts';
+import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import { isLive, PEERING_STATE, type Peering } from '../../model/peering/peering.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { serviceDump } from '../../state/store/read/health.ts';
@@ -11,6 +12,7 @@ import type { Steps } from '../../world/turns.ts';
 import { type Found, found } from '../problems/found.ts';
 import { firstFew } from '../problems/words.ts';
 import { claimedProblems } from '../sites/claims.ts';
+import { outsideKind } from '../sites/places.ts';
 import { isLinked, siteNamed } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import { optionalTime } from '../status/findings.ts';
@@ -60,7 +62,11 @@ function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
   const problem = (one: Found, more: { since?: string; health?: string } = {}) =>
     namedProblem(one, { ...more, site: Name, key: keyOf(one.id, datacenter, Name) });
   const isSite = isLinked(peering) && siteNamed(reader, Name) !== undefined;
-  const common = { Name, Kind: isSite ? 'site' : 'peer', PeerOf: datacenter };
+  const common = {
+    Name,
+    Kind: PLACE_KINDS[outsideKind(reader, Name) ?? (isSite ? 'site' : 'peer')].word,
+    PeerOf: datacenter,
+  };
   if (stream?.isConnected !== true) {
     const lost = isLinked(peering)
       ? problem(lostLink(Name, isSite, stream), { since: optionalTime(stream?.sinceMs) })

@@ -4,9 +4,9 @@
  */
 
 import * as z from 'zod/mini';
+import { StoredSecrets } from '../../state/rows/federation-shapes.ts';
 import { StoredAuthority } from '../../state/rows/member-shapes.ts';
 import { NO_SHARED_SECRETS } from './shared-secrets.ts';
-import { StoredSecrets } from '../../state/rows/federation-shapes.ts';
 
 const ServerKey = z.object({ name: z.string(), spki: z.string() });
 

@@ -7,13 +7,17 @@
  */
 
 import { writeRecord } from '../../state/fsm/write-row.ts';
+import {
+  StoredDatacenterSecrets,
+  StoredSecrets,
+  StoredSiteFact,
+} from '../../state/rows/federation-shapes.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { digestOf } from '../members/records.ts';
 import type { WriteCommand } from '../replication/identity.ts';
-import { StoredDatacenterSecrets, StoredSecrets, StoredSiteFact } from '../../state/rows/federation-shapes.ts';
 
 export type SharedSecrets = RecordOf<typeof ROWS.sharedSecrets>;
 export type TokensFact = NonNullable<SharedSecrets['management']>;

@@ -24,14 +24,19 @@ export function placesIn(
   federated: readonly { readonly name: string }[],
 ): readonly Place[] {
   const [{ Removed }, hub] = [charterIn(reader), hubIn(reader)];
-  const of = (kind: PlaceKind) => ({ name }: { readonly name: string }) => ({ name, kind });
+  const of =
+    (kind: PlaceKind) =>
+    ({ name }: { readonly name: string }) => ({ name, kind });
   const isSpoke = (name: string): boolean =>
-    federationState(reader, name).result?.MeshGateways?.some(({ Service }) => dialsOut(Service)) ?? false;
+    federationState(reader, name).result?.MeshGateways?.some(({ Service }) => dialsOut(Service)) ??
+    false;
   return [
     ...federated
       .filter(({ name }) => name !== own && !Removed.includes(name))
       .map((one) => of(isSpoke(one.name) ? 'spoke' : 'datacenter')(one)),
-    ...sitesIn(reader).filter((site) => site.hub === own).map(of('site')),
+    ...sitesIn(reader)
+      .filter((site) => site.hub === own)
+      .map(of('site')),
     ...(hub === null ? [] : [of('hub')(hub), ...hub.partners.map(of('partner'))]),
     ...peerings(reader)
       .result.filter((one) => isLive(one) && !isLinked(one))
@@ -39,7 +44,10 @@ export function placesIn(
   ];
 }
 
-export function namesOfAble(places: readonly Place[], ability: 'getsShares' | 'keepsBackups'): readonly string[] {
+export function namesOfAble(
+  places: readonly Place[],
+  ability: 'getsShares' | 'keepsBackups',
+): readonly string[] {
   return places.flatMap(({ name, kind }) => (PLACE_KINDS[kind][ability] ? name : []));
 }
 

@@ -18,6 +18,7 @@ import {
   type OwnSidecar,
   placeOf,
 } from '../../model/catalog/own-sidecar.ts';
+import { callerText } from '../../model/intention/caller.ts';
 import { DESTINATIONS_KEY } from '../../model/peering/peer-destinations.ts';
 import type { PeerAnswer } from '../../rpc/methods/sites.ts';
 import { api } from '../../wire/http/api.ts';
@@ -30,9 +31,8 @@ import { isRefusal, ProxyAgentClient, type ProxyIdentity } from '../proxy/agent-
 import type { Destination } from '../proxy/destinations.ts';
 import { UpstreamDialer } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
-import { unseenNodes } from './unseen-nodes.ts';
 import { exposeFor, missingPlaceRemedy } from './site-remedies.ts';
-import { callerText } from '../../model/intention/caller.ts';
+import { unseenNodes } from './unseen-nodes.ts';
 
 const CONNECT_MS = 3_000;
 /**

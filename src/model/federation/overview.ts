@@ -72,7 +72,7 @@ const SITE_COLUMNS = {
 /** One row of the overview. */
 export const Site = record('Site', {
   Name: str,
-  /** `datacenter`, `peer`, or `site` for an untrusted site. Show other kinds like a peer. */
+  /** `datacenter`, `peer`, `site` for an untrusted site, or in a site `hub`. Show other kinds like a peer. */
   Kind: str,
   /** For all but datacenters: the datacenter that is peered with it. */
   PeerOf: optional(str),

@@ -21,6 +21,7 @@ import { addProofKeys, proofKeysIn, signerIn } from '../../federation/backups/si
 import type { BackupSource } from '../../federation/backups/store.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
 import { dialsOut } from '../../federation/paths/marks.ts';
+import { namesOfAble, placesIn } from '../../federation/sites/places.ts';
 import { hubIn, siteNamed } from '../../federation/sites/records.ts';
 import {
   BackupOrder,
@@ -34,6 +35,7 @@ import {
   StoreContent,
   type TicketRequest,
 } from '../../model/federation/backup.ts';
+import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import {
   provenSite,
   RpcError,
@@ -61,8 +63,6 @@ import {
   storedInvitations,
 } from '../joining/records.ts';
 import { siteKeyRefusal } from '../sites/recovery-keys.ts';
-import { namesOfAble, placesIn } from '../../federation/sites/places.ts';
-import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 
 const RECIPIENTS_MAX = 16;
 /** These stores are on the disks of single servers, so a listing must ask every server. */

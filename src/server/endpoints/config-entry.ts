@@ -1,6 +1,7 @@
 /** `ConfigEntry.*` on a server. Writes run in the primary datacenter, except those of exports. */
 
 import { shapeViolation } from '../../federation/paths/stored.ts';
+import { refuseMisreadCallers } from '../../federation/sites/misread-callers.ts';
 import { BOUND_GATEWAY } from '../../model/api-gateway/entries.ts';
 import { withStoredStatus } from '../../model/api-gateway/status.ts';
 import {
@@ -34,7 +35,6 @@ import {
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import { applyFor } from '../history/authors.ts';
-import { refuseMisreadCallers } from '../peering/misread-callers.ts';
 import { entriesFor } from '../peering/older-members.ts';
 import { bindGateways } from './api-gateway-status.ts';
 import {

@@ -4,6 +4,7 @@
  * intentions to the same destination at the same time.
  */
 
+import { refuseMisreadCallers } from '../../federation/sites/misread-callers.ts';
 import { featureOfRules } from '../../model/config-entry/server-versions.ts';
 import { permissionViolation } from '../../model/envoy/requests.ts';
 import { aboutEach } from '../../model/envoy/values.ts';
@@ -28,7 +29,6 @@ import {
   serviceIntentions,
 } from '../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
-import { refuseMisreadCallers } from '../peering/misread-callers.ts';
 import { requireFeature, requireJwtProviders } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';

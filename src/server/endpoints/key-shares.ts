@@ -2,6 +2,7 @@
 
 import { ACL_NOT_FOUND } from '../../acl/errors.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
+import { outsideKind } from '../../federation/sites/places.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
 import { PullRequest, type ShareRequest } from '../../model/kv/key-share.ts';
 import { NO_LEADER } from '../../rpc/errors.ts';
@@ -24,7 +25,6 @@ import type { ShareSource, SourceDeps } from '../shares/source.ts';
 import { type KeyRows, wholeTally } from '../shares/tally.ts';
 import { receivedShares, type SharingSources } from '../shares/view.ts';
 import type { Needs } from './deps.ts';
-import { outsideKind } from '../../federation/sites/places.ts';
 
 const PREFIX_LENGTH_MAX = 512;
 const NAME_OR_PATTERN = /^[a-z0-9_*-]{1,64}$/;
@@ -137,8 +137,8 @@ async function shareRefusal(
     const site = sitesIn(store.view()).find(({ name }) => name === unknown);
     if (site !== undefined) return `the site ${unknown} gets keys only from its hub ${site.hub}`;
     if (outsideKind(store.view(), unknown) === 'peer') {
- return `${unknown} is a peer, which gets services but no keys`;
-}
+      return `${unknown} is a peer, which gets services but no keys`;
+    }
     return `${datacenter} knows no datacenter ${unknown}. A pattern such as '${unknown}*' also covers those that join later`;
   }
   if (acls !== null) {

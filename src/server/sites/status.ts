@@ -74,7 +74,11 @@ export function lookUp(
       Refusal: `the site ${name} exchanges services only with its hub ${site.hub}`,
     };
   }
-  if (hub !== null && name !== hub.name && hub.places.some(({ datacenter }) => datacenter === name)) {
+  if (
+    hub !== null &&
+    name !== hub.name &&
+    hub.places.some(({ datacenter }) => datacenter === name)
+  ) {
     return {
       ...none,
       Refusal: `${name} is a datacenter of the hub's federation, and the site ${own} exchanges services only with its hub ${hub.name} and with other sites`,

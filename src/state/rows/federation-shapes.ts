@@ -71,7 +71,12 @@ const Rotation = z.object({
  * An untrusted site: the datacenter that has invited it, and its public key in base64. `removed` comes
  * before these, so that of two entries with the same version the removal wins.
  */
-export const StoredSiteFact = z.object({ version, removed: z.boolean(), hub: z.string(), key: z.string() });
+export const StoredSiteFact = z.object({
+  version,
+  removed: z.boolean(),
+  hub: z.string(),
+  key: z.string(),
+});
 
 export const StoredSecrets = z.object({
   gossip: z.optional(GossipFact),

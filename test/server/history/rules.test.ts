@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 import * as rules from '../../../src/server/history/rules.ts';
+import { systemMetadataTable } from '../../../src/state/store/tables.ts';
 import { writeRecord } from '../../support/raw-rows.ts';
 import { rule, T0, version, withheld } from './builders.ts';
 import { TestServer } from './server.ts';
-import { systemMetadataTable } from '../../../src/state/store/tables.ts';
 
 const storedAt = ({ view }: TestServer) =>
   rules.rulesIn(view).toSorted((a, b) => a.through - b.through);
@@ -83,7 +83,8 @@ describe('storing', () => {
       rule('a', 6, { isPrefix: true, excluded: T0 }),
     ]);
     expect(server.view.scan(systemMetadataTable, 'history-rule-')).toHaveLength(
-rules.rulesIn(server.view).length);
+      rules.rulesIn(server.view).length,
+    );
   });
 
   it('takes a row that cannot be read for a rule that excludes and erases all keys', async () => {

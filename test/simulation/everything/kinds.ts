@@ -7,7 +7,12 @@ import type { OperationName } from './operations/all.ts';
 import { demand, type Line, nodeAt, run } from './operator.ts';
 import type { Datacenter, Scene } from './scene.ts';
 
-export const KINDS = ['hub', 'spoke', 'site', 'peer'] as const satisfies readonly Datacenter['kind'][];
+export const KINDS = [
+  'hub',
+  'spoke',
+  'site',
+  'peer',
+] as const satisfies readonly Datacenter['kind'][];
 type Kind = Datacenter['kind'];
 
 interface Exception {
@@ -22,7 +27,9 @@ const outside = (line: NonNullable<Exception['line']>) => ({
   peer: { reason: OWN_FEDERATION, line },
 });
 const NO_KEEPER = { peer: { reason: 'a peer has no keeper in this federation' } };
-const NO_HUB = { reason: 'the primary must accept connections here, since sites and spokes dial it' };
+const NO_HUB = {
+  reason: 'the primary must accept connections here, since sites and spokes dial it',
+};
 const NO_ADDRESS = { reason: 'it only dials out, so it has no address that others know' };
 const NO_SITE = { reason: 'a stolen server of this kind is expelled, and the secrets are rotated' };
 const NO_PEERING = { reason: 'it joins with an invitation' };
@@ -42,7 +49,10 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   loseMajority: {},
   peer: { hub: NO_PEERING, spoke: NO_PEERING, site: NO_PEERING },
   promote: { spoke: NO_HUB, ...outside((place) => ['federation promote', '-yes', place]) },
-  promoteByForce: { spoke: NO_HUB, ...outside((place) => ['federation promote', '-yes', '-force', place]) },
+  promoteByForce: {
+    spoke: NO_HUB,
+    ...outside((place) => ['federation promote', '-yes', '-force', place]),
+  },
   remove: {
     peer: { reason: 'a peering is deleted', line: (place) => ['federation remove', '-yes', place] },
   },
@@ -59,7 +69,10 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
     peer: { reason: 'a peer learns new addresses over its peering' },
   },
   share: {
-    peer: { reason: 'a peer gets services, but no keys', line: (place) => ['kv share', 'refused/', place] },
+    peer: {
+      reason: 'a peer gets services, but no keys',
+      line: (place) => ['kv share', 'refused/', place],
+    },
   },
   theft: { hub: NO_SITE, spoke: NO_SITE, peer: NO_SITE },
   undo: {},

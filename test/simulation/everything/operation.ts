@@ -1,8 +1,7 @@
 /** The form of the files in `operations/` and `faults/`. */
 
-import type { Scene } from './scene.ts';
+import type { Datacenter, Scene } from './scene.ts';
 import type { Undo } from './stage.ts';
-import { type Datacenter } from './scene.ts';
 
 /**
  * Chooses what to do, and returns `undefined` if the federation has nothing to do it to. `run` does

@@ -7,11 +7,10 @@ import { Callers } from './checks/calls.ts';
 import { untilHealed } from './checks/healing.ts';
 import { keepWriting } from './checks/writes.ts';
 import { FAULTS } from './faults/all.ts';
-import type { Fault, Operation } from './operation.ts';
+import { applies, checkRefusals, KINDS } from './kinds.ts';
+import type { Fault, Operation, Places } from './operation.ts';
 import { OPERATIONS } from './operations/all.ts';
 import type { Scene } from './scene.ts';
-import { applies, checkRefusals, KINDS } from './kinds.ts';
-import { type Places } from './operation.ts';
 
 /** As the manual says, the earlier release finds out no copy, and has no spares of its files. */
 const AFTER_UPGRADE = ['clone', 'damagedFile', 'damagedRegistration'];
@@ -62,7 +61,12 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
  * depends only on the seed and their names, so neither a change of the product nor a further
  * operation reorders it.
  */
-function drawn<T, Name extends string>(all: Named<T, Name>, seed: number, act: number, turn: number): Named<T, Name> {
+function drawn<T, Name extends string>(
+  all: Named<T, Name>,
+  seed: number,
+  act: number,
+  turn: number,
+): Named<T, Name> {
   const rank = (name: string) => createSeededRandom(`${seed} ${act} ${turn} ${name}`).float();
   return all.toSorted(([one], [other]) => rank(one) - rank(other));
 }
@@ -75,18 +79,31 @@ export function openingOf(seed: number): readonly (string | undefined)[] {
 async function operate(scene: Scene, act: number): Promise<void> {
   for (let turn = 0; turn < OPERATIONS_OF_AN_ACT; turn += 1) {
     await scene.stage.pause(anyScale(scene, 15 * SECOND_MS));
-    const kinds = drawn(KINDS.map((kind) => [kind, kind] as const), scene.seed, act, turn);
+    const kinds = drawn(
+      KINDS.map((kind) => [kind, kind] as const),
+      scene.seed,
+      act,
+      turn,
+    );
     const pairs = drawn(OPERATIONS, scene.seed, act, turn).flatMap(([name, operation]) =>
-      kinds.filter(([kind]) => applies(name, kind)).map(([kind]) => [name, operation, kind] as const),
+      kinds
+        .filter(([kind]) => applies(name, kind))
+        .map(([kind]) => [name, operation, kind] as const),
     );
     await carryOut(scene, pairs);
   }
 }
 
 /** Carries out the first of the operations that applies. */
-async function carryOut(scene: Scene, operations: readonly (readonly [string, Operation, Places['kind']])[]): Promise<void> {
+async function carryOut(
+  scene: Scene,
+  operations: readonly (readonly [string, Operation, Places['kind']])[],
+): Promise<void> {
   for (const [name, operation, kind] of operations) {
-    const planned = operation(scene, { kind, all: scene.datacenters.filter((one) => one.kind === kind) });
+    const planned = operation(scene, {
+      kind,
+      all: scene.datacenters.filter((one) => one.kind === kind),
+    });
     if (planned === undefined) continue;
     scene.say(`The operator ${planned.text}.`);
     scene.played.push(name);

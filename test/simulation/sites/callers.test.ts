@@ -128,3 +128,21 @@ test("a name that could mean a site's caller is never taken for a local one", LO
   );
   expect(await said('check default/ann@work web')).toBe('Allowed\n');
 });
+
+test('the status names an intention that was stored for a local namesake', LONG, async () => {
+  const scene = await SiteScene.of(1);
+  const { hub } = scene;
+  // Before the site has joined, this stores what earlier releases have stored for till@shop.
+  await scene.run(hub, 'intention create -deny default/till@shop db');
+  await scene.site('shop');
+  const status = async () => (await scene.run(hub, 'status -all')).text;
+  await scene.eventually(async () =>
+    expect(await status()).toContain('The intention that denies till@shop => db has no effect'),
+  );
+  const remedies = [...(await status()).matchAll(/"mobius (intention [^"]+)"/g)];
+  expect(remedies).toHaveLength(2);
+  for (const [, line = ''] of remedies)
+    expect(await scene.run(hub, line)).toMatchObject({ exit: 0 });
+  await scene.eventually(async () => expect(await status()).not.toContain('has no effect'));
+  expect((await scene.run(hub, 'intention match db')).text).toBe('till@shop => db (deny)\n');
+});

@@ -15,6 +15,11 @@ test('a site speaks of its hub, and names the way to it', { timeout: 600_000 }, 
   const token = await scene.tokenOf(shop);
   const inShop = async (line: string) => (await scene.run(shop, line, token)).text;
 
+  await scene.eventually(async () => {
+    const status = await inShop('status');
+    expect(status).toContain(' in this site and the link to its hub.');
+    expect(status).toMatch(/shop \(site\).*\nhub \(hub of shop\)/);
+  });
   const reached = await inShop('reach -as=till orders 9192');
   const walked = await inShop('troubleshoot call');
   for (const text of [reached, walked]) {
@@ -24,12 +29,18 @@ test('a site speaks of its hub, and names the way to it', { timeout: 600_000 }, 
   expect(reached).not.toContain('No intention lets');
   await inShop('reach -remove 9192');
   await inShop('reach -as=till orders.hub 9193');
-  expect(await inShop('troubleshoot call')).toMatch(/expose -allow=till@shop orders PORT" on the host of orders in hub/);
+  expect(await inShop('troubleshoot call')).toMatch(
+    /expose -allow=till@shop orders PORT" on the host of orders in hub/,
+  );
   await scene.eventually(async () => {
     await inShop('reach -remove 9194');
-    expect(await inShop('reach -as=till db.west 9194')).toContain("west is a datacenter of the hub's federation");
+    expect(await inShop('reach -as=till db.west 9194')).toContain(
+      "west is a datacenter of the hub's federation",
+    );
   });
 
   const refused = await hub.ask(scene.token, 'PUT', '/v1/operator/backups?add-keeper=shop');
-  expect(refused.text).toContain('shop is a site, which keeps no backups of hub; those that can are west');
+  expect(refused.text).toContain(
+    'shop is a site, which keeps no backups of hub; those that can are west',
+  );
 });

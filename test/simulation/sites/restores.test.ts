@@ -16,7 +16,9 @@ useSynchronousZlib();
 const LONG = { timeout: 600_000 };
 
 async function save(scene: SiteScene, at: InvitedHost): Promise<Uint8Array> {
-  const saving = at.client(await scene.tokenOf(at), { readsChunks: true }).expectOk({ method: 'GET', path: '/v1/snapshot' });
+  const saving = at
+    .client(await scene.tokenOf(at), { readsChunks: true })
+    .expectOk({ method: 'GET', path: '/v1/snapshot' });
   return (await scene.simulation.settle(saving)).body;
 }
 
@@ -39,7 +41,9 @@ test('start -restore asks the hub whether the site still runs', LONG, async () =
     let risk = '';
     const agreeTo = async ({ text }: { readonly text: string }) => void (risk = text);
     const found = plainBackup(once(Buffer.from(bytes)));
-    await simulation.settle(restoreInto(host.world, found, { source: 'file', address, federation, agreeTo }));
+    await simulation.settle(
+      restoreInto(host.world, found, { source: 'file', address, federation, agreeTo }),
+    );
     return risk;
   };
   for (const silence of ['refuse', 'force'] as const) {
@@ -48,7 +52,9 @@ test('start -restore asks the hub whether the site still runs', LONG, async () =
   shop.crash();
   expect(await restore('refuse')).not.toContain('The hub');
   await scene.json(hub, 'PUT', `${PATH}/remove?name=shop`);
-  await expect(restore('refuse')).rejects.toThrow(/no longer accepts the key.* add -join=INVITATION/);
+  await expect(restore('refuse')).rejects.toThrow(
+    /no longer accepts the key.* add -join=INVITATION/,
+  );
   expect(await restore('force')).toContain('shop will get no link');
   hub.crash();
   expect(await restore('refuse')).toContain('The hub hub cannot say whether shop still runs');
@@ -65,7 +71,9 @@ test('snapshot restore keeps the identity of a site and of its hub, or refuses',
   const [ofHub, own] = [await save(scene, hub), await save(scene, shop)];
   const refused = (text: string) => ({ status: 500, text: expect.stringContaining(text) });
   expect(await goBack(scene, shop, former)).toMatchObject(refused('before it was invited again'));
-  expect(await goBack(scene, shop, former, '/plan')).toMatchObject(refused('before it was invited again'));
+  expect(await goBack(scene, shop, former, '/plan')).toMatchObject(
+    refused('before it was invited again'),
+  );
   expect(await goBack(scene, shop, ofHub)).toMatchObject(refused('is of another datacenter'));
   expect(await goBack(scene, hub, own)).toMatchObject(refused('end all calls with the site shop'));
   expect(await goBack(scene, shop, own)).toMatchObject({ status: 200 });

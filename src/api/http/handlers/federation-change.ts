@@ -91,7 +91,9 @@ async function change(
   if (Name === '') throw prefixedBadRequest('Must specify ?name with the datacenter');
   // This call goes to the named place itself, and a site is the primary of its own federation.
   if (asked === method.OPERATOR_TAKE_OVER && (await isBeyondLink(http, context, Name))) {
-    throw prefixedBadRequest(`${Name} is no datacenter of this federation: an untrusted site and its hub never take each other's place`);
+    throw prefixedBadRequest(
+      `${Name} is no datacenter of this federation: an untrusted site and its hub never take each other's place`,
+    );
   }
   const request = ChangeRequest.of({
     ...written(http, context),

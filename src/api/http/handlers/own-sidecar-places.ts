@@ -1,16 +1,15 @@
 /** Checks the names of datacenters, sites and peers in the requests of `expose` and `reach`. */
 
+import { remedyText } from '../../../base/shell/remedy.ts';
 import { lookUpPeer } from '../../../mesh/own/access.ts';
+import { missingPlaceRemedy } from '../../../mesh/troubleshoot/site-remedies.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
 import { parseCaller } from '../../../model/intention/caller.ts';
 import { peerNameViolation } from '../../../model/peering/peering.ts';
-import { CATALOG_LIST_DATACENTERS } from '../../../rpc/methods/catalog.ts';
+import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../../rpc/methods/catalog.ts';
 import type { PeerAnswer } from '../../../rpc/methods/sites.ts';
 import type { HttpContext } from '../context.ts';
 import { badRequest, type HttpError } from '../message.ts';
-import { CATALOG_SERVICE_NODES } from '../../../rpc/methods/catalog.ts';
-import { remedyText } from '../../../base/shell/remedy.ts';
-import { missingPlaceRemedy } from '../../../mesh/troubleshoot/site-remedies.ts';
 
 /** `peer` is set unless the name is that of a datacenter of this federation, or empty. */
 export async function placeNamed(
@@ -36,7 +35,9 @@ export async function ownHub(context: HttpContext): Promise<string> {
   const token = context.acls?.tokens.secret('agent');
   if (token === undefined) return '';
   // The answer only improves a remedy, so a failure must not end the request that asks.
-  const answer = await lookUpPeer(context, token, context.agent.own.datacenter).catch(() => undefined);
+  const answer = await lookUpPeer(context, token, context.agent.own.datacenter).catch(
+    () => undefined,
+  );
   return answer?.Hub ?? '';
 }
 
@@ -49,7 +50,12 @@ export async function missingPlaceNotes(
   const hub = await ownHub(context);
   if (hub === '') return [];
   const { datacenter: site } = context.agent.own;
-  const request = { ...CATALOG_SERVICE_NODES.request.zero(), Datacenter: site, Token, ServiceName: call.Service };
+  const request = {
+    ...CATALOG_SERVICE_NODES.request.zero(),
+    Datacenter: site,
+    Token,
+    ServiceName: call.Service,
+  };
   const own = await context.rpc.call(CATALOG_SERVICE_NODES, request).catch(() => undefined);
   return own?.ServiceNodes?.length ? [] : [remedyText(missingPlaceRemedy(call, site, hub))];
 }

@@ -62,9 +62,14 @@ import { text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
 import { sidecarNotes } from './own-sidecar-notes.ts';
-import { notesOf, peerCallerNotes, placeNamed } from './own-sidecar-places.ts';
+import {
+  missingPlaceNotes,
+  notesOf,
+  ownHub,
+  peerCallerNotes,
+  placeNamed,
+} from './own-sidecar-places.ts';
 import { withStatus } from './permits.ts';
-import { missingPlaceNotes, ownHub } from './own-sidecar-places.ts';
 
 /** The answer waits this long for the sidecar, so that the next command can use it. */
 const LISTEN_MS = 10_000;
@@ -402,7 +407,14 @@ async function troubleshoot(
   const client = ownApiClient({ table: all(), context }, sidecar?.token ?? caller.token);
   const hops = await walkCall(
     { world, client, ...context.agent.own, byDefault: intentionsDefault(context) },
-    { As, Service, Datacenter, peer, hub: Datacenter === '' ? await ownHub(context) : '', ports: ports.map((one) => shown(context, one)) },
+    {
+      As,
+      Service,
+      Datacenter,
+      peer,
+      hub: Datacenter === '' ? await ownHub(context) : '',
+      ports: ports.map((one) => shown(context, one)),
+    },
   );
   const call = { Source: As, Service, Place: Datacenter };
   const known =

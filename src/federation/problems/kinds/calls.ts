@@ -2,6 +2,7 @@
 
 import { blank, mobius, runAt } from '../../../base/shell/command.ts';
 import { advice } from '../../../base/shell/remedy.ts';
+import { callerText } from '../../../model/intention/caller.ts';
 import {
   type Candidate,
   type Consequence,
@@ -164,6 +165,23 @@ export const CALL_PROBLEMS = {
       return advice`If it should, run ${mobius('intention create', { replace }, source, service)} with the management token.`;
     },
   }),
+  'calls.misnamed': problem({
+    ...OF_CALL,
+    means:
+      'an intention is stored for a local service that is named like `till@shop`, and so has no effect on that caller in the site or peer. Earlier releases have written such intentions.',
+    fields: { caller: 'name', peer: 'name', service: 'service', isDeny: 'flag' },
+    follows: [],
+    cause({ caller, peer, service, isDeny }) {
+      const meant = callerText({ Name: caller, Peer: peer });
+      return `The intention that ${isDeny ? 'denies' : 'allows'} ${meant} => ${service} has no effect: it is stored for a local service of that name, and not for the caller in ${peer}.`;
+    },
+    remedy({ caller, peer, service, isDeny }) {
+      const meant = callerText({ Name: caller, Peer: peer });
+      const create = mobius('intention create', { replace: true, deny: isDeny }, meant, service);
+      const remove = mobius('intention delete', {}, callerText({ Name: meant, Peer: '' }), service);
+      return advice`If it should hold, run ${create}. Then run ${remove}.`;
+    },
+  }),
   'calls.failing': problem({
     ...OF_CALL,
     means:
@@ -185,7 +203,7 @@ export const CALL_PROBLEMS = {
       { of: 'breaks-calls', when: (_, { health }) => health === 'critical' },
     ],
     cause({ datacenter, source, caller, peer, service, reason }) {
-      const from = peer === '' ? source : `${caller}@${peer}`;
+      const from = peer === '' ? source : callerText({ Name: caller, Peer: peer });
       return sentence(
         `Calls ${from && `from ${from} `}to ${service} fail in ${datacenter}: ${reason}`,
       );
@@ -198,7 +216,7 @@ export const CALL_PROBLEMS = {
         return advice`Compare the clocks of the hosts of ${service} and of its callers, and check that those hosts reach their servers. The caller may also be a stranger.`;
       }
       return isDenied
-        ? advice`If it should call, name ${caller}@${peer} in -allow of ${mobius('expose')} on a host of ${service}, or in the intentions of ${service}.`
+        ? advice`If it should call, name ${callerText({ Name: caller, Peer: peer })} in -allow of ${mobius('expose')} on a host of ${service}, or in the intentions of ${service}.`
         : advice`Run ${mobius('troubleshoot call')} on the host of ${caller} in ${peer}: it names the hop that fails.`;
     },
   }),

@@ -5,7 +5,9 @@ import { insist } from '../operator.ts';
 import { isDispensable, traceOf } from './remove.ts';
 
 export const admit: Operation = (scene, places) => {
-  const datacenter = scene.pick(places.all.filter((one) => one !== scene.primary && isDispensable(scene, one)));
+  const datacenter = scene.pick(
+    places.all.filter((one) => one !== scene.primary && isDispensable(scene, one)),
+  );
   if (datacenter === undefined) return undefined;
   const { name } = datacenter;
   return {

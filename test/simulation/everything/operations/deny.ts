@@ -6,7 +6,9 @@ import { insist } from '../operator.ts';
 import { isForeign } from './expose.ts';
 
 export const deny: Operation = (scene, places) => {
-  const route = scene.pick(scene.routes.filter((one) => one.state === 'works' && places.all.includes(one.from.datacenter)));
+  const route = scene.pick(
+    scene.routes.filter((one) => one.state === 'works' && places.all.includes(one.from.datacenter)),
+  );
   if (route === undefined) return undefined;
   const { service, from, to } = route;
   const caller = isForeign(route) ? `${route.caller}@${from.datacenter.name}` : route.caller;

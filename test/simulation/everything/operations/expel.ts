@@ -10,7 +10,9 @@ const ALIVE = 1;
 
 export const expel: Operation = (scene, places) => {
   const node = scene.pick(
-    places.all.flatMap(({ nodes }) => nodes).filter((one) => one.role === 'client' || serversOf(one.datacenter).length > 2),
+    places.all
+      .flatMap(({ nodes }) => nodes)
+      .filter((one) => one.role === 'client' || serversOf(one.datacenter).length > 2),
   );
   if (node === undefined) return undefined;
   return {

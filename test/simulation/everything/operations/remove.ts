@@ -6,7 +6,9 @@ import type { Datacenter, Scene } from '../scene.ts';
 import { disconnect } from './expose.ts';
 
 export const remove: Operation = (scene, places) => {
-  const removed = scene.pick(places.all.filter((one) => one !== scene.primary && isDispensable(scene, one)));
+  const removed = scene.pick(
+    places.all.filter((one) => one !== scene.primary && isDispensable(scene, one)),
+  );
   if (removed === undefined) return undefined;
   return { text: `removes ${removed.name}`, run: () => removeDatacenter(scene, removed) };
 };

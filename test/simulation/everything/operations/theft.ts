@@ -15,9 +15,7 @@ import { flagsFor } from './restore.ts';
 
 export const theft: Operation = (scene, places) => {
   // A new invitation makes the primary the hub.
-  const site = scene.pick(
-    places.all.filter((one) => one.partner === scene.primary),
-  );
+  const site = scene.pick(places.all.filter((one) => one.partner === scene.primary));
   if (site === undefined) return undefined;
   return { text: `brings ${site.name} back after its theft`, run: () => bringBack(scene, site) };
 };

@@ -123,12 +123,17 @@ export function ChoiceFilter({ label, name, choices }: ChoiceProps) {
 }
 
 /** Sets the parameter `dc`. It is not drawn while there is nothing to choose. */
-export function DatacenterFilter({ sites = [] }: { readonly sites?: readonly { readonly Name: string }[] }) {
+export function DatacenterFilter({
+  sites = [],
+}: {
+  readonly sites?: readonly { readonly Name: string }[];
+}) {
   const names = useDatacenters();
   if (names.length + sites.length < 2 && parameter('dc') === '') return null;
   const choices = [
-...names.map((name) => [name, name] as const),
-...sites.map(({ Name }) => [Name, `${Name} (site)`] as const)];
+    ...names.map((name) => [name, name] as const),
+    ...sites.map(({ Name }) => [Name, `${Name} (site)`] as const),
+  ];
   return (
     <ChoiceFilter label="Datacenter" name="dc" choices={[['', 'All datacenters'], ...choices]} />
   );

@@ -5,7 +5,7 @@ import { blank } from '../../../../../base/shell/command.ts';
 import { factsOf, newestFirst } from '../../../../../federation/backups/names.ts';
 import { api, type ValuesOf } from '../../../../../wire/http/api.ts';
 import { request, send } from '../../data/client.ts';
-import { useDatacenters, useLive, useRead } from '../../data/live.ts';
+import { useDatacenters, useLive, useRead, useSites } from '../../data/live.ts';
 import { useOverview } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
 import { sizeText } from '../../editor/bytes.ts';
@@ -19,7 +19,6 @@ import { Failure, Loaded, Notice } from '../../parts/states.tsx';
 import { Table, TwoLines } from '../../parts/table.tsx';
 import { href } from '../../shell/address.ts';
 import { type BackupStatus, causeOf, keeperOf, type Store, storeName, verdictOf } from './rows.ts';
-import { useSites } from '../../data/live.ts';
 
 interface StatusProps {
   readonly dc: string;
@@ -138,7 +137,9 @@ function AddKeeper({ dc, status }: StatusProps) {
   const keepers = status.Stores.map(({ Store: store }) => keeperOf(store));
   const [datacenters, site] = [useDatacenters(), useSites().find(({ Name }) => Name === dc)];
   // A site has only the link to its hub.
-  const others = (site ? [site.Hub] : datacenters).filter((name) => name !== dc && !keepers.includes(name));
+  const others = (site ? [site.Hub] : datacenters).filter(
+    (name) => name !== dc && !keepers.includes(name),
+  );
   const [chosen, setChosen] = useState(settings.primary);
   const keeper = others.includes(chosen) ? chosen : others[0];
   if (keeper === undefined || !status.Enabled) return null;

@@ -3,6 +3,7 @@
 import { api } from '../../../../../wire/http/api.ts';
 import { useInAll } from '../../data/all.ts';
 import { matcher, RANK } from '../../data/catalog.ts';
+import { type Part, useInPlaces, useSites } from '../../data/live.ts';
 import { isUnsupported, type Site, useOverview } from '../../data/overview.ts';
 import { counted } from '../../data/words.ts';
 import { TextFilter } from '../../parts/controls.tsx';
@@ -13,7 +14,6 @@ import { type Column, Table, TwoLines } from '../../parts/table.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
 import { DatacenterBackups } from './datacenter.tsx';
 import { type BackupStatus, newestIn, storeName, type Verdict, verdictOf } from './rows.ts';
-import { type Part, useInPlaces, useSites } from '../../data/live.ts';
 
 const STATUS = api('GET /v1/operator/backups/status');
 /** Each site that is asked costs a read over its link, for as long as the view is open. */
@@ -49,7 +49,12 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     title: 'Datacenter',
     width: '0.7fr',
-    cell: (row) => <Status health={row.health}>{row.dc}{row.isSite && <span class="muted"> site</span>}</Status>,
+    cell: (row) => (
+      <Status health={row.health}>
+        {row.dc}
+        {row.isSite && <span class="muted"> site</span>}
+      </Status>
+    ),
   },
   {
     title: 'Newest elsewhere',
@@ -98,7 +103,8 @@ function siteRow(dc: string, part: Part<BackupStatus> | undefined): Row {
       : error
         ? 'It does not answer.'
         : 'It is being asked.';
-  const verdict: Verdict = status && !error ? verdictOf(status, undefined) : { health: 'unknown', text: why };
+  const verdict: Verdict =
+    status && !error ? verdictOf(status, undefined) : { health: 'unknown', text: why };
   return { dc, status, reported: undefined, isOld: error !== undefined, isSite: true, ...verdict };
 }
 
@@ -106,8 +112,16 @@ function List() {
   const { parts } = useInAll(STATUS);
   const matches = matcher(parameter('q'));
   const sites = useSites().map(({ Name }) => Name);
-  const asked = useInPlaces(STATUS, sites.filter((name) => matches([name])).slice(0, SITES_ASKED_MAX));
-  const siteRows = sites.map((name) => siteRow(name, asked.find(({ dc }) => dc === name)));
+  const asked = useInPlaces(
+    STATUS,
+    sites.filter((name) => matches([name])).slice(0, SITES_ASKED_MAX),
+  );
+  const siteRows = sites.map((name) =>
+    siteRow(
+      name,
+      asked.find(({ dc }) => dc === name),
+    ),
+  );
   const overview = useOverview().value;
   const problems = overview?.Problems ?? [];
   const all = parts

@@ -1,5 +1,6 @@
 /** The links between the datacenters, in the form that suits their number and shape. */
 
+import type { Site } from '../../data/overview.ts';
 import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Command } from '../../parts/marks.tsx';
@@ -10,11 +11,10 @@ import { Box } from './box.tsx';
 import { Hops } from './hops.tsx';
 import { Hubs } from './hubs.tsx';
 import { Drawing, type MapProps, Matrix } from './map.tsx';
+import { OutsidePlaces } from './outside.tsx';
 import { fitsStar } from './ring.ts';
 import { Star } from './star.tsx';
 import { hubsOf } from './status.ts';
-import { type Site } from '../../data/overview.ts';
-import { OutsidePlaces } from './outside.tsx';
 
 /** From this many datacenters on, arrows cannot be told apart. */
 const MATRIX_FROM = 9;
@@ -33,7 +33,16 @@ export function Links({ status, paths, places }: MapProps & { readonly places: r
   const chosen = paths.find(({ from, to }) => from === parameter('from') && to === parameter('to'));
   const hasGateways = status.Datacenters.some(({ Gateways }) => Gateways.length > 0);
   const hasOutside = places.some(({ Kind }) => Kind !== 'datacenter');
-  const Form = paths.length === 0 ? (hasOutside ? OnlyBox : Alone) : form === 'matrix' ? Matrix : hub ? Hubs : Drawing;
+  const Form =
+    paths.length === 0
+      ? hasOutside
+        ? OnlyBox
+        : Alone
+      : form === 'matrix'
+        ? Matrix
+        : hub
+          ? Hubs
+          : Drawing;
   const isStar = Form === Hubs && otherHubs.length === 0 && fitsStar(count - 1, width);
   return (
     <Section

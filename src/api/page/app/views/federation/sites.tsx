@@ -30,6 +30,7 @@ export function Sites({ sites }: { readonly sites: readonly Site[] }) {
   const isCut = sites.length > SHOWN_MAX && !showsAll;
   const sorted = sites.length > SHOWN_MAX ? sites.toSorted((a, b) => rank(a) - rank(b)) : sites;
   const shown = isCut ? sorted.slice(0, SHOWN_MAX) : sorted;
+  const hub = sites.find(({ Kind }) => Kind === 'hub')?.Name;
   const hidden = sorted.slice(shown.length);
   return (
     <Section title="Datacenters and peers" note={sites.length}>
@@ -46,7 +47,7 @@ export function Sites({ sites }: { readonly sites: readonly Site[] }) {
           </thead>
           <tbody>
             {shown.map((site) => (
-              <Row key={`${site.PeerOf} ${site.Name}`} site={site} />
+              <Row key={`${site.PeerOf} ${site.Name}`} site={site} hub={hub} />
             ))}
           </tbody>
         </table>
@@ -126,10 +127,13 @@ function cellsOf(
 }
 
 export function placeHref({ Name, Kind, PeerOf }: Site): string {
-  return Kind === 'datacenter' ? href(['machines'], { dc: Name }) : href(['peers', Name], { dc: PeerOf });
+  return Kind === 'datacenter'
+    ? href(['machines'], { dc: Name })
+    : href(['peers', Name], { dc: PeerOf });
 }
 
-function Row({ site }: { readonly site: Site }) {
+/** `hub` is set if the page is that of an untrusted site. */
+function Row({ site, hub }: { readonly site: Site; readonly hub: string | undefined }) {
   const { Name, Kind, PeerOf, Primary, Report } = site;
   const isDatacenter = Kind === 'datacenter';
   const own = placeHref(site);
@@ -140,11 +144,11 @@ function Row({ site }: { readonly site: Site }) {
         <Status health={asHealth(site.Health)}>
           <a href={own}>{Name}</a>
         </Status>{' '}
-        {Primary && <Badge tone="accent">Primary</Badge>}
+        {Primary && <Badge tone="accent">{hub ? 'Site' : 'Primary'}</Badge>}
         {!isDatacenter && (
           <Badge>
             {Kind}
-            {PeerOf && ` of ${PeerOf}`}
+            {PeerOf && ` of ${(Kind === 'site' && hub) || PeerOf}`}
           </Badge>
         )}
       </th>

@@ -45,7 +45,9 @@ export function View() {
       ) : (
         <Answer live={overview} paths={paths} />
       )}
-      <Loaded live={links}>{(status) => <Links status={status} paths={paths} places={overview.value?.Sites ?? []} />}</Loaded>
+      <Loaded live={links}>
+        {(status) => <Links status={status} paths={paths} places={overview.value?.Sites ?? []} />}
+      </Loaded>
       <Changes version={overview.value?.Problems?.map(({ Key }) => Key).join() ?? ''} />
     </Page>
   );

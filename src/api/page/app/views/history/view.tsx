@@ -1,6 +1,7 @@
 /** What was changed and what has happened in all datacenters; with a name, the versions of one object. */
 
 import { useState } from 'preact/hooks';
+import { useSites } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import {
   Button,
@@ -16,7 +17,6 @@ import { href, parameter, place } from '../../shell/address.ts';
 import { HistoryFailure, Timeline } from './timeline.tsx';
 import { UndoDialog } from './undo.tsx';
 import { type HistoryState, useHistory } from './use-history.ts';
-import { useSites } from '../../data/live.ts';
 
 const READ_MS = 10_000;
 const PAGE_ENTRIES = 100;

@@ -3,7 +3,13 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { api } from '../../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../../http/watch/protocol.ts';
-import { type Part, useDatacenters, useEverywhere } from '../../data/live.ts';
+import {
+  type Part,
+  useDatacenters,
+  useEverywhere,
+  useInPlaces,
+  useSites,
+} from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
@@ -18,10 +24,9 @@ import { href, hrefWith, parameter, setParameters } from '../../shell/address.ts
 import { proposeUndo, undoable } from './changes.tsx';
 import { type KeyRow, mergedPages } from './pages.ts';
 import { headOf, keyHref } from './places.ts';
+import { sitesGetting } from './shared-sites.ts';
 import { isFolder } from './store.ts';
 import { type Transfer, TransferDialog } from './transfer.tsx';
-import { useInPlaces, useSites } from '../../data/live.ts';
-import { sitesGetting } from './shared-sites.ts';
 
 const PAGE_KEYS = 1000;
 /** More untrusted sites than this that get a key are only counted. */
@@ -158,7 +163,10 @@ function Rows({ path, rows, parts, contains }: RowsProps) {
     const getting = sharing
       .filter((hub) => datacenters.includes(hub.dc))
       .flatMap(({ value }) => sitesGetting(value?.Shared ?? [], names, key));
-    const texts = getting.length > SITES_NAMED_MAX ? [counted(getting.length, 'site')] : getting.map((name) => `site ${name}`);
+    const texts =
+      getting.length > SITES_NAMED_MAX
+        ? [counted(getting.length, 'site')]
+        : getting.map((name) => `site ${name}`);
     return texts.map((text) => (
       <Badge key={text} tone="accent" title={`Shared with ${getting.join(', ')}`}>
         {text}
@@ -178,7 +186,10 @@ function Rows({ path, rows, parts, contains }: RowsProps) {
     },
     {
       title: sites.length > 0 ? 'Datacenters and sites' : 'Datacenters',
-      cell: (row) => [...row.datacenters.map((name) => <Badge key={name}>{name}</Badge>), ...sitesOf(row)],
+      cell: (row) => [
+        ...row.datacenters.map((name) => <Badge key={name}>{name}</Badge>),
+        ...sitesOf(row),
+      ],
     },
   ];
   const example = command('kv put', { datacenter: dc }, `${path || 'app/'}greeting`, 'hello');

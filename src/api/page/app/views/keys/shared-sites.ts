@@ -8,10 +8,16 @@ type Shares = ReplyOf<'GET /v1/operator/kv-shares'>['Shared'];
 const NOT_TAKEN = ['own-keys', 'refused'];
 
 /** Those of `sites` that get this key, or any key of this folder. */
-export function sitesGetting(shares: Shares, sites: ReadonlySet<string>, key: string): readonly string[] {
+export function sitesGetting(
+  shares: Shares,
+  sites: ReadonlySet<string>,
+  key: string,
+): readonly string[] {
   const names = (shares ?? [])
     .filter(({ Prefix }) => key.startsWith(Prefix) || (key.endsWith('/') && Prefix.startsWith(key)))
     .flatMap(({ Replicas }) => Replicas ?? [])
-    .flatMap(({ Replica, State }) => (sites.has(Replica) && !NOT_TAKEN.includes(State) ? Replica : []));
+    .flatMap(({ Replica, State }) =>
+      sites.has(Replica) && !NOT_TAKEN.includes(State) ? Replica : [],
+    );
   return [...new Set(names)].sort();
 }
