@@ -39,7 +39,9 @@ test('start -restore asks the hub whether the site still runs', LONG, async () =
     const place = { datacenter: 'shop', node, address, wanAddress: '', dialsOut: true };
     const federation = { place, invitation: undefined, listenAt: async () => [], silence };
     let risk = '';
-    const agreeTo = async ({ text }: { readonly text: string }) => void (risk = text);
+    const agreeTo = async ({ text }: { readonly text: string }) => {
+      risk = text;
+    };
     const found = plainBackup(once(Buffer.from(bytes)));
     await simulation.settle(
       restoreInto(host.world, found, { source: 'file', address, federation, agreeTo }),
