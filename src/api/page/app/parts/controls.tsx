@@ -1,7 +1,7 @@
 /** Buttons, fields and filters. */
 
 import type { ComponentChildren } from 'preact';
-import { useDatacenters } from '../data/live.ts';
+import { useDatacenters, useSites } from '../data/live.ts';
 import { can, type Right, rightText } from '../data/rights.ts';
 import { parameter, setParameters } from '../shell/address.ts';
 import { Icon, type IconName } from './icon.tsx';
@@ -123,11 +123,16 @@ export function ChoiceFilter({ label, name, choices }: ChoiceProps) {
 }
 
 /** Sets the parameter `dc`. It is not drawn while there is nothing to choose. */
-export function DatacenterFilter({
-  sites = [],
-}: {
-  readonly sites?: readonly { readonly Name: string }[];
-}) {
+export function DatacenterFilter() {
+  return <Places sites={[]} />;
+}
+
+/** The same for a view that can also show one untrusted site. */
+export function PlaceFilter() {
+  return <Places sites={useSites()} />;
+}
+
+function Places({ sites }: { readonly sites: readonly { readonly Name: string }[] }) {
   const names = useDatacenters();
   if (names.length + sites.length < 2 && parameter('dc') === '') return null;
   const choices = [

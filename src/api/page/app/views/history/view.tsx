@@ -1,15 +1,8 @@
 /** What was changed and what has happened in all datacenters; with a name, the versions of one object. */
 
 import { useState } from 'preact/hooks';
-import { useSites } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import {
-  Button,
-  ChoiceFilter,
-  DatacenterFilter,
-  Field,
-  TextFilter,
-} from '../../parts/controls.tsx';
+import { Button, ChoiceFilter, Field, PlaceFilter, TextFilter } from '../../parts/controls.tsx';
 import { Age } from '../../parts/marks.tsx';
 import { Page } from '../../parts/page.tsx';
 import { Empty, Loading } from '../../parts/states.tsx';
@@ -59,7 +52,6 @@ export function View() {
     { dc, kind, name, prefix, by, since, until, id, limit: PAGE_ENTRIES },
     READ_MS,
   );
-  const sites = useSites();
   const [isRewinding, setRewinding] = useState(false);
   const subject = name || (id && `Write ${id}`);
   return (
@@ -81,7 +73,7 @@ export function View() {
           <TextFilter label="Token" name="by" />
           <ChoiceFilter label="Time" name="since" choices={TIMES} />
           {!subject && <ChoiceFilter label="Kind" name="kind" choices={KINDS} />}
-          {!subject && <DatacenterFilter sites={sites} />}
+          {!subject && <PlaceFilter />}
         </>
       }
     >

@@ -14,7 +14,7 @@ import { settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { hasAnswer, isWaiting } from '../../editor/copies.tsx';
-import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
+import { Button, PlaceFilter, TextFilter } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Badge } from '../../parts/marks.tsx';
 import { Page } from '../../parts/page.tsx';
@@ -55,7 +55,6 @@ export function Folder({ path }: { readonly path: string }) {
   const { rows, next } = useMemo(() => mergedPages(parts), [parts]);
   // Consul's page makes a folder as an empty key with the folder's name.
   const inside = rows.filter(({ key }) => key !== path);
-  const sites = useSites();
   const [transfer, setTransfer] = useState<Transfer>();
   const others = useDatacenters().filter((name) => name !== here());
   function here(): string {
@@ -98,7 +97,7 @@ export function Folder({ path }: { readonly path: string }) {
       tools={
         <>
           <TextFilter label={path === '' ? 'Search all keys' : 'Search below this folder'} />
-          <DatacenterFilter sites={sites} />
+          <PlaceFilter />
           <div class="folder-actions push">
             {others.length > 0 && (
               <Button kind="quiet" href={keyHref(path, { dc: here(), compare: others[0] })}>
