@@ -139,6 +139,8 @@ test('the status names an intention that was stored for a local namesake', LONG,
   await scene.eventually(async () =>
     expect(await status()).toContain('The intention that denies till@shop => db has no effect'),
   );
+  const { Problems } = await scene.json(hub, 'GET', '/v1/overview');
+  expect(Problems).toContainEqual(expect.objectContaining({ Kind: 'calls.misnamed' }));
   const remedies = [...(await status()).matchAll(/"mobius (intention [^"]+)"/g)];
   expect(remedies).toHaveLength(2);
   for (const [, line = ''] of remedies)
