@@ -20,7 +20,7 @@ beforeAll(async () => {
   };
 });
 
-test.each(seeds([2]))('seed %i', { timeout: 900_000 }, async (seed) => {
+test.each(seeds([1, 2]))('seed %i', { timeout: 900_000 }, async (seed) => {
   const result = await player.play({ seed, withLogs: false });
   if (result.violation !== undefined) expect.fail(failureText(result));
   expect(result.writes).toBeGreaterThan(0);

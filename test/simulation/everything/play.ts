@@ -5,6 +5,7 @@ import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { build } from './build.ts';
 import { Callers } from './checks/calls.ts';
 import { untilHealed } from './checks/healing.ts';
+import { breakQuietRoutes } from './checks/quiet.ts';
 import { keepWriting } from './checks/writes.ts';
 import { FAULTS } from './faults/all.ts';
 import { applies, checkRefusals, KINDS } from './kinds.ts';
@@ -54,6 +55,7 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
     await Promise.all([...faults, operated]);
     await untilHealed(scene);
   }
+  await breakQuietRoutes(scene);
 }
 
 /**
