@@ -6,6 +6,7 @@
 import { expect, test } from 'vitest';
 import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import type { Overview, Problem } from '../../../src/model/federation/overview.ts';
+import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { SiteScene } from './scene.ts';
 
@@ -137,4 +138,32 @@ test('calls within a federation', LONG, async () => {
   await scene.json(hub, 'PUT', '/v1/agent/service/register', { Name: 'web', Meta });
   await simulation.run(10 * SECOND_MS);
   await shows(scene);
+});
+
+test('an hour of deployments and restarts that go well leaves no problem', LONG, async () => {
+  const scene = await SiteScene.of(3);
+  const { hub, simulation } = scene;
+  const shop = await scene.site('shop');
+  await scene.serve(hub, 5432);
+  await scene.connectBothWays(shop, 'shop', 10_631);
+  const deploy = async () => {
+    await scene.run(hub, 'expose -remove stock');
+    await simulation.run(5 * SECOND_MS);
+    await scene.run(hub, 'expose stock 5432');
+  };
+  const restart = (host: InvitedHost, port: number) => async () => {
+    await host.stop();
+    await scene.serve(host, port);
+    await host.start();
+  };
+  const endMs = simulation.nowMs + 60 * MINUTE_MS;
+  const steps = [deploy, restart(shop, 631), restart(hub, 5432)];
+  for (let turn = 0; simulation.nowMs < endMs; turn += 1) {
+    await steps[turn % steps.length]?.();
+    await simulation.run(90 * SECOND_MS);
+    for (let look = 0; look < 4; look += 1) {
+      expect(await problems(scene)).toEqual([]);
+      await simulation.run(2 * MINUTE_MS);
+    }
+  }
 });
