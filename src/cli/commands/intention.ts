@@ -139,9 +139,9 @@ function createCommand(disk: Disk): Command {
     synopsis: 'Allows or denies connections from one service to another',
     explanation: `
 SOURCE and DESTINATION are names of services, or * for all. An exact name has
-precedence over *. Name a caller in an untrusted site or a peer as CALLER@PEER,
-and all of them as '*@PEER': a plain * covers none of those. For the
-destination db, the token needs this rule, which a service identity lacks:
+precedence over *. Name a caller in an untrusted site or a peer as
+CALLER@PEER, and all of them as '*@PEER': a plain * covers none of those. For
+the destination db, the token needs this rule, which a service identity lacks:
 
     service "db" { policy = "read" intentions = "write" }
 

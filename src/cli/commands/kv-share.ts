@@ -56,8 +56,8 @@ join later.
 
 A datacenter that has other keys under the prefix keeps them, and replicates
 nothing, until you agree. The exit code is 1 if a replica waits for you. With
--yes or -allow-empty, a datacenter that a pattern of the share covers already is
-not added by name. The last lines say who now gets how many keys.
+-yes or -allow-empty, a datacenter that a pattern of the share covers already
+is not added by name. The last lines say who now gets how many keys.
 
 The token must be global, and needs operator = "write" and the right to write
 the whole prefix.`,
@@ -199,8 +199,8 @@ function unshareCommand({ disk }: Needs): Command {
     explanation: `
 Run this in the source, with the names or patterns that "mobius kv share" got,
 or without any to end the share with all. The keys stay in the former replicas
-as ordinary keys, which can be written and deleted there. The command names all
-that still get keys under the prefix, by this share or by another.
+as ordinary keys, which can be written and deleted there. The command names
+all that still get keys under the prefix, by this share or by another.
 
 If a source is lost for good, run this with -source in each of its replicas.`,
     examples: ['prices/ shop', 'prices/', '-source=hub'],

@@ -29,7 +29,10 @@ function start(leader: Leader) {
   return actor;
 }
 
-/** The link opens after 200 ms, and the time is 300 ms when this resolves. */
+/**
+ * The link opens after 200 ms. The site reports at once, and a second later with the details for which
+ * the hub has asked. The time is 1,300 ms when this resolves, and `reportsAtMs` lists the later reports.
+ */
 async function linked() {
   const hub = new Leader().sites({ far: { hub: 'west' }, shop: { key: SHOP_KEY } });
   const { clock } = hub;
@@ -50,7 +53,8 @@ async function linked() {
     if (method.name === 'Operator.OwnStatus') reportsAtMs.push(clock.monotonic());
     return call(method, ...rest);
   };
-  await clock.advance(300);
+  await clock.advance(1300);
+  expect(reportsAtMs.splice(0)).toEqual([200, 1200]);
   /** Connects a sidecar of the hub with the gateway of the site. */
   const connect = async () => {
     const accepted = shop.gateway();
@@ -71,11 +75,27 @@ describe('a link', () => {
       shop: {
         ...open,
         address: '10.0.0.2',
-        told: { Servers: 3, Problems: [], Wanted: [], Known: [] },
+        told: {
+          Servers: 3,
+          Problems: [],
+          Wanted: [],
+          Known: [],
+          Details: { Calls: [], Problems: [] },
+        },
       },
     });
     expect(Object.fromEntries(shop.ends)).toEqual({
-      hub: { ...open, address: '10.0.0.1:8443', told: null },
+      hub: {
+        ...open,
+        address: '10.0.0.1:8443',
+        told: {
+          Servers: 0,
+          Problems: [],
+          Wanted: [],
+          Known: [],
+          Details: { Calls: [], Problems: [] },
+        },
+      },
     });
     expect([...hub.lines(), ...shop.lines()]).toEqual([
       ['info', 'a link is open', { to: 'shop', address: '10.0.0.2' }],
@@ -91,7 +111,7 @@ describe('a link', () => {
     expect(hub.ends).toBe(before);
     shop.status.Datacenters = [];
     await clock.advance(30_000);
-    expect(reportsAtMs).toEqual([200, 30_200, 60_200]);
+    expect(reportsAtMs).toEqual([31_200, 61_200]);
     expect(hub.ends.get('shop')).toMatchObject({ sinceMs: NOON_MS + 200, told: { Servers: 0 } });
   });
 
@@ -100,10 +120,7 @@ describe('a link', () => {
     await shop.exports({ web: 'plant' }).clock.advance(3000);
     hub.ends.get('shop')?.link?.open('news');
     await clock.advance(3000);
-    expect([reportsAtMs, hub.ends.get('shop')?.told?.Wanted]).toEqual([
-      [200, 1200, 4200],
-      ['plant'],
-    ]);
+    expect([reportsAtMs, hub.ends.get('shop')?.told?.Wanted]).toEqual([[2200, 5200], ['plant']]);
   });
 
   test('carries one when the places of the hub change, and not for other changes', async () => {
@@ -111,14 +128,14 @@ describe('a link', () => {
     await hub.sites({ shop: { key: SHOP_KEY } }).clock.advance(3000);
     hub.trusts('hub', HUB_CA.certPem);
     await clock.advance(3000);
-    expect(reportsAtMs).toEqual([200, 4200]);
+    expect(reportsAtMs).toEqual([5200]);
   });
 
   test('carries one when the places change while another hub has sites too', async () => {
     const { hub, clock, reportsAtMs } = await linked();
     hub.trusts('hub', HUB_CA.certPem);
     await clock.advance(3000);
-    expect(reportsAtMs).toEqual([200, 1200]);
+    expect(reportsAtMs).toEqual([2200]);
   });
 
   test('stays online if the site only answers, because the hub sends pings too', async () => {
@@ -146,7 +163,7 @@ describe('a link', () => {
     shop.forwarder.call = call;
     await clock.advance(1000);
     expect([reportsAtMs, shop.lines().slice(1)]).toEqual([
-      [200, 2200],
+      [3200],
       [['debug', 'cannot report to the hub', { error }]],
     ]);
   });
@@ -166,7 +183,7 @@ describe('a link', () => {
     ]);
     expect([hub.ends.get('shop')?.link === link, reportsAtMs, shop.peerLinks.length]).toEqual([
       true,
-      [200],
+      [],
       1,
     ]);
     connections[0]?.resume();

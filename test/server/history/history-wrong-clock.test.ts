@@ -94,10 +94,11 @@ it('does not apply the corrections of one log to the writes of another', async (
 });
 
 it('removes the oldest writes of a full history first, whatever their dates', async () => {
-  const server = await started({ bytesMax: 50_000 });
+  const server = await started({ bytesMax: 40_000 });
   for (const key of ['first', 'wrong', 'third']) {
     server.clock.skewMs = key === 'wrong' ? -T0 : 0;
-    server.put(key, 'v'.repeat(17_000));
+    // A larger value would be removed before any write is.
+    server.put(key, 'v'.repeat(16_000));
     await server.history.write();
   }
   expect(await server.names()).toEqual(['wrong', 'third']);

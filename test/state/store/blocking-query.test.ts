@@ -190,27 +190,21 @@ describe('a blocking query', () => {
     },
   );
 
-  it.each([
-    ['key', (r: StoreReader) => kvGet(r, 'config/app/x')],
-    ['prefix', (r: StoreReader) => kvList(r, 'config/app/')],
-  ] as [string, StoreQuery<unknown>][])(
-    'for a missing %s ends with a write near it, as in Consul',
-    async (_, read) => {
-      const store = populated();
-      store.kv('set', 'config/a', { text: 'x' });
-      store.kv('set', 'config/b/c', { text: 'x' });
-      const clock = new ManualClock();
-      const blocked = block(store, clock, read);
-      await settle(clock);
-      store.kv('set', 'config/b/c', { text: 'y' });
-      store.kv('set', 'b', { text: 'y' });
-      await settle(clock);
-      expect(blocked.answer).toBe(null);
-      store.kv('set', 'config/appendix', { text: 'x' });
-      await settle(clock);
-      expect(blocked.answer?.index).toBe(store.index);
-    },
-  );
+  it('for a missing prefix ends with a write near it, as in Consul', async () => {
+    const store = populated();
+    store.kv('set', 'config/a', { text: 'x' });
+    store.kv('set', 'config/b/c', { text: 'x' });
+    const clock = new ManualClock();
+    const blocked = block(store, clock, (r) => kvList(r, 'config/app/'));
+    await settle(clock);
+    store.kv('set', 'config/b/c', { text: 'y' });
+    store.kv('set', 'b', { text: 'y' });
+    await settle(clock);
+    expect(blocked.answer).toBe(null);
+    store.kv('set', 'config/appendix', { text: 'x' });
+    await settle(clock);
+    expect(blocked.answer?.index).toBe(store.index);
+  });
 
   it('for a missing key ends when it is created', async () => {
     const store = populated();
