@@ -12,7 +12,11 @@ import { FEDERATION_STATE_APPLY } from '../../../src/rpc/methods/federation-stat
 import { HISTORY_NOTE_SIDECAR } from '../../../src/rpc/methods/history.ts';
 import { INTERNAL_EVENT_FIRE } from '../../../src/rpc/methods/internal.ts';
 import { MEMBERSHIP_EXCHANGE } from '../../../src/rpc/methods/membership.ts';
-import { OPERATOR_STORE_ACCEPTANCE } from '../../../src/rpc/methods/overview.ts';
+import {
+  OPERATOR_CLOSED_PORTS,
+  OPERATOR_REPORT_UNREGISTERED,
+  OPERATOR_STORE_ACCEPTANCE,
+} from '../../../src/rpc/methods/overview.ts';
 import { SITE_CALL } from '../../../src/rpc/methods/sites.ts';
 import type { AclCluster } from '../../support/acl/acl-cluster.ts';
 
@@ -274,6 +278,8 @@ export function callsOnly(csr: string): readonly Call[] {
     [FEDERATION_STATE_APPLY, FederationStateRequest.of({ Op: 'delete' })],
     [OPERATOR_STORE_ACCEPTANCE, AcceptRequest.of({ Key: 'spare.server:dc1', Accept: true })],
     [HISTORY_NOTE_SIDECAR, { ...HISTORY_NOTE_SIDECAR.request.zero(), Node: 'n1' }],
+    [OPERATOR_CLOSED_PORTS, { ...OPERATOR_CLOSED_PORTS.request.zero(), Node: 'n1' }],
+    [OPERATOR_REPORT_UNREGISTERED, { ...OPERATOR_REPORT_UNREGISTERED.request.zero(), Node: 'n1' }],
     [SITE_CALL, SITE_CALL.request.zero()],
     [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],

@@ -81,6 +81,8 @@ it('shows a reload, and one that fails', async () => {
     'reload certificates.read → tls-material',
     'reload is applying',
     ...receivers.map((name) => `reload configuration.reloaded → ${name}`),
+    'reload is confirming',
+    'reload definitions.confirm → local-services',
     'reload is idle.applied',
   ]);
   const refused = await agent.reload({ checks: [{ name: 'c', service_id: 'db', ttl: '1s' }] });
