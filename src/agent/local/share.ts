@@ -19,6 +19,8 @@ const LOADED_SHARE = 1 / 4;
 const SERVICE_BYTES = 1024;
 /** The same for a check: its actor, its row and an output of the usual largest size. */
 const CHECK_BYTES = 8 * 1024;
+/** The tags in all checks of one service, with any heap: they become one entry of the Raft log. */
+const REPEATED_BYTES_MAX = 8 * 1024 * 1024;
 
 export function admittedBytes(heapBytes: number): number {
   return ADMITTED_SHARE * heapBytes;
@@ -49,11 +51,31 @@ export function checkBytes(definition: CheckDefinition): number {
     : CHECK_BYTES + bytes;
 }
 
-function heldBytes({ services, checks }: LocalState): number {
+function tagBytes(tags: readonly string[] | null | undefined): number {
+  return tags?.length ? measured(tags) : 0;
+}
+
+interface Held {
+  readonly bytes: number;
+  /** The tags that the checks of a service repeat, by its ID. Each write and each list has them all. */
+  readonly repeated: ReadonlyMap<string, number>;
+}
+
+function heldIn({ services, checks }: LocalState): Held {
   let bytes = 0;
+  const repeated = new Map<string, number>();
   for (const { local } of services.values()) if (local) bytes += serviceBytes(local);
-  for (const { local } of checks.values()) if (local) bytes += checkBytes(local.definition);
-  return bytes;
+  for (const { local } of checks.values()) {
+    const own = local ? checkBytes(local.definition) : 0;
+    if (!local || own === 0) continue;
+    const { serviceId } = local.definition;
+    // A check keeps the tags that it was registered with, and gets the present ones at the next start.
+    const present = services.get(serviceId)?.local?.service.Tags;
+    const tags = Math.max(tagBytes(present), tagBytes(local.check.ServiceTags));
+    if (tags > 0) repeated.set(serviceId, (repeated.get(serviceId) ?? 0) + tags);
+    bytes += own + tags;
+  }
+  return { bytes, repeated };
 }
 
 /** The refusal of a change that grows beyond the share; `null` if it fits, or does not grow. */
@@ -62,8 +84,14 @@ export function shareRefusal(
   after: LocalState,
   bytesMax: number,
 ): Error | null {
-  const bytes = heldBytes(after);
-  if (bytes <= bytesMax || bytes <= heldBytes(before)) return null;
+  const { bytes, repeated } = heldIn(after);
+  for (const [id, tags] of repeated) {
+    if (tags <= REPEATED_BYTES_MAX || tags <= (heldIn(before).repeated.get(id) ?? 0)) continue;
+    return new Error(
+      `${AGENT_FULL}: each check repeats the tags of its service, and these would take ${bytesText(tags)}, of at most ${bytesText(REPEATED_BYTES_MAX)}. Give the service fewer checks or shorter tags.`,
+    );
+  }
+  if (bytes <= bytesMax || bytes <= heldIn(before).bytes) return null;
   return new Error(
     `${AGENT_FULL}: its services and checks would take more than the ${bytesText(bytesMax)} that it allows them, an eighth of its heap. Deregister what is not needed, or restart the agent with a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>).`,
   );

@@ -40,7 +40,8 @@ const INVALID: readonly RegExp[] = [
 ];
 
 /** A request that fits the limits of the HTTP API may still exceed those of the server port. */
-const TOO_LARGE = /codec\.decoder: (more than \d+ values|a text of \d+ bytes|a map of more than)/;
+const TOO_LARGE =
+  /codec\.decoder: (more than \d+ values|a text of \d+ bytes|a map of more than)|the request has more than \d+ bytes/;
 
 /** Errors quote their input, and the cause comes early. Longer texts are not searched to their end. */
 const SEARCHED_LENGTH_MAX = 4_096;

@@ -94,6 +94,7 @@ it('a rule that Consul has too keeps its status', async () => {
 it.each([
   ['rpc error making call: Invalid Mode "x"', 400],
   ['rpc error making call: codec.decoder: more than 600000 values', 413],
+  ['rpc error making call: the request has more than 67108864 bytes', 413],
   ['No cluster leader', undefined],
 ])('the error %j of another server has the status %s', (text, status) => {
   expect(invalidInputStatus(text)).toBe(status);

@@ -218,7 +218,7 @@ it('an agent keeps its services within a share of its heap, also at a start', SL
   ]);
   expect(refusal).toMatch(/^This agent has no room .* 256 KiB .*max-old-space-size/);
   const all = await client.names('/v1/agent/services');
-  expect(all).toHaveLength(8);
+  expect(all).toHaveLength(5);
   expect(await client.register(small)).toEqual([200]);
   expect((await client.ask('PUT /v1/agent/maintenance?enable=true')).status).toBe(200);
 
@@ -227,7 +227,7 @@ it('an agent keeps its services within a share of its heap, also at a start', SL
   expect(await client.names('/v1/agent/services')).toEqual([expect.stringMatching(/^job/), 'shop']);
   const left = client.log.lines.filter(({ text }) => text.includes('does not fit into the heap'));
   expect(left.map(({ fields }) => fields['files'])).toEqual(
-    Array(6).fill(
+    Array(3).fill(
       expect.stringMatching(/^\/data\/services\/\w+\.json, \/data\/checks\/\w+\.json$/),
     ),
   );
@@ -241,4 +241,29 @@ it('an agent keeps its services within a share of its heap, also at a start', SL
   await client.start({ heapBytes: 2 * MIB });
   expect(await client.names('/v1/agent/services')).toEqual(all);
   expect(await client.names('/v1/agent/checks')).toHaveLength(all.length + 1);
+});
+
+it('each check counts with the tags of its service, whichever comes first', SLOW, async () => {
+  const { client } = await datacenter();
+  await client.start({ heapBytes: 2 * MIB });
+  const Checks = Array.from({ length: 20 }, (_, at) => ({ CheckID: `check-${at}`, TTL: '1h' }));
+  const tagged = { Name: 'job', Tags: tags(50) };
+  const register = (body: object) => client.ask('PUT /v1/agent/service/register', body);
+  const refused = { status: 507, text: expect.stringMatching(/^This agent has no room/) };
+  expect(await register({ ...tagged, Checks })).toMatchObject(refused);
+  expect((await register({ Name: 'job', Checks })).status).toBe(200);
+  expect(await register(tagged)).toMatchObject(refused);
+  expect(await client.register(tagged)).toEqual([200]);
+});
+
+it('the tags that the checks of one service repeat have a limit with any heap', SLOW, async () => {
+  const { client } = await datacenter();
+  await client.start();
+  const Checks = Array.from({ length: 100 }, () => ({ TTL: '1h' }));
+  const job = { Name: 'job', Tags: tags(500), Checks };
+  expect(await client.ask('PUT /v1/agent/service/register', job)).toMatchObject({
+    status: 507,
+    text: expect.stringMatching(/repeats the tags .* at most 8 MiB/),
+  });
+  expect(await client.names('/v1/agent/services')).toEqual([]);
 });
