@@ -1,6 +1,6 @@
 /** JSON responses of any length. Long ones are generated while they are sent, in short turns. */
 
-import { type JsonOutput, sequence } from '../../model/json/output.ts';
+import { type JsonOutput, partsOf, sequence, shortTextOf } from '../../model/json/output.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import { begunJson, keepingJson, keepJson, keptJson } from './kept-json.ts';
@@ -33,15 +33,15 @@ export function longAnswer<T>(
 ): HttpAnswer {
   const known = keptJson(output, value);
   if (known !== undefined) return jsonAnswer(known, headers);
-  if (output.pieces === undefined) {
-    const text = output.text(value);
-    keepJson(output, value, text);
-    return jsonAnswer(text, headers);
+  const short = shortTextOf(output, value);
+  if (short !== undefined) {
+    keepJson(output, value, short);
+    return jsonAnswer(short, headers);
   }
   const begun = begunJson(output, value);
   if (begun !== undefined) return chunked(begun, headers);
   const turns = new Turns(clock);
-  const text = new SlicedText(output.pieces(value));
+  const text = new SlicedText(partsOf(output, value));
   let first = text.next();
   while (!text.over && !turns.over) first += text.next();
   if (text.over) {

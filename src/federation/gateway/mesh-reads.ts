@@ -84,8 +84,9 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
       api('GET /v1/config/{kind}', { kind: 'service-resolver', stale: true }),
       parseResolvers,
     ),
+    // The tags of all instances may not fit into the heap. Consul's agents ignore the parameter.
     serviceNames: watch(
-      api('GET /v1/catalog/services', { stale: true }),
+      api('GET /v1/catalog/services', { stale: true, 'names-only': true }),
       (body) => Object.keys(names.parse(body) ?? {}),
       NAMES_PAUSE_MS,
     ),

@@ -11,9 +11,10 @@ import { jsonString } from '../../base/text/json-escape.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { isEmpty as isEmptySequence, type Sequence } from '../../wire/msgpack/sequence.ts';
 import { type GoTime, goTimeToRfc3339, isZeroTime } from '../../wire/msgpack/time.ts';
-import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
+import { compareBytes, sortedByBytes } from './key-order.ts';
 import { type JsonSchema, orNull, schemaOf } from './schema.ts';
+import { giveUpIfLong, shortText } from './short-text.ts';
 
 /** Minimum length of the joined items of a list, except for the last ones. */
 const PIECE_CHARACTERS = 2_048;
@@ -28,6 +29,8 @@ export interface JsonOutput<T> {
    * generates no text, such as a part of a sort, yields an empty piece.
    */
   pieces?(value: T): Generator<string>;
+  /** For values that are usually short: the same text, member by member, for one that is not. */
+  parts?(value: T): Generator<string>;
   /** Absent: any JSON. */
   schema?(): JsonSchema;
 }
@@ -140,8 +143,15 @@ export function list<T>(
     text(value) {
       if (value === null) return nil;
       let text = '';
-      for (const one of value) text += (text === '' ? '[' : ',') + item.text(one);
+      for (const one of value) {
+        text += (text === '' ? '[' : ',') + item.text(one);
+        giveUpIfLong(text);
+      }
       return text === '' ? '[]' : `${text}]`;
+    },
+    *parts(value) {
+      if (value === null) yield nil;
+      else yield* longItems(item, value);
     },
     isEmpty: (value) => value === null || value.length === 0,
     schema: listSchema(item, nil),
@@ -157,8 +167,14 @@ export function map<T>(
     text(value) {
       if (value === null) return nil;
       const entries = Object.entries(value).sort(([a], [b]) => compareBytes(a, b));
-      return `{${entries.map(([key, one]) => `${jsonString(key)}:${item.text(one)}`).join(',')}}`;
+      let text = '';
+      for (const [key, one] of entries) {
+        text += `${text === '' ? '{' : ','}${jsonString(key)}:${item.text(one)}`;
+        giveUpIfLong(text);
+      }
+      return text === '' ? '{}' : `${text}}`;
     },
+    parts: (value) => mapPieces(item, nil, value),
     isEmpty: (value) => value === null || Object.keys(value).length === 0,
     schema: mapSchema(item, nil),
   };
@@ -185,12 +201,18 @@ export function sequence<T>(
 
 /** Short items are joined, because each step of a generator takes as long as writing some fields. */
 function* shortItems<T>(item: JsonOutput<T>, items: Sequence<T>): Generator<string> {
-  const textOf = keptTexts(item, items);
+  const textOf = keptTexts(item, items) ?? item.text;
   let text = '[';
   let before = '';
   for (const one of items) {
-    text += before + (textOf === undefined ? item.text(one) : textOf(one));
+    const short = shortText(textOf, one);
+    text += before + (short ?? '');
     before = ',';
+    if (short === undefined) {
+      yield text;
+      yield* partsOf(item, one);
+      text = '';
+    }
     if (text.length < PIECE_CHARACTERS) continue;
     yield text;
     text = '';
@@ -228,10 +250,16 @@ export function longMap<T>(
   item: JsonOutput<T>,
   nil: 'null' | '{}' = 'null',
 ): JsonOutput<Readonly<Record<string, T>> | null> {
-  return inPieces(mapSchema(item, nil), map(item).isEmpty, function* pieces(value) {
-    if (value === null) yield nil;
-    else yield* entryPieces(item, Object.keys(value), (key) => value[key] as T);
-  });
+  return inPieces(mapSchema(item, nil), map(item).isEmpty, (value) => mapPieces(item, nil, value));
+}
+
+function* mapPieces<T>(
+  item: JsonOutput<T>,
+  nil: string,
+  value: Readonly<Record<string, T>> | null,
+): Generator<string> {
+  if (value === null) yield nil;
+  else yield* entryPieces(item, Object.keys(value), (key) => value[key] as T);
 }
 
 /** The same for a `Map`, which may have very many entries. */
@@ -259,11 +287,11 @@ function* entryPieces<T>(
   for (const key of yield* asPieces(sortedByBytes(keys))) {
     text += `${before}${jsonString(key)}:`;
     before = ',';
-    if (item.pieces === undefined && text.length < PIECE_CHARACTERS) {
-      text += item.text(of(key));
-      continue;
-    }
-    yield* behind(text, item, of(key));
+    const short = shortTextOf(item, of(key));
+    text += short ?? '';
+    if (short !== undefined && text.length < PIECE_CHARACTERS) continue;
+    yield text;
+    if (short === undefined) yield* partsOf(item, of(key));
     text = '';
   }
   yield before === '{' ? '{}' : `${text}}`;
@@ -271,12 +299,23 @@ function* entryPieces<T>(
 
 /** `before` and the text of a value, in as few pieces as possible. */
 function* behind<T>(before: string, out: JsonOutput<T>, value: T): Generator<string> {
-  if (out.pieces === undefined) {
-    yield before + out.text(value);
+  const short = shortTextOf(out, value);
+  if (short !== undefined) {
+    yield before + short;
     return;
   }
   if (before !== '') yield before;
-  yield* out.pieces(value);
+  yield* partsOf(out, value);
+}
+
+/** The text of a value; `undefined` if it is to be written with `partsOf`. */
+export function shortTextOf<T>(out: JsonOutput<T>, value: T): string | undefined {
+  return out.pieces === undefined ? shortText(out.text, value) : undefined;
+}
+
+/** The text of a value, in pieces as short as its description allows. */
+export function* partsOf<T>(out: JsonOutput<T>, value: T): Generator<string> {
+  yield* out.pieces?.(value) ?? out.parts?.(value) ?? [out.text(value)];
 }
 
 function inPieces<T>(
@@ -294,6 +333,9 @@ export function nullable<T>(target: JsonOutput<T>): JsonOutput<T | null> {
   if (target.pieces === undefined) {
     return {
       text: (value) => (isNil(value) ? 'null' : target.text(value)),
+      *parts(value) {
+        yield* isNil(value) ? ['null'] : partsOf(target, value);
+      },
       isEmpty: isNil,
       schema,
     };
@@ -308,6 +350,7 @@ export function nullable<T>(target: JsonOutput<T>): JsonOutput<T | null> {
 export function via<T, Shown>(shape: (value: T) => Shown, out: JsonOutput<Shown>): JsonOutput<T> {
   return {
     text: (value) => out.text(shape(value)),
+    parts: (value) => partsOf(out, shape(value)),
     isEmpty: (value) => out.isEmpty(shape(value)),
     schema: () => schemaOf(out),
   };
@@ -384,6 +427,7 @@ export function object<T>(
       write ??= compiled(written);
       return write(value);
     },
+    parts: (value) => objectPieces(written, value),
     isEmpty: never,
     schema,
   };
@@ -423,12 +467,13 @@ function* objectPieces<T>(fields: readonly WrittenField<T>[], value: T): Generat
     if (omit && out.isEmpty(member)) continue;
     text += before + head;
     before = ',';
-    if (out.pieces === undefined) {
-      text += out.text(member);
+    const short = shortTextOf(out, member);
+    if (short !== undefined) {
+      text += short;
       continue;
     }
     yield text;
-    yield* out.pieces(member);
+    yield* partsOf(out, member);
     text = '';
   }
   yield before === '{' ? '{}' : `${text}}`;
@@ -440,33 +485,4 @@ function* asPieces<T>(steps: Steps<T>): Generator<string, T> {
     if (step.done === true) return step.value;
     yield '';
   }
-}
-
-/** Keys that are examined in one step. */
-const KEYS_IN_STEP = 256;
-
-/** V8's own order is the same up to U+D800, and much faster. */
-function* sortedByBytes(keys: readonly string[]): Steps<readonly string[]> {
-  let isBeyond = false;
-  for (const [at, key] of keys.entries()) {
-    isBeyond ||= /[\ud800-\uffff]/.test(key);
-    if (at % KEYS_IN_STEP === 0) yield;
-  }
-  return yield* sortedTexts(keys, isBeyond ? compareBytes : undefined);
-}
-
-/** The order of the UTF-8 bytes of two texts. */
-function compareBytes(a: string, b: string): number {
-  const length = Math.min(a.length, b.length);
-  for (let at = 0; at < length; at++) {
-    const [ours, theirs] = [a.charCodeAt(at), b.charCodeAt(at)];
-    if (ours !== theirs) return inByteOrder(ours) - inByteOrder(theirs);
-  }
-  return a.length - b.length;
-}
-
-/** Surrogates, the halves of characters beyond U+FFFF, must sort after all other units. */
-function inByteOrder(unit: number): number {
-  if (unit < 0xd800) return unit;
-  return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }

@@ -99,7 +99,7 @@ export interface Operations {
   'GET /v1/catalog/nodes': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text; peer?: Text; 'node-meta'?: Text; near?: Text }; body: null; reply: readonly (Schemas['Node'])[] };
   'PUT /v1/catalog/register': { values: { dc?: Text }; body: Schemas['RegisterRequestInput']; reply: boolean };
   'GET /v1/catalog/service/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; peer?: Text; 'node-meta'?: Text; near?: Text; tag?: Text; 'merge-central-config'?: Flag }; body: null; reply: readonly (Schemas['ServiceNode'])[] };
-  'GET /v1/catalog/services': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; peer?: Text; 'node-meta'?: Text }; body: null; reply: Readonly<Record<string, readonly (string)[]>> };
+  'GET /v1/catalog/services': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; peer?: Text; 'node-meta'?: Text; 'names-only'?: Flag }; body: null; reply: Readonly<Record<string, readonly (string)[]>> };
   'PUT /v1/config': { values: { dc?: Text; cas?: Whole }; body: unknown; reply: boolean };
   'POST /v1/config-dry-run': { values: { dc?: Text; cas?: Whole }; body: unknown; reply: unknown };
   'GET /v1/config/{kind}': { values: { kind: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text }; body: null; reply: readonly (unknown)[] };

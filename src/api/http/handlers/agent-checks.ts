@@ -14,13 +14,13 @@ import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { healthCheckJson } from '../json/objects.ts';
 import { unknownId } from '../local-guard.ts';
+import { longAnswer } from '../long-list.ts';
 import {
   badRequest,
   emptyAnswer,
   type HttpAnswer,
   HttpError,
   type HttpRequest,
-  jsonAnswer,
 } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
 import { refuseNamespace, requestToken } from '../options.ts';
@@ -80,13 +80,13 @@ export const AGENT_CHECK_ROUTES = [
   }),
 ];
 
-async function checks(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
+async function checks(http: HttpRequest, { local, clock }: HttpContext): Promise<HttpAnswer> {
   const passes = checkFilter(http.query.get('filter'));
   const { checks: all, exposed } = local.view();
   const shown = Array.from(all, ([id, { check }]) => {
     return [id, { ...check, ExposedPort: exposed.get(id)?.path.ListenerPort ?? 0 }] as const;
   }).filter(([, check]) => passes(check));
-  return jsonAnswer(checksJson.text(Object.fromEntries(shown)));
+  return longAnswer(checksJson, Object.fromEntries(shown), {}, clock);
 }
 
 /** Only this route returns the errors of filters without the usual prefix. */

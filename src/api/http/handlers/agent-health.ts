@@ -5,10 +5,11 @@ import type { LocalView } from '../../../agent/local/definitions.ts';
 import { NODE_MAINTENANCE_ID, serviceMaintenanceId } from '../../../agent/local/definitions.ts';
 import { agentService, type NodeService } from '../../../model/catalog/catalog.ts';
 import type { HealthCheck } from '../../../model/catalog/health-check.ts';
-import { list } from '../../../model/json/output.ts';
+import { type JsonOutput, list } from '../../../model/json/output.ts';
 import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { localHealthJson } from '../json/local-health.ts';
+import { longAnswer } from '../long-list.ts';
 import type { HttpAnswer, HttpRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { refuseNamespace } from '../options.ts';
@@ -66,7 +67,7 @@ async function byId(http: HttpRequest, context: HttpContext, id: string): Promis
   const [health] = healthOf(view, [effectiveService(local)]) as [LocalHealth];
   const { status } = health;
   if (wantsText(http)) return answer(codeOf(status), status, TEXT_TYPE, status);
-  return answer(codeOf(status), status, JSON_TYPE, localHealthJson.text(shown(context, health)));
+  return healthAnswer(context, codeOf(status), status, localHealthJson, shown(context, health));
 }
 
 async function byName(http: HttpRequest, context: HttpContext, name: string): Promise<HttpAnswer> {
@@ -85,7 +86,7 @@ async function byName(http: HttpRequest, context: HttpContext, name: string): Pr
   const reason = worst ?? `ServiceName ${name} Not Found`;
   if (wantsText(http)) return answer(code, reason, TEXT_TYPE, reason);
   const health = found.map((one) => shown(context, one));
-  return answer(code, reason, JSON_TYPE, healthListJson.text(health));
+  return healthAnswer(context, code, reason, healthListJson, health);
 }
 
 function shown({ agent }: HttpContext, { service, status, checks }: LocalHealth) {
@@ -127,6 +128,16 @@ function codeOf(status: string): number {
 
 function wantsText({ headers, query }: HttpRequest): boolean {
   return (headers.accept ?? '').startsWith(TEXT_TYPE) || query.get('format') === 'text';
+}
+
+function healthAnswer<T>(
+  { clock }: HttpContext,
+  status: number,
+  reason: string,
+  output: JsonOutput<T>,
+  health: T,
+): HttpAnswer {
+  return { ...longAnswer(output, health, { 'X-Consul-Reason': reason }, clock), status };
 }
 
 function answer(status: number, reason: string, type: string, body: string): HttpAnswer {

@@ -14,6 +14,7 @@ import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
 import { agentServiceJson } from '../json/objects.ts';
 import { serviceHash } from '../json/service-hash.ts';
+import { longAnswer } from '../long-list.ts';
 import {
   badRequest,
   emptyAnswer,
@@ -84,11 +85,14 @@ export const AGENT_SERVICE_ROUTES = routesOf(
   { check: refuseNamespace },
 );
 
-async function services(http: HttpRequest, { agent, local }: HttpContext): Promise<HttpAnswer> {
+async function services(
+  http: HttpRequest,
+  { agent, local, clock }: HttpContext,
+): Promise<HttpAnswer> {
   const passes = compileFilter<NodeService>(http.query.get('filter'), NODE_SERVICE_FIELDS);
   const kept = [...local.view().services.values()].map(effectiveService).filter(passes);
   const shown = kept.map((one) => [one.ID, agentService(one, agent.own.datacenter)]);
-  return jsonAnswer(servicesJson.text(Object.fromEntries(shown)));
+  return longAnswer(servicesJson, Object.fromEntries(shown), {}, clock);
 }
 
 async function service(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {

@@ -107,12 +107,15 @@ export const CATALOG_ROUTES = [
       'GET /v1/catalog/services': read({
         ...CATALOG_READ,
         says: 'Lists the names of the services, with their tags.',
-        parameters: BY_NODE,
+        parameters: { ...BY_NODE, 'names-only': flag('Leave out the tags.') },
         cached: 'offered',
         rpc: method.CATALOG_LIST_SERVICES,
         fields: nodeFields,
         reply: servicesJson,
-        shows: ({ Services }) => Services,
+        shows: ({ Services }, { query }) =>
+          Services && query.has('names-only')
+            ? new Map(Array.from(Services.keys(), (name) => [name, []]))
+            : Services,
       }),
       'GET /v1/catalog/service/{service}': instances('plain', 'Lists the instances of a service.'),
       'GET /v1/catalog/connect/{service}': instances(

@@ -14,13 +14,8 @@ import {
 import * as method from '../../../rpc/methods/txn.ts';
 import type { HttpContext } from '../context.ts';
 import { txnInput, txnReadResponseJson, txnResponseJson } from '../json/txn.ts';
-import {
-  badRequest,
-  type HttpAnswer,
-  HttpError,
-  type HttpRequest,
-  jsonAnswer,
-} from '../message.ts';
+import { longAnswer } from '../long-list.ts';
+import { badRequest, type HttpAnswer, HttpError, type HttpRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { metaHeaders, readOptions, written } from '../options.ts';
 import { ASK } from '../parameters.ts';
@@ -67,7 +62,7 @@ async function write(
     },
     http.signal,
   );
-  return outcome(reply, txnResponseJson);
+  return outcome(context, reply, txnResponseJson);
 }
 
 async function read(
@@ -82,18 +77,19 @@ async function read(
     http.signal,
   );
   const { 'X-Consul-Index': _neverBlocks, ...headers } = metaHeaders(reply);
-  return outcome<TxnReadResponse>(reply, txnReadResponseJson, headers);
+  return outcome<TxnReadResponse>(context, reply, txnReadResponseJson, headers);
 }
 
 /** Failed operations get a 409 and `Results: null`. Otherwise missing results are an empty list. */
 function outcome<Reply extends TxnResponse>(
+  { clock }: HttpContext,
   reply: Reply,
   json: JsonOutput<Reply>,
   headers: Readonly<Record<string, string>> = {},
 ): HttpAnswer {
   const failed = reply.Errors !== null && reply.Errors.length > 0;
   const shown = failed ? { ...reply, Results: null } : { ...reply, Results: reply.Results ?? [] };
-  return jsonAnswer(json.text(shown), headers, failed ? 409 : 200);
+  return { ...longAnswer(json, shown, headers, clock), status: failed ? 409 : 200 };
 }
 
 /** Reads the body; throws an HttpError (400 or 413). */
