@@ -25,6 +25,9 @@ export type FixedSeeds = 'first' | 'usual' | 'all';
 /** Simulated time does not pass while a simulation waits for a core, so real processes go first. */
 const IN_SPARE_TIME = ['nice', '-n', '10'];
 
+/** In spare time, a simulation was seen to take twelve times as long as its CPU time. */
+const PATIENT = ['--testTimeout=600000', '--hookTimeout=600000'];
+
 /** The addresses of the second queue, which the first one never takes. */
 const SECOND_NETWORK = '127.251';
 
@@ -58,7 +61,7 @@ export function longStep(tests: readonly string[]): Step {
 export function simulationStep(tests: readonly string[], seeds: FixedSeeds): Step {
   return {
     name: 'simulations',
-    command: [...IN_SPARE_TIME, ...npmRun('test:long')],
+    command: [...IN_SPARE_TIME, ...npmRun('test:long', ...PATIENT)],
     items: ofKind('simulation', tests),
     variables: { MOBIUS_FIXED_SEEDS: seeds },
   };

@@ -136,9 +136,9 @@ const CALLS: readonly StatusRow[] = [
   },
   {
     name: 'calls go to a service that runs nowhere',
-    key: 'calls.failing:orders:ledger',
+    key: 'calls.no-instance:orders:ledger@hub',
     health: 'warning',
-    cause: /^Calls from orders to ledger fail in hub: /,
+    cause: /^orders in hub cannot call ledger: it has no healthy instance /,
     async make(lab) {
       await lab.must('hub-1', 'PUT', INTENTION.replace('stock', 'ledger'), { Action: 'allow' });
       await agent('app-1', `reach/${PORTS.toNowhere}`, { As: 'orders', Service: 'ledger' })(lab);
