@@ -125,7 +125,9 @@ test('a data directory with records beyond the limits', async () => {
   expect(status.stdout).toContain('… (400000 characters)');
   expect(status.stdout).not.toContain('does not report');
   expect(status.stdout.length).toBeLessThan(200_000);
-  expect(await present.output('history -data-dir=mobius-data')).toContain('… (400000 characters)');
+  const history = await present.output('history -data-dir=mobius-data');
+  // Its lines are wrapped.
+  expect(history.replace(/\s+/g, ' ')).toContain('… (400000 characters)');
 
   expect(await ask('PUT', 'agent/service/register', web)).toEqual({
     status: 400,
