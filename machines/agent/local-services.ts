@@ -4,7 +4,7 @@
  * differs is overwritten, and what it has not registered is deleted. A failed write is retried with
  * the next change or the next full comparison.
  *
- * Whoever registers gets the catalog's verdict as the answer. Only if the servers do not answer in
+ * A registration is answered when the catalog accepts or refuses it. Only if no server answers in
  * time does the agent acknowledge a registration by itself.
  */
 

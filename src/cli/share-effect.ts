@@ -1,7 +1,7 @@
 /**
  * Says what `kv share` and `kv unshare` have changed. A share is stored as names and patterns, and
- * prefixes overlap, so the arguments of a command do not tell who gets which keys. The listings from
- * before and after it do.
+ * prefixes overlap, so the arguments of a command do not show which places get which keys.
+ * This file finds that by comparing the listings from before and after the command.
  */
 
 import { printable } from '../base/text/printable.ts';

@@ -1,5 +1,5 @@
 /**
- * The callers who wait for the catalog's answer to their registration. The agent applies a
+ * Tracks the registrations that wait for the catalog's answer. The agent applies a
  * registration at once, and remembers what it has replaced. If the catalog refuses any part, all of
  * it is taken back, so a refused registration has no effect. If the servers do not answer in time,
  * the registration stands, and `absences.ts` keeps track of it.

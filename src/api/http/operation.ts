@@ -158,7 +158,7 @@ function handlerOf(operation: PlacedOperation): OperationHandler {
   return kindOfOperation(operation) === 'read' ? whole : traced(whole, operation);
 }
 
-/** Tells the audit streams of this agent and of the servers who does what. */
+/** Wraps a handler so that the audit streams of agent and servers record its caller and its effect. */
 function traced(handler: OperationHandler, { effect, verb }: PlacedOperation): OperationHandler {
   return (http, context, name) => {
     // The signal of any other request has its path already.

@@ -50,7 +50,7 @@ export class RequestTrace {
   #isOver = false;
   readonly #late: (done: Done) => void;
 
-  /** `late` is told of secrets that are read after the answer has begun, as in a stream. */
+  /** `late` is called for each read of secrets after the answer has begun, as in a stream. */
   constructor(late: (done: Done) => void) {
     this.#late = late;
   }

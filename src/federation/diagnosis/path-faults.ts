@@ -15,7 +15,7 @@ import { type Fault, fault } from '../problems/found.ts';
 import type { Dialed } from './fault.types.ts';
 import type { Trace } from './trace.ts';
 
-/** Who has dialed: a server of the calling datacenter, or its gateway. */
+/** The process that has dialed: a server of the calling datacenter, or its gateway. */
 type Dialer = 'server' | 'gateway';
 
 export function noGatewayFault({ from, to }: Dialed): Fault {

@@ -422,7 +422,7 @@ async function troubleshoot(
   return jsonAnswer(hopsJson.text(known ? [...hops.slice(0, -1), known] : hops));
 }
 
-/** The other end of a site's link closes a refused call without a reason, but has told the leader why. */
+/** Asks the leader why a call across a site's link is refused. The closed connection gives no reason. */
 async function refusalOf(
   { rpc, agent }: HttpContext,
   { token: Token }: SidecarCaller,

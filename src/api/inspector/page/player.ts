@@ -77,7 +77,7 @@ export function usePlayer(replay: Replay | undefined, shown: Shown): Player | un
   };
 }
 
-/** A reader who has asked for a moment gets its steps. The others begin with what went wrong. */
+/** The list that is shown first: the incidents, unless there are none or a moment was requested. */
 function firstList(replay: Replay | undefined): Choices['list'] {
   return replay?.flight.openAt === null && replay.incidents.length > 0 ? 'incidents' : 'steps';
 }
