@@ -90,7 +90,7 @@ class Side {
     const lines = [
       '#!/bin/sh',
       // The first call of a handler is for the key that does not exist yet.
-      role === 'handler' ? `test -e ${this.#folder}/written || exit 0` : '',
+      role === 'handler' ? `test -e ${path}.called || exec touch ${path}.called` : '',
       `test -e ${path}.code && exec sleep 20`,
       `export SEEN=${path}.seen`,
       `(set -e\n${IDIOMS[at]}\n)`,
@@ -125,11 +125,10 @@ class Side {
   }
 
   async handlers() {
-    const write = async (key: string) => (await this.#api(`kv/${key}`, { method: 'PUT' }))?.ok;
-    await until('a leader', LIMIT_MS, async () => (await write('other')) === true);
-    await write('watched');
-    writeFileSync(join(this.#folder, 'written'), '');
-    await this.#api('kv/watched', { method: 'PUT', body: 'changed' });
+    const wasCalled = (at: number) => existsSync(join(this.#folder, `handler-${at}.called`));
+    await until('the first calls', LIMIT_MS, () => IDIOMS.every((_, at) => wasCalled(at)));
+    const write = () => this.#api('kv/watched', { method: 'PUT', body: 'changed' });
+    await until('the write', LIMIT_MS, async () => (await write())?.ok === true);
     return this.#results('handler');
   }
 
