@@ -3,19 +3,30 @@
  * and for scripts that read it.
  */
 
+import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, TestModule } from 'vitest/node';
 
 const MESSAGE_MAX = 700;
+const DIFFERENCES_MAX = 12;
 
 interface Thrown {
   readonly message: string;
   readonly stack?: string;
+  readonly diff?: string;
 }
 
-function failure(subject: string, { message, stack = '' }: Thrown): string {
+/** The lines in which two values differ, since the message shows only the beginning of each. */
+function differenceIn(diff: string): readonly string[] {
+  const lines = stripVTControlCharacters(diff).split('\n');
+  const changed = lines.filter((line) => /^[-+] /.test(line));
+  return changed.slice(0, DIFFERENCES_MAX).map((line) => line.slice(0, MESSAGE_MAX));
+}
+
+function failure(subject: string, { message, stack = '', diff = '' }: Thrown): string {
   const places = [...stack.matchAll(/^ +at .*\/(test\/[^\s:]+:\d+)/gm)].map(([, place]) => place);
+  const lines = [message.slice(0, MESSAGE_MAX), ...differenceIn(diff), places.join(' < ')];
   // A seed plays the same run only on the same version of Node.
-  return `FAILED: ${subject} (Node ${process.version})\n  ${message.slice(0, MESSAGE_MAX)}\n  ${places.join(' < ')}\n`;
+  return `FAILED: ${subject} (Node ${process.version})\n  ${lines.join('\n  ')}\n`;
 }
 
 export function failuresOf(module: TestModule): readonly string[] {
