@@ -25,6 +25,8 @@ const INSET = 12;
 const ARROW_ROOM = 13;
 /** From this many arrows on, those that fan out of a state, or end in a failure, may be named. */
 const FAN_MIN = 3;
+/** The most arrows between two columns. Each is named at both ends, which is harder to follow. */
+const CUT_MAX = 4;
 
 /** How much a drawing says. */
 export interface Detail {
@@ -325,7 +327,7 @@ function middleCut(
     arrows.filter(({ from, to }) => joined.indexOf(from) < at !== joined.indexOf(to) < at),
   );
   const fewest = cuts.reduce((a, b) => (b.length < a.length ? b : a));
-  return fewest.length <= FAN_MIN ? fewest : [];
+  return fewest.length <= CUT_MAX ? fewest : [];
 }
 
 const ANY = '*';
