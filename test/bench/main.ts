@@ -19,8 +19,10 @@ const ALTERNATING = new Set([
   'large-writes',
   'reads',
   'recorder',
+  'slower',
   'spoke',
   'starts',
+  'tunnel',
 ]);
 /** These import the code that they measure, so an earlier commit must run its own benchmark. */
 const IMPORTING = new Set([

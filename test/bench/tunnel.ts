@@ -7,76 +7,33 @@
  */
 
 import { connect, createServer, type Socket } from 'node:net';
-import { NETWORK, pause } from '../interop/program.ts';
-import { type Host, Hosts, untilReaches } from '../interop/started-nodes.ts';
-import { clientHello } from '../support/protocols/client-hello.ts';
+import { BUNDLE, pause } from '../interop/program.ts';
+import { Hosts } from '../interop/started-nodes.ts';
 import { listening } from './mesh/agents.ts';
 import { startSlowPath } from './mesh/slow-path.ts';
 import { startReverseSsh } from './mesh/ssh.ts';
 import { bytesRow, DIALS_ROW, ROUND_TRIP_ROW, type Way } from './mesh/traffic.ts';
 import { printRows, SAMPLE_MS } from './mesh/turns.ts';
 import { median } from './reads/samples.ts';
+import { addressOf, join, startHub, startTunnel } from './tunnel/ways.ts';
 
 const ROUND_TRIP_MS = 85;
 const BYTES_PER_MS = 12_500;
 
 const hosts = new Hosts();
-const addressOf = (number: number): string => `${NETWORK}.${80 + number}.1`;
-
-interface Hub {
-  readonly host: Host;
-  readonly address: string;
-  readonly pid: number;
-  readonly headers: { readonly 'X-Consul-Token': string };
-}
-
-async function startHub(number: number, wanAddress: string): Promise<Hub> {
-  const [host, address] = [hosts.host(`hub-${number}`), addressOf(number)];
-  const flags = `-address=${address} -wan-address=${wanAddress} -gateway-address=${address}:8443`;
-  const { child } = await host.start(`-datacenter=hub ${flags}`);
-  return {
-    host,
-    address,
-    pid: child.pid ?? 0,
-    headers: { 'X-Consul-Token': host.managementToken() },
-  };
-}
-
-/** A datacenter with the service `sink`, and the way to that from the hub. */
-async function join(hub: Hub, name: string, number: number, flags = '') {
-  const [address, { headers }] = [addressOf(number), hub];
-  const invitation = await hub.host.output(`federation invite ${name}`);
-  const { child } = await hosts
-    .host(name)
-    .start(`-join=${invitation} -address=${address} ${flags}`.trim());
-  await untilReaches(hub.address, name, headers['X-Consul-Token']);
-  const body = JSON.stringify({
-    Name: 'sink',
-    Address: address,
-    Port: 9000,
-    Connect: { Native: true },
-  });
-  await fetch(`http://${address}:8500/v1/agent/service/register`, { method: 'PUT', body, headers });
-  const roots = await fetch(`http://${hub.address}:8500/v1/connect/ca/roots`, { headers });
-  const { TrustDomain } = (await roots.json()) as { readonly TrustDomain: string };
-  const hello = await clientHello(`sink.default.${name}.internal.${TrustDomain}`);
-  const pids = [hub.pid, child.pid ?? 0];
-  return {
-    to: `${hub.address}:8443`,
-    service: `${address}:9000`,
-    hello: hello.toString('hex'),
-    pids,
-  };
-}
+const OTHER = process.env['MOBIUS_BENCH_OTHER'];
 
 async function compare(): Promise<void> {
-  const hub = await startHub(1, `${addressOf(1)}:8443`);
+  const hub = await startHub(hosts, BUNDLE, 1);
   const tunnel = await join(hub, 'shop', 2);
   const direct = await join(hub, 'west', 3, `-wan-address=${addressOf(3)}:8443`);
   const ways: Way[] = [
     { ...tunnel, title: 'tunnel', side: 'ours' },
     { ...direct, title: 'direct', side: 'peer' },
   ];
+  if (OTHER) {
+    ways.push({ ...(await startTunnel(hosts, OTHER, 7)), title: 'another build', side: 'peer' });
+  }
   const to = '127.0.0.1:19001';
   const ssh = await startReverseSsh(to, tunnel.service);
   if (ssh) {
@@ -95,7 +52,7 @@ async function onLongPath(): Promise<void> {
     ROUND_TRIP_MS / 2,
     BYTES_PER_MS,
   );
-  const hub = await startHub(4, `${entrance.host}:${entrance.port}`);
+  const hub = await startHub(hosts, BUNDLE, 4, `${entrance.host}:${entrance.port}`);
   const { hello } = await join(hub, 'far', 5);
   await pause(2_000);
   let received = 0;
