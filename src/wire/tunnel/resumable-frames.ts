@@ -9,6 +9,8 @@
  * `grant` and `end` as one. These are sent again after an outage. An `ack` has a position as its number.
  */
 
+import { takeMemory } from './slabs.ts';
+
 export const RESUMABLE = { data: 0, grant: 1, end: 2, ack: 3 } as const;
 
 export const ID_BYTES = 12;
@@ -41,9 +43,9 @@ export function decodePreface(bytes: Buffer): Preface {
   };
 }
 
-/** The frame has memory of its own: one from Node's pool would keep 8 KiB for as long as it is kept. */
+/** The frame has the memory of `takeMemory`, and overwrites all of it. */
 export function encodeFrame(type: number, number: number, data?: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafeSlow(HEAD_BYTES + (data?.length ?? 0));
+  const frame = takeMemory(HEAD_BYTES + (data?.length ?? 0));
   frame[0] = type;
   frame.writeUIntBE(number, 1, NUMBER_BYTES);
   if (data !== undefined) frame.set(data, HEAD_BYTES);
