@@ -272,8 +272,8 @@ async function buildBundle() {
   const code = inAscii(withPlainWrappers(built('.cjs')));
   replace(bundle, code);
   replace(`${bundle}.map`, built('.map'));
-  removeFrom(dist, (name) => name.includes('.cache'));
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 16);
+  removeFrom(dist, (name) => name.includes('.cache') && !name.includes(digest));
   const start = await build({
     ...common,
     entryPoints: ['src/world/node/launcher.ts'],
@@ -290,8 +290,22 @@ async function buildBundle() {
     ...inspector.inputs,
   ]);
   replace(join(dist, 'licences.txt'), licences.join(`\n${'-'.repeat(80)}\n\n`));
+  cacheCompiledCode(start.outputFiles[0].text);
   // Last, because its time tells `--if-needed` that the build is complete.
   replace(launcher, start.outputFiles[0].text);
+}
+
+/** This command loads the modules of a server but starts none, and the launcher saves their code. */
+function cacheCompiledCode(launcherText) {
+  const trial = join(dist, `trial-${process.pid}.js`);
+  writeFileSync(trial, launcherText);
+  const options = { encoding: 'utf8', stdio: ['ignore', 'ignore', 'pipe'] };
+  const { status, stderr } = spawnSync(process.execPath, [trial, 'start', '-help'], options);
+  rmSync(trial);
+  if (status === 0) return;
+  process.stderr.write(
+    `The build has no cache of compiled code, so its first start is slower:\n${stderr}`,
+  );
 }
 
 if (!(process.argv.includes('--if-needed') && isFresh())) {

@@ -1,8 +1,11 @@
 // From its second start on the program runs from cached compiled code, in which Node 20 does not
 // support import(): modules that are loaded later must be part of the bundle, or loaded by require.
 
-import { readdirSync, readFileSync } from 'node:fs';
-import { beforeAll, expect, it } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { temporaryFolder } from '../interop/program.ts';
 import { buildProgram } from '../replay/agents.ts';
 
 beforeAll(buildProgram);
@@ -12,6 +15,28 @@ it('the built program loads nothing by import()', () => {
   expect(program.match(/.{0,40}\bimport\(["'`].{0,40}/g) ?? []).toEqual([]);
   expect(program).toContain('require("node:http2")');
 });
+
+it('the build has compiled code that V8 accepts, and other words add no file of their own', () => {
+  const folder = temporaryFolder();
+  onTestFinished(folder.remove);
+  const dist = new URL('../../dist/', import.meta.url);
+  const isBuilt = (name: string) =>
+    /^(main\.js|mobius\.cjs|package\.json|modules-.*\.cache)$/.test(name);
+  for (const name of readdirSync(dist).filter(isBuilt)) {
+    copyFileSync(new URL(name, dist), join(folder.path, name));
+  }
+  // A file that V8 rejects would be replaced.
+  const files = () =>
+    readdirSync(folder.path).map((name) => [name, statSync(join(folder.path, name)).ino]);
+  const run = (...words: readonly string[]) =>
+    execFileSync(process.execPath, [join(folder.path, 'main.js'), ...words], { stdio: 'pipe' });
+  expect(files()).toContainEqual([expect.stringMatching(/^modules-/), expect.any(Number)]);
+  // The build may be that of another version of Node.
+  if (!String(files()).includes(process.version)) run('start', '-help');
+  const before = files();
+  run('--help');
+  expect(files()).toEqual(before);
+}, 60_000);
 
 /** The build replaces each module of another command by one that runs the whole program. */
 it('the small file of a command has all modules with commands of its first word', () => {

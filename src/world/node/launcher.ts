@@ -1,13 +1,16 @@
 /**
  * The entry point of the program. Short commands have a small file each, which is loaded directly.
  * For everything else, this file loads the whole bundle next to it. V8 spends most of the startup
- * time on compiling, so the compiled code is cached, in one file for each first word of the command
- * line and each version of Node: next to the program or, if that folder is not writable, in the
- * user's cache folder. Without a cache file everything works, but starts a little slower.
+ * time on compiling, and keeps about 30 MiB from it, so the compiled code is cached for each version
+ * of Node. The build writes the code that loads the modules, which serves every command. `agent` and
+ * `start` add a file of their own, with all that they have run in their first seconds. The files are
+ * next to the program or, if that folder is not writable, in the user's cache folder.
  */
 
 import {
+  accessSync,
   closeSync,
+  constants,
   existsSync,
   fstatSync,
   mkdirSync,
@@ -36,6 +39,8 @@ declare const BUNDLE_DIGEST: string;
 const STARTED_MS = 5_000;
 /** A cache file ends with a CRC-32. V8 does not check its content, and crashes on a damaged one. */
 const CHECKSUM_BYTES = 4;
+/** The name of the cache file that all commands share. */
+const MODULES = 'modules';
 
 const word = firstWord();
 prepareProcess(word);
@@ -51,20 +56,26 @@ function startWhole(): void {
   fitHeapToContainer(word, [...process.execArgv, ...process.argv.slice(1)]);
   tuneForStart();
   const bundle = join(__dirname, 'mobius.cjs');
-  const name = `${word}-${process.version}-${process.arch}-${BUNDLE_DIGEST}.cache`;
-  const places = cacheFolders().map((place) => join(place, name));
+  const isAgent = word === 'agent' || word === 'start';
   const owners = [process.getuid?.(), statSync(bundle).uid];
-  const cachedData = firstIntact(places, owners);
+  const ownData = isAgent ? firstIntact(placesOf(word), owners) : undefined;
+  const cachedData = ownData ?? firstIntact(placesOf(MODULES), owners);
   const script = new Script(asFunction(bundle), {
     filename: bundle,
     ...(cachedData && { cachedData }),
   });
   if (cachedData !== undefined) release(cachedData);
-  if (cachedData === undefined || script.cachedDataRejected === true) keepLater(script, places);
+  const isCompiled = cachedData !== undefined && script.cachedDataRejected !== true;
+  if (!isCompiled || (isAgent && ownData === undefined)) {
+    keepLater(script, {
+      running: isAgent ? word : MODULES,
+      ended: isCompiled ? undefined : MODULES,
+    });
+  }
   // Runs after the timer of `keepLater`: a cache file is valid only with the flags of the start.
   setTimeout(tuneForRequests, STARTED_MS).unref();
   // Until the actors are built (`main.ts`), or at most until `tuneForRequests`.
-  if (word === 'agent' || word === 'start') setOptimizer('off');
+  if (isAgent) setOptimizer('off');
   script.runInThisContext()(module.exports, require, module);
 }
 
@@ -94,10 +105,11 @@ function release(bytes: Buffer<ArrayBuffer>): void {
   bytes.buffer.resize(0);
 }
 
-function cacheFolders(): readonly string[] {
+function placesOf(name: string): readonly string[] {
+  const file = `${name}-${process.version}-${process.arch}-${BUNDLE_DIGEST}.cache`;
   const { HOME, XDG_CACHE_HOME } = process.env;
   const users = XDG_CACHE_HOME || (HOME && join(HOME, '.cache'));
-  return users ? [__dirname, join(users, 'mobius')] : [__dirname];
+  return [join(__dirname, file), ...(users ? [join(users, 'mobius', file)] : [])];
 }
 
 /** A damaged file is removed where that is allowed, and this run writes a new one. */
@@ -135,20 +147,36 @@ function compiledBefore(
   }
 }
 
-function keepLater(script: Script, places: readonly string[]): void {
+/** Writes one cache file: `running` if the process lasts, or else `ended` at its end. */
+function keepLater(script: Script, names: { running: string; ended: string | undefined }): void {
   let isKept = false;
-  const keep = (): void => {
-    if (isKept) return;
+  const keep = (name: string | undefined): void => {
+    if (isKept || name === undefined) return;
     isKept = true;
+    // Collecting the code takes time and memory, which a start from a read-only place saves.
+    const places = placesOf(name).filter(isWritable);
+    if (places.length === 0) return;
     // The next start accepts the file only if the flags are those with which it reads it.
     setOptimizer('on');
     const compiled = script.createCachedData();
     places.some((place) => written(place, compiled));
   };
-  setTimeout(keep, STARTED_MS).unref();
+  setTimeout(() => keep(names.running), STARTED_MS).unref();
   process.once('exit', (code) => {
-    if (code === 0) keep();
+    if (code === 0) keep(names.ended);
   });
+}
+
+/** Whether the nearest existing folder above this path lets this user add something. */
+function isWritable(path: string): boolean {
+  const folder = dirname(path);
+  if (!existsSync(folder)) return folder !== path && isWritable(folder);
+  try {
+    accessSync(folder, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Several processes may do this at once, so each writes its own file and then renames it. */
@@ -162,7 +190,7 @@ function written(file: string, compiled: Buffer): boolean {
     renameSync(own, file);
     return true;
   } catch {
-    // The folder is not writable, or the disk is full.
+    // The disk is full.
     return false;
   }
 }
