@@ -55,7 +55,7 @@ export function* seedsFrom(options: Options): Generator<number, never> {
 
 export function failureText(result: Played, script = 'sim:everything'): string {
   const { seed, story, violation } = result;
-  const repeat = `to repeat: npm run ${script} -- ${seed} --logs DIRECTORY`;
+  const repeat = `to repeat on Node ${process.version}: npm run ${script} -- ${seed} --logs DIRECTORY`;
   return [`seed ${seed}: ${violation}`, '', ...story, '', violation, repeat].join('\n');
 }
 
