@@ -14,8 +14,8 @@ export const BEFORE_RELEASE = `
 
   faults/
 
-  federation/gateway- federation/genuine-backups federation/moves federation/packets-
-  federation/rotation
+  federation/fault-table federation/gateway- federation/genuine-backups federation/moves
+  federation/packets- federation/rotation
 
   mesh/envoy- mesh/gateway-setups mesh/mesh-across-datacenters mesh/pods mesh/transparent
   mesh/vault-ca
