@@ -15,7 +15,7 @@ import { auditedCalls } from '../../src/server/history/audit.ts';
 import { recordingCommands } from '../../src/server/history/commands.ts';
 import { mayCopy } from '../../src/server/history/copy-access.ts';
 import { EventNotes, storedSubjects } from '../../src/server/history/events.ts';
-import { ServerHistory } from '../../src/server/history/history.ts';
+import { historyDisks, ServerHistory } from '../../src/server/history/history.ts';
 import type { HistoryAccess } from '../../src/server/history/read.ts';
 import { effectAtSite } from '../../src/server/history/site-effect.ts';
 import type { Store } from '../../src/state/store/store.ts';
@@ -44,10 +44,7 @@ export function serverHistory(plan: AgentPlan, world: World, log: Log, store: St
   return new ServerHistory({
     node: plan.node.name,
     directory: `${plan.dataDir ?? ''}/history`,
-    disks: {
-      writing: memory ?? guardedDisk(world, 'history'),
-      reading: memory ?? guardedDisk(world, 'history', 'brief'),
-    },
+    disks: memory ? { writing: memory, reading: memory } : historyDisks(world),
     bytesMax: Math.min(mebibytesMax * MEBIBYTE, memory ? IN_MEMORY_BYTES_MAX : Infinity),
     ageMaxMs,
     clock: world.clock,

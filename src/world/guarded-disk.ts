@@ -4,6 +4,9 @@
  * A call of a hung mount cannot be cancelled, and keeps one of the process's four threads for files.
  * So each place has at most one call outstanding. The others wait for it, and fail when it is
  * overdue; from then on, they fail at once until the place answers again.
+ *
+ * The time in which the process did not run is not held against the place. After a stall, timers fire
+ * before the answers of the disk are seen, and a disk that works would look as if it hung.
  */
 
 import { SECOND_MS } from '../base/time.ts';
@@ -15,6 +18,8 @@ const ANSWER_MS = { patient: 15 * SECOND_MS, brief: 5 * SECOND_MS } as const;
 /** A patient caller gives a call that writes this much longer, and a second for each unsynced MB. */
 const WRITING_MS = 45 * SECOND_MS;
 const BYTES_PER_MS_MIN = 1000;
+/** The step in which the wait for a call is counted. Of a stall, at most one step counts. */
+const STEP_MS = SECOND_MS;
 
 /** `brief` is for a caller that would rather do without the place than wait. */
 export type Patience = keyof typeof ANSWER_MS;
@@ -77,17 +82,51 @@ export function longestCallMs(disk: Disk): number {
   return Math.max(0, ...places.map((place) => place.runningMs));
 }
 
+/** Measures for how long the process has waited for a call while it was running itself. */
+class Wait {
+  readonly #clock: GuardedWorld['clock'];
+  readonly #limitMs: number;
+  readonly sinceMs: number;
+  #countedMs = 0;
+  #stepBeganMs: number;
+  #timer: TimerId;
+
+  /** The count ends beyond `limitMs`, so a call that hangs for ever keeps no timer. */
+  constructor(clock: GuardedWorld['clock'], limitMs: number) {
+    this.#clock = clock;
+    this.#limitMs = limitMs;
+    this.sinceMs = clock.monotonic();
+    this.#stepBeganMs = this.sinceMs;
+    this.#timer = clock.setTimeout(() => this.#step(), STEP_MS);
+  }
+
+  get ms(): number {
+    return this.#countedMs + Math.min(STEP_MS, this.#clock.monotonic() - this.#stepBeganMs);
+  }
+
+  end(): void {
+    this.#clock.clearTimeout(this.#timer);
+  }
+
+  #step(): void {
+    this.#countedMs = this.ms;
+    this.#stepBeganMs = this.#clock.monotonic();
+    if (this.#countedMs < this.#limitMs)
+      this.#timer = this.#clock.setTimeout(() => this.#step(), STEP_MS);
+  }
+}
+
 class Place {
   readonly #clock: GuardedWorld['clock'];
   readonly #waiting = new Set<Turn>();
-  #running: (Turn & { readonly sinceMs: number }) | undefined;
+  #running: (Turn & { readonly wait: Wait }) | undefined;
 
   constructor(clock: GuardedWorld['clock']) {
     this.#clock = clock;
   }
 
   get runningMs(): number {
-    return this.#running === undefined ? 0 : this.#clock.monotonic() - this.#running.sinceMs;
+    return this.#running === undefined ? 0 : this.#clock.monotonic() - this.#running.wait.sinceMs;
   }
 
   run<Result>(call: Call<Result>, patience: Patience): Promise<Result> {
@@ -111,7 +150,7 @@ class Place {
       // Only the age of the outstanding call counts, so a busy place that answers fails nobody.
       const watch = (): void => {
         const extraMs = patience === 'patient' ? (this.#running?.extraMs ?? 0) : 0;
-        const leftMs = ANSWER_MS[patience] + extraMs - this.runningMs;
+        const leftMs = ANSWER_MS[patience] + extraMs - (this.#running?.wait.ms ?? 0);
         if (leftMs >= 1) {
           timer = this.#clock.setTimeout(watch, Math.min(leftMs, ANSWER_MS[patience]));
           return;
@@ -132,8 +171,10 @@ class Place {
   async #work(): Promise<void> {
     for (const turn of this.#waiting) {
       this.#waiting.delete(turn);
-      this.#running = { sinceMs: this.#clock.monotonic(), ...turn };
+      const wait = new Wait(this.#clock, ANSWER_MS.patient + turn.extraMs);
+      this.#running = { wait, ...turn };
       await turn.start();
+      wait.end();
     }
     this.#running = undefined;
   }

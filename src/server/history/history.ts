@@ -7,6 +7,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import { StoredChange } from '../../model/history/change.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreView } from '../../state/store/view.ts';
+import { guardedDisk } from '../../world/guarded-disk.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import { Turns } from '../../world/turns.ts';
@@ -28,6 +29,17 @@ export interface HistoryDeps extends HistoryLimits {
   readonly clock: Clock;
   readonly log: Log;
   readonly stored: () => StoreView;
+}
+
+/**
+ * Reads have a place of their own. Behind the writer they would wait for its syncs, which take seconds
+ * on a busy disk, and would then give up files that are in the system's cache.
+ */
+export function historyDisks(world: { disk: Disk; clock: Clock }): HistoryDeps['disks'] {
+  return {
+    writing: guardedDisk(world, 'history'),
+    reading: guardedDisk(world, 'reads of the history', 'brief'),
+  };
 }
 
 export class ServerHistory {
@@ -121,11 +133,10 @@ export class ServerHistory {
 
   /** Waits, for a limited time, until the files are known and large writes are described. */
   async settled(): Promise<void> {
-    const { clock } = this.deps;
-    const untilMs = clock.monotonic() + SETTLING.limitMs;
-    while (!this.#isLoaded || this.capture.large.length > 0) {
-      if (clock.monotonic() >= untilMs) return;
-      await pause(clock, SETTLING.stepMs);
+    // The steps are counted, so that a stall of the process does not use up the time.
+    for (let waitedMs = 0; waitedMs < SETTLING.limitMs; waitedMs += SETTLING.stepMs) {
+      if (this.#isLoaded && this.capture.large.length === 0) return;
+      await pause(this.deps.clock, SETTLING.stepMs);
     }
   }
 

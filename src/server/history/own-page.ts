@@ -1,11 +1,13 @@
 /** Answers a query from the files and the memory of one server, and says which writes they cover. */
 
+import { textOf } from '../../base/errors/text.ts';
 import {
   comparePositions,
   type HistoryPage,
   type HistoryQuery,
   type Span,
 } from '../../model/history/change.ts';
+import { codeOf } from '../../world/errors.ts';
 import { Turns } from '../../world/turns.ts';
 import { blocksIn } from './blocks.ts';
 import { asListed, type Segment } from './file-index.ts';
@@ -17,6 +19,20 @@ import { from, without } from './spans.ts';
 import type { Reader } from './visible.ts';
 import { listedExtent, listedSpan } from './write-times.ts';
 
+/** A search begins again if the writer replaces a file before it is read, but only so often. */
+const SEARCHES_MAX = 3;
+
+/** The sound blocks of a file. */
+interface Content {
+  readonly blocks: Buffer[];
+  readonly isWhole: boolean;
+  /** Why the file was not read, if it may well be whole. */
+  readonly failure?: string;
+}
+
+const REPLACED = 'its files were rewritten during the search';
+
+/** `Unanswered` names this server if it may have more than the page shows. */
 export async function ownPage(
   history: ServerHistory,
   query: HistoryQuery,
@@ -24,6 +40,19 @@ export async function ownPage(
   signal: AbortSignal,
 ): Promise<HistoryPage> {
   await history.settled();
+  for (let searches = 1; ; searches++) {
+    const { page, failures } = await search(history, query, reader, signal);
+    if (failures.includes(REPLACED) && searches < SEARCHES_MAX) continue;
+    return { ...page, Unanswered: failures.slice(0, 1).map((why) => `${history.deps.node}: ${why}`) };
+  }
+}
+
+async function search(
+  history: ServerHistory,
+  query: HistoryQuery,
+  reader: Reader,
+  signal: AbortSignal,
+) {
   const { capture, files, deps } = history;
   const lanes = new Set([...kindsOf(query)].map(laneOf));
   const selection = new Selection(query, reader, rulesIn(deps.stored()), deps.node);
@@ -35,6 +64,10 @@ export async function ownPage(
   const lost: Span[] = capture.large.map(({ stamp: { index, timeMs } }) => ({
     ...{ After: index - 1, Through: index, FromMs: timeMs, ToMs: timeMs },
   }));
+  const failures = [
+    ...(history.isLoaded ? [] : ['its history cannot be read']),
+    ...(lost.length > 0 ? ['it has yet to record a large write'] : []),
+  ];
   const isHidden = (lane: Lane) => lane === 'keys' && reader.may?.readsNoKeyUnder?.('') === true;
   const sources = [
     ...capture.blocks.map((block) => listedExtent(corrections, block)),
@@ -46,10 +79,11 @@ export async function ownPage(
   for (const source of sources) {
     if (!selection.concerns(source)) continue;
     const isFormer = 'log' in source && source.log < log;
-    const { blocks, isWhole } =
+    const { blocks, isWhole, failure }: Content =
       'log' in source
         ? await storedBlocks(history, source)
         : { blocks: [source.bytes], isWhole: true };
+    if (failure !== undefined) failures.push(failure);
     if (!isWhole && !isFormer && source.indexMax > 0) {
       const [After, Through] = [source.indexMin - 1, source.indexMax];
       lost.push({ After, Through, FromMs: source.oldest.TimeMs, ToMs: source.newest.TimeMs });
@@ -64,19 +98,21 @@ export async function ownPage(
   const index = Math.max(0, ...removed.map((point) => (point.log === log ? point.index : 0)));
   const timeMs = Math.max(0, ...removed.map((point) => point.timeMs));
   const spans = lost.reduce(without, covered).map((span) => listedSpan(corrections, span));
-  const Covered = from(spans, index, timeMs);
-  const Unanswered = history.isLoaded ? [] : [`${deps.node}: its history cannot be read`];
-  return { ...selection.page(), Covered, Unanswered };
+  return { page: { ...selection.page(), Covered: from(spans, index, timeMs) }, failures };
 }
 
 /** A file that cannot be read is a gap, which another server may fill. */
-async function storedBlocks({ files, deps }: ServerHistory, segment: Segment) {
+async function storedBlocks({ files, deps }: ServerHistory, segment: Segment): Promise<Content> {
   try {
     const bytes = await files.read(segment, deps.disks.reading);
     const { blocks, isWhole } = blocksIn(bytes);
     return { blocks, isWhole: isWhole && bytes.length === segment.bytes };
-  } catch {
-    return { blocks: [], isWhole: false };
+  } catch (error) {
+    const unread = { blocks: [], isWhole: false };
+    if (codeOf(error) !== 'ENOENT')
+      return { ...unread, failure: `its history cannot be read: ${textOf(error)}` };
+    const isListed = files.index.segments.some(({ number }) => number === segment.number);
+    return isListed ? unread : { ...unread, failure: REPLACED };
   }
 }
 

@@ -40,6 +40,11 @@ const LEADER_PATIENCE_MS = 4 * SECOND_MS;
 /** Of a gap: after all changes of the last write that is missing. */
 const LAST_PART = 2 ** 32;
 
+const GAP_CAUSES = {
+  unrecorded: 'a snapshot was restored, or no server that answers could record them',
+  unread: 'no server could read all of its history for this answer, so ask again',
+} as const;
+
 export interface HistoryAccess {
   readonly own: ServerHistory;
   readonly pool: Pick<RpcPool, 'call' | 'lacks'>;
@@ -199,7 +204,8 @@ function merged(
   const now = { After: index, Through: index, FromMs: nowMs, ToMs: nowMs };
   const Covered = isCurrent ? known : [...known, now];
   const tidy = (changes: readonly StoredChange[]) => withoutFlaps(distinct(changes), query);
-  const gaps = gapsIn(Covered).flatMap((gap) => markOf(gap, query));
+  const cause = pages.every(({ Unanswered }) => Unanswered.length > 0) ? 'unread' : 'unrecorded';
+  const gaps = gapsIn(Covered).flatMap((gap) => markOf(gap, query, cause));
   return {
     ...mergedPages([...pages, { Changes: gaps, Next: null }], query.Limit, { tidy }),
     Covered,
@@ -207,7 +213,7 @@ function merged(
 }
 
 /** A gap is listed whatever the query asks for, because the change that it looks for may be in it. */
-function markOf(gap: Span, { SinceMs, Before, Index }: HistoryQuery): readonly StoredChange[] {
+function markOf(gap: Span, { SinceMs, Before, Index }: HistoryQuery, cause: keyof typeof GAP_CAUSES): readonly StoredChange[] {
   const isOfIndex = Index === 0 || (Index > gap.After && Index <= gap.Through);
   const position = { TimeMs: gap.ToMs, Index: gap.Through, Part: LAST_PART };
   // A query whose time ends within the gap must see it too; the next page of a list must not.
@@ -219,7 +225,7 @@ function markOf(gap: Span, { SinceMs, Before, Index }: HistoryQuery): readonly S
   const Text =
     gap.FromMs === 0
       ? `Changes before ${to} may be missing: no server that answers can read its history.`
-      : `Changes between ${from} and ${to} may be missing: a snapshot was restored, or no server that answers could record them.`;
+      : `Changes between ${from} and ${to} may be missing: ${GAP_CAUSES[cause]}.`;
   const TimeMs = isLater ? Before.TimeMs - 1 : gap.ToMs;
   return [StoredChange.of({ ...position, TimeMs, Kind: 'gap', Health: 'warning', Text })];
 }

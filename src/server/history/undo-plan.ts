@@ -85,7 +85,7 @@ export async function pastOf(
   let bytes = 0;
   for (let page = await read(query); ; page = await read({ ...query, Before: page.Next })) {
     const lack = lackOf(request, page.Covered);
-    if (lack !== undefined) return lack;
+    if (lack !== undefined) return lack + unansweredNote(page);
     for (const change of page.Changes) {
       if (change.Kind === 'gap' || change.IsOfFormerLog || !isAsked(request, change)) continue;
       const kind = change.Kind === 'lock' ? 'key' : change.Kind;
@@ -143,6 +143,12 @@ function isAsked({ Kind, Name }: UndoRequest, change: StoredChange): boolean {
 function isInWholeEntry(past: Past, all: ReadonlyMap<string, Past>): boolean {
   const whole = past.kind === 'intention' && all.get(`config ${entryNameOf(past)}`);
   return whole ? whole.first.Index <= past.first.Index : false;
+}
+
+/** What seems to be missing may be on a server that has not answered, or has not read its files. */
+function unansweredNote({ Unanswered }: HistoryPage): string {
+  if (Unanswered.length === 0) return '';
+  return ` That may be only for now, because not all servers have answered in full (${Unanswered.join('; ')}). Repeat the undo when they do.`;
 }
 
 function lackOf({ Index, AtMs }: UndoRequest, spans: readonly Span[]): string | undefined {

@@ -86,6 +86,24 @@ it.each([
   });
 });
 
+it('searches again if the writer replaces a file before it is read', async () => {
+  const server = await started({ bytesMax: MIB });
+  const fill = async (from: number, to: number): Promise<void> => {
+    for (let key = from; key < to; key++) server.kv('set', `k${key}`, { text: 'v'.repeat(20 * KIB) });
+    await server.history.write();
+  };
+  await fill(0, 30);
+  const { readFile } = server.disk;
+  server.disk.readFile = async (path) => {
+    server.disk.readFile = readFile;
+    // The history is full then, and writes its oldest files again without their values.
+    await fill(30, 60);
+    return readFile(path);
+  };
+  const { Changes, Covered, Unanswered } = await server.read({ Values: false });
+  expect([Changes.length, Covered.length, Unanswered]).toEqual([60, 1, []]);
+});
+
 it('loses no span with a damaged file of events, or of a former log', async () => {
   const server = await (await withFiles('ab')).restarted([]);
   server.put('new');

@@ -7,7 +7,7 @@ import type { HistoryAccess } from '../../../src/server/history/read.ts';
 import { Selection } from '../../../src/server/history/selection.ts';
 import { ANYBODY, blockOf, KIB, MIB, numbered, position, T0, version } from './builders.ts';
 import { accessOf, historyCaller, POLICIES_AS_SECRETS } from './datacenter.ts';
-import { started, type TestServer } from './server.ts';
+import { failing, started, type TestServer } from './server.ts';
 
 type Asked = Partial<HistoryQuery>;
 
@@ -39,6 +39,19 @@ describe('a gap', () => {
   it('leaves no trace on a page of later changes', async () => {
     const { Changes } = await read(await withGap(), { SinceMs: T0 + 2_000 });
     expect(Changes).toMatchObject([{ Name: 'c' }]);
+  });
+});
+
+describe('a file that cannot be read for now', () => {
+  it('is a gap that gives this cause, and not a snapshot', async () => {
+    const server = await started();
+    server.put('a');
+    await server.history.write();
+    server.disk.readFile = failing(new Error('too many open files'));
+    expect(await read(server)).toMatchObject({
+      Changes: [{ Kind: 'gap', Text: expect.stringMatching(/could read .*, so ask again\.$/) }],
+      Unanswered: ['one: its history cannot be read: too many open files'],
+    });
   });
 });
 

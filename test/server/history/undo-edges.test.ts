@@ -60,6 +60,14 @@ describe('an undo', () => {
     expect((await undo({ Index: 5 })).Refusal).toContain('The history has a gap there');
   });
 
+  it('says that a gap may come from a file that cannot be read for now', async () => {
+    const { server, undoLast } = await setUp();
+    server.put('a');
+    await server.history.write();
+    server.disk.readFile = () => Promise.reject(new Error('too many open files'));
+    expect((await undoLast()).Refusal).toMatch(/only for now.*too many open files.*Repeat the undo/);
+  });
+
   it('sends no empty transaction when all its keys were written meanwhile', async () => {
     const { server, undoLast, before, calls } = await setUp();
     server.txn(['set', 'a'], ['set', 'b']);

@@ -7,14 +7,13 @@ import type { CopyRequest } from '../../../src/model/history/copy.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv/kv.ts';
 import { TxnOp, TxnRequest } from '../../../src/model/kv/txn.ts';
 import { copyFrom, serveCopy } from '../../../src/server/history/copy.ts';
-import { ServerHistory } from '../../../src/server/history/history.ts';
+import { historyDisks, ServerHistory } from '../../../src/server/history/history.ts';
 import { ownPage } from '../../../src/server/history/own-page.ts';
 import { gapsIn } from '../../../src/server/history/spans.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { Fsm, type LogCommand } from '../../../src/state/fsm/fsm.ts';
 import { encodeCommand } from '../../../src/state/fsm/raft-apply.ts';
 import { Store } from '../../../src/state/store/store.ts';
-import { guardedDisk } from '../../../src/world/guarded-disk.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { DEFAULT_DISK } from '../../../src/world/simulated/disk.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
@@ -27,10 +26,7 @@ function setUp(bytesMax = 256 * MEBIBYTE, simulation = createSimulation({ seed: 
   const log: LogCommand[] = [];
   const start = async (isLoaded = true) => {
     const [{ world }, store] = [host, new Store()];
-    const disks = {
-      writing: guardedDisk(world, 'history'),
-      reading: guardedDisk(world, 'history', 'brief'),
-    };
+    const disks = historyDisks(world);
     const history = new ServerHistory({
       ...{ node, directory: '/history', disks, clock: world.clock, log: silentLog },
       ...{ bytesMax, ageMaxMs: 30 * DAY_MS, stored: () => store.view() },
@@ -172,6 +168,65 @@ it.each(['is full', 'hangs'])(
     expect(Changes).toHaveLength((gap?.After ?? 0) + 1);
   },
 );
+
+/** A server with one write in its files, and one in its memory. */
+async function withStoredWrite() {
+  const scene = setUp();
+  const server = await scene.start();
+  server.put('stored', '1');
+  await server.write();
+  server.put('pending', '1');
+  return { ...scene, server };
+}
+
+const WHOLE = {
+  Changes: [{ Name: 'pending' }, { Name: 'stored' }],
+  Covered: [{ After: 0, Through: 2 }],
+  Unanswered: [],
+};
+
+it('is read whole, and at once, while a slow disk syncs its newest records', async () => {
+  const { simulation, host, server } = await withStoredWrite();
+  host.disk.settings = { ...DEFAULT_DISK, syncMs: [20_000, 20_000] };
+  const written = server.history.write();
+  await simulation.run(100);
+  const askedMs = host.world.clock.monotonic();
+  expect(await server.read()).toMatchObject(WHOLE);
+  expect(host.world.clock.monotonic() - askedMs).toBeLessThan(100);
+  await simulation.settle(written);
+});
+
+it.each([6_000, 120_000])('is read and written whole across a stall of %i ms', async (stallMs) => {
+  const { simulation, host, server } = await withStoredWrite();
+  // The disk answers after the timers that the stall has made late.
+  host.disk.settings = { ...DEFAULT_DISK, latencyMs: [300, 300] };
+  const written = server.history.write();
+  host.world.clock.setTimeout(() => host.freeze(stallMs), 10);
+  expect(await server.read()).toMatchObject(WHOLE);
+  await simulation.settle(written);
+});
+
+it('is read whole if the process stalls while it finds its files', async () => {
+  const { host, server, start } = await withStoredWrite();
+  await server.write();
+  host.disk.settings = { ...DEFAULT_DISK, latencyMs: [300, 300] };
+  const restarted = await start(false);
+  void restarted.history.load();
+  host.world.clock.setTimeout(() => host.freeze(6_000), 10);
+  expect(await restarted.read()).toMatchObject(WHOLE);
+});
+
+it('says why it leaves out a file that it cannot read for now', async () => {
+  const { simulation, host, server } = await withStoredWrite();
+  host.disk.settings = { ...DEFAULT_DISK, latencyMs: [100_000, 100_000] };
+  expect(await server.read()).toMatchObject({
+    Changes: [{ Name: 'pending' }],
+    Unanswered: [expect.stringMatching(/^server1: its history cannot be read: .*not answered for 5 s/)],
+  });
+  host.disk.settings = DEFAULT_DISK;
+  await simulation.run(100_000);
+  expect(await server.read()).toMatchObject(WHOLE);
+});
 
 it('keeps its memory within the limit if writes trickle in while the disk is full', async () => {
   const { capture, put } = await setUp().start();
