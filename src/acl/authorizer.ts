@@ -18,6 +18,21 @@ import {
 type NamedKind = NamedResource | 'intention';
 type Access = 'read' | 'list' | 'write';
 
+/**
+ * Whether the store takes names that differ only in letter case for the same object. A rule then also
+ * limits the other spellings of its name, although it grants only its own.
+ */
+const IGNORES_CASE: Readonly<Record<NamedKind, boolean>> = {
+  agent: false,
+  event: false,
+  intention: true,
+  key: false,
+  node: true,
+  query: true,
+  service: true,
+  session: true,
+};
+
 /** All rights that can be checked, each with its resource and the required level. */
 const RIGHTS = {
   'acl:read': ['acl', 'read'],
@@ -177,6 +192,8 @@ export class PolicyAuthorizer implements Authorizer {
     if (resource === 'intention' && name === ALL_INTENTIONS) {
       return access === 'write' ? allUnder(tree, '', grantsWrite) : anyThat(tree, grantsRead);
     }
+    const passes = access === 'write' ? grantsWrite : grantsRead;
+    if (IGNORES_CASE[resource] && tree.isRefusedInOtherCase(name, passes)) return false;
     return grants(tree.levelOf(name), access);
   }
 

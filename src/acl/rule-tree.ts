@@ -1,8 +1,9 @@
 /**
  * The rules of one resource, looked up by name: the exact rule, else the longest prefix. A lookup
- * allocates nothing.
+ * allocates nothing, except the lower case of a name with capitals.
  */
 
+import { nameKey } from '../state/store/table.ts';
 import type { Level, NamedRule } from './rules.ts';
 
 /** A prefix with its level. Entries are sorted by name. */
@@ -25,6 +26,8 @@ export class RuleTree {
   readonly #exact: ReadonlyMap<string, Level>;
   readonly #prefixes: readonly Entry[];
   readonly #base: RuleTree | undefined;
+  /** The rules that have capitals in their names, in lower case. Absent if there are none. */
+  readonly #lowered: RuleTree | undefined;
 
   /**
    * `base` has further rules, which are shared and not copied. A name with rules in both trees has
@@ -39,6 +42,34 @@ export class RuleTree {
       entries.push({ name, level: merge(same), parent: covering(entries.at(-1), name) });
     }
     this.#prefixes = entries;
+    const lowered = rules
+      .filter(({ name }) => nameKey(name) !== name)
+      .map((rule) => ({ ...rule, name: nameKey(rule.name) }));
+    const shared = base === undefined ? undefined : base.#lowered;
+    this.#lowered = lowered.length === 0 ? shared : new RuleTree(lowered, merge, shared);
+  }
+
+  /**
+   * For names that the store finds in any letter case: whether a rule in another spelling refuses what is
+   * asked. Such a rule counts only if it is more specific than the one for this spelling. So `db` limits a
+   * rule for all names, and does not limit one for `DB` itself.
+   */
+  isRefusedInOtherCase(name: string, passes: LevelTest): boolean {
+    const [key, lowered] = [nameKey(name), this.#lowered];
+    if (key === name && lowered === undefined) return false;
+    const own = this.#specificityFor(name);
+    if (this.#refuses(key, own, passes)) return true;
+    return lowered === undefined ? false : lowered.#refuses(key, own, passes);
+  }
+
+  #refuses(name: string, specificityAbove: number, passes: LevelTest): boolean {
+    return this.#specificityFor(name) > specificityAbove && !passes(this.levelOf(name) as Level);
+  }
+
+  /** Of the rule that decides: an exact one is above all prefixes. -1 if there is none. */
+  #specificityFor(name: string): number {
+    if (this.#exactLevelOf(name) !== undefined) return Infinity;
+    return this.#longestPrefix(name)?.name.length ?? -1;
   }
 
   levelOf(name: string): Level | undefined {

@@ -262,3 +262,45 @@ it('leaves writing some service to the default policy unless a rule covers all n
     );
   expect(['', 's', 'S'].map(writesAny)).toEqual([false, true, true]);
 });
+
+describe('a rule in another letter case', () => {
+  it.each<[string, string, Outcome]>([
+    ['service_prefix - write, service db deny', 'DB', 'never'],
+    ['service_prefix - write, service DB deny', 'db', 'never'],
+    ['service_prefix - write, service DB read', 'Db', 'never'],
+    ['service_prefix team- write, service_prefix team-Hr deny', 'team-hR-files', 'never'],
+    ['service db deny', 'DB', 'never'],
+    ['service_prefix - write, service db write', 'DB', 'always'],
+    ['service DB write, service db deny', 'DB', 'always'],
+    ['service db write, service DB deny', 'db', 'always'],
+    ['service_prefix Db- write, service_prefix d deny', 'Db-1', 'always'],
+    ['service db write', 'DB', 'by default'],
+    ['service DB write', 'db', 'by default'],
+  ])(
+    'limits a wider rule, and grants nothing: with %s, %s is written %s',
+    (short, name, outcome) => {
+      expect(answers(rules(short), (may) => may.allows('service:write', name))).toEqual(
+        OUTCOMES[outcome],
+      );
+    },
+  );
+
+  it.each(NAMED)('counts for a %s only if the store ignores the case of its names', (resource) => {
+    const may = withRules(rules(`${resource}_prefix - write, ${resource} db deny`), 'deny');
+    expect(may.allows(`${resource}:read`, 'DB')).toBe(['agent', 'event', 'key'].includes(resource));
+  });
+
+  it('counts in a large policy, which tokens share', () => {
+    const filler = Array.from({ length: 64 }, (_, at) => `service s${at} read`).join(', ');
+    const policies = [`${filler}, service DB deny`, 'service_prefix - write, service Web read'];
+    const may = new PolicyAuthorizer(
+      policies.map((one) => parseRules(rules(one))),
+      'deny',
+    );
+    expect(['db', 'web', 'api'].map((name) => may.allows('service:write', name))).toEqual([
+      false,
+      false,
+      true,
+    ]);
+  });
+});

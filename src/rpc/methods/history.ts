@@ -6,12 +6,11 @@ import { CopyReply, CopyRequest } from '../../model/history/copy.ts';
 import { entryNamed } from '../../model/history/names.ts';
 import { SidecarNote } from '../../model/history/sidecar-note.ts';
 import { Exclusions, RuleRequest, UndoPlan, UndoRequest } from '../../model/history/undo.ts';
-import { configEntry } from '../../state/store/read/small-tables.ts';
-import { nameKey } from '../../state/store/table.ts';
-import { ONLY_READS, phrase, ROUTINE_READ } from '../effect.ts';
+import { shownRecordName } from '../../model/intention/caller.ts';
+import { type Command, ONLY_READS, phrase, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
-import { entryReadRights, nameWriteRights } from '../permits/config-entry.ts';
+import { entryReadRights, mayReplaceEntry, nameWriteRights } from '../permits/config-entry.ts';
 
 /**
  * It needs no leader, because it is read during outages. Its handler leaves out what the token may
@@ -49,9 +48,7 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
     instead: ({ DryRun }) => (DryRun ? 'read' : undefined),
     failure: (_, { Refusal }) => Refusal || undefined,
     command: (request, plan) =>
-      plan !== undefined && plan.Restored + plan.Deleted === 0
-        ? undefined
-        : { Name: 'history undo', words: [targetOf(request)], scope: 'caller' },
+      plan !== undefined && plan.Restored + plan.Deleted === 0 ? undefined : undoCommand(request),
   },
   needs: {
     // An object that the token may not see would seem never to have changed.
@@ -70,6 +67,28 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
 function targetOf({ Index, Part, AtMs }: UndoRequest): string {
   if (Index !== 0) return Part === 0 ? `${Index}` : `${Index}.${Part}`;
   return `-at=${new Date(AtMs).toJSON()}`;
+}
+
+/** It names its object, so only those see it who may read that. */
+function undoCommand(request: UndoRequest): Command {
+  const { word = '', ...about } = objectOf(request);
+  const words = [word, targetOf(request), request.Force && '-force'];
+  return { Name: 'history undo', words, scope: 'caller', ...about };
+}
+
+function objectOf({
+  Index,
+  Kind,
+  Name,
+  Prefix,
+}: UndoRequest): { word?: string } & Pick<Command, 'Key' | 'Service'> {
+  if (Name === '')
+    return Index > 0 && Prefix === '' ? {} : { word: `-prefix=${Prefix}`, Key: Prefix };
+  if (Kind === 'key') return { word: `-key=${Name}`, Key: Name };
+  if (Kind === 'config') return { word: `-entry=${Name}`, Service: entryNamed(Name).Name };
+  if (Kind !== 'intention') return {};
+  const ends = shownRecordName(Kind, Name).split(' -> ');
+  return { word: `-intention=${ends.join()}`, Service: ends.at(-1) ?? '' };
 }
 
 function undoneBy(request: UndoRequest): string {
@@ -99,14 +118,9 @@ export const HISTORY_SET_RULE: RpcMethod<RuleRequest, EmptyReply> = {
       const entry = entryNamed(Name);
       return [['operator:write'], ...nameWriteRights(entry.Kind, entry.Name)];
     },
-    // The rule is about the name in any letter case, also after its entry was deleted.
-    permits({ Kind, Name }, may, stored) {
-      if (Kind === 'key') return true;
-      const entry = entryNamed(Name);
-      const known = configEntry(stored, entry.Kind, entry.Name).result?.Name;
-      const rights = nameWriteRights(entry.Kind, known ?? nameKey(entry.Name));
-      return rights.every(([right, name]) => may.allows(right, name));
-    },
+    // Its handler also checks the spellings that only the history still has.
+    permits: ({ Kind, Name }, may, stored) =>
+      Kind === 'key' || mayReplaceEntry(entryNamed(Name), may, stored),
   },
   feature: 'status',
 };

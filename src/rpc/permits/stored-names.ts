@@ -1,5 +1,5 @@
 /**
- * Rules compare names exactly, while the store finds nodes and config entries in any letter case. So a
+ * A rule grants only its own spelling of a name, while the store finds nodes and config entries in any letter case. So a
  * request for `PAYMENTS` needs its right on `payments` too, if that is the name of what it would reach.
  */
 

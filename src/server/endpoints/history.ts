@@ -4,6 +4,7 @@ import { unknownMethodText } from '../../rpc/errors.ts';
 import { type MethodName, RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/history.ts';
 import { serveCopy } from '../history/copy.ts';
+import { requireErasable } from '../history/erasure-rights.ts';
 import { type HistoryAccess, readerOf, readHistory } from '../history/read.ts';
 import { rulesIn, writeRule } from '../history/rules.ts';
 import { SEARCH_SLOTS, Slots, UNDO_SLOTS } from '../history/slots.ts';
@@ -46,7 +47,13 @@ export function historyEndpoints(deps: HistoryEndpointDeps): readonly ServedMeth
       throw new RpcError(`Permission denied: only servers of ${datacenter} may copy its history`);
     }),
 
-    serve(method.HISTORY_SET_RULE, async (request) => {
+    serve(method.HISTORY_SET_RULE, async (request, origin) => {
+      if (history !== undefined && request.Kind === 'config') {
+        const caller = await readerOf(deps, request, origin);
+        await searches.run(caller, request.Token, () =>
+          requireErasable(history.own, request, caller, origin),
+        );
+      }
       await leadingCurrent(deps);
       const reader = store.view();
       await writeRule(

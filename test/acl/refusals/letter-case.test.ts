@@ -8,6 +8,12 @@ const RULES = `operator = "write"
   service_prefix "" { policy = "write", intentions = "write" }
   service "payments" { policy = "deny" }
   service "gone" { policy = "deny" }
+  service "Former" { policy = "deny" }
+  service "db" { policy = "deny" }
+  service "Db" { policy = "write" }
+  service_prefix "hr-" { policy = "read" }
+  query_prefix "" { policy = "write" }
+  query "salaries" { policy = "deny" }
   service "ledger" { policy = "read" }`;
 
 let agent: AclAgent;
@@ -31,6 +37,12 @@ beforeAll(async () => {
   await root('PUT catalog/register', { Node: 'vault', Address: '10.9.0.1' });
   for (const Name of ['payments', 'gone', 'ledger', 'Open'])
     await root('PUT config', { Kind: 'service-defaults', Name, Protocol: 'grpc' });
+  for (const Name of ['Former', 'Own']) {
+    await root('PUT config', { Kind: 'service-defaults', Name, Protocol: 'grpc' });
+    await root(`DELETE config/service-defaults/${Name}`);
+  }
+  await root('PUT connect/intentions/exact?source=web&destination=Own', { Action: 'deny' });
+  await root('DELETE connect/intentions/exact?source=web&destination=Own');
   await root('DELETE config/service-defaults/gone');
   await root('PUT connect/intentions/exact?source=web&destination=payments', { Action: 'deny' });
 });
@@ -51,6 +63,14 @@ it.each<[string, unknown?]>([
   [`${ERASE}service-defaults/PAYMENTS`],
   [`${ERASE}SERVICE-DEFAULTS/Gone`],
   [`${ERASE}service-defaults/ledger`],
+  [`${ERASE}service-defaults/former`],
+  ['PUT agent/service/register', { Name: 'DB' }],
+  ['PUT agent/service/register', { Name: 'HR-files' }],
+  ['PUT catalog/register', { Node: 'n', Address: '10.9.0.2', Service: { Service: 'DB' } }],
+  ['GET agent/connect/ca/leaf/DB'],
+  ['PUT config', { Kind: 'service-resolver', Name: 'DB' }],
+  ['PUT connect/intentions/exact?source=web&destination=DB', { Action: 'allow' }],
+  ['POST query', { Name: 'Salaries', Service: { Service: 'web' } }],
   ['GET coordinate/node/Vault'],
   ['PUT coordinate/update', { Node: 'Vault', Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0] } }],
   ['PUT session/create', { Node: 'Vault', Checks: [] }],
@@ -64,4 +84,20 @@ it.each([
   `${ERASE}Service-Defaults/open`,
 ])('allows %s, where the token has the right to both spellings', async (line) => {
   expect((await ask(line)).status).toBe(200);
+});
+
+it('allows the spelling that has a rule of its own', async () => {
+  expect((await ask('PUT agent/service/register', { Name: 'Db' })).status).toBe(200);
+});
+
+it.each([
+  ['Own', 200],
+  ['own', 403],
+])('answers the erasure of a deleted "Own" by a token for "%s" with %i', async (name, status) => {
+  const Rules = `operator = "write"\nservice "${name}" { policy = "write", intentions = "write" }`;
+  const { ID } = await root('PUT acl/policy', { Name: `for-${status}`, Rules });
+  const { SecretID } = await root('PUT acl/token', { Policies: [{ ID }] });
+  for (const kind of ['service-defaults', 'service-intentions']) {
+    expect((await ask(`${ERASE}${kind}/${name}`, undefined, SecretID)).status, kind).toBe(status);
+  }
 });

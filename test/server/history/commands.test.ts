@@ -156,9 +156,15 @@ it.each([
   ['History.Undo', { Index: 7, Part: 2 }, undone(0, 1), 'history undo 7.2'],
   [
     'History.Undo',
-    { Index: 0, Part: 0, AtMs: T0 },
+    { Index: 0, Part: 0, AtMs: T0, Kind: 'key', Prefix: 'till/', Force: true },
     undone(1, 1),
-    'history undo -at=2030-01-01T00:00:00.000Z',
+    'history undo -prefix=till/ -at=2030-01-01T00:00:00.000Z -force',
+  ],
+  [
+    'History.Undo',
+    { AtMs: T0, Kind: 'intention', Name: 'web -> db' },
+    undone(1, 0),
+    'history undo -intention=web,db -at=2030-01-01T00:00:00.000Z',
   ],
   ['History.Undo', { Index: 7, Part: 0 }, undone(0, 0), undefined],
   ['History.Undo', { Index: 7, Part: 0, DryRun: true }, undone(1, 1, false), undefined],
