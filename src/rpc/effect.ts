@@ -7,6 +7,7 @@
  * They also get requests that are refused, whose fields may be empty or absurd.
  */
 
+import type { ACLToken } from '../model/acl/acl.ts';
 import type { StoredChange } from '../model/history/change.ts';
 import type { Scope } from '../model/history/scope.ts';
 
@@ -56,6 +57,8 @@ interface Change<Request, Reply> extends Naming<Request, Reply> {
   instead?(request: Request): EffectKind | undefined;
   /** Why nothing was changed, for a method that says so in its reply. */
   failure?(request: Request, reply: Reply): string | undefined;
+  /** For a login: the token that it has made. Its audit line names that token, whoever has asked. */
+  loggedInAs?(reply: Reply): ACLToken;
   /** As for a read. Only for what keeps a lease, a measurement or a copy current. */
   readonly isRoutine?: true;
 }
@@ -70,6 +73,9 @@ export interface Declared<Request = unknown, Reply = unknown> {
   readonly name: string;
   readonly effect: Effect<Request, Reply>;
 }
+
+/** Which of a server's limits on requests a call counts for. */
+export type RequestKind = 'read' | 'write' | 'exempt';
 
 export const ONLY_READS = { does: 'read' } as const;
 export const ROUTINE_READ = { does: 'read', isRoutine: true } as const;

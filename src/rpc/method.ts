@@ -12,7 +12,7 @@ import { unmapped } from '../world/addresses.ts';
 import { WaitController } from '../world/signals.ts';
 import type { Endpoint, TlsHandshake } from '../world/world.ts';
 import { callerPathOf, clientPath, setCallerPath } from './caller-path.ts';
-import type { Declared, Effect } from './effect.ts';
+import type { Declared, Effect, EffectKind, RequestKind } from './effect.ts';
 import { RpcError } from './errors.ts';
 import type { Needs } from './needs.ts';
 
@@ -25,6 +25,11 @@ export interface RpcMethod<Request, Reply> {
   readonly reply: Codec<Reply>;
   /** Whether it reads, reads secrets or changes something, and which fields name the object. */
   readonly effect: Effect<Request, Reply>;
+  /**
+   * How `limits.request_limits` counts it. Absent: as a write if its effect is a change, else as a read.
+   * `exempt` is for what an operator needs even, and above all, when a server has too many requests.
+   */
+  readonly limitedAs?: RequestKind;
   /** The rights that the caller needs, and the part of the reply that it may see. */
   readonly needs: Needs<Request, Reply>;
   /** Which server answers. Absent: the leader rule, by the request's own fields. */
@@ -146,6 +151,11 @@ export function serve<Request, Reply>(
   return { method, handle } as unknown as ServedMethod;
 }
 
+/** What says how a call counts for the limits on requests. */
+export interface LimitedMethod extends Pick<RpcMethod<never, never>, 'name' | 'limitedAs'> {
+  readonly effect: { readonly does: EffectKind };
+}
+
 /** A method without its types. */
 export interface MethodName {
   readonly name: string;
@@ -160,6 +170,8 @@ export interface Caller {
   readonly remoteAddress?: string;
   /** Set for a client that has passed no HTTP API, so that no other audit line names it. */
   readonly isDirect?: true;
+  /** The connection of such a client. */
+  readonly remote?: Endpoint;
 }
 
 /** The caller for what a client of gRPC, or a host that joins, asks of this server. */
@@ -169,7 +181,7 @@ export function directCaller(from: {
 }): Caller {
   const [{ signal }, remoteAddress] = [from, unmapped(from.remote.address)];
   setCallerPath(signal, clientPath(remoteAddress));
-  return { signal, remoteAddress, isDirect: true };
+  return { signal, remoteAddress, isDirect: true, remote: from.remote };
 }
 
 /**

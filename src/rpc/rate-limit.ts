@@ -6,7 +6,7 @@
 import { type BucketRules, fullBucket, takeToken } from '../world/token-bucket.ts';
 import type { Clock } from '../world/world.ts';
 import { RPC_RATE_EXCEEDED } from './errors.ts';
-import { askBy, callerBy, type RpcCaller, RpcError } from './method.ts';
+import { askBy, callerBy, type LimitedMethod, type RpcCaller, RpcError } from './method.ts';
 
 export interface LimitedCaller extends RpcCaller {
   /** Sets a new limit; `null`: no limit. An unchanged limit has no effect. */
@@ -15,8 +15,8 @@ export interface LimitedCaller extends RpcCaller {
 
 export interface LimitedCallerOptions {
   readonly clock: Clock;
-  /** Called with the method's name. Throws to reject the call; absent: no other limit. */
-  readonly admit?: (method: string) => void;
+  /** Throws to reject the call; absent: no other limit. */
+  readonly admit?: (method: LimitedMethod) => void;
 }
 
 /** Calls through `caller` while the bucket has tokens. Rejects at once when it is empty. */
@@ -34,7 +34,7 @@ export function limitedCaller(
         if (taken.tokens < 0) throw new RpcError(RPC_RATE_EXCEEDED);
         bucket = taken;
       }
-      admit?.(method.name);
+      admit?.(method);
       return askBy(caller, method, request, by);
     }, caller),
     limit(next) {

@@ -1,60 +1,46 @@
 /** Goal: a server takes as many reads and writes per second as configured, and says so beyond that. */
 
-import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type RpcMethod, routeOf } from '../../src/rpc/method.ts';
+import type { EffectKind } from '../../src/rpc/effect.ts';
 import {
   RequestLimit,
   type RequestLimitRules,
   requestKind,
 } from '../../src/rpc/server/request-limit.ts';
-import { decode } from '../../src/wire/msgpack/schema.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
+import { allMethods } from '../support/protocols/all-methods.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
 
-const METHODS = new URL('../../src/rpc/methods/', import.meta.url);
-const EMPTY_MAP = Buffer.from([0x80]);
+const METHODS = await allMethods();
 const CALLER = { address: '10.0.0.5', port: 4000 };
 
-/** Consul counts these as reads, although their requests have none of the fields of a read. */
-const READS_OF_CONSUL = [
-  'ACL.BootstrapTokens',
-  'ACL.TokenClone',
-  'AutoConfig.InitialConfiguration',
-  'Internal.KeyringOperation',
-];
+const named = (name: string) => METHODS.get(name) ?? expect.fail(`there is no method ${name}`);
 
-async function allMethods(): Promise<readonly RpcMethod<unknown, unknown>[]> {
-  const modules = await Promise.all(
-    readdirSync(METHODS).map((file) => import(new URL(file, METHODS).pathname)),
-  );
-  return modules
-    .flatMap((module) => Object.values(module as Readonly<Record<string, unknown>>))
-    .filter((value): value is RpcMethod<unknown, unknown> => {
-      const { name, request } = (value ?? {}) as Partial<RpcMethod<unknown, unknown>>;
-      return typeof name === 'string' && request !== undefined;
-    });
-}
+it.each([
+  [
+    'write',
+    'KVS.Apply Session.Renew ACL.Login ACL.TokenClone ConnectCA.Sign HostAccess.Token Site.Call',
+  ],
+  [
+    'read',
+    'KVS.Get ACL.TokenList KeyShare.Pull Internal.KeyringOperation AutoConfig.InitialConfiguration',
+  ],
+  ['exempt', 'Status.Leader Operator.RaftRemovePeerByID Restart.Order Site.Remove'],
+  [
+    'exempt',
+    'Membership.Exchange Membership.Expel Membership.Verdict Secrets.Exchange Secrets.Rotate',
+  ],
+])('counts as %s: %s', (kind, names) => {
+  for (const name of names.split(' ')) expect(requestKind(named(name)), name).toBe(kind);
+});
 
-function accessOf(method: RpcMethod<unknown, unknown>): 'read' | 'write' {
-  try {
-    return routeOf(method, decode(method.request, EMPTY_MAP)).access;
-  } catch {
-    // This request needs a type, or is a text: it has none of the fields of a read.
-    return routeOf(method, {}).access;
-  }
-}
-
-it('distinguishes the writes among all methods', async () => {
-  const methods = await allMethods();
-  expect(methods.length).toBeGreaterThan(100);
-  const writes = methods.filter((method) => accessOf(method) === 'write');
-  const others = writes.map(({ name }) => name).filter((name) => requestKind(name) === 'read');
-  expect([...new Set(others)].sort()).toEqual(READS_OF_CONSUL);
-  const names = methods.map(({ name }) => name);
-  const limited = names.filter((name) => requestKind(name) === 'write');
-  const known = new Set(writes.map(({ name }) => name));
-  expect(limited.filter((name) => !known.has(name))).toEqual(['Session.Renew']);
+it('counts a new method by its effect', () => {
+  const kindOf = (does: EffectKind) => requestKind({ name: 'Later.Method', effect: { does } });
+  expect([kindOf('change'), kindOf('read'), kindOf('read secrets')]).toEqual([
+    'write',
+    'read',
+    'read',
+  ]);
 });
 
 function start(rules: Partial<RequestLimitRules>, role: 'leader' | 'follower' = 'follower') {
@@ -75,7 +61,7 @@ function start(rules: Partial<RequestLimitRules>, role: 'leader' | 'follower' = 
     let all = 0;
     for (let at = 0; at < count; at++) {
       try {
-        limit.admit(method, CALLER);
+        limit.admit(named(method), CALLER);
         all += 1;
       } catch {}
     }
@@ -99,11 +85,11 @@ describe('a server that enforces its limits', () => {
     const later =
       'rate limit exceeded for operation that can only be performed by the leader, try again later';
     const follower = start({ readRate: 0, writeRate: 0 }).limit;
-    expect(() => follower.admit('KVS.Get', null)).toThrow(elsewhere);
-    expect(() => follower.admit('KVS.Apply', null)).toThrow(elsewhere);
+    expect(() => follower.admit(named('KVS.Get'), null)).toThrow(elsewhere);
+    expect(() => follower.admit(named('KVS.Apply'), null)).toThrow(elsewhere);
     const leader = start({ readRate: 0, writeRate: 0 }, 'leader').limit;
-    expect(() => leader.admit('KVS.Get', null)).toThrow(elsewhere);
-    expect(() => leader.admit('KVS.Apply', null)).toThrow(later);
+    expect(() => leader.admit(named('KVS.Get'), null)).toThrow(elsewhere);
+    expect(() => leader.admit(named('KVS.Apply'), null)).toThrow(later);
   });
 
   it('applies new rules at once, and keeps the count of an equal rate', () => {

@@ -337,7 +337,11 @@ export const ACL_LOGIN: RpcMethod<acl.ACLLoginRequest, ACLToken> = {
   name: 'ACL.Login',
   request: acl.ACLLoginRequest,
   reply: ACLToken,
-  effect: { does: 'change', object: ({ Auth }) => Auth?.AuthMethod ?? '' },
+  effect: {
+    does: 'change',
+    object: ({ Auth }) => Auth?.AuthMethod ?? '',
+    loggedInAs: (token) => token,
+  },
   needs: NOTHING,
 };
 

@@ -27,6 +27,8 @@ export const AUTO_CONFIG_INITIAL: RpcMethod<AutoConfigRequest, AutoConfigRespons
     does: 'change',
     object: ({ Node }) => phrase('the settings and the certificate of', Node),
   },
+  // As in Consul, so that a limit on writes keeps no agent from starting.
+  limitedAs: 'read',
   needs: NOTHING,
   routing: { to: 'here' },
 };

@@ -204,6 +204,8 @@ export const INTERNAL_KEYRING_OPERATION: RpcMethod<KeyringRequest, KeyringRespon
     command: ({ Operation, Forwarded }) =>
       Operation === 'list' || Forwarded ? undefined : { Name: `keyring -${Operation}` },
   },
+  // As in Consul: it writes nothing to the log.
+  limitedAs: 'read',
   needs: {
     rights: ({ Operation }) => [[Operation === 'list' ? 'keyring:read' : 'keyring:write']],
     refusal: ({ Operation }) =>

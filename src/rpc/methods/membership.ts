@@ -56,6 +56,7 @@ export const MEMBERSHIP_VERDICT: RpcMethod<{ readonly Certificate: string }, str
   request: struct({ Certificate: str }),
   reply: str,
   effect: ONLY_READS,
+  limitedAs: 'exempt',
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -70,6 +71,7 @@ export const MEMBERSHIP_EXCHANGE: RpcMethod<ExpulsionExchange, readonly Expulsio
     object: () => 'the expulsions',
     isRoutine: true,
   },
+  limitedAs: 'exempt',
   needs: EXPELS,
 };
 
@@ -84,6 +86,7 @@ export const MEMBERSHIP_EXPEL: RpcMethod<ExpelRequest, ExpelPlan> = {
     failure: (_, { Refusals }) => Refusals[0],
     command: ({ Node }) => ({ Name: 'federation expel', words: [Node], Node }),
   },
+  limitedAs: 'exempt',
   needs: EXPELS,
 };
 

@@ -49,6 +49,7 @@ export const SECRETS_EXCHANGE: RpcMethod<ExchangeRequest, ExchangeReply> = {
     object: ({ From }) => phrase('the secrets of the federation, with', From),
     isRoutine: true,
   },
+  limitedAs: 'exempt',
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -67,6 +68,7 @@ export const SECRETS_ROTATE: RpcMethod<RotateRequest, RotationPlan> = {
       words: [...Parts, ...Datacenters],
     }),
   },
+  limitedAs: 'exempt',
   needs: { rights: () => [['operator:write'], ['acl:write'], ['keyring:write']] },
   routing: { to: 'primary', access: 'write' },
 };

@@ -46,7 +46,11 @@ export const SITE_LIST: RpcMethod<DCSpecificRequest, readonly SiteStatus[]> = {
 export const SITE_LIST_OWN: typeof SITE_LIST = { ...SITE_LIST, name: 'Site.ListOwn' };
 
 /** `Operator.FederationRemove` passes the removal of a site on to this method. */
-export const SITE_REMOVE: ChangeMethod = { ...OPERATOR_REMOVE, name: 'Site.Remove' };
+export const SITE_REMOVE: ChangeMethod = {
+  ...OPERATOR_REMOVE,
+  name: 'Site.Remove',
+  limitedAs: 'exempt',
+};
 
 const PeerQuestion = struct({ Name: str, Node: str, Token: str, AllowStale: bool });
 /**

@@ -32,7 +32,7 @@ import { SERVER_RATE_EXCEEDED } from '../errors.ts';
 import { hopsOf } from '../hops.ts';
 import { withKeptEncodings } from '../kept-encoding.ts';
 import { encodedSlices } from '../long-values.ts';
-import { type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
+import { type LimitedMethod, type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
 import { EncodedReply } from '../passed-on.ts';
 import { callerKey, tokenIn } from './metered.ts';
 import type { RpcRegistry } from './registry.ts';
@@ -59,7 +59,7 @@ export interface ConversationOptions {
   /** The size limit of a request, if it is lower than that of any value. */
   readonly bodyBytesMax?: number;
   /** Called with the method's name before a request is decoded. Throws to reject the request. */
-  readonly admit?: (method: string, remote: Endpoint) => void;
+  readonly admit?: (method: LimitedMethod, remote: Endpoint) => void;
   /** Whether there is time for a request; absent: there always is. */
   readonly inTurn?: (
     header: PathHeader,
@@ -248,7 +248,7 @@ class Conversation {
     const metered = this.#beginMetered(found.served, body.length);
     let request: unknown;
     try {
-      this.#options.admit?.(header.ServiceMethod, this.#stream.remote);
+      this.#options.admit?.(found.served.method, this.#stream.remote);
     } catch (error) {
       return this.#fail(header, error);
     }

@@ -9,7 +9,9 @@ import type { Log } from '../../world/log/log.ts';
 import type { Metrics } from '../../world/metrics/metrics.ts';
 import { type Bucket, type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock, Endpoint } from '../../world/world.ts';
+import type { RequestKind } from '../effect.ts';
 import { LEADER_RATE_EXCEEDED, RpcError, SERVER_RATE_EXCEEDED } from '../errors.ts';
+import type { LimitedMethod } from '../method.ts';
 
 /** `permissive` only reports the requests above the limit; `enforcing` rejects them. */
 export type RequestLimitMode = 'disabled' | 'permissive' | 'enforcing';
@@ -32,81 +34,13 @@ export interface RequestLimitDeps {
 /** A server that was idle takes as many requests at once as in this time, in seconds. */
 const BURST_S = 10;
 
-/** Operators need these even, and above all, when a server has too many requests. */
-const EXEMPT =
-  /^(?:Operator|Restart|Status)\.|\.OperatorService\/|^(?:Membership|Secrets)\.(?:Exchange|Expel|Verdict|Rotate)$|^Site\.Remove$/;
+/** The services of operators. Consul exempts them as a whole too. */
+const EXEMPT_SERVICE = /^(?:Operator|Restart|Status)\./;
 
-/** All other methods are reads. */
-const WRITES: ReadonlySet<string> = new Set([
-  'ACL.Apply',
-  'ACL.AuthMethodDelete',
-  'ACL.AuthMethodSet',
-  'ACL.BindingRuleDelete',
-  'ACL.BindingRuleSet',
-  'ACL.Login',
-  'ACL.Logout',
-  'ACL.PolicyDelete',
-  'ACL.PolicySet',
-  'ACL.RoleDelete',
-  'ACL.RoleSet',
-  'ACL.TokenDelete',
-  'ACL.TokenSet',
-  'AutoEncrypt.Sign',
-  'Backup.Mirror',
-  'Backup.Order',
-  'Backup.SetProofKeys',
-  'Backup.Shelf',
-  'Catalog.Deregister',
-  'Catalog.Register',
-  'ConfigEntry.Apply',
-  'ConfigEntry.Delete',
-  'ConnectCA.ConfigurationSet',
-  'ConnectCA.Sign',
-  'ConnectCA.SignIntermediate',
-  'Coordinate.Update',
-  'FederationState.Apply',
-  'FederationState.Delete',
-  'FederationState.Push',
-  'History.NoteSidecar',
-  'History.SetRule',
-  'History.Undo',
-  'HostAccess.Permit',
-  'HostAccess.Revoke',
-  'Intention.Apply',
-  'Internal.AssignManualServiceVIPs',
-  'Internal.EventFire',
-  'Invitation.InviteDatacenter',
-  'Invitation.InviteNode',
-  'Invitation.InviteSite',
-  'Invitation.Redeem',
-  'Invitation.Revoke',
-  'KVS.Apply',
-  'KeyShare.Announce',
-  'KeyShare.Delete',
-  'KeyShare.Pull',
-  'KeyShare.Set',
-  'KeyShare.SitePull',
-  'Membership.Enrol',
-  'Peering.Delete',
-  'Peering.Establish',
-  'Peering.ExchangeSecret',
-  'Peering.GenerateToken',
-  'PreparedQuery.Apply',
-  'Session.Apply',
-  'Session.Renew',
-  'Site.Call',
-  'Site.Keep',
-  'Site.Report',
-  'Traffic.Report',
-  'Txn.Apply',
-]);
-
-export type RequestKind = 'read' | 'write' | 'exempt';
-
-/** How a method counts, by its name on the wire, as in Consul. */
-export function requestKind(method: string): RequestKind {
-  if (WRITES.has(method)) return 'write';
-  return EXEMPT.test(method) ? 'exempt' : 'read';
+export function requestKind({ name, effect, limitedAs }: LimitedMethod): RequestKind {
+  if (limitedAs !== undefined) return limitedAs;
+  if (EXEMPT_SERVICE.test(name)) return 'exempt';
+  return effect.does === 'change' ? 'write' : 'read';
 }
 
 export class RequestLimit {
@@ -133,8 +67,8 @@ export class RequestLimit {
    * Call it before a request is carried out. Throws an `RpcError` to reject it. `remote` is `null`
    * for a request of the server's own agent.
    */
-  admit(method: string, remote: Endpoint | null): void {
-    if (this.#rules.mode !== 'disabled') this.#count(method, remote, requestKind(method));
+  admit(method: LimitedMethod, remote: Endpoint | null): void {
+    if (this.#rules.mode !== 'disabled') this.#count(method.name, remote, requestKind(method));
   }
 
   #count(method: string, remote: Endpoint | null, kind: RequestKind): void {

@@ -195,7 +195,9 @@ export class RpcServer {
   /** The calls of servers and of operators go first. */
   readonly #inTurn: NonNullable<ConversationOptions['inTurn']> = (header, bodyBytes, remote) => {
     if (this.#sessions.size <= FEW_SESSIONS_MAX || bodyBytes > WAITING_BYTES_MAX) return true;
-    if (hopsOf(header.Seq) > 0 || requestKind(header.ServiceMethod) === 'exempt') return true;
+    const found = this.registry.lookup(header.ServiceMethod);
+    const isExempt = found.found && requestKind(found.served.method) === 'exempt';
+    if (hopsOf(header.Seq) > 0 || isExempt) return true;
     return this.#isServerAt?.(remote.address) || this.#intake.enter();
   };
 

@@ -18,6 +18,7 @@ const CODES: readonly (readonly [text: string, GrpcCode])[] = [
   [TOKEN_SPENT, 'PermissionDenied'],
   [method.WRONG_ESTABLISHMENT_SECRET, 'PermissionDenied'],
   [PEER_UNREACHED, 'Unavailable'],
+  ['rate limit exceeded', 'ResourceExhausted'],
 ];
 
 export function peeringServices(rpc: RpcCaller): GrpcServices {

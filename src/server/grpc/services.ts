@@ -3,16 +3,14 @@
  * consul-dataplane calls on the gRPC port are in `src/mesh/dataplane`, because they need the mesh.
  */
 
-import type { RpcCaller } from '../../rpc/method.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { ONLY_READS } from '../../rpc/effect.ts';
+import { askBy, callerBy, type LimitedMethod, type RpcCaller } from '../../rpc/method.ts';
 import type { CallRoom, GrpcLimits } from '../../wire/grpc/budget.ts';
 import { GrpcServer } from '../../wire/grpc/server.ts';
-import {
-  type AdmitCall,
-  answerWith,
-  type GrpcHandler,
-  type GrpcServices,
-} from '../../wire/grpc/services.ts';
-import type { Network } from '../../world/world.ts';
+import { answerWith, type GrpcHandler, type GrpcServices } from '../../wire/grpc/services.ts';
+import { GrpcError } from '../../wire/grpc/status.ts';
+import type { Endpoint, Network } from '../../world/world.ts';
 import { aclService } from './acl.ts';
 import { operatorService } from './operator.ts';
 import { peeringServices } from './peering.ts';
@@ -40,8 +38,22 @@ const LIMITS: GrpcLimits = {
   unfinishedBytesMax: 16 * 1024 * 1024,
 };
 
+/** The only call that is not passed on to an RPC method. */
+const SUBSCRIBE = { name: '/subscribe.StateChangeSubscription/Subscribe', effect: ONLY_READS };
+
+/** Throws to reject a call, because the server has too many. */
+export type AdmitCall = (method: LimitedMethod, remote: Endpoint | null) => void;
+
 export function serverPortGrpc(network: Network, deps: GrpcDeps, admit?: AdmitCall): GrpcServer {
-  const answer = answerWith(grpcServices(deps), admit);
+  const answer = answerWith(
+    grpcServices(deps, (method, remote) => {
+      try {
+        admit?.(method, remote);
+      } catch (cause) {
+        throw new GrpcError('ResourceExhausted', textOf(cause), { cause });
+      }
+    }),
+  );
   return new GrpcServer({
     network,
     clock: deps.clock,
@@ -51,9 +63,16 @@ export function serverPortGrpc(network: Network, deps: GrpcDeps, admit?: AdmitCa
   });
 }
 
-function grpcServices(deps: GrpcDeps): GrpcServices {
+function grpcServices(deps: GrpcDeps, admit: AdmitCall): GrpcServices {
+  // A call counts as the method that it is passed on to.
+  const rpc = callerBy((method, request, by) => {
+    admit(method, (by !== undefined && 'remote' in by && by.remote) || null);
+    return askBy(deps.rpc, method, request, by);
+  });
+  const passing = { rpc, datacenter: deps.datacenter };
   const subscriptions = new Subscriptions(deps);
   const subscribe: GrpcHandler = async (call) => {
+    admit(SUBSCRIBE, call.remote);
     const message = decodedRequest(call.request);
     const datacenter = askedDatacenter(message);
     if (datacenter !== '' && datacenter !== deps.datacenter) {
@@ -61,9 +80,9 @@ function grpcServices(deps: GrpcDeps): GrpcServices {
     } else await subscriptions.serve(call, subscribeRequest(message));
   };
   return {
-    ...aclService(deps),
+    ...aclService(passing),
     'subscribe.StateChangeSubscription': { Subscribe: subscribe },
-    ...peeringServices(deps.rpc),
-    'hashicorp.consul.internal.operator.OperatorService': operatorService(deps),
+    ...peeringServices(rpc),
+    'hashicorp.consul.internal.operator.OperatorService': operatorService(passing),
   };
 }

@@ -7,7 +7,6 @@
 import { namesOfToken } from '../../acl/token-names.ts';
 import { type AuditStream, outcomeOf } from '../../agent/audit/stream.ts';
 import { textOf } from '../../base/errors/text.ts';
-import type { ACLToken } from '../../model/acl/acl.ts';
 import {
   type Declared,
   failureOfCall,
@@ -16,7 +15,6 @@ import {
   namesOfCall,
 } from '../../rpc/effect.ts';
 import type { RpcHandler, RpcOrigin } from '../../rpc/method.ts';
-import { ACL_LOGIN } from '../../rpc/methods/acl.ts';
 import type { ServerAcls } from '../endpoints/deps.ts';
 import { authorOf } from './authors.ts';
 
@@ -26,7 +24,8 @@ export function auditedCalls<Request, Reply>(
   audit: AuditStream,
   acls: () => Pick<ServerAcls, 'tokenOf'> | null,
 ): RpcHandler<Request, Reply> {
-  const isLogin = name === ACL_LOGIN.name;
+  const loggedInAs = effect.does === 'change' ? effect.loggedInAs : undefined;
+  const isLogin = loggedInAs !== undefined;
   const isUsual = isRoutine(effect);
   // No token comes with the call of a site.
   const callerOf = (request: Request, origin: RpcOrigin) =>
@@ -47,7 +46,10 @@ export function auditedCalls<Request, Reply>(
         ...{ Token, TokenName, From, Via, Site: origin.site, Outcome },
       };
       if (isLogin)
-        audit.add('login', { ...fields, ...namesOfToken(reply as ACLToken | undefined) });
+        audit.add('login', {
+          ...fields,
+          ...namesOfToken(reply === undefined ? undefined : loggedInAs(reply)),
+        });
       else audit.add('rpc', fields);
     };
     let reply: Reply;

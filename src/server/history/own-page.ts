@@ -43,7 +43,10 @@ export async function ownPage(
   for (let searches = 1; ; searches++) {
     const { page, failures } = await search(history, query, reader, signal);
     if (failures.includes(REPLACED) && searches < SEARCHES_MAX) continue;
-    return { ...page, Unanswered: failures.slice(0, 1).map((why) => `${history.deps.node}: ${why}`) };
+    return {
+      ...page,
+      Unanswered: failures.slice(0, 1).map((why) => `${history.deps.node}: ${why}`),
+    };
   }
 }
 

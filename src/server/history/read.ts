@@ -213,7 +213,11 @@ function merged(
 }
 
 /** A gap is listed whatever the query asks for, because the change that it looks for may be in it. */
-function markOf(gap: Span, { SinceMs, Before, Index }: HistoryQuery, cause: keyof typeof GAP_CAUSES): readonly StoredChange[] {
+function markOf(
+  gap: Span,
+  { SinceMs, Before, Index }: HistoryQuery,
+  cause: keyof typeof GAP_CAUSES,
+): readonly StoredChange[] {
   const isOfIndex = Index === 0 || (Index > gap.After && Index <= gap.Through);
   const position = { TimeMs: gap.ToMs, Index: gap.Through, Part: LAST_PART };
   // A query whose time ends within the gap must see it too; the next page of a list must not.

@@ -1,7 +1,6 @@
 /** Services whose calls have one request message, and any number of response messages. */
 
 import { textOf } from '../../base/errors/text.ts';
-import type { Endpoint } from '../../world/world.ts';
 import { framed } from './frames.ts';
 import type { AnswerCall, GrpcStream } from './server.ts';
 import { GrpcError } from './status.ts';
@@ -24,19 +23,9 @@ export type GrpcHandler = (call: GrpcCall) => Promise<void>;
 /** Handlers by service and method. */
 export type GrpcServices = Readonly<Record<string, Readonly<Record<string, GrpcHandler>>>>;
 
-/** Called with the path of each call. Throws to reject it, because the server has too many. */
-export type AdmitCall = (path: string, remote: Endpoint) => void;
-
-export function answerWith(services: GrpcServices, admit?: AdmitCall): AnswerCall {
+export function answerWith(services: GrpcServices): AnswerCall {
   const answer = async (call: GrpcCall): Promise<void> => {
-    const path = call.headers[':path'] ?? '';
-    const handler = handlerOf(services, path);
-    try {
-      admit?.(path, call.remote);
-    } catch (error) {
-      throw new GrpcError('ResourceExhausted', textOf(error), { cause: error });
-    }
-    await handler(call);
+    await handlerOf(services, call.headers[':path'] ?? '')(call);
   };
   return (call) => {
     let request: Uint8Array | undefined;

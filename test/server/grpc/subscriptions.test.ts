@@ -218,12 +218,28 @@ it('reports unknown services and methods', async () => {
 });
 
 it('reports that the server takes no more requests', async () => {
-  const client = await grpcFixture({}, (path) => {
-    throw new RpcError(`too many: ${path}`);
+  const client = await grpcFixture({}, ({ name }) => {
+    throw new RpcError(`too many: ${name}`);
   }).connect();
   expect(await callOf(client, SUBSCRIBE, new Uint8Array()).ended()).toEqual({
     code: 'ResourceExhausted',
     text: `too many: ${SUBSCRIBE}`,
   });
+  client.close();
+});
+
+it.each([
+  ['/hashicorp.consul.acl.ACLService/Login', 'ACL.Login'],
+  ['/hashicorp.consul.internal.peering.PeeringService/PeeringDelete', 'Peering.Delete'],
+])('limits %s as the method that it is passed on to', async (path, method) => {
+  const counted: string[] = [];
+  const client = await grpcFixture({}, ({ name }) => {
+    counted.push(name);
+    throw new RpcError('rate limit exceeded');
+  }).connect();
+  expect(await callOf(client, path, new Uint8Array()).ended()).toMatchObject({
+    code: 'ResourceExhausted',
+  });
+  expect(counted).toEqual([method]);
   client.close();
 });

@@ -89,7 +89,8 @@ it.each([
 it('searches again if the writer replaces a file before it is read', async () => {
   const server = await started({ bytesMax: MIB });
   const fill = async (from: number, to: number): Promise<void> => {
-    for (let key = from; key < to; key++) server.kv('set', `k${key}`, { text: 'v'.repeat(20 * KIB) });
+    for (let key = from; key < to; key++)
+      server.kv('set', `k${key}`, { text: 'v'.repeat(20 * KIB) });
     await server.history.write();
   };
   await fill(0, 30);

@@ -65,7 +65,9 @@ describe('an undo', () => {
     server.put('a');
     await server.history.write();
     server.disk.readFile = () => Promise.reject(new Error('too many open files'));
-    expect((await undoLast()).Refusal).toMatch(/only for now.*too many open files.*Repeat the undo/);
+    expect((await undoLast()).Refusal).toMatch(
+      /only for now.*too many open files.*Repeat the undo/,
+    );
   });
 
   it('sends no empty transaction when all its keys were written meanwhile', async () => {

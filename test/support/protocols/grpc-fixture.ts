@@ -1,9 +1,12 @@
 /** The gRPC services of a server on a loopback address, and a client like that of client agents. */
 
-import { type GrpcDeps, serverPortGrpc } from '../../../src/server/grpc/services.ts';
+import {
+  type AdmitCall,
+  type GrpcDeps,
+  serverPortGrpc,
+} from '../../../src/server/grpc/services.ts';
 import { framed } from '../../../src/wire/grpc/frames.ts';
 import type { GrpcServer } from '../../../src/wire/grpc/server.ts';
-import type { AdmitCall } from '../../../src/wire/grpc/services.ts';
 import { statusOf } from '../../../src/wire/grpc/status.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { ByteStream, Http2Client, Http2Headers } from '../../../src/world/world.ts';
