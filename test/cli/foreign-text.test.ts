@@ -13,8 +13,10 @@ import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { commandsIn } from '../simulation/everything/simulated/commands.ts';
 import { type AclAgent, answerOf, ROOT, startAclAgent } from '../support/acl/acl-agent.ts';
 
-const NAME = 'a\u001b[2J\u009b\u202eb';
-const OBEYED = /[^\P{Cc}\n\t]|\u202e/u;
+const CODES = 'a\u001b[2J\u009b\u202eb';
+const NAME = `${CODES}\nforged`;
+/** A line feed in a name would begin a line that looks like one of the listing. */
+const OBEYED = /[^\P{Cc}\n\t]|\u202e|^\s*forged/mu;
 
 const user = createSimulation({ seed: 1 }).host({ name: 'user', addresses: ['10.9.0.1'] });
 const world = { ...user.world, disk: createMemoryDisk() };
@@ -35,7 +37,7 @@ beforeAll(async () => {
   agent = await startAclAgent('connect { enabled = true }');
   const Description = NAME;
   for (const [path, body] of [
-    ['acl/policy', { Name: 'odd', Description, Rules: `# ${NAME}` }],
+    ['acl/policy', { Name: 'odd', Description, Rules: `# ${CODES}` }],
     ['acl/role', { Name: 'odd', Description }],
     ['acl/token', { Description }],
     ['catalog/register', { Node: NAME, Address: '10.9.0.2', Service: { Service: NAME } }],

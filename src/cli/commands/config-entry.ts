@@ -5,6 +5,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { parseJson } from '../../base/json/parse.ts';
 import { textOfFile } from '../../base/text/file.ts';
 import { htmlSafe } from '../../base/text/json-escape.ts';
+import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
 import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
@@ -96,7 +97,9 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
             kind === 'service-intentions' ? 'intention' : 'service',
           ]);
         }
-        const names = mapReads(read, (all) => all.map(({ Name }) => `${Name}\n`).join(''));
+        const names = mapReads(read, (all) =>
+          all.map(({ Name }) => `${printable(Name)}\n`).join(''),
+        );
         return printListing({ flags: given, terminal }, read, ENTRIES, sectionsOf(names));
       }),
     },

@@ -259,7 +259,7 @@ function importCommand(disk: Disk): Command {
           await attempt(`Error! Failed writing data for key ${key}`, () =>
             api.put(keyPath(key), { flags: pair.flags }, pair.value),
           );
-          terminal.out(`Imported: ${key}\n`);
+          terminal.out(`Imported: ${printable(key)}\n`);
         }
         return 0;
       });
@@ -320,7 +320,7 @@ async function printKeys(
   const separator = (flags.string('separator') ?? '/') || undefined;
   const read = await readLists(api, flags, prefix, { keys: true, separator });
   await warnOfHiddenLists(api, terminal, read, ['key'], prefix);
-  const texts = mapReads(read, (keys) => keys.map((key) => `${String(key)}\n`).join(''));
+  const texts = mapReads(read, (keys) => keys.map((key) => `${printable(String(key))}\n`).join(''));
   terminal.out(wantsJson(flags) ? `${jsonText(jsonOfReads(read))}\n` : sectionsOf(texts));
   return reportUnanswered(read, terminal);
 }

@@ -1,6 +1,7 @@
 /** `services register`, `services deregister` and `maint`, with Consul's texts. */
 
 import type { ServiceDescription } from '../../agent/local/described-service.ts';
+import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
 import type { World } from '../../world/world.ts';
@@ -316,9 +317,11 @@ async function showMaintenance(api: AgentApi, flags: Flags, terminal: Terminal):
   }
   for (const { Node, CheckID, ServiceID, Notes } of Object.values(checks)) {
     if (CheckID === '_node_maintenance') {
-      terminal.out(`Node:\n  Name:   ${Node}\n  Reason: ${Notes}\n\n`);
+      terminal.out(`Node:\n  Name:   ${printable(Node)}\n  Reason: ${printable(Notes)}\n\n`);
     } else if (CheckID.startsWith('_service_maintenance:')) {
-      terminal.out(`Service:\n  ID:     ${ServiceID}\n  Reason: ${Notes}\n\n`);
+      terminal.out(
+        `Service:\n  ID:     ${printable(ServiceID)}\n  Reason: ${printable(Notes)}\n\n`,
+      );
     }
   }
   return 0;

@@ -1,6 +1,7 @@
 /** `snapshot inspect`: what a snapshot file contains, by type and by key. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { printable } from '../../base/text/printable.ts';
 import { DirEntry } from '../../model/kv/kv.ts';
 import type { ArchiveMeta } from '../../state/fsm/archive/meta.ts';
 import { readArchive } from '../../state/fsm/archive/read.ts';
@@ -141,7 +142,7 @@ function textOfAll({ meta, types, bytes, keys }: Found): string {
 }
 
 function table(title: string, counts: readonly RecordCount[], bytes: number): readonly string[] {
-  const rows = counts.map(({ name, count, size }) => [name, count, byteSize(size)]);
+  const rows = counts.map(({ name, count, size }) => [printable(name), count, byteSize(size)]);
   const rule = ['----', '----', '----'];
   const lines = [[title, 'Count', 'Size'], rule, ...rows, rule];
   const widths = [0, 1, 2].map(

@@ -2,6 +2,7 @@
 
 import { fileErrorText } from '../../../base/errors/file.ts';
 import { htmlSafe } from '../../../base/text/json-escape.ts';
+import { printable } from '../../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import {
@@ -102,7 +103,7 @@ export function lines(
   pairs: readonly (readonly [name: string, value: string])[],
   width: number,
 ): string {
-  return pairs.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}\n`).join('');
+  return pairs.map(([name, value]) => `${`${name}:`.padEnd(width)}${printable(value)}\n`).join('');
 }
 
 /** The hash and the indexes, with their names. */

@@ -2,6 +2,7 @@
 
 import { identityPolicy } from '../../../acl/identities.ts';
 import { templatePolicy } from '../../../acl/templates.ts';
+import { printable } from '../../../base/text/printable.ts';
 import { type Row, rowsIn, textIn, variableIn } from './objects.ts';
 
 type PoliciesById = ReadonlyMap<string, Row>;
@@ -48,7 +49,7 @@ function policyText(policy: Row, indent: string): string {
   return [
     `${indent}Policy Name: ${textIn(policy, 'Name')}\n`,
     `${indent}\tID: ${textIn(policy, 'ID')}\n`,
-    `${indent}\tDescription: ${textIn(policy, 'Description')}\n`,
+    `${indent}\tDescription: ${printable(textIn(policy, 'Description'))}\n`,
     `${indent}\tRules:${shifted(rules, `${indent}\t\t`)}\n\n`,
   ].join('');
 }
@@ -89,7 +90,7 @@ function roleText(role: Row, policies: PoliciesById): string {
   const lines = [
     `\tRole Name: ${textIn(role, 'Name')}\n`,
     `\t\tID: ${textIn(role, 'ID')}\n`,
-    `\t\tDescription: ${textIn(role, 'Description')}\n`,
+    `\t\tDescription: ${printable(textIn(role, 'Description'))}\n`,
   ];
   return `${lines.join('')}${holderText(role, policies, '\t\t')}`;
 }

@@ -1,5 +1,6 @@
 /** `acl why`: shows which rule allows or denies a token's request, or which would allow it. */
 
+import { printable } from '../../../base/text/printable.ts';
 import type { Disk } from '../../../world/world.ts';
 import { attempt, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
@@ -76,7 +77,7 @@ function questionOf(args: readonly string[]): Row {
 }
 
 function prettyAnswer(answer: Row): string {
-  const description = textIn(answer, 'Description');
+  const description = printable(textIn(answer, 'Description'));
   const token = `token ${textIn(answer, 'AccessorID')}${description && ` (${description})`}`;
   const reasons = rowsIn(answer, 'Reasons');
   const unnamed = Number(answer['Unnamed']);
