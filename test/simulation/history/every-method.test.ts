@@ -4,100 +4,67 @@
  */
 
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { isRefusal } from '../../../src/acl/errors.ts';
-import { textOf } from '../../../src/base/errors/text.ts';
+import { SECOND_MS } from '../../../src/base/time.ts';
+import { dialHub, siteKeyFrom } from '../../../src/federation/sites/handshake.ts';
+import { SiteLink } from '../../../src/federation/sites/link.ts';
+import type { ACLToken } from '../../../src/model/acl/acl.ts';
 import { callInGrpc } from '../../../src/rpc/client/grpc-form.ts';
-import { isRoutine, kindOfCall } from '../../../src/rpc/effect.ts';
-import { isUnknownMethod } from '../../../src/rpc/errors.ts';
-import { Fsm } from '../../../src/state/fsm/fsm.ts';
+import { exchangeOnce } from '../../../src/rpc/client/one-shot.ts';
+import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
 import { othersData, WRITES } from '../../acl/refusals/writes.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
+import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { type AnyMethod, allMethods } from '../../support/protocols/all-methods.ts';
 import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
-import { filesAt } from '../../support/two-datacenters/history.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { SiteScene } from '../sites/scene.ts';
+import { AuditedServer, applied, countCommands, type Token, type Way } from './audited-calls.ts';
 
 useRepeatableSignatures();
 useSynchronousZlib();
 
-type Line = Readonly<Record<string, string | undefined>>;
-type Token = { readonly secret: string; readonly accessor: string };
-
 const METHODS = [...(await allMethods()).values()];
-const SECRET = 'very-secret';
-const IS_SECRET = /Secret|Bearer|PeeringToken|JWT|Ticket|Rules|AgentToken/;
 const LONG = { timeout: 600_000 };
+const THROUGH_AGENT = { Via: expect.any(String) };
+/** The first byte of a connection of an agent that has no certificate. */
+const INSECURE_TLS_BYTE = 7;
 
 let sites: TwoDatacenters;
+let audited: AuditedServer;
 let strong: Token;
 let weak: Token;
-let linesRead = 0;
-/** How many commands the servers have applied. */
-let commands = 0;
-
-afterAll(() => vi.restoreAllMocks());
-beforeAll(async () => {
-  const { apply } = Fsm.prototype;
-  vi.spyOn(Fsm.prototype, 'apply').mockImplementation(function (this: Fsm, entries, through) {
-    commands += entries.length;
-    return apply.call(this, entries, through);
-  });
-  sites = await TwoDatacenters.start({ seed: 1, servers: 1, more: { audit: { enabled: true } } });
-  strong = await sites.token('', { Policies: [{ Name: 'global-management' }] });
-  weak = await sites.token('');
-  await sites.simulation.run(130_000);
-}, LONG.timeout);
 
 const server = () => sites.agent('server1');
 
-/** The lines that the server has written since the last call. None of them has a secret. */
-async function newLines(waitMs = 2_000): Promise<readonly Line[]> {
-  await sites.simulation.run(waitMs);
-  const text = await filesAt(sites, 'server1', '/data/audit');
-  for (const secret of [SECRET, ROOT, strong.secret, weak.secret])
-    expect(text).not.toContain(secret);
-  const all = text.trim().split('\n');
-  const fresh = all.slice(linesRead);
-  linesRead = all.length;
-  return fresh.map((line) => JSON.parse(line));
-}
+afterAll(() => vi.restoreAllMocks());
+beforeAll(async () => {
+  countCommands();
+  sites = await TwoDatacenters.start({ seed: 1, servers: 1, more: { audit: { enabled: true } } });
+  strong = await sites.token('', { Policies: [{ Name: 'global-management' }] });
+  weak = await sites.token('');
+  audited = new AuditedServer(sites.simulation, server().host, 'dc1', [
+    ROOT,
+    strong.secret,
+    weak.secret,
+  ]);
+  await sites.simulation.run(130_000);
+}, LONG.timeout);
 
-/** Gives each text of a request a value, at any depth. */
-function filled(value: unknown, field = ''): unknown {
-  if (value === '' && field !== 'Filter')
-    return IS_SECRET.test(field) ? SECRET : field.toLowerCase();
-  if (typeof value !== 'object' || value?.constructor !== Object) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, filled(one, name)]));
-}
-
-function requestOf(
-  { request, routing }: AnyMethod,
-  { secret }: Token,
-): Readonly<Record<string, unknown>> {
-  const fields = Object.entries(filled(request.zero()) as object);
-  const given: Line = {
-    Datacenter: 'dc1',
-    TargetDatacenter: 'dc1',
-    Token: secret,
-    PeerName: '',
-    ...(routing?.datacenter && { Name: 'dc1' }),
-  };
-  return Object.fromEntries(fields.map(([name, value]) => [name, given[name] ?? value]));
-}
-
-type Way = (method: AnyMethod, request: object) => Promise<unknown>;
-
-const from =
-  (agent: string): Way =>
-  (method, request) =>
+const from = (agent: string): Way => ({
+  call: (method, request) =>
     (sites.agent(agent).running ?? expect.fail(`${agent} is down`)).context.rpc.call(
       method,
       request,
-    );
+    ),
+  caller: THROUGH_AGENT,
+});
 
-const byGrpc: Way = async ({ grpc }, request) => {
-  const client = await sites.users[0].serverClient(server());
-  return callInGrpc(client, grpc ?? expect.fail(), request).finally(() => client.close());
+const BY_GRPC: Way = {
+  async call({ grpc }, request) {
+    const client = await sites.users[0].serverClient(server());
+    return callInGrpc(client, grpc ?? expect.fail(), request).finally(() => client.close());
+  },
+  caller: { Via: undefined, From: '10.9.0.1' },
 };
 
 /** These are answered by the server that they reach, so another datacenter's are not sent here. */
@@ -109,7 +76,7 @@ const staysThere = ({ routing, request }: AnyMethod): boolean =>
 const WAYS = [
   ['a client agent', from('client1'), METHODS],
   ['another datacenter', from('server9'), METHODS.filter((one) => !staysThere(one))],
-  ['gRPC', byGrpc, METHODS.filter(({ grpc }) => grpc !== undefined)],
+  ['gRPC', BY_GRPC, METHODS.filter(({ grpc }) => grpc !== undefined)],
 ] as const;
 
 it.each(WAYS)(
@@ -117,56 +84,97 @@ it.each(WAYS)(
   LONG,
   async (_, way, methods) => {
     for (const token of [strong, weak]) {
-      await newLines();
-      const wanted = new Map<AnyMethod, readonly object[]>();
-      for (const method of methods) {
-        const { name, effect } = method;
-        const request = requestOf(method, token);
-        const call = async () => {
-          const before = commands;
-          const answer = way(method, request).then(
-            (reply) => ({ reply, error: '' }),
-            (error: unknown) => ({ reply: undefined, error: textOf(error) }),
-          );
-          return { ...(await sites.simulation.settle(answer)), isChanged: before !== commands };
-        };
-        const { reply, error, isChanged } = await call();
-        // Only servers of `start` have it, or it is served on another kind of connection.
-        if (isUnknownMethod(error)) continue;
-        const Effect = kindOfCall(effect, request, reply);
-        // The servers may have written something of their own at that moment, but not twice.
-        const isRepeated = isChanged && Effect !== 'change';
-        if (isRepeated) {
-          await sites.simulation.run(7_000);
-          expect([name, (await call()).isChanged]).toEqual([name, false]);
-        }
-        const isRefused = isRefusal(error);
-        const isNews = Effect === 'change' || (Effect === 'read secrets' && error === '');
-        const line = {
-          ...{ Type: name === 'ACL.Login' ? 'login' : 'rpc', Effect, Via: expect.any(String) },
-          ...(way === byGrpc && { Via: undefined, From: '10.9.0.1' }),
-          ...('Token' in request && name !== 'ACL.Login' && { Token: token.accessor }),
-          ...(isRefused && { Outcome: 'refused' }),
-          ...(Effect === 'change' &&
-            !Object.values(request).includes(null) && { Name: expect.any(String) }),
-        };
-        const count = isRefused || (isNews && !isRoutine(effect)) ? 1 + Number(isRepeated) : 0;
-        wanted.set(
-          method,
-          Array.from({ length: count }, () => line),
-        );
-      }
-      const lines = (await newLines()).filter(
-        ({ Token }) => Token === undefined || Token === token.accessor,
-      );
-      for (const [{ name }, own] of wanted) {
-        const found = lines
-          .filter(({ Operation }) => Operation === name)
-          .map((one) => ({ Via: undefined, ...one }));
-        expect.soft(found, name).toMatchObject(own);
-      }
-      expect(wanted.size).toBeGreaterThan(methods.length * 0.8);
+      const served = await audited.expectLines(way, methods, token);
+      expect(served.length).toBeGreaterThan(methods.length * 0.8);
     }
+  },
+);
+
+/** As a host that has no certificate yet, or has lost its validity. */
+function withoutCertificate({ host: { world } }: InvitedHost, hub: InvitedHost): Way {
+  const tls = {
+    caPem: [],
+    verify: 'none',
+    minVersion: 'TLSv1.2',
+    handshakeTimeoutMs: 5_000,
+  } as const;
+  return {
+    async call(method, request) {
+      const plain = await world.network.connectTcp({
+        host: hub.address,
+        port: 8300,
+        timeoutMs: SECOND_MS,
+      });
+      plain.write(Uint8Array.of(INSECURE_TLS_BYTE));
+      return exchangeOnce(await world.network.tlsClient(plain, tls), world.clock, method, request);
+    },
+    caller: THROUGH_AGENT,
+  };
+}
+
+/** Takes the place of a site, so that the hub gets no calls but those of the test. */
+async function overLinkOf(scene: SiteScene, name: string): Promise<Way> {
+  const { hub, simulation } = scene;
+  const site = await scene.site(name);
+  const keyPem = siteKeyFrom(await simulation.settle(site.files.read('authorityKey')));
+  const authority = await simulation.settle(hub.files.read('authority'));
+  site.crash();
+  await simulation.run(5 * SECOND_MS);
+  const { world } = scene.host('copy', 'none').host;
+  const place = { datacenter: 'hub', addresses: [], authority };
+  const dialed = await simulation.settle(
+    dialHub(world, { site: name, keyPem }, place, `${hub.address}:8443`),
+  );
+  const listener = { opened: () => {}, silenceChanged: () => {}, closed: () => {} };
+  const link = new SiteLink({
+    connection: dialed.take(),
+    side: 'dialer',
+    clock: world.clock,
+    listener,
+  });
+  const limits = { signal: new AbortController().signal, timeoutMs: 20 * SECOND_MS };
+  return {
+    call: async (method, request) =>
+      decode(method.reply, await link.call(method.name, encode(method.request, request), limits)),
+    caller: { Site: name, Token: undefined },
+  };
+}
+
+it(
+  'so has each call that only a server of `start`, or the link of a site, serves',
+  LONG,
+  async () => {
+    const usual = await audited.expectLines(from('client1'), METHODS, weak);
+    const others = METHODS.filter((method) => !usual.includes(method));
+    const scene = await SiteScene.of(1, { 'audit.enabled': true });
+    const { hub, simulation } = scene;
+    const app = await scene.add(scene.host('app-1', 'none'), 'kind=client&name=app-1');
+    const tokens: Token[] = [];
+    for (const Policies of [[], [{ Name: 'global-management' }]]) {
+      const made = await scene.json<ACLToken>(hub, 'PUT', '/v1/acl/token', { Policies });
+      tokens.push({ secret: made.SecretID, accessor: made.AccessorID });
+    }
+    const started = new AuditedServer(simulation, hub.host, 'hub', [
+      scene.token,
+      ...tokens.map(({ secret }) => secret),
+    ]);
+    const { rpc } = app.agent?.context ?? expect.fail('app-1 is down');
+    const ofClient: Way = {
+      call: (method, request) => rpc.call(method, request),
+      caller: THROUGH_AGENT,
+    };
+    const ways = [
+      [await overLinkOf(scene, 'shop'), METHODS],
+      [withoutCertificate(app, hub), METHODS],
+      [ofClient, others],
+    ] as const;
+    const served = new Set<AnyMethod>();
+    for (const [way, methods] of ways) {
+      for (const token of tokens) {
+        for (const method of await started.expectLines(way, methods, token)) served.add(method);
+      }
+    }
+    expect(others.filter((method) => !served.has(method)).map(({ name }) => name)).toEqual([]);
   },
 );
 
@@ -183,16 +191,18 @@ it(
       token: async () => ({ AccessorID: other.accessor, SecretID: other.secret, policy: 'none' }),
     });
     await sites.simulation.run(10_000);
-    await newLines();
+    await audited.newLines();
     let changes = 0;
     for (const [template, body] of WRITES.filter(
       ([line]) => !LEFT_OUT.test(line) && !line.includes('dry-run'),
     )) {
       const request = template.replace(/\{(\w+)\}/, (_, name) => names[name] ?? '');
-      const before = commands;
+      const before = applied.commands;
       const { status: Status } = await sites.ask(server(), request, strong.secret, body);
-      const isChanged = Status === 200 && before !== commands;
-      const lines = (await newLines(1_200)).filter(({ Token }) => Token === strong.accessor);
+      const isChanged = Status === 200 && before !== applied.commands;
+      const lines = (await audited.newLines(1_200)).filter(
+        ({ Token }) => Token === strong.accessor,
+      );
       const line = {
         From: '10.9.0.1',
         Status,
@@ -209,13 +219,15 @@ it.each(['server1', 'client1', 'server9'])(
   'a snapshot through %s has one line on the server',
   LONG,
   async (at) => {
-    await newLines();
+    await audited.newLines();
     const agent = sites.agent(at);
     for (const { secret } of [strong, weak]) {
       await sites.ask(agent, 'GET /v1/snapshot?dc=dc1', secret);
       await sites.ask(agent, 'PUT /v1/snapshot?dc=dc1', secret, 'no archive');
     }
-    const lines = (await newLines()).filter(({ Operation }) => /snapshot/i.test(Operation ?? ''));
+    const lines = (await audited.newLines()).filter(({ Operation }) =>
+      /snapshot/i.test(Operation ?? ''),
+    );
     expect(lines).toMatchObject([
       { Effect: 'read secrets', Outcome: 'done', Token: strong.accessor, Name: 'the whole state' },
       { Effect: 'change', Outcome: 'failed', Token: strong.accessor },
