@@ -15,6 +15,7 @@ import {
 } from '../../src/model/catalog/catalog.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { writingAs } from '../../src/state/fsm/trailer.ts';
 import { checkServiceNodes } from '../../src/state/store/read/health.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -46,7 +47,9 @@ export function replicationCheckDuty(deps: ReplicationCheckDeps): ChildSpec {
 }
 
 async function update(deps: ReplicationCheckDeps): Promise<void> {
-  const { store, raftApply, copies, clock } = deps;
+  const { store, copies, clock } = deps;
+  // The check is no copy, and the history of all datacenters leaves copies out.
+  const raftApply = writingAs('server', deps.raftApply);
   const health = replicationHealth(copies.view(), deps.primaryDatacenter, clock.now());
   const servers = checkServiceNodes(store.view(), { service: CONSUL_SERVICE }).result;
   for (const { kind, request } of replicationCheckChanges(health, servers, deps)) {

@@ -1,5 +1,6 @@
 /** `history`: lists what was changed and what has happened, and excludes or erases values. */
 
+import { folded, type Listed } from '../../api/http/history-lines.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import type { ReplyOf, ValuesOf } from '../../wire/http/api.ts';
@@ -17,7 +18,6 @@ import {
   timeIn,
   withoutSlash,
 } from '../history/flags.ts';
-import { folded, type Listed } from '../history/folding.ts';
 import { historyText, localTime } from '../history/text.ts';
 import { undoCommand } from '../history/undo.ts';
 import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';

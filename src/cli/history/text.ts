@@ -1,10 +1,10 @@
 /** The history as text for a terminal: one line for each change, and the differences of its values. */
 
+import { type Entry, localUserOf, summaryOf } from '../../api/http/history-lines.ts';
 import { differenceOf } from '../../base/text/difference.ts';
 import { printable } from '../../base/text/printable.ts';
 import { tinted } from '../colours.ts';
 import type { Terminal } from '../command.ts';
-import { type Entry, summaryOf } from './folding.ts';
 
 type Value = NonNullable<Entry['Old']>;
 
@@ -33,13 +33,16 @@ export function localTime(time: string): string {
   return shifted.toISOString().slice(0, 19).replace('T', ' ');
 }
 
-function authorOf({ By, Token, TokenName, From, Via, SeenBy, Kind, Origin }: Entry): string {
+function authorOf(entry: Entry): string {
+  const { By, Token, TokenName, From, Via, SeenBy, Kind, Origin } = entry;
   if (By === undefined) return SeenBy && Kind !== 'server' ? `seen by ${SeenBy}` : '';
   const token = TokenName
     ? `token ${JSON.stringify(TokenName)}`
     : Token && `token ${Token.slice(0, 8)}`;
-  if (Origin) return [token, `copied from ${Origin}`].filter(Boolean).join(', ');
+  const user = localUserOf(entry);
+  if (Origin) return [user ?? token, `copied from ${Origin}`].filter(Boolean).join(', ');
   if (By !== 'caller') return AUTHORS[By] ?? By;
+  if (user !== undefined) return user;
   const place = From ? `from ${From}` : Via?.[0] && `through ${Via[0]}`;
   return [token, place].filter(Boolean).join(', ');
 }

@@ -35,7 +35,7 @@ export interface HistoryDeps extends HistoryLimits {
  * Reads have a place of their own. Behind the writer they would wait for its syncs, which take seconds
  * on a busy disk, and would then give up files that are in the system's cache.
  */
-export function historyDisks(world: { disk: Disk; clock: Clock }): HistoryDeps['disks'] {
+export function historyDisks(world: Parameters<typeof guardedDisk>[0]): HistoryDeps['disks'] {
   return {
     writing: guardedDisk(world, 'history'),
     reading: guardedDisk(world, 'reads of the history', 'brief'),

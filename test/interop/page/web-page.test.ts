@@ -10,6 +10,7 @@ import { accessTests } from './access.ts';
 import { CHROMIUM } from './browser.ts';
 import { catalogTests, longListTest } from './catalog.ts';
 import { federationTests } from './federation.ts';
+import { historyTests } from './history.ts';
 import { keyTests } from './keys.ts';
 import { PageLab } from './lab.ts';
 import { meshTests } from './mesh.ts';
@@ -32,6 +33,7 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
   describe('federation', () => federationTests(lab));
   describe('keys', () => keyTests(lab));
   describe('intentions and config entries', () => meshTests(lab));
+  describe('history', () => historyTests(lab));
   describe('access', () => accessTests(lab));
   describe('operate', () => operateTests(lab));
   describe('long lists', () => longListTest(lab));

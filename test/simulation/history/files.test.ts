@@ -221,7 +221,9 @@ it('says why it leaves out a file that it cannot read for now', async () => {
   host.disk.settings = { ...DEFAULT_DISK, latencyMs: [100_000, 100_000] };
   expect(await server.read()).toMatchObject({
     Changes: [{ Name: 'pending' }],
-    Unanswered: [expect.stringMatching(/^server1: its history cannot be read: .*not answered for 5 s/)],
+    Unanswered: [
+      expect.stringMatching(/^server1: its history cannot be read: .*not answered for 5 s/),
+    ],
   });
   host.disk.settings = DEFAULT_DISK;
   await simulation.run(100_000);

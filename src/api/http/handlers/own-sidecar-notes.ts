@@ -1,5 +1,6 @@
 /** Adds `expose` and `reach` to the history. The servers see only the writes that follow from them. */
 
+import type { Host } from '../../../mesh/own/access.ts';
 import { type OwnSidecar, placeArgument } from '../../../model/catalog/own-sidecar.ts';
 import { clientPath, setCallerPath } from '../../../rpc/caller-path.ts';
 import { phrase } from '../../../rpc/effect.ts';
@@ -11,9 +12,16 @@ import { written } from '../options.ts';
 
 type Sidecar = Pick<OwnSidecar, 'Kind' | 'As' | 'Service' | 'Datacenter' | 'Host' | 'Port'>;
 
+/** The agent as the steps of a command see it: its calls name the client, and go on if that leaves. */
+export function onBehalfOf(http: HttpRequest, { rpc, clock, agent }: HttpContext): Host {
+  const { signal } = new WaitController();
+  setCallerPath(signal, clientPath(http.remoteAddress));
+  return { clock, agent, rpc: { call: (method, request) => rpc.call(method, request, signal) } };
+}
+
 /** Call it when the command begins, and the function that it returns when the agent has carried it out. */
 export function sidecarNotes(http: HttpRequest, context: HttpContext) {
-  const { clock, rpc, agent } = context;
+  const { clock, rpc, agent } = onBehalfOf(http, context);
   const beganMs = clock.monotonic();
   return (sidecar: Sidecar, change: 'removed' | { readonly allow: readonly string[] }): void => {
     const note = {
@@ -25,9 +33,7 @@ export function sidecarNotes(http: HttpRequest, context: HttpContext) {
     };
     // The command has had its effect, so it neither waits for the servers nor fails with them. Without
     // the note, as with servers of an earlier release, its writes are listed one by one.
-    const { signal } = new WaitController();
-    setCallerPath(signal, clientPath(http.remoteAddress));
-    rpc.call(HISTORY_NOTE_SIDECAR, note, signal).catch(() => {});
+    rpc.call(HISTORY_NOTE_SIDECAR, note).catch(() => {});
   };
 }
 

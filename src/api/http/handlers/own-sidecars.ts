@@ -61,7 +61,7 @@ import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
-import { sidecarNotes } from './own-sidecar-notes.ts';
+import { onBehalfOf, sidecarNotes } from './own-sidecar-notes.ts';
 import {
   missingPlaceNotes,
   notesOf,
@@ -261,7 +261,9 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
   const known = find(context, is);
   const Notes = await peerCallerNotes(context, caller.token, Allow ?? []);
   if (known === undefined) requireUnused(context, Service, `${Service}-sidecar-proxy`);
-  const access = await sidecarAccess(context, caller, Service, Allow ?? []).catch(withStatus);
+  const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, Allow ?? []).catch(
+    withStatus,
+  );
   await inTurn(host, async () => {
     const port = find(context, is)?.SidecarPort ?? (await freeSidecarPort(context, host, Port));
     const at = { address: host.bindAddress, port };
@@ -332,7 +334,7 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
     const use = `${isSocket(Host) ? 'The socket' : 'Port'} ${placeArgument(known)} leads to ${known.Service}, as ${known.As}`;
     throw new HttpError(409, `${use}. Choose another ${what}, or first run ${remove}.`);
   }
-  const access = await sidecarAccess(context, caller, As, []).catch(withStatus);
+  const access = await sidecarAccess(onBehalfOf(http, context), caller, As, []).catch(withStatus);
   await context.local.registerService(reachRegistration(wanted, access.SecretID), 'replace');
   note({ Kind: 'reach', ...wanted }, { allow: [] });
   // The intentions of a site or a peer are its own.
@@ -380,11 +382,13 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
   if (!caller.may.allows('acl:write')) return said('kept');
   const request = PermitRequest.of({ Use: useOf(context, found.As), Token: caller.token });
-  return context.rpc.call(HOST_REVOKE, request).then(
-    (existed) => said(existed ? 'deleted' : ''),
-    // The port is closed although the primary does not answer.
-    () => said('kept'),
-  );
+  return onBehalfOf(http, context)
+    .rpc.call(HOST_REVOKE, request)
+    .then(
+      (existed) => said(existed ? 'deleted' : ''),
+      // The port is closed although the primary does not answer.
+      () => said('kept'),
+    );
 }
 
 async function troubleshoot(

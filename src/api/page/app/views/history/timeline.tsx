@@ -1,9 +1,10 @@
-/** Entries of the history by day. A write opens to its author and its difference. */
+/** Entries of the history by day. A write opens to its author and its difference, a command to its writes. */
 
 import './history.css';
 import { useState } from 'preact/hooks';
 import { shownRecordName } from '../../../../../model/intention/caller.ts';
 import { api } from '../../../../../wire/http/api.ts';
+import { type Entry, folded, localUserOf, summaryOf } from '../../../../http/history-lines.ts';
 import { ApiError } from '../../data/client.ts';
 import { useRead } from '../../data/live.ts';
 import { isUnsupported } from '../../data/overview.ts';
@@ -19,7 +20,7 @@ import { href } from '../../shell/address.ts';
 import { keyHref } from '../keys/places.ts';
 import { historyHref } from './places.ts';
 import { UndoDialog } from './undo.tsx';
-import type { Entry, HistoryState } from './use-history.ts';
+import type { HistoryState } from './use-history.ts';
 
 /** More datacenters without an answer share one line. */
 const NAMED_MAX = 3;
@@ -50,8 +51,16 @@ const WITHHELD: ReadonlyMap<string, string> = new Map([
   ['skipped', 'It was not kept, because too many large values were written.'],
 ]);
 
-function authorOf({ By = '', TokenName, Token }: Entry): string {
-  return AUTHORS.get(By) ?? (TokenName || Token?.slice(0, 8) || '');
+/** A copy has the author of its original, where that is known. */
+function authorOf(entry: Entry): string {
+  const { By = '', TokenName, Token, Origin } = entry;
+  const caller = localUserOf(entry) ?? (TokenName || Token?.slice(0, 8) || '');
+  if (Origin) return [caller, `copied from ${Origin}`].filter(Boolean).join(', ');
+  return AUTHORS.get(By) ?? caller;
+}
+
+function keyOf({ Datacenter, ID, Time, Text }: Entry): string {
+  return `${Datacenter} ${ID} ${Time} ${Text}`;
 }
 
 interface TimelineProps {
@@ -63,7 +72,8 @@ interface TimelineProps {
 export function Timeline({ history, opened = 0 }: TimelineProps) {
   const [undone, setUndone] = useState<Entry>();
   const days = new Map<string, Entry[]>();
-  const { entries = [] } = history;
+  // The versions of one object are the subject of their list, so none is folded away.
+  const entries = opened > 0 ? (history.entries ?? []) : folded(history.entries ?? []);
   for (const entry of entries) {
     const day = DAY.format(new Date(entry.Time));
     days.set(day, days.get(day) ?? []);
@@ -79,7 +89,7 @@ export function Timeline({ history, opened = 0 }: TimelineProps) {
           <ul class="lines timeline" aria-label={day}>
             {ofDay.map((entry) => (
               <Line
-                key={`${entry.Datacenter} ${entry.ID} ${entry.Time} ${entry.Text}`}
+                key={keyOf(entry)}
                 entry={entry}
                 startsOpen={first.includes(entry)}
                 onUndo={setUndone}
@@ -177,7 +187,37 @@ function Line({ entry, startsOpen, onUndo }: LineProps) {
         )}
       </span>
       {isWrite && isOpen && <Details entry={entry} />}
+      {entry.writes && <Writes writes={entry.writes} onUndo={onUndo} />}
     </li>
+  );
+}
+
+/** The writes that have followed from a command: their number, which opens to their lines. */
+function Writes({
+  writes,
+  onUndo,
+}: { readonly writes: readonly Entry[] } & Pick<LineProps, 'onUndo'>) {
+  const [isOpen, setOpen] = useState(false);
+  // The oldest first, as the command line counts them.
+  const summary = `changed ${summaryOf(writes.toReversed(), () => '')}`;
+  return (
+    <div class="entry-writes">
+      <button
+        type="button"
+        class="opener muted"
+        aria-expanded={isOpen}
+        onClick={() => setOpen(!isOpen)}
+      >
+        {summary} <Icon name="chevron" />
+      </button>
+      {isOpen && (
+        <ul class="lines timeline" aria-label={summary}>
+          {writes.map((entry) => (
+            <Line key={keyOf(entry)} entry={entry} startsOpen={false} onUndo={onUndo} />
+          ))}
+        </ul>
+      )}
+    </div>
   );
 }
 
@@ -209,12 +249,13 @@ function Details({ entry }: { readonly entry: Entry }) {
       <Facts
         facts={{
           By:
-            AUTHORS.get(By) ??
+            (entry.Origin ? undefined : AUTHORS.get(By)) ??
             (Token ? (
               <a href={href(['history'], { by: Token })}>{TokenName || 'a token'}</a>
             ) : (
               'a caller; its token is not known or not shown to you'
             )),
+          'Copied from': entry.Origin,
           'Token ID': Token && <code>{Token}</code>,
           From: From && <code>{From}</code>,
           Through: Via?.length ? <code>{Via.join(', ')}</code> : undefined,

@@ -102,6 +102,7 @@ function End({
   readonly history: HistoryState;
 }) {
   const isEmpty = entries?.length === 0 && readOlder === undefined;
+  const hasGap = entries?.some(({ Kind }) => Kind === 'gap');
   const [begins] = sources
     .flatMap(({ Begins }) => Begins ?? [])
     .sort()
@@ -128,7 +129,7 @@ function End({
         {!isLive && <Button onClick={reload}>Back to the newest</Button>}
         {!readOlder && begins && (
           <span class="muted">
-            The history is complete for the last <Age at={begins} />.
+            The history {hasGap ? 'has a gap in' : 'is complete for'} the last <Age at={begins} />.
           </span>
         )}
       </div>

@@ -1,4 +1,4 @@
-/** Folds the writes of each command into a summary below its line. */
+/** What the command line and the page both make of the history: commands with their writes, and authors. */
 
 import { counted } from '../../federation/problems/words.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
@@ -10,6 +10,9 @@ export type Entry = Listed & { readonly writes?: readonly Listed[] };
 
 /** The IDs of so many writes that can be undone are shown. */
 const IDS_MAX = 3;
+
+/** The description that `tokenDescription` gives it, which the page cannot import. */
+const REPLICATION_TOKEN = /^Datacenter (\S+): replication$/;
 
 const NOUNS: Readonly<Record<string, string>> = {
   acl: 'ACL object',
@@ -43,4 +46,14 @@ export function summaryOf(writes: readonly Listed[], idOf: (entry: Listed) => st
     return counted(count, NOUNS[kind] ?? kind) + (shown === '' ? '' : ` (${shown})`);
   });
   return parts.join(', ');
+}
+
+/**
+ * A command on a server without the management token takes the replication token from the data directory.
+ * Naming that token would make a person's write look like one of replication. `undefined` for other authors.
+ */
+export function localUserOf({ TokenName = '', From = '' }: Listed): string | undefined {
+  const datacenter = REPLICATION_TOKEN.exec(TokenName)?.[1];
+  const isOnHost = From === 'unix' || From === '::1' || From.startsWith('127.');
+  return datacenter !== undefined && isOnHost ? `a user on a server of ${datacenter}` : undefined;
 }
