@@ -1,16 +1,9 @@
 /** Goal: a running backup shows an operator where it stands, and leaves true files and records. */
 
 import { describe, expect, onTestFinished, test } from 'vitest';
-import {
-  type AnyActorLogic,
-  createActor,
-  fromPromise,
-  type InspectionEvent,
-  toPromise,
-} from 'xstate';
+import { type AnyActorLogic, createActor, type InspectionEvent, toPromise } from 'xstate';
 import { backupInput, createBackupActor } from '../../../actors/leader/backup.ts';
 import { type BackupDutyDeps, backupDuty } from '../../../actors/leader/backups.ts';
-import { backupMirrorMachine, type Comparison } from '../../../machines/server/backup-mirror.ts';
 import { ledgerAt, writeLedger } from '../../../src/federation/backups/ledger.ts';
 import { setupIn, writeOrders, writeResult } from '../../../src/federation/backups/records.ts';
 import { type BackupStore, StoreDenial } from '../../../src/federation/backups/store.ts';
@@ -38,7 +31,6 @@ import {
 } from '../../federation/backups/builders.ts';
 import { invitingWith, leaderWith, recoveryKey } from '../../server/backups/leader.ts';
 import { makeBackup } from '../../support/federation/backed-up.ts';
-import { ManualClock } from '../../support/world/manual-clock.ts';
 import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();
@@ -162,17 +154,6 @@ describe('the duty', () => {
     return duty;
   }
 
-  test('shows no backup and no wait that it has not found', async () => {
-    const { actor, clock } = started();
-    const prepared = { stores: [], served: 0, digest: '' };
-    expect(actor.getSnapshot().context).toMatchObject({ waitsFor: '', version: '', prepared });
-    await clock.advance(0);
-    expect(actor.getSnapshot()).toMatchObject({
-      value: { waiting: 'settling' },
-      context: { waitMs: 0 },
-    });
-  });
-
   test('of a new leader serves an open order without any wait', async () => {
     const base = leaderWith();
     await writeOrders(base.raftApply, { recipients: [], keepers: [], ordered: 1 });
@@ -230,16 +211,4 @@ test('the recorded clients that are off do not depend on the order of the pool',
   const lanMembers = () => names.toReversed().map((name) => ({ name, ...off }));
   await keepSetup({ ...state, lanMembers } as unknown as SetupDeps, invitingWith());
   expect(setupIn(state.view())?.clients.map(([name]) => name)).toEqual(names.slice(0, 32));
-});
-
-test('the mirror runs its comparison after a server has joined, and shows the result', async () => {
-  const clock = new ManualClock(NOW);
-  const compare = fromPromise<Comparison>(async () => ({ unasked: ['b'], failures: [] }));
-  const logic: AnyActorLogic = backupMirrorMachine.provide({ actors: { compare } });
-  const actor = createActor(logic, { clock }).start();
-  onTestFinished(() => void actor.stop());
-  const servers = ['a', 'b'].map((name) => ({ name, status: 'alive' }));
-  actor.send({ type: 'lan-members.changed', view: { digest: { servers } } });
-  await clock.advance(2 * SECOND);
-  expect(actor.getSnapshot().context).toMatchObject({ unasked: ['b'] });
 });

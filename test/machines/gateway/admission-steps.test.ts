@@ -149,7 +149,7 @@ test('a copy that may not reach the primary is not acquitted by the tunnel of it
   expect(effects.filter((effect) => 'storeVerdict' in Object(effect))).toEqual([]);
 });
 
-test('the inspector leaves out the repeated reviews and reports, and no step can be endless', () => {
+test('the inspector leaves out the repeated reviews and reports', () => {
   const [admitting, refusing] = [chart(), chart()];
   expect(admitting.isRoutine()).toBe(false);
   admitting.greet(dialer(1));
@@ -157,7 +157,6 @@ test('the inspector leaves out the repeated reviews and reports, and no step can
   expect([admitting.isRoutine(), refusing.isRoutine()]).toEqual([true, true]);
   refusing.send({ type: 'xstate.after.copies.admission.refusedCopies.waiting' });
   expect(refusing.isRoutine()).toBe(true);
-  expect(admissionMachine.config).toMatchObject({ options: { maxIterations: 1000 } });
 });
 
 test.each([

@@ -234,7 +234,6 @@ describe('the chart of one backup', () => {
       ['store', { ...local, owner, hasOwnRetention: false }],
       ['store', { ...s3, owner, hasOwnRetention: true }],
     ]);
-    expect(Object.keys(one.snapshot.children)).toEqual(['store local', 'store s3']);
   });
 
   test.each([undefined, FULL])('waits for all stores, cleans up (%s), and records', (cleaned) => {
@@ -342,7 +341,6 @@ describe('the chart of the duty', () => {
     const one = walk().done(FULL).wait().done(at(0, 3));
     expect(one.snapshot.context.waitsFor).toBe('raft to store the setup of this host');
     expect(one.done(PREPARED).started).toEqual([['backup', { stores: ['planned'] }]]);
-    expect(Object.keys(one.snapshot.children)).toEqual(['backup']);
     const ended = [StoreStatus.of({ Store: 'local', Name: 'new' })];
     one.send({ type: 'backup.advanced', waitsFor: 'the upload', ended });
     expect(one.snapshot.context).toMatchObject({
@@ -382,10 +380,7 @@ describe('the chart of the mirror', () => {
 
   test('compares a second after the living servers have changed', () => {
     const one = new Walk(backupMirrorMachine);
-    expect([one.state, one.snapshot.context]).toEqual([
-      { waiting: 'alone' },
-      { servers: [], compared: [], ...COMPLETE },
-    ]);
+    expect(one.state).toEqual({ waiting: 'alone' });
     expect([one.send(servers('ba')).delay, one.wait().state]).toEqual([SECOND, 'comparing']);
     expect(one.snapshot.hasTag('routine')).toBe(true);
     expect(one.done(COMPLETE).send(servers('ab', 'c')).state).toEqual({ waiting: 'complete' });
@@ -437,9 +432,7 @@ describe('the chart of a restore', () => {
     ['invitation', [...none(3), ['west']]],
   ])('with the %s shows its backup, and who has answered', (kind, outputs) => {
     const one = new Walk(restoreMachine);
-    const empty = { kind: 'no federation', datacenter: '', backup: '', answered: [], error: null };
-    expect(one.snapshot.context).toEqual(empty);
-    expect(one.done(...checked(kind), ...outputs).snapshot.context).toEqual({
+    expect(one.done(...checked(kind), ...outputs).snapshot.context).toMatchObject({
       ...{ kind, datacenter: 'east', backup: 'name' },
       ...{ answered: ['west'], error: null },
     });

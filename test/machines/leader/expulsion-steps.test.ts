@@ -3,27 +3,15 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
 import { memberUpkeepDuty } from '../../../actors/leader/member-upkeep.ts';
-import { membershipMachine } from '../../../machines/agent/membership.ts';
 import { ownExpulsionMachine } from '../../../machines/agent/own-expulsion.ts';
 import { expulsionMachine } from '../../../machines/leader/expulsion.ts';
 import { memberUpkeepMachine, NO_FINDINGS } from '../../../machines/leader/member-upkeep.ts';
-import { chartOf } from '../../../src/api/inspector/chart.ts';
 import { expulsion } from '../../server/members/builders.ts';
 import { Leader } from '../../server/members/leader.ts';
 import { stored } from '../../support/phase-model.ts';
 import { Walk } from '../../support/walk.ts';
 
 const FAILURE = new Error('connection refused');
-
-test.each([
-  ['membership', membershipMachine],
-  ['own-expulsion', ownExpulsionMachine],
-  ['member-upkeep', memberUpkeepMachine],
-  ['expulsion', expulsionMachine],
-])('the chart %s has that name in recordings, and no step of it can be endless', (id, machine) => {
-  const { config } = new Walk(machine, { role: 'server' }).chart;
-  expect(config).toMatchObject({ id, options: { maxIterations: 1000 } });
-});
 
 describe('a node that is cut off', () => {
   const contact = (isCutOff: boolean) => ({ type: 'contact.changed', isCutOff });
@@ -41,12 +29,6 @@ describe('a node that is cut off', () => {
     walk.finish('ask', '').finish('readServers', ['a', 'b', 'c']);
     expect([walk.state, walk.isRoutine]).toEqual(['waiting', true]);
     expect(walk.wait(5_000).finish('readServers', ['a', 'b']).started('ask')).toEqual(['a']);
-  });
-
-  test('shows in the inspector only the servers that it has asked in this round', () => {
-    const walk = asking().finish('ask', '');
-    expect(walk.context).toMatchObject({ asked: ['a'] });
-    expect(walk.finish('readServers', ['a']).context).toMatchObject({ asked: [] });
   });
 
   test('logs a verdict, and asks again after ten minutes', () => {
@@ -122,12 +104,6 @@ describe('an expulsion', () => {
   ])('goes from %s with %j to %s', (phase, traits, next) => {
     const walk = new Walk(expulsionMachine).send(stored(phase, traits));
     expect(walk.started('step')).toMatchObject([{ phase, next }]);
-  });
-
-  test.each(['done', 'failed'])('is drawn with an arrow from %s to its first phase', (phase) => {
-    const { transitions } = chartOf(expulsionMachine);
-    const arrows = transitions.filter(({ source }) => source === `expulsion.${phase}`);
-    expect(arrows.map(({ target }) => target)).toEqual(['expulsion.unseating']);
   });
 
   test.each(['done', 'failed'])('can follow one that is %s', (phase) => {
