@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { LayeredMap } from '../../../machines/gossip/layered-map.ts';
 
 const SIZE_MAX = 120;
+const KEYS = Array.from({ length: SIZE_MAX + 1 }, (_, key) => key);
 
 const write = fc.record({
   key: fc.nat(SIZE_MAX),
@@ -41,10 +42,9 @@ test('equals a plain map, through generations of writes', () => {
           expect(new Map(map)).toEqual(plain);
           expect([...map.keys()].sort()).toEqual([...plain.keys()].sort());
           expect([...map.values()].sort()).toEqual([...plain.values()].sort());
-          for (let key = 0; key <= SIZE_MAX; key++) {
-            expect(map.get(key)).toBe(plain.get(key));
-            expect(map.has(key)).toBe(plain.has(key));
-          }
+          const differs = (key: number): boolean =>
+            map.get(key) !== plain.get(key) || map.has(key) !== plain.has(key);
+          expect(KEYS.filter(differs)).toEqual([]);
           const visited: [number, number][] = [];
           map.forEach((value, key) => void visited.push([key, value]));
           expect(visited).toEqual([...map]);

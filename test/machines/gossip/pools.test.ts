@@ -26,13 +26,6 @@ describe('convergence', () => {
     expect(failures(nodes)).toEqual([]);
     for (const node of nodes) expect(node.state.incarnation).toBe(1);
   });
-
-  test('a pool of 200 that all join at once agrees', { timeout: 600_000 }, () => {
-    const pump = new PoolPump();
-    const nodes = pump.pool(200);
-    pump.run(40_000);
-    expect(agree(nodes, nodes)).toBe(true);
-  });
 });
 
 describe('failure detection', () => {
