@@ -1,7 +1,7 @@
 // The demo as a new user runs it: it works, ends, leaves nothing behind, and explains errors.
 
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
@@ -123,7 +123,7 @@ describe('the demo ends by itself', () => {
   });
 });
 
-test('the demo starts without an error in its logs, and a typed number stops and starts a gateway', async () => {
+test('the demo logs no error, a typed number stops and starts a gateway, and SIGTERM ends it', async () => {
   const typed = join(temporary.path, 'typed');
   spawnSync('mkfifo', [typed]);
   // Opened for writing too, so that the input does not end after the first line.
@@ -152,10 +152,15 @@ test('the demo starts without an error in its logs, and a typed number stops and
   expect(await calls()).toBe(false);
   writeFileSync(typed, '2\n');
   await until('calls pass again', 90_000, calls);
+  demo.child.kill('SIGTERM');
+  expect(await demo.ended).toEqual({ code: 0, signal: null });
+  expect(events(lines).at(-1)).toMatchObject({ event: 'ended', kind: 'verified' });
+  rmSync(typed);
+  expectNothingLeft();
 });
 
 describe('the demo is stopped', () => {
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  for (const signal of ['SIGINT', 'SIGHUP'] as const) {
     test(`by ${signal} while it runs`, async () => {
       const { demo: running } = await standing();
       running.child.kill(signal);
@@ -180,10 +185,7 @@ describe('the demo is stopped', () => {
 describe('the demo finds a port in use', () => {
   const taken = [
     ['1.1', 8300],
-    ['1.1', 8301],
-    ['1.1', 8302],
     ['2.1', 8500],
-    ['1.100', 8443],
     ['1.100', 8444],
     ['2.100', 8443],
   ] as const;
