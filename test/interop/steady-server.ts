@@ -1,12 +1,12 @@
 // One server with a steady writer, for tests of side jobs that hang. Its API is a unix socket, which
 // the test reaches in whatever namespaces the server runs.
 
-import { writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { KeyWriter } from './key-writer.ts';
 import { BUNDLE, NETWORK, pause, until } from './program.ts';
+import { agentCommand, LONE_SERVER } from './real-agent.ts';
 
 export const LIMIT_MS = 60_000;
 const WRITE_PACE_MS = 20;
@@ -27,17 +27,15 @@ export class SteadyServer {
 
   constructor(folder: string, settings: object = {}) {
     this.socket = join(folder, 'api');
-    const config = join(folder, 'server.json');
     const own = {
-      ...{ server: true, bootstrap_expect: 1, node_name: 'steady', data_dir: join(folder, 'data') },
-      ...{ bind_addr: `${NETWORK}.53.1`, addresses: { http: `unix://${this.socket}` } },
-      ...{
-        ports: { dns: -1, grpc: -1, grpc_tls: -1 },
-        performance: { raft_multiplier: 1, leave_drain_time: '1ms' },
-      },
+      ...LONE_SERVER,
+      client_addr: '127.0.0.1',
+      addresses: { http: `unix://${this.socket}` },
+      ports: { dns: -1, grpc: -1, grpc_tls: -1 },
+      performance: { raft_multiplier: 1, leave_drain_time: '1ms' },
     };
-    writeFileSync(config, JSON.stringify({ ...own, ...settings }));
-    this.words = [process.execPath, BUNDLE, 'agent', `-config-file=${config}`];
+    const place = { node: 'steady', address: `${NETWORK}.53.1`, dataDir: join(folder, 'data') };
+    this.words = agentCommand({ ...place, settings: { ...own, ...settings } });
   }
 
   /** The command line of a command that calls this server. */

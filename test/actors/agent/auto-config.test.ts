@@ -8,16 +8,15 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { MINUTE_MS } from '../../../src/base/time.ts';
-import type { Fragment } from '../../../src/config/fragment.ts';
-import { loadPlan } from '../../../src/config/load.ts';
 import { AutoConfigResponse } from '../../../src/model/cluster/auto-config.ts';
 import { createCa, createCertificate } from '../../../src/wire/tls/pki/certificate.ts';
 import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import type { SimulatedHost } from '../../../src/world/simulated/host.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const KEY = 'MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=';
 const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -73,16 +72,8 @@ const log = createMemoryLog();
 let server: RunningAgent;
 let client: RunningAgent;
 
-async function start({ world }: SimulatedHost, config: string, to: MemoryLog) {
-  const nothing = { paths: [], format: undefined, lists: new Map(), others: new Map() };
-  const readWith = async (sent?: Fragment) => {
-    const request = { mode: 'normal', ...nothing, pieces: [config], sent } as const;
-    const loaded = await loadPlan(request, world, 'host');
-    if (!loaded.ok) throw new Error(loaded.text);
-    return { plan: loaded.plan, material: loaded.tls };
-  };
-  return startAgent({ ...(await readWith()), readWith, world, log: to });
-}
+const start = ({ world }: SimulatedHost, config: string, to: MemoryLog) =>
+  startSimulatedAgent(world, to, [config]);
 
 async function write({ world }: SimulatedHost, files: Readonly<Record<string, string>>) {
   for (const [path, text] of Object.entries(files)) {

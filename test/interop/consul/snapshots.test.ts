@@ -4,7 +4,7 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { consulPeer, isConsulSince, pathOr } from '../peers/find.ts';
@@ -14,10 +14,10 @@ import {
   type Program,
   runProgram,
   startCommand,
-  startProgram,
   temporaryFolder,
   until,
 } from '../program.ts';
+import { realAgent } from '../real-agent.ts';
 
 const CONSUL = pathOr('snapshots with a real Consul', consulPeer()) ?? '';
 const installed = CONSUL !== '';
@@ -106,17 +106,8 @@ function expectSameSummary(ours: string, theirs: string): void {
 
 describe.skipIf(!installed)('snapshot archives', () => {
   beforeAll(async () => {
-    const config = {
-      server: true,
-      bootstrap: true,
-      node_name: 'ours',
-      data_dir: file('ours'),
-      bind_addr: OURS,
-      client_addr: OURS,
-      ports: { dns: -1, grpc: -1 },
-    };
-    writeFileSync(file('ours.json'), JSON.stringify(config));
-    programs.push(startProgram(['agent', '-config-file', file('ours.json')]));
+    const settings = { server: true, bootstrap: true, ports: { dns: -1, grpc: -1 } };
+    programs.push(realAgent({ node: 'ours', address: OURS, dataDir: file('ours'), settings }));
     const at = [`-bind=${THEIRS}`, `-client=${THEIRS}`, '-node=theirs'];
     programs.push(startCommand(CONSUL, ['agent', '-dev', '-disable-host-node-id', ...at]));
     await until('both lead', WAIT_MS, async () => (await leads(OURS)) && (await leads(THEIRS)));

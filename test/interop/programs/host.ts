@@ -7,6 +7,7 @@ import { expect, vi } from 'vitest';
 import { HAS_SANDBOX, openSandbox, type Sandbox } from '../nomad/sandbox.ts';
 import { pathOr, presentPeer, userPeer } from '../peers/find.ts';
 import { type Program, skipLoudly, temporaryFolder } from '../program.ts';
+import { agentCommand } from '../real-agent.ts';
 
 export const ROOT = '5ec2e700-0000-4000-8000-00000000000a';
 export const MOBIUS = [
@@ -70,19 +71,17 @@ export class Host {
   /** Starts the server, or starts it again, and resolves when it knows its management token. */
   async startMobius(settings: object = {}): Promise<Program> {
     const tokens = { initial_management: ROOT, agent: ROOT };
-    const config = this.file('mobius.json', {
+    const own = {
       server: true,
       bootstrap: true,
-      node_name: 'one',
-      bind_addr: '127.0.0.1',
-      data_dir: this.path('mobius'),
       connect: { enabled: true },
       ports: { grpc: 8502 },
       performance: { raft_multiplier: 1 },
       acl: { enabled: true, default_policy: 'deny', tokens },
-      ...settings,
-    });
-    const server = this.sandbox.start(...MOBIUS, 'agent', `-config-file=${config}`);
+    };
+    const place = { node: 'one', address: '127.0.0.1', dataDir: this.path('mobius') };
+    const command = agentCommand({ ...place, settings: { ...own, ...settings } });
+    const server = this.sandbox.start(...command);
     await answers(() => this.api('acl/token/self'), /SecretID/);
     return server;
   }

@@ -4,11 +4,11 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { startAgent } from '../../../actors/assembly/start.ts';
 import type { CheckServiceNode } from '../../../src/model/catalog/catalog.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { metricEntry } from '../../../src/world/metrics/catalog.ts';
 import { simulatedAuthority } from '../../../src/world/simulated/certificates.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 import { seeds } from '../../support/seeds.ts';
 import { WholeFederation } from '../../support/whole/federation.ts';
 import { type Dc, serverPlan } from '../../support/whole/plan.ts';
@@ -218,7 +218,9 @@ describe.each(seeds([1]))('seed %i', { timeout: 600_000 }, (seed) => {
     const log = createMemoryLog();
     const plan = serverPlan({ dc: 'dc2', number: 1, servers: 1, pace: 'default' });
     const material = { caPem: [authority.pem], identity };
-    const { context } = await simulation.settle(startAgent({ plan, material, world, log }));
+    const { context } = await simulation.settle(
+      startSimulatedAgent(world, log, { plan, material }),
+    );
     const second = { atWork: { context, gone: new AbortController().signal } };
     const state = () => operator.ask(east, '/v1/internal/federation-state/dc2');
     const before = await state();

@@ -1,6 +1,6 @@
 /** The federation of the fault table in one process, with whole agents and gateways. */
 
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { startGatewayProcess } from '../../../actors/gateway/gateway-process.ts';
 import { buildPlan } from '../../../src/config/build.ts';
 import { mergeFragments } from '../../../src/config/fragment.ts';
@@ -18,6 +18,7 @@ import {
   type Simulation,
 } from '../../../src/world/simulated/simulation.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import { type AgentAtWork, createSimulatedClient } from '../whole/agent-client.ts';
 import {
   type Answer,
@@ -127,18 +128,11 @@ export class SimulatedLab extends Lab {
 
   async startServer(site: Site, number: number): Promise<void> {
     const name = `${site}-${number}`;
+    const read = () => this.#read(site, number);
+    const readAgain = async () => ({ ...read(), warnings: [], taken: [], waiting: [] });
+    const world = this.#behindWalls(site, this.host(name).world);
     const agent = await this.simulation.settle(
-      startAgent({
-        ...this.#read(site, number),
-        readAgain: async () => ({
-          ...this.#read(site, number),
-          warnings: [],
-          taken: [],
-          waiting: [],
-        }),
-        world: this.#behindWalls(site, this.host(name).world),
-        log: this.#log(name),
-      }),
+      startSimulatedAgent(world, this.#log(name), read(), { readAgain }),
     );
     const gone = new AbortController();
     this.#agents.set(name, {

@@ -1,7 +1,7 @@
 /** Simulated hosts that set themselves up, and run, as `start -wan-address` and `start -join` do. */
 
 import { setMaxListeners } from 'node:events';
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { openFlightRecorder, recordedLog } from '../../../actors/flight-recorder.ts';
 import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { placeGateway } from '../../../src/cli/federated/gateway-place.ts';
@@ -19,6 +19,7 @@ import { found, foundAgainIfEmpty, join } from '../../../src/federation/joining/
 import { isForNode } from '../../../src/model/federation/invitation.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import type { SimulatedHost, Simulation } from '../../../src/world/simulated/simulation.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import { createSimulatedClient } from '../whole/agent-client.ts';
 
 export const INVITATIONS = '/v1/operator/federation/invitations';
@@ -126,11 +127,8 @@ export class InvitedHost {
     const recordings = openFlightRecorder({ world, log: this.log }, settings);
     const capture = recordings?.capture;
     const log = recordedLog(this.log, capture);
-    const agent = await startAgent({
-      plan,
-      material: loaded.tls,
-      world,
-      log,
+    const own = { plan, material: loaded.tls };
+    const agent = await startSimulatedAgent(world, log, own, {
       managed,
       capture,
       recordings,

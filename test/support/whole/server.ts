@@ -1,13 +1,14 @@
 /** A host with a whole server agent: the process can be killed, the power can fail. */
 
 import { setMaxListeners } from 'node:events';
-import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import type { Message } from '../../../machines/messages.ts';
 import type { GatewayChoices } from '../../../src/federation/gateway-choices.ts';
 import type { RaftView } from '../../../src/state/consensus.ts';
 import { createMemoryLog, type MemoryLog, silentLog } from '../../../src/world/log/log.ts';
 import type { SimulatedAuthority } from '../../../src/world/simulated/certificates.ts';
 import type { SimulatedHost, Simulation } from '../../../src/world/simulated/simulation.ts';
+import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import type { AgentAtWork } from './agent-client.ts';
 import { type Dc, nodeName, type ServerSettings, serverPlaces, serverPlan } from './plan.ts';
 
@@ -119,11 +120,9 @@ export class WholeServer {
     setMaxListeners(LISTENERS_MAX, gone.signal);
     this.#gone = gone;
     try {
-      const agent = await startAgent({
+      const agent = await startSimulatedAgent(this.host.world, this.logs.at(-1) ?? silentLog, {
         plan: serverPlan(this.#options),
         material: { caPem: [authority.pem], identity },
-        world: this.host.world,
-        log: this.logs.at(-1) ?? silentLog,
       });
       if (run !== this.#run) return;
       this.#starting = false;
