@@ -6,6 +6,7 @@ import { chooseForChange, chooseForSubjects, testsNamed } from '../runs/choice.t
 import {
   allTests,
   BEGINNINGS,
+  DIRECTORIES,
   filesIn,
   isBeforeRelease,
   kindOf,
@@ -19,7 +20,7 @@ import { plantedBugs } from '../simulation/mutants/bugs.ts';
 import { SHARED_DIRECTORIES, SUBJECTS } from '../subjects.ts';
 import { ROOT } from '../support/bundle.ts';
 
-const FILES = filesIn('.ci', 'actors', 'deploy', 'docs', 'machines', 'src', 'test');
+const FILES = filesIn(...DIRECTORIES);
 const TESTS = allTests();
 
 describe('the table of subjects', () => {
@@ -61,7 +62,12 @@ describe('the table of subjects', () => {
   it('leads from a file to its own test first', () => {
     const { tests } = chooseForSubjects([], ['src/server/sites/calls.ts'], TESTS);
     expect([...tests.keys()][0]).toBe('test/server/sites/calls.test.ts');
-    expect(tests.get('test/simulation/sites/sites.test.ts')).toBe('they belong to sites');
+    expect(tests.has('test/simulation/sites/sites.test.ts')).toBe(true);
+  });
+
+  it('leads from a file that no test imports to a test of its messages', () => {
+    const { tests } = chooseForSubjects([], ['src/model/api-gateway/rules.ts'], TESTS);
+    expect([...tests.keys()].slice(0, 5)).toContain('test/mesh/xds/api-gateway.test.ts');
   });
 
   it.each([
@@ -115,6 +121,17 @@ describe('a change', () => {
     expect([chosen.has(SITES), chosen.has(BACKUPS)]).toEqual([true, false]);
   });
 
+  it('of a program that tests start chooses those tests, or the seeds of raft', () => {
+    const { tests, playsRaft } = chooseForChange(
+      ['test/simulation/limits/main.ts', 'test/simulation/worker.ts'],
+      TESTS,
+    );
+    expect([tests.has('test/simulation/limits/worst-values.test.ts'), playsRaft]).toEqual([
+      true,
+      true,
+    ]);
+  });
+
   it('names what it leaves to the run before a release, which the run of a subject includes', () => {
     const { tests, left } = chooseForChange(['src/mesh/xds/grpc.ts'], TESTS);
     expect([...tests.keys()].filter(isBeforeRelease)).toEqual([]);
@@ -124,7 +141,16 @@ describe('a change', () => {
     expect(processes.filter((test) => !ofSubject.has(test))).toEqual([]);
   });
 
-  it('of a file without a subject is refused with the remedy', () => {
-    expect(() => chosenFor('src/new/file.ts')).toThrow('Add `new/` to the paths of a subject');
+  it('of a new file without a subject is refused with the remedy', () => {
+    const isThere = () => true;
+    expect(() => chooseForChange(['src/new/file.ts'], TESTS, isThere)).toThrow(
+      'Add `new/` to the paths of a subject',
+    );
+  });
+
+  it('is not refused for a directory that is deleted with its entry, or for a stray file', () => {
+    expect(chosenFor('docs/README.md', 'test/gone/data.json', 'out.log')).toEqual(
+      chosenFor('docs/README.md'),
+    );
   });
 });

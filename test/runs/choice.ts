@@ -1,8 +1,11 @@
 /** Chooses the tests for a change or for a subject, each with the reason. */
 
-import { importsOf, sourcesIn } from '../house/sources.ts';
+import { existsSync } from 'node:fs';
+import { sourcesIn } from '../house/sources.ts';
 import { SUBJECTS, type SubjectName } from '../subjects.ts';
+import { ROOT } from '../support/bundle.ts';
 import {
+  DIRECTORIES,
   isBeforeRelease,
   isTest,
   kindOf,
@@ -12,9 +15,13 @@ import {
   subjectOf,
   wordsOf,
 } from './files.ts';
+import { allUsersOf, type Reasoned, testsNear, usersIn } from './nearest.ts';
 
 /** The test of how features meet, which any change of the product may break. */
 const EVERYTHING = 'test/simulation/everything/everything.test.ts';
+
+/** The program of `npm run sim`. */
+const RAFT_SIMULATION = 'test/simulation/main.ts';
 
 export interface Choice {
   /** The chosen test files, each with the first reason for it. */
@@ -23,8 +30,6 @@ export interface Choice {
   readonly left: readonly string[];
   readonly playsRaft: boolean;
 }
-
-type Reasoned = readonly [test: string, reason: string];
 
 /** The tests that a list of `subjects.ts` names. */
 export function testsNamed(list: string | undefined, tests: readonly string[]): readonly string[] {
@@ -49,25 +54,11 @@ function samplesFor(name: SubjectName, tests: readonly string[]): readonly Reaso
   return testsNamed(samples, tests).map((test) => [test, reason]);
 }
 
-/** The tests that import one of these helpers, directly or through other helpers. */
-function usersOf(helpers: readonly string[]): readonly Reasoned[] {
-  if (helpers.length === 0) return [];
-  const imports = sourcesIn('test').flatMap((source) =>
-    importsOf(source).map(({ target }) => ({ user: source.path, target })),
-  );
-  return helpers.flatMap((helper) => {
-    const reached = new Set([helper]);
-    // A loop over a set also visits what is added meanwhile.
-    for (const file of reached) {
-      for (const { user, target } of imports) if (target === file) reached.add(user);
-    }
-    return [...reached].filter(isTest).map((test): Reasoned => [test, `they use ${helper}`]);
-  });
-}
+const playsRaft = (name: SubjectName): boolean => SUBJECTS[name].playsRaft === true;
 
 function choice(
   candidates: readonly Reasoned[],
-  subjects: readonly SubjectName[],
+  playsRaft: boolean,
   isLeft: (test: string) => boolean,
 ): Choice {
   const tests = new Map<string, string>();
@@ -76,20 +67,7 @@ function choice(
     if (isLeft(test)) left.add(test);
     else if (!tests.has(test)) tests.set(test, reason);
   }
-  return { tests, left: [...left], playsRaft: subjects.some((name) => SUBJECTS[name].playsRaft) };
-}
-
-/** The tests at the path of a source, and those that import it. */
-function testsNear(file: string, tests: readonly string[]): readonly Reasoned[] {
-  const stem = `test/${file.replace(/^src\/|\.\w+$/g, '')}`;
-  const atPath = tests.filter((test) => test.startsWith(`${stem}.`) || test.startsWith(`${stem}-`));
-  const importing = sourcesIn('test').filter(
-    (source) => isTest(source.path) && importsOf(source).some(({ target }) => target === file),
-  );
-  return [
-    ...atPath.map((test): Reasoned => [test, `they are at the path of ${file}`]),
-    ...importing.map(({ path }): Reasoned => [path, `they import ${file}`]),
-  ];
+  return { tests, left: [...left], playsRaft };
 }
 
 /** All tests but the drills of these subjects, and of the subjects of these files. */
@@ -103,7 +81,7 @@ export function chooseForSubjects(
     ...files.flatMap((file) => testsNear(file, tests)),
     ...names.flatMap((name) => testsOf(name, tests)),
   ];
-  return choice(candidates, names, (test) => kindOf(test) === 'drill');
+  return choice(candidates, names.some(playsRaft), (test) => kindOf(test) === 'drill');
 }
 
 const isHelper = (file: string): boolean => /^test\/.*\.ts$/.test(file) && !isTest(file);
@@ -112,24 +90,45 @@ const isHelper = (file: string): boolean => /^test\/.*\.ts$/.test(file) && !isTe
  * A changed test is run itself, and a changed helper runs its users. Any other file runs the tests of
  * its subject. Short tests are not chosen, since all of them run for each change.
  */
-export function chooseForChange(changed: readonly string[], tests: readonly string[]): Choice {
+export function chooseForChange(
+  changed: readonly string[],
+  tests: readonly string[],
+  isThere = (file: string): boolean => existsSync(ROOT + file),
+): Choice {
   const sources = changed.filter((file) => !isTest(file) && !isHelper(file));
-  const subjects = [...new Set(sources.map(requiredSubject))];
+  const subjects = [...new Set(sources.flatMap((file) => subjectOfChanged(file, isThere)))];
+  const helpers = changed.filter(isHelper);
+  const users = usersIn(helpers.length > 0 ? sourcesIn('test') : []);
+  const uses = helpers.flatMap((helper) =>
+    [...allUsersOf(helper, users)].map((user): Reasoned => [user, `they use ${helper}`]),
+  );
   const isOfProduct = sources.some((file) => /^(src|actors|machines)\/.*(?<!\.md)$/.test(file));
   const candidates: readonly Reasoned[] = [
     ...tests
       .filter((test) => changed.includes(test))
       .map((test): Reasoned => [test, 'they have changed']),
     ...subjects.flatMap((name) => testsOf(name, tests)),
-    ...usersOf(changed.filter(isHelper)),
+    ...uses.filter(([user]) => isTest(user)),
     ...subjects.flatMap((name) => samplesFor(name, tests)),
     ...(isOfProduct ? [[EVERYTHING, 'the product has changed'] as const] : []),
   ];
   return choice(
     candidates.filter(([test]) => kindOf(test) !== 'short'),
-    subjects,
+    subjects.some(playsRaft) || uses.some(([user]) => user === RAFT_SIMULATION),
     (test) => kindOf(test) === 'drill' || (isBeforeRelease(test) && !changed.includes(test)),
   );
+}
+
+/**
+ * A file that is deleted may have lost its entry in the table, and one outside the directories of the
+ * project, such as a log, needs none. Neither chooses a test.
+ */
+function subjectOfChanged(
+  file: string,
+  isThere: (file: string) => boolean,
+): readonly SubjectName[] {
+  const needsOne = DIRECTORIES.some((top) => file.startsWith(`${top}/`)) && isThere(file);
+  return needsOne || subjectOf(file) !== undefined ? [requiredSubject(file)] : [];
 }
 
 function requiredSubject(file: string): SubjectName {

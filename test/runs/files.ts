@@ -12,6 +12,9 @@ export type Kind = 'short' | 'long' | 'simulation' | 'processes' | 'faults' | 'd
 
 export const SUBJECT_NAMES = Object.keys(SUBJECTS) as readonly SubjectName[];
 
+/** The directories in which every file has a subject. */
+export const DIRECTORIES = ['.ci', 'actors', 'deploy', 'docs', 'machines', 'src', 'test'] as const;
+
 export const wordsOf = (list = ''): readonly string[] => list.match(/\S+/g) ?? [];
 
 /** The paths that a command of git prints. */

@@ -1,13 +1,13 @@
 /** The commands that combine tests. `test/README.md` says what each is for. */
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../support/bundle.ts';
 import { chooseForChange, chooseForSubjects } from './choice.ts';
-import { allTests, pathsFromGit, SUBJECT_NAMES } from './files.ts';
+import { allTests, pathsFromGit, SUBJECT_NAMES, subjectOf } from './files.ts';
 import {
   CI_PARTS,
   ciStages,
@@ -51,7 +51,10 @@ function oneOf<Name extends string>(what: string, known: readonly Name[], word: 
 /** The path of a file from the top of the project. */
 function existing(word: string): string {
   const path = resolve(ROOT, word);
-  if (statSync(path, { throwIfNoEntry: false })?.isFile()) return relative(ROOT, path);
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found?.isFile()) return relative(ROOT, path);
+  const subject = found && subjectOf(`${relative(ROOT, path)}/`);
+  if (subject) throw new Error(`${word} is a directory. Run: npm run test:subject -- ${subject}`);
   throw new Error(`${word} is no file. Give its path from the top of the project.`);
 }
 
@@ -61,6 +64,13 @@ function shardIn(text: string): Shard {
   throw new Error(`--shard takes a share such as 2/3, not ${JSON.stringify(text)}.`);
 }
 
+/** A clone of another branch, as a hosted CI makes it, has `main` only under its remote name. */
+function mainBranch(): string {
+  const has = (name: string): boolean =>
+    spawnSync('git', ['rev-parse', '--verify', '--quiet', name], { cwd: ROOT }).status === 0;
+  return !has('main') && has('origin/main') ? 'origin/main' : 'main';
+}
+
 /** The files that differ from where this branch has left `base`, committed or not. */
 function changedSince(base: string): readonly string[] {
   let commit: string;
@@ -68,7 +78,8 @@ function changedSince(base: string): readonly string[] {
     const words = ['merge-base', '--', base, 'HEAD'];
     commit = execFileSync('git', words, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim();
   } catch (cause) {
-    const remedy = 'Name a commit of this history with --base, or name the changed files.';
+    const remedy =
+      'Name a commit with --base, or name the changed files. A shallow clone may lack the commit.';
     throw new Error(`git finds no common commit of ${base} and HEAD. ${remedy}`, { cause });
   }
   say(`The change is compared with ${commit.slice(0, 8)}.`);
@@ -88,16 +99,18 @@ function stagesOf(command: string, words: readonly string[], options: Options): 
   }
   switch (command) {
     case 'changed': {
-      const changed = words.length > 0 ? words.map(existing) : changedSince(options.base ?? 'main');
+      const changed =
+        words.length > 0 ? words.map(existing) : changedSince(options.base ?? mainBranch());
       const choice = chooseForChange(changed, tests);
       say(...changeLines(changed), ...choiceLines(choice));
       return stagesOfChange(choice, tests);
     }
     case 'subject': {
       if (words.length === 0) throw new Error(`Name a subject: ${SUBJECT_NAMES.join(', ')}.`);
-      const others = words.filter((word) => !word.includes('/'));
+      const isPath = (word: string): boolean => /[/.]/.test(word);
+      const others = words.filter((word) => !isPath(word));
       const names = others.map((word) => oneOf('subject', SUBJECT_NAMES, word));
-      const files = words.filter((word) => word.includes('/')).map(existing);
+      const files = words.filter(isPath).map(existing);
       const choice = chooseForSubjects(names, files, tests);
       say(...choiceLines(choice));
       return stagesOfSubjects(choice);
@@ -125,18 +138,33 @@ function stagesOf(command: string, words: readonly string[], options: Options): 
   }
 }
 
+const OPTIONS = {
+  base: { type: 'string' },
+  seed: { type: 'string' },
+  shard: { type: 'string', default: '1/1' },
+  'dry-run': { type: 'boolean', default: false },
+  help: { type: 'boolean', default: false },
+} as const;
+
+function refuseLostOptions(): void {
+  const { tokens } = parseArgs({ options: OPTIONS, strict: false, tokens: true });
+  for (const token of tokens) {
+    if (token.kind === 'option' && !Object.hasOwn(OPTIONS, token.name)) {
+      throw new Error(`${token.rawName} is no option.\n${USAGE}`);
+    }
+  }
+  // npm keeps the options before `--` for itself, and passes them on only as variables.
+  for (const name of Object.keys(OPTIONS)) {
+    if (process.env[`npm_config_${name.replace('-', '_')}`] !== undefined) {
+      throw new Error(`npm has taken --${name} for itself. Write -- before it.\n${USAGE}`);
+    }
+  }
+}
+
 /** Prints the plan, and returns the stages that are to be run. */
 function plan(): readonly Stage[] {
-  const { values, positionals } = parseArgs({
-    allowPositionals: true,
-    options: {
-      base: { type: 'string' },
-      seed: { type: 'string' },
-      shard: { type: 'string', default: '1/1' },
-      'dry-run': { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
-    },
-  });
+  refuseLostOptions();
+  const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS });
   if (values.help) {
     say(USAGE);
     return [];
