@@ -1,5 +1,5 @@
 // Each file of each data directory with each kind of damage: the whole of what
-// `simulation/damaged-files.test.ts` runs a quarter of.
+// `simulation/backups/damaged-files.test.ts` runs a quarter of.
 
 import { vi } from 'vitest';
 

@@ -1,5 +1,5 @@
 // Damaged files of the data directory and of the code cache, with real processes and a real shell.
-// `simulation/damaged-files.test.ts` has each file alone, with each kind of damage.
+// `simulation/backups/damaged-files.test.ts` has each file alone, with each kind of damage.
 
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
