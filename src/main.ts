@@ -8,7 +8,7 @@ import { crashText } from './cli/crash.ts';
 import { type CommandLoader, commandsFor } from './cli/loaders.ts';
 import { createProcessTerminal } from './cli/process-terminal.ts';
 import { programName } from './cli/program-name.ts';
-import { runCommandLine } from './cli/run.ts';
+import { hasUnknownWord, runCommandLine } from './cli/run.ts';
 import { createNodeWorld } from './world/node/node-world.ts';
 import { isSingleExecutable, ownScript } from './world/node/own-program.ts';
 import type { ProcessEnd } from './world/node/process-end.ts';
@@ -205,7 +205,8 @@ async function run(args: readonly string[]): Promise<void> {
     process.stdout.write(words.map((word) => `${word}\n`).join(''), () => process.exit(0));
     return;
   }
-  const commands = await commandsFor(loaders, args[0]);
+  const named = await commandsFor(loaders, args[0]);
+  const commands = hasUnknownWord(named, args) ? await commandsFor(loaders, undefined) : named;
   const code = await runCommandLine('mobius', commands, args, terminal);
   // Exits even if peers keep sockets open: everything that must be closed has been closed.
   end.afterOutput(code);

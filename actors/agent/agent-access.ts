@@ -8,6 +8,7 @@ import { hostFacts, readFactTexts } from '../../src/agent/host-report.ts';
 import type { AgentAccess, FiredEvent, SeenEvent } from '../../src/api/http/agent-access.ts';
 import { joinedErrors } from '../../src/base/errors/joined.ts';
 import { toError } from '../../src/base/errors/text.ts';
+import { ABSENT } from '../../src/model/absence.ts';
 import { EventFireRequest } from '../../src/model/cluster/event.ts';
 import type { Member, MembersView, PoolKind } from '../../src/model/cluster/member.ts';
 import { randomUuid } from '../../src/model/uuid.ts';
@@ -125,7 +126,7 @@ async function forceLeave(
   const lanKnown = pools === 'both' && (base.views.lan?.members.has(node) ?? false);
   const wanName = node.includes('.') ? node : `${node}.${base.plan.datacenter}`;
   const wanKnown = base.views.wan?.members.has(wanName) ?? false;
-  if (!lanKnown && !wanKnown) throw new Error(`agent: No node found with name '${node}'`);
+  if (!lanKnown && !wanKnown) throw new Error(`agent: ${ABSENT.member} '${node}'`);
   if (lanKnown) {
     await post.ask('gossip.lan', { type: 'members.force-leave', name: node, prune }, limit);
   }

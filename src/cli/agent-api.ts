@@ -6,7 +6,6 @@
 import { isRefusal } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
-import { NO_PATH_TO_DATACENTER } from '../rpc/errors.ts';
 import {
   type OperationKey,
   placed,
@@ -20,9 +19,10 @@ import {
   type HttpRequest,
   UnexpectedStatusError,
 } from '../wire/http/client.ts';
+import { codeOf } from '../world/errors.ts';
 import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
-import { type CommandClient, CommandError, type Terminal } from './command.ts';
+import { type CommandClient, CommandError, type Run, type Terminal } from './command.ts';
 import {
   type Connection,
   connectionOf,
@@ -32,9 +32,18 @@ import {
   readText,
   truth,
 } from './connection.ts';
-import { tokenSource, withoutWrapping } from './refusal-words.ts';
+import {
+  knownDatacenters,
+  lacksPath,
+  NO_AGENT,
+  tokenSource,
+  withoutWrapping,
+} from './refusal-words.ts';
+import { untrustedSites } from './untrusted-sites.ts';
 
 const FORBIDDEN = 403;
+/** How long an error waits for the names of the datacenters. */
+const NAMES_MS = 2_000;
 
 /** Flags of all commands that connect to an agent. */
 export const AGENT_FLAGS: readonly FlagSpec[] = [
@@ -181,22 +190,42 @@ export async function usingAgent<T>(
   const connection = await connectionOf(invocation);
   const client =
     invocation.terminal.connect?.(connection) ?? (await clientOf(connection, invocation));
-  const seen: Seen = { failure: false, lacksToken: false, denyByDefault: false };
+  const seen: Seen = { failure: false, isAbsent: false, lacksToken: false, denyByDefault: false };
+  const api = apiOf(client, connection, invocation.flags, seen);
   try {
-    return await work(apiOf(client, connection, invocation.flags, seen));
+    return await work(api);
   } catch (error) {
-    const asksAll = ['all', '*'].includes(invocation.flags.string('datacenter') ?? '');
-    if (asksAll && textOf(error).includes(NO_PATH_TO_DATACENTER)) {
+    const datacenter = invocation.flags.string('datacenter') ?? '';
+    const hasNoPath = datacenter !== '' && lacksPath(error);
+    if (hasNoPath && ['all', '*'].includes(datacenter)) {
       const text = 'This command asks one datacenter: only listings take -datacenter=all.';
       throw new CommandError(text, { cause: error });
     }
     const said = connection.isStarted ? withoutWrapping(textOf(error)) : textOf(error);
     const source = seen.lacksToken ? tokenSource(connection, invocation) : undefined;
     const origin = seen.failure ? connection.origin : undefined;
-    const text = [said, source, origin].filter(Boolean).join('\n');
+    const start = seen.isAbsent && NO_AGENT;
+    const names = hasNoPath && (await otherNames(api, datacenter));
+    const text = [said, start, names, source, origin].filter(Boolean).join('\n');
     throw text === textOf(error) ? error : new CommandError(text, { cause: error });
   } finally {
     client.close();
+  }
+}
+
+/** '' if a datacenter or a site has this name, or if the agent does not tell. */
+async function otherNames(api: AgentApi, given: string): Promise<string> {
+  const query = { dc: undefined, stale: true };
+  const asked = { path: '/v1/catalog/datacenters', query, timeoutMs: NAMES_MS };
+  try {
+    const { body } = await api.ask({ method: 'GET', ...asked });
+    const sites = await untrustedSites(api, NAMES_MS);
+    const known: string[] = JSON.parse(body.toString('utf8'));
+    if ('names' in sites) known.push(...sites.names.filter((name) => !known.includes(name)));
+    return known.includes(given) ? '' : knownDatacenters(given, known);
+  } catch {
+    // The first error is the one to report.
+    return '';
   }
 }
 
@@ -204,6 +233,8 @@ export async function usingAgent<T>(
 interface Seen {
   /** The last request got no answer, or was forbidden. */
   failure: boolean;
+  /** Nothing listened at the address. */
+  isAbsent: boolean;
   /** It was forbidden because of its token. */
   lacksToken: boolean;
   denyByDefault: boolean;
@@ -230,6 +261,7 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
     } catch (error) {
       seen.failure = !(error instanceof UnexpectedStatusError) || error.status === FORBIDDEN;
       seen.lacksToken = error instanceof UnexpectedStatusError && blamesToken(error);
+      seen.isAbsent = ['ECONNREFUSED', 'ENOENT'].includes(codeOf(error) ?? '');
       if (error instanceof UnexpectedStatusError) throw error;
       const verb = `${request.method[0]}${request.method.slice(1).toLowerCase()}`;
       throw new Error(`${verb} "${url}${request.path}": ${dialText(error)}`, { cause: error });
@@ -239,6 +271,7 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
     const path = withQuery(request.path, { ...common, ...query });
     const answer = await told({ ...request, path }, (asked) => client.request(asked));
     seen.failure = answer.status === FORBIDDEN;
+    seen.isAbsent = false;
     seen.lacksToken = blamesToken(answer);
     seen.denyByDefault = answer.headers['x-consul-default-acl-policy'] === 'deny';
     return answer;
@@ -279,19 +312,13 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
   };
 }
 
-/** The work of a command with the agent's API; resolves to the exit code. */
-export type ApiWork = (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<number>;
+/** The work of a command with the agent's API; resolves to the exit code, or to its change. */
+export type ApiWork<Result> = (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<Result>;
 
 /** Makes a command's `run`, which opens the API before `work` and closes it afterwards. */
-export function withAgentApi(
-  disk: Disk,
-  work: ApiWork,
-  token?: 'diagnosis',
-): (flags: Flags, terminal: Terminal) => Promise<number> {
+export function withAgentApi<Result>(disk: Disk, work: ApiWork<Result>): Run<Result> {
   return (flags, terminal) =>
-    usingAgent({ flags, terminal, disk, ...(token && { token }) }, (api) =>
-      work(api, flags, terminal),
-    );
+    usingAgent({ flags, terminal, disk }, (api) => work(api, flags, terminal));
 }
 
 /** Runs `work` and wraps its error as `<text>: <error>`. */

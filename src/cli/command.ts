@@ -25,6 +25,8 @@ export interface Terminal {
   readonly ask?: ((question: string) => Promise<string>) | undefined;
   /** Reads standard input to its end, for commands that accept `-`. */
   readInput(): Promise<Buffer>;
+  /** Set by `runCommandLine` for a command that only reads, which may then use the diagnosis token. */
+  readonly onlyReads?: boolean;
   /** The client with which a command calls its agent; by default one over HTTP. Simulations set it. */
   readonly connect?: (agent: Pick<AgentAddress, 'url' | 'token'>) => CommandClient;
 }
@@ -48,9 +50,59 @@ export interface JsonForm<Name extends string = string> {
   readonly fields: Readonly<Record<Name, string>>;
 }
 
-export interface Command {
+/** Why a command has no `-format=json`. */
+type WithoutJson =
+  | 'writes a log'
+  | 'writes files'
+  | 'prints nothing but JSON'
+  | 'prints one value'
+  | 'prints the output of another program'
+  | 'answers with its exit code';
+
+/**
+ * What a command does.
+ *
+ * - `reads`: it changes nothing. On a host of `start` it needs no token, and sends the diagnosis token.
+ * - `reads secrets`: it reads what the diagnosis token may not: keys, events, ACLs or backups.
+ * - `sets`: it brings something into a wanted state, so that a second run changes nothing.
+ * - `removes`: it takes something away.
+ * - `acts`: each run has an effect of its own, such as a new token or an election.
+ * - `runs`: it runs an agent, a proxy or another program until that ends.
+ */
+export type Effect = 'reads' | 'reads secrets' | 'sets' | 'removes' | 'acts' | 'runs';
+
+/** The effect of a command whose flags and arguments decide it. `removesWith` has precedence. */
+export interface Modes<Usual extends Effect> {
+  readonly usually: Usual;
+  /** The name of the flag with which it removes. */
+  readonly removesWith?: string;
+  readonly reads?: (flags: Flags) => boolean;
+  readonly readsSecrets?: (flags: Flags) => boolean;
+}
+
+export function hasNoArgument({ rest }: Flags): boolean {
+  return rest.length === 0;
+}
+
+/** A command that is easily taken for another one. Both name each other. */
+export interface Twin {
+  /** Its words: `federation status`. */
+  readonly name: string;
+  /** Completes the sentence "See also NAME, which …". */
+  readonly which: string;
+}
+
+interface Described {
   /** The words of the command: `['kv', 'get']`. */
   readonly path: readonly string[];
+
+  /** Its line at the top of `--help`: the arguments, and what a user types it for. */
+  readonly everyday?: { readonly typed?: string; readonly to: string };
+  /** Words that users try in place of its own. They lead to a suggestion, and run nothing. */
+  readonly synonyms?: readonly string[];
+  readonly twin?: Twin;
+  /** The twin of its first word. Of the commands that share that word, one names it. */
+  readonly groupTwin?: Twin;
   /** One line for the list of commands. */
   readonly synopsis: string;
   /** Where `--help` lists the first word. Of the commands that share it, one says so. */
@@ -64,17 +116,56 @@ export interface Command {
   /** Needed if there can be more than one argument. */
   readonly argumentKind?: ArgumentKind;
   readonly flags: readonly FlagSpec[];
-  /** What `-format=json` prints; several forms if that depends on the arguments. */
-  readonly json?: JsonForm | readonly JsonForm[];
+
   /** Exit code for invalid flags, if 1 has another meaning. */
   readonly badFlagsCode?: number;
-  /** Resolves to the exit code. A rejection is printed as `Error: …` and gives exit code 1. */
-  run(flags: Flags, terminal: Terminal): Promise<number>;
 }
 
-/** An error after which the command's usage is shown. */
+/** Runs a command. The text of a rejection is printed, and gives exit code 1. */
+export type Run<Result> = (flags: Flags, terminal: Terminal) => Promise<Result>;
+
+type PlainEffect = Exclude<Effect, 'sets' | 'removes'>;
+
+export interface PlainCommand extends Described {
+  readonly does: PlainEffect | (Modes<PlainEffect> & { readonly removesWith?: never });
+  /** What `-format=json` prints; several forms if that depends on the arguments. */
+  readonly json: JsonForm | readonly JsonForm[] | WithoutJson;
+  /** Resolves to the exit code. */
+  readonly run: Run<number>;
+}
+
+/** A command that sets or removes. `changes.ts` reports its result, in words and as JSON. */
+export interface ChangingCommand extends Described {
+  readonly does: 'sets' | 'removes' | Modes<'sets' | 'removes'>;
+  /** The JSON that it prints itself, to which the fields of the change are added. */
+  readonly json?: JsonForm | readonly JsonForm[];
+  readonly run: Run<Change>;
+}
+
+export type Command = PlainCommand | ChangingCommand;
+
+/** What one run of a command that sets or removes has done. */
+export interface Change {
+  /** `undefined` if that is not known. */
+  readonly changed: boolean | undefined;
+  /** The earlier values of the fields that it has overwritten. */
+  readonly replaced?: Readonly<Record<string, unknown>>;
+  /** A sentence for standard error in place of the usual one; '' if the command has said it all. */
+  readonly note?: string;
+  /** 0 if absent. */
+  readonly exitCode?: number;
+}
+
+/** An error in the command line. The usage line and the way to the help follow its message. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
+  readonly exitCode: number;
+
+  /** `exitCode` is for a command in which 1 is an answer. */
+  constructor(message: string, exitCode = 1) {
+    super(message);
+    this.exitCode = exitCode;
+  }
 }
 
 /** An error whose message is complete: it is printed unchanged, with exit code 1. */

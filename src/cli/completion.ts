@@ -4,6 +4,7 @@
  */
 
 import type { Command } from './command.ts';
+import { allFlagsOf } from './derived.ts';
 import { type CommandLoader, commandsFor } from './loaders.ts';
 
 export interface CompletionRequest {
@@ -48,7 +49,7 @@ function following(
   const named = words.filter((word) => !word.startsWith('-'));
   const command = commands.find(({ path }) => path.every((word, at) => named[at] === word));
   if (command !== undefined) {
-    return begun.startsWith('-') ? command.flags.map(({ name }) => `-${name}`) : [];
+    return begun.startsWith('-') ? allFlagsOf(command).map(({ name }) => `-${name}`) : [];
   }
   return commands
     .filter(({ path }) => named.every((word, at) => path[at] === word))

@@ -13,6 +13,7 @@ import { NODE_FILES } from '../federation/joining/node-files.ts';
 import { codeOf } from '../world/errors.ts';
 import type { Disk } from '../world/world.ts';
 import { CommandError, type Terminal } from './command.ts';
+import { loneAddressIn } from './lone-address.ts';
 import { readRemembered } from './service/remembered.ts';
 
 export const DEFAULT_API = 'http://127.0.0.1:8500';
@@ -24,10 +25,10 @@ export interface Invocation {
   readonly disk: Disk;
   /**
    * `named`: never the token of the data directory. `none`: no token at all. `host`: on a node
-   * without a management token, the one with which the node itself works. `diagnosis`:
-   * on such a node, its diagnosis token, which only reads (`src/acl/diagnosis.ts`).
+   * without a management token, the one with which the node itself works. Otherwise a command
+   * that only reads uses the diagnosis token of such a node (`src/acl/diagnosis.ts`).
    */
-  readonly token?: 'named' | 'none' | 'host' | 'diagnosis';
+  readonly token?: 'named' | 'none' | 'host';
 }
 
 export interface Connection {
@@ -37,7 +38,7 @@ export interface Connection {
   readonly token: string;
   /** Set if the token is that of the data directory. */
   readonly tokenFile?: string;
-  /** Set if the agent is that of a data directory of `start`. */
+  /** Set if the agent is that of a data directory of `start`, and belongs to a federation. */
   readonly isStarted?: true;
   /** A sentence on what was taken from the data directory. Absent if there is no node. */
   readonly origin?: string;
@@ -72,6 +73,8 @@ export async function connectionOf(invocation: Invocation): Promise<Connection> 
     return { ...named, origin: `${directory} was not used: its agent is at ${url}.${remedy}` };
   }
   const agent = `Used the agent of ${directory}, at ${url},`;
+  if (node.isAlone)
+    return { url, token: token ?? '', origin: `Used the agent of ${directory}, at ${url}.` };
   if (token)
     return { url, token, isStarted: true, origin: `${agent} with the token that you have named.` };
   if (
@@ -87,7 +90,7 @@ export async function connectionOf(invocation: Invocation): Promise<Connection> 
       origin: `${agent} with the token of that node.`,
     };
   }
-  const diagnoses = token === undefined && invocation.token === 'diagnosis';
+  const diagnoses = token === undefined && invocation.token === undefined && terminal.onlyReads;
   if (diagnoses && node.token === '' && node.agentToken !== '') {
     const origin = `${agent} with the diagnosis token of that node.`;
     return { url, token: diagnosisToken(node.agentToken), isStarted: true, origin };
@@ -118,15 +121,20 @@ async function findNode(disk: Disk, named: string | undefined): Promise<FoundNod
   const isEmpty = 'node' in found && found.node === undefined;
   if (named !== undefined) {
     if ('problem' in found) throw new CommandError(found.problem);
-    if (isEmpty) throw new CommandError(`${named} holds no node of a federation.`);
+    if (isEmpty)
+      throw new CommandError(
+        `${named} holds no node of a federation, and no other server runs in it. "mobius start" starts one.`,
+      );
     return found;
   }
   // After `sudo -u`, the working directory is often one that the user may not enter.
   if ('node' in found ? !isEmpty : !found.isDenied) return found;
   try {
     const service = await readRemembered(disk);
-    if (!service?.isInstalled || !service.isFederated) return found;
+    if (!service?.isInstalled) return found;
     const installed = await lookInto(disk, service.dataDir, true);
+    // A server without a federation has no token, so another user can still try the default address.
+    if (!service.isFederated) return 'node' in installed ? installed : found;
     if ('node' in installed || !installed.isDenied) return installed;
     return { problem: `${installed.problem}. Use sudo, or name a token.` };
   } catch (error) {
@@ -151,6 +159,8 @@ interface StartedNode {
   /** It is in the data directory anyway. The token of a server can create every other token. */
   readonly ownToken: string;
   readonly agentToken: string;
+  /** Set for a server without a federation, which has no tokens. */
+  readonly isAlone?: true;
 }
 
 function fieldsOf(record: string | undefined): Readonly<Record<string, unknown>> {
@@ -167,7 +177,7 @@ function fieldsOf(record: string | undefined): Readonly<Record<string, unknown>>
 async function nodeIn(disk: Disk, directory: string): Promise<StartedNode | undefined> {
   const record = await ownedText(disk, `${directory}/${NODE_FILES.record[0]}`);
   const { api, replicationToken, agentToken } = fieldsOf(record?.text);
-  if (typeof api !== 'string' || api === '') return undefined;
+  if (typeof api !== 'string' || api === '') return loneNodeIn(disk, directory);
   const tokenFile = `${directory}/${NODE_FILES.managementToken[0]}`;
   const ownToken = String(replicationToken || agentToken || '');
   const held = await ownedText(disk, tokenFile);
@@ -180,6 +190,12 @@ async function nodeIn(disk: Disk, directory: string): Promise<StartedNode | unde
   }
   const token = held?.text.trim() ?? '';
   return { api, tokenFile, ownToken, agentToken: String(agentToken || ''), token };
+}
+
+async function loneNodeIn(disk: Disk, directory: string): Promise<StartedNode | undefined> {
+  const api = await loneAddressIn(disk, directory);
+  if (api === undefined) return undefined;
+  return { api, tokenFile: '', token: '', ownToken: '', agentToken: '', isAlone: true };
 }
 
 /** Both come from the open file, because a path can be changed between two calls. */

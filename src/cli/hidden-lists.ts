@@ -1,5 +1,6 @@
 /** Agents leave out of a list what the token may not read, and do not say so. The commands do. */
 
+import { isDiagnosisToken } from '../acl/diagnosis.ts';
 import { ACL_DISABLED } from '../acl/errors.ts';
 import { printable } from '../base/text/printable.ts';
 import { UnexpectedStatusError } from '../wire/http/client.ts';
@@ -12,6 +13,7 @@ export type Listed = 'node' | 'service' | 'intention' | 'key';
 type Place = { readonly dc?: string | undefined };
 
 const AUTHORIZE = '/v1/internal/acl/authorize';
+const OTHER_TOKEN = 'Name a token that may, with -token-file or CONSUL_HTTP_TOKEN.';
 /** So many datacenters are asked for the rights of the token at once. */
 const ASKED_MAX = 8;
 
@@ -60,12 +62,23 @@ export async function warnOfHiddenLists(
   return hidden.size > 0;
 }
 
+/** For a list that need not be empty: says what it lacks if the user has named no token of their own. */
+export function warnOfOwnRights(api: AgentApi, terminal: Terminal, lacking: string): void {
+  const { token } = api.connection;
+  if (token === '' ? !api.mayBeFiltered() : !isDiagnosisToken(token)) return;
+  const lacks =
+    token === ''
+      ? 'No token was sent, so this list lacks what the anonymous token may not read.'
+      : `This list lacks the ${lacking}, which the diagnosis token may not read.`;
+  terminal.err(`${lacks} ${OTHER_TOKEN}\n`);
+}
+
 function warn(api: AgentApi, terminal: Terminal, list: string, hidden: Listed): void {
   const { token, origin } = api.connection;
-  const who = token === '' ? 'a request without a token' : 'the token';
+  const named = isDiagnosisToken(token) ? 'the diagnosis token' : 'the token';
+  const who = token === '' ? 'a request without a token' : named;
   terminal.err(
-    `ACLs may have emptied ${list}: ${who} may not read all ${hidden}s. ` +
-      'Name a token that may, with -token-file or CONSUL_HTTP_TOKEN.\n',
+    `ACLs may have emptied ${list}: ${who} may not read all ${hidden}s. ${OTHER_TOKEN}\n`,
   );
   if (origin !== undefined) terminal.err(`${origin}\n`);
 }

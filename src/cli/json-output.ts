@@ -4,7 +4,7 @@
  * printed, so the two cannot drift apart.
  */
 
-import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import type { FlagSpec, Flags, ParsedFlags } from '../config/flag-syntax.ts';
 import { CommandError, type JsonForm, type Terminal } from './command.ts';
 
 export const FORMAT: FlagSpec = {
@@ -14,10 +14,19 @@ export const FORMAT: FlagSpec = {
   fallback: 'pretty',
 };
 
-/** For the commands that had this flag before `-format`. */
 export const SHORT_JSON: FlagSpec = { name: 'json', kind: 'bool', help: 'Short for -format=json.' };
 
-type FormatFlags = Pick<Flags, 'string' | 'bool'>;
+type FormatFlags = Pick<Flags, 'string'>;
+
+/** The flags with `-json` as `-format=json`, which is all that commands look at. */
+export function withLongFormat(parsed: ParsedFlags): ParsedFlags {
+  if (parsed.values.get(SHORT_JSON.name) !== true) return parsed;
+  const format = parsed.values.get(FORMAT.name) ?? 'json';
+  if (format !== 'json') {
+    throw new CommandError(`Only one of -json and -format=${format} can be given.`);
+  }
+  return { ...parsed, values: new Map([...parsed.values, [FORMAT.name, format]]) };
+}
 
 /** `says` is a sentence on the whole output, such as "A list with one object for each node." */
 export function jsonForm<Name extends string>(
@@ -29,11 +38,9 @@ export function jsonForm<Name extends string>(
 
 /** Throws for an unknown format. `runCommandLine` asks before a command with `FORMAT` runs. */
 export function wantsJson(flags: FormatFlags): boolean {
-  const format = flags.string('format') ?? (flags.bool('json') ? 'json' : 'pretty');
+  const format = flags.string('format') ?? 'pretty';
   if (format !== 'pretty' && format !== 'json') throw new CommandError(`Unknown format: ${format}`);
-  if (format === 'pretty' && flags.bool('json')) {
-    throw new CommandError('Only one of -json and -format=pretty can be given.');
-  }
+
   return format === 'json';
 }
 

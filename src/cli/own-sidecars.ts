@@ -1,23 +1,29 @@
 /** What the commands about the agent's own sidecars share. */
 
-import type { Flags } from '../config/flag-syntax.ts';
 import { UnexpectedStatusError } from '../wire/http/client.ts';
 import type { Disk } from '../world/world.ts';
-import { type AgentApi, usingAgent } from './agent-api.ts';
-import { type Command, CommandError, type Terminal } from './command.ts';
+import { type AgentApi, type ApiWork, usingAgent } from './agent-api.ts';
+import { type Change, CommandError, type Run } from './command.ts';
 
-/** Runs `work` with the rights of the host, unless a token is named. A text is its output. */
-export function asHost(
-  disk: Disk,
-  work: (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<string | number>,
-): Command['run'] {
+/** Runs `work` with the rights of the host, unless a token is named. */
+export function asHost<Result>(disk: Disk, work: ApiWork<Result>): Run<Result> {
   return (flags, terminal) =>
-    usingAgent({ flags, terminal, disk, token: 'host' }, async (api) => {
-      const result = await work(api, flags, terminal).catch(plain);
-      if (typeof result === 'number') return result;
-      terminal.out(`${result}\n`);
-      return 0;
-    });
+    usingAgent({ flags, terminal, disk, token: 'host' }, (api) =>
+      work(api, flags, terminal).catch(plain),
+    );
+}
+
+/** The output of `expose`, `reach` or `permit`, and what the command has changed. */
+export interface Reported extends Change {
+  readonly text: string;
+}
+
+export function reportingAsHost(disk: Disk, work: ApiWork<Reported>): Run<Change> {
+  return asHost(disk, async (api, flags, terminal) => {
+    const { text, ...change } = await work(api, flags, terminal);
+    if (text !== '') terminal.out(`${text}\n`);
+    return change;
+  });
 }
 
 /** The refusals of these routes are whole sentences. */

@@ -1,5 +1,8 @@
 /** Words the errors of commands for an operator of `mobius start`, who need not know Consul. */
 
+import { printable } from '../base/text/printable.ts';
+import { nearest } from '../base/text/suggest.ts';
+import { NO_PATH_TO_DATACENTER } from '../rpc/errors.ts';
 import type { Connection, Invocation } from './connection.ts';
 
 const MANAGEMENT =
@@ -9,15 +12,41 @@ const DIAGNOSIS =
 
 /**
  * Says where a token comes from, after a refusal. `undefined` if the command has used the management
- * token, or is one of Consul's on another agent: scripts may compare those errors.
+ * token, or needs a token on every host.
  */
 export function tokenSource(
   { isStarted, tokenFile, token }: Connection,
-  invocation: Pick<Invocation, 'token'>,
+  { terminal }: Pick<Invocation, 'terminal'>,
 ): string | undefined {
   if (isStarted) return tokenFile === undefined ? MANAGEMENT : undefined;
-  if (invocation.token !== 'diagnosis' || token !== '') return undefined;
+  if (!terminal.onlyReads || token !== '') return undefined;
   return `${DIAGNOSIS} Elsewhere, name a token with -token-file; "mobius acl token create" makes one.`;
+}
+
+/** The next step when nothing listens at the address of the agent. */
+export const NO_AGENT =
+  'No agent runs there. Start one with "mobius start", or name another with -data-dir or -http-addr.';
+
+/** Consul's "No path to datacenter" in plain words. The known names follow either text. */
+export class UnknownDatacenterError extends Error {
+  override readonly name = 'UnknownDatacenterError';
+  override readonly message = 'no datacenter has this name.';
+}
+
+export function lacksPath(error: unknown): boolean {
+  if (error instanceof UnknownDatacenterError) return true;
+  if (!(error instanceof Error)) return false;
+  return error.message.includes(NO_PATH_TO_DATACENTER) || lacksPath(error.cause);
+}
+
+const NAMES_MAX = 20;
+
+/** After a request for a datacenter that is not among the `known` ones. */
+export function knownDatacenters(given: string, known: readonly string[]): string {
+  const meant = nearest(given, known);
+  const more = known.length > NAMES_MAX ? ` and ${known.length - NAMES_MAX} more` : '';
+  const names = `Known datacenters: ${known.toSorted().slice(0, NAMES_MAX).join(', ')}${more}.`;
+  return printable(meant === undefined ? names : `${names} Did you mean: -datacenter=${meant}`);
 }
 
 /** The error of a server without the words that Consul's client library and each hop put around it. */

@@ -4,15 +4,17 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
-import { nearest } from '../base/text/suggest.ts';
 import { Flags, parseFlags } from '../config/flag-syntax.ts';
+import { IF_EXISTS, runChange } from './changes.ts';
 import { tinted } from './colours.ts';
 import { type Command, CommandError, type Terminal, UsageError } from './command.ts';
+import { allFlagsOf, effectOf, isChanging, removalFlagOf } from './derived.ts';
 import { manPage } from './help/man.ts';
 import { markdown } from './help/markdown.ts';
 import { overview } from './help/overview.ts';
-import { listing, reference, usage } from './help/usage.ts';
-import { FORMAT, wantsJson } from './json-output.ts';
+import { argumentSuggestions, meantFlag, suggestions, suggestionText } from './help/suggestions.ts';
+import { listing, reference, shortUsage, usage } from './help/usage.ts';
+import { FORMAT, wantsJson, withLongFormat } from './json-output.ts';
 import { lackingCommand, lackingFlag, otherScope, scopeFlags } from './lacking.ts';
 
 const UNKNOWN_COMMAND = 127;
@@ -33,18 +35,19 @@ export async function runCommandLine(
   if (found === undefined) return answerWithoutCommand(program, commands, args, terminal);
   const { command, rest } = found;
   const kind = command.argumentKind ?? (command.parameters === '' ? 'verbatim' : 'one');
-  const outcome = parseFlags([...command.flags, ...scopeFlags(command)], rest, kind);
+  const outcome = parseFlags([...allFlagsOf(command), ...scopeFlags(command)], rest, kind);
   if (!outcome.ok) {
-    if (!outcome.help) terminal.err(`${flagHint(command, outcome.text)}\n`);
-    (outcome.help ? terminal.out : terminal.err)(`${usage(program, command)}\n`);
+    if (outcome.help) terminal.out(`${usage(program, command)}\n`);
+    else terminal.err(`${flagHint(command, outcome.text)}\n${shortUsage(program, command)}\n`);
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }
   if (kind === 'pair' && !rest.includes('--')) warnOfFlag(command, outcome.flags.rest[1], terminal);
   if (command.parameters === '') warnOfIgnoredFlags(command, outcome.flags.rest, terminal);
-  const flags = new Flags(outcome.flags);
+  let flags: Flags;
   try {
+    flags = new Flags(withLongFormat(outcome.flags));
     // Before the command changes anything.
-    if (command.flags.includes(FORMAT)) wantsJson(flags);
+    if (allFlagsOf(command).includes(FORMAT)) wantsJson(flags);
   } catch (error) {
     terminal.err(`${tinted(terminal, 'red', textOf(error))}\n`);
     return command.badFlagsCode ?? 1;
@@ -52,20 +55,42 @@ export async function runCommandLine(
   try {
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
-    return await command.run(flags, terminal);
+    return await runCommand(command, flags, terminal);
   } catch (error) {
     terminal.err(`${tinted(terminal, 'red', textOf(error))}\n`);
-    if (error instanceof UsageError) terminal.err(`\n${usage(program, command)}\n`);
-    else if (!(error instanceof CommandError) && terminal.environment['MOBIUS_TRACE'])
+    terminal.err(suggestionText(program, argumentSuggestions(commands, command, flags.rest[0])));
+    if (error instanceof UsageError) {
+      terminal.err(`\n${shortUsage(program, command)}\n`);
+      return error.exitCode;
+    }
+    if (!(error instanceof CommandError) && terminal.environment['MOBIUS_TRACE'])
       terminal.err(`${error instanceof Error ? error.stack : ''}\n`);
     return 1;
   }
 }
 
+async function runCommand(command: Command, flags: Flags, given: Terminal): Promise<number> {
+  const effect = effectOf(command, flags);
+  if (flags.bool(IF_EXISTS.name) && effect !== 'removes') {
+    throw new UsageError(`-${IF_EXISTS.name} requires -${removalFlagOf(command)}.`);
+  }
+  const terminal = effect === 'reads' ? { ...given, onlyReads: true } : given;
+  if (!isChanging(command)) return command.run(flags, terminal);
+  if (effect === 'sets' || effect === 'removes') return runChange(command, effect, flags, terminal);
+  return (await command.run(flags, terminal)).exitCode ?? 0;
+}
+
+/** Whether a word of `args` is neither a command nor a request for help. Its suggestions need all commands. */
+export function hasUnknownWord(commands: readonly Command[], args: readonly string[]): boolean {
+  if (findCommand(commands, normalised(args)) !== undefined) return false;
+  const next = args[groupOf(commands, args).length];
+  return next !== undefined && !HELP.has(next);
+}
+
 /** The command's flag that `word` looks like. Warnings print only this: a value may be a token. */
-function flagIn({ flags }: Command, word = ''): string | undefined {
+function flagIn(command: Command, word = ''): string | undefined {
   const name = /^--?([^=]+)/.exec(word)?.[1];
-  return flags.some((flag) => flag.name === name) ? `-${name}` : undefined;
+  return allFlagsOf(command).some((flag) => flag.name === name) ? `-${name}` : undefined;
 }
 
 function warnOfFlag(command: Command, second: string | undefined, terminal: Terminal): void {
@@ -141,14 +166,15 @@ async function answerWithoutCommand(
     }
     return 0;
   }
-  if (next !== undefined) {
-    const known = group.flatMap(({ path }) => path[prefix.length] ?? []);
-    const meant = nearest(next, known);
-    const hint =
-      meant === undefined ? '' : `\nDid you mean: ${[program, ...prefix, meant].join(' ')}`;
-    terminal.err(`Unknown command: ${[...prefix, next].join(' ')}${hint}\n\n`);
+  if (next === undefined) terminal.err(`${text}\n`);
+  else {
+    const meant = suggestions(commands, prefix, next, args[prefix.length + 1]);
+    const called = [program, ...prefix].join(' ');
+    terminal.err(
+      `Unknown command: ${[...prefix, next].join(' ')}\n${suggestionText(program, meant)}\n` +
+        `Usage: ${called} <command> [flags] [arguments]\n"${called} --help" lists the commands.\n`,
+    );
   }
-  terminal.err(`${text}\n`);
   return prefix.length === 0 ? UNKNOWN_COMMAND : 1;
 }
 
@@ -167,9 +193,6 @@ function flagHint(command: Command, text: string): string {
   if (unknown === undefined) return text;
   const lacks = lackingFlag(command, unknown);
   if (lacks !== undefined) return `The flag -${unknown} is not supported: ${lacks}`;
-  const meant = nearest(
-    unknown,
-    command.flags.map(({ name }) => name),
-  );
+  const meant = meantFlag(command, unknown);
   return meant === undefined ? text : `${text}\nDid you mean: -${meant}`;
 }

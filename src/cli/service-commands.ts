@@ -1,8 +1,13 @@
 /** The flags and the form of output that the commands `expose`, `reach` and `permit` share. */
 
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import { callerOf, callerText, isSameCaller, parseCaller } from '../model/intention/caller.ts';
+import type { AgentApi } from './agent-api.ts';
+import { UNCHANGED } from './changes.ts';
 import { columns } from './columns.ts';
-import { UsageError } from './command.ts';
+import { type Change, hasNoArgument, type Modes, UsageError } from './command.ts';
+import { judged, look } from './look.ts';
+import { unexportedNote } from './peer-intentions.ts';
 
 export type Rows = readonly (readonly [label: string, text: string])[];
 
@@ -10,6 +15,12 @@ export const ALLOW: FlagSpec = {
   name: 'allow',
   kind: 'list',
   help: 'Services that may call it, with commas between them; * is all. Earlier ones stay allowed, until `intention delete`.',
+};
+
+export const ADDS_REMOVES_OR_LISTS: Modes<'sets'> = {
+  usually: 'sets',
+  removesWith: 'remove',
+  reads: hasNoArgument,
 };
 
 export function removeFlag(help: string): FlagSpec {
@@ -34,6 +45,40 @@ export function modeOf(
 
 export function callersOf(flags: Flags): readonly string[] {
   return flags.list('allow').flatMap((text) => text.split(',').map((name) => name.trim()));
+}
+
+interface Matching {
+  readonly SourceName: string;
+  readonly SourcePeer?: string;
+  readonly DestinationName: string;
+  readonly Action?: string;
+}
+
+/** What `-allow` is about to change: it writes an intention for each caller, and exports to its place. */
+export async function callersChange(api: AgentApi, flags: Flags, service: string): Promise<Change> {
+  const callers = callersOf(flags).map(parseCaller);
+  if (callers.length === 0) return UNCHANGED;
+  type Matches = Readonly<Record<string, readonly Matching[] | null>>;
+  const query = { by: 'destination', name: service };
+  const seen = await look<Matches>(api, '/v1/connect/intentions/match', { query });
+  const notes = await Promise.all(callers.map((one) => unexportedNote(api, one, service)));
+  return judged(seen, (found) => {
+    const own = (found?.[service] ?? []).filter((one) => one.DestinationName === service);
+    const before = callers.map((one) => own.find((known) => isSameCaller(callerOf(known), one)));
+    const Denied = before.flatMap((one) =>
+      one?.Action === 'deny' ? callerText(callerOf(one)) : [],
+    );
+    if (Denied.length > 0) return { changed: true, replaced: { Denied } };
+    return { changed: before.some((one) => one?.Action !== 'allow') || notes.some(Boolean) };
+  });
+}
+
+/** One change for the sidecar or permit, and for its callers. */
+export function withCallers(own: Change, callers: Change): Change {
+  if (own.replaced || callers.replaced) {
+    return { changed: true, replaced: { ...own.replaced, ...callers.replaced } };
+  }
+  return own.changed || callers.changed === false ? own : callers;
 }
 
 export function report(headline: string, rows: Rows, notes: readonly (string | false)[]): string {

@@ -4,6 +4,7 @@
  * This file finds that by comparing the listings from before and after the command.
  */
 
+import { sameValue } from '../base/same-value.ts';
 import { printable } from '../base/text/printable.ts';
 import type { KeyShareStatus } from '../model/kv/key-share.ts';
 import { isFor } from '../server/shares/patterns.ts';
@@ -71,6 +72,17 @@ export function shareEffect(change: ShareChange): string {
   const lines = [...groups].map(([text, places]) => `${text} ${namesText(places)}.\n`);
   const hint = prefix.includes('*') ? ' A prefix is no pattern: leave out the *.' : '';
   return `${lines.join('')}${keys === 0 ? `No key begins with ${shown} now.${hint}\n` : ''}`;
+}
+
+/** Whether `kv share` has added a name, or has ended the wait of a replica for the operator. */
+export function hasChanged(change: ShareChange): boolean {
+  const { before, after, prefix } = change;
+  const [was, now] = [before, after].map((all) => all.find(({ Prefix }) => Prefix === prefix));
+  const waiting = waitingFor(after, prefix);
+  const isAgreed = waitingFor(before, prefix).some((place) => !waiting.includes(place));
+  return (
+    !sameValue(was?.To.toSorted(), now?.To.toSorted()) || isAgreed || emptied(change).length > 0
+  );
 }
 
 /** The places in which the share of a prefix waits for a yes. */

@@ -4,11 +4,11 @@ import { fileErrorText } from '../base/errors/file.ts';
 import type { Flags } from '../config/flag-syntax.ts';
 import { filePieces } from '../world/file-pieces.ts';
 import type { Disk, DiskFile } from '../world/world.ts';
-import { CommandError } from './command.ts';
+import { CommandError, UsageError } from './command.ts';
 
 export function fileArgument(flags: Flags): string {
   const [file, ...more] = flags.rest;
-  if (file === undefined) throw new CommandError('Missing FILE argument');
+  if (file === undefined) throw new UsageError('Missing FILE argument');
   if (more.length > 0) {
     throw new CommandError(`Too many arguments (expected 1, got ${more.length + 1})`);
   }

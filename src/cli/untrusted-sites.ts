@@ -2,19 +2,20 @@
 
 import { isUnknownMethod } from '../rpc/errors.ts';
 import type { ReplyOf } from '../wire/http/api.ts';
-import { UnexpectedStatusError } from '../wire/http/client.ts';
-import type { AgentApi } from './agent-api.ts';
+import { type HttpAnswer, type HttpRequest, UnexpectedStatusError } from '../wire/http/client.ts';
 
 const OK = 200;
 const NOT_FOUND = 404;
 
+/** The part of `AgentApi` that is needed here. That module uses this one. */
+interface Asking {
+  ask(request: HttpRequest & { readonly query: Record<string, undefined> }): Promise<HttpAnswer>;
+}
+
 export type KnownSites = { readonly names: readonly string[] } | { readonly failure: unknown };
 
 /** Never rejects: the caller's work does not depend on the list, but must report a `failure`. */
-export async function untrustedSites(
-  api: Pick<AgentApi, 'ask'>,
-  timeoutMs: number,
-): Promise<KnownSites> {
+export async function untrustedSites(api: Asking, timeoutMs: number): Promise<KnownSites> {
   const path = '/v1/operator/federation/sites';
   try {
     const query = { dc: undefined, stale: undefined };

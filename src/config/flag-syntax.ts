@@ -150,6 +150,11 @@ export class Flags {
     return this.#parsed.values.has(name);
   }
 
+  /** Whether a flag of any kind is given, with another value than false or ''. */
+  isOn(name: string): boolean {
+    return Boolean(this.#parsed.values.get(name));
+  }
+
   string(name: string): string | undefined {
     const value = this.#parsed.values.get(name);
     if (value !== undefined && typeof value !== 'string') throw kindError(name, 'string');

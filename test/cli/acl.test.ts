@@ -17,6 +17,7 @@ import {
   type RecordedRun,
   readRecordedRun,
   readRecordedRuns,
+  withoutAdvice,
 } from '../support/agents/terminal.ts';
 
 let server: BoxedServer;
@@ -86,7 +87,9 @@ const RUNS = [...readRecordedRuns('acl'), ...readRecordedRuns('acl-expanded')];
 
 it.each(RUNS.map((one) => [one.command, one] as const))('%s', async (line, recorded) => {
   const { exit, stdout, stderr } = await run(line);
-  expect(ofAnyRun(outputOf19(line, stderr)).trimEnd()).toBe(ofAnyRun(recorded.stderr).trimEnd());
+  expect(ofAnyRun(outputOf19(line, withoutAdvice(stderr, recorded.stderr))).trimEnd()).toBe(
+    ofAnyRun(recorded.stderr).trimEnd(),
+  );
   expect(exit).toBe(recorded.exit);
   const [ours, theirs] = [ofAnyRun(outputOf19(line, stdout)), ofAnyRun(recorded.stdout)];
   if (/ list\b/.test(line)) expect(inAnyOrder(ours)).toEqual(inAnyOrder(theirs));
@@ -187,7 +190,7 @@ it('reports that ACLs are disabled', async () => {
     for (const name of ['login-no-args', 'login', 'logout', 'logout-token']) {
       const { command, ...recorded } = readRecordedRun(name);
       const { exit, stdout, stderr } = await run(command, open);
-      expect({ exit, stdout, stderr: stderr.trimEnd() }).toEqual({
+      expect({ exit, stdout, stderr: withoutAdvice(stderr, recorded.stderr).trimEnd() }).toEqual({
         ...recorded,
         stderr: recorded.stderr.trimEnd(),
       });

@@ -76,6 +76,8 @@ const SERVER = testCertificate('agent.example');
 
 const who: Command = {
   path: ['who'],
+  does: 'acts',
+  json: 'prints one value',
   synopsis: '',
   examples: [],
   parameters: '',

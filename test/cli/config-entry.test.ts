@@ -6,7 +6,7 @@ import { runCommandLine } from '../../src/cli/run.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { entryOf19 } from '../replay/later-entries.ts';
-import { createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
+import { asRecorded, createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
 
 let server: BoxedServer;
 beforeAll(async () => {
@@ -65,7 +65,7 @@ it.each([
 ])('%s', async (name) => {
   const { command, exit, stdout, stderr } = readRecordedRun(name);
   const [, echoed = '', line = command] = /^echo '(.*)' \| (.*)$/.exec(command) ?? [];
-  const result = await run(line.split(' ').slice(1), echoed);
+  const result = asRecorded(await run(line.split(' ').slice(1), echoed));
   expect({ ...result, stdout: ofAnyRun(entryOf19(result.stdout)) }).toEqual({
     exit,
     stdout: ofAnyRun(stdout),

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connectCaCommands } from '../../src/cli/commands/connect-ca.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
-import { createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
+import { asRecorded, createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
 
 const CONFIG = { IntermediateCertTTL: '8760h', LeafCertTTL: '72h', RotationPeriod: '2160h' };
 const ANSWER = {
@@ -50,7 +50,7 @@ it.each([
 ])('%s', async (name) => {
   const { command, exit, stdout, stderr } = readRecordedRun(name);
   const result = await run(command.split(' ').slice(1));
-  expect(result).toEqual({ exit, stdout, stderr: stderr.trimEnd() });
+  expect(asRecorded(result)).toEqual({ exit, stdout, stderr: stderr.trimEnd() });
 });
 
 it('sends the file, and rejects invalid JSON', async () => {
@@ -59,5 +59,7 @@ it('sends the file, and rejects invalid JSON', async () => {
   expect(cut.stderr).toMatch(/^Error parsing config file: /);
   expect(sent).toEqual([]);
   await run(['connect', 'ca', 'set-config', '-config-file', 'ca.json']);
-  expect(sent).toEqual([`PUT /v1/connect/ca/configuration ${FILE}`]);
+  expect(sent.filter((one) => !one.startsWith('GET'))).toEqual([
+    `PUT /v1/connect/ca/configuration ${FILE}`,
+  ]);
 });

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connectExposeCommand } from '../../src/cli/commands/connect-expose.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
-import { runLine } from '../support/agents/terminal.ts';
+import { asRecorded, runLine } from '../support/agents/terminal.ts';
 
 let server: BoxedServer;
 beforeAll(async () => {
@@ -56,5 +56,5 @@ it.each([
   ['-service=a', 'An ingress gateway service must be given via the -ingress-gateway flag.'],
   ['-service=a -ingress-gateway=b', 'A port must be provided via the -port flag.'],
 ])('needs all names: %j', async (flags, stderr) => {
-  expect(await run(flags)).toEqual({ exit: 1, stdout: '', stderr });
+  expect(asRecorded(await run(flags))).toEqual({ exit: 1, stdout: '', stderr });
 });

@@ -79,6 +79,20 @@ describe('agent and token', () => {
   });
 });
 
+describe('a server without a federation', () => {
+  it.each([
+    [`${NODE}\n`, NODE],
+    ['http://192.0.2.1:8500', undefined],
+  ])('with the address %j is found at %s', async (text, url) => {
+    await disk.makeDirectory('alone');
+    await disk.writeFileAtomic('alone/api-address', Buffer.from(text));
+    const flags = new Flags({ values: new Map([['data-dir', 'alone']]), rest: [] });
+    const found = connectionOf({ flags, terminal: createMemoryTerminal(), disk });
+    if (url === undefined) await expect(found).rejects.toThrow('holds no node');
+    else expect(await found).toMatchObject({ url, token: '' });
+  });
+});
+
 describe('a directory of another user', () => {
   beforeAll(() => keep('mobius-data', NODE, ROOT));
 
@@ -115,10 +129,13 @@ describe('beside a running node', () => {
     ],
     [
       'members -data-dir=stopped',
-      /refused\nUsed .* with the token in stopped\/management\.token\.$/,
+      /refused\nNo agent runs there.*\nUsed .* with the token in stopped\/management\.token\.$/,
     ],
-    ['members -http-addr=127.0.0.1:1', /refused\n\.\/mobius-data was not used: its agent is at /],
-    ['members -data-dir=nowhere', /^nowhere holds no node of a federation\.$/],
+    [
+      'members -http-addr=127.0.0.1:1',
+      /refused\nNo agent.*\n\.\/mobius-data was not used: its agent is at /,
+    ],
+    ['members -data-dir=nowhere', /^nowhere holds no node of a federation, .*mobius start/],
     ['logout -data-dir=stopped', /without a token\.$/],
     ['connect envoy -bootstrap -proxy-id=web -data-dir=stopped', /without a token\.$/],
   ])('%s says what it has used', async (line, text) => {

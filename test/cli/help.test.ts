@@ -42,9 +42,11 @@ beforeAll(async () => {
     }));
 });
 
-it('--help fits 24 lines of 80 columns, and has every first word under a subject', () => {
+it('--help teaches a dozen commands in 30 lines of 80 columns, and has every first word under a subject', () => {
   const lines = printed('--help').trimEnd().split('\n');
-  expect(lines.length).toBeLessThan(24);
+  expect(lines.length).toBeLessThanOrEqual(30);
+  const taught = lines.filter((line) => /^ {2}[a-z].* {2}[A-Z]\w+ /.test(line));
+  expect(taught.length).toBeGreaterThanOrEqual(12);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
   const groups = lines.flatMap((line) => /^ {2}([A-Z]\w+) +(.*)/.exec(line)?.slice(1) ?? []);
   const subjects = groups.filter((_, at) => at % 2 === 0);

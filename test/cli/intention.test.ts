@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { intentionCommands } from '../../src/cli/commands/intention.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
-import { readRecordedRun, runLine } from '../support/agents/terminal.ts';
+import { asRecorded, readRecordedRun, runLine } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
 let server: BoxedServer;
@@ -40,7 +40,7 @@ it.each([
   'intention-delete-missing',
 ])('%s', async (name) => {
   const recorded = readRecordedRun(name);
-  const seen = await run(recorded.command);
+  const seen = asRecorded(await run(recorded.command));
   expect({ ...seen, stdout: shape(seen.stdout) }).toEqual({
     exit: recorded.exit,
     stdout: shape(recorded.stdout),
@@ -51,7 +51,7 @@ it.each([
 it('replaces, lists and deletes, also by ID', async () => {
   await run('intention create -meta=team=a front back');
   const again = await run('intention create -deny -replace front back');
-  expect(again).toEqual({ exit: 0, stdout: '', stderr: '' });
+  expect(again).toEqual({ exit: 0, stdout: '', stderr: 'Replaced: Action (was "allow"), Meta.' });
   const { stdout } = await run('intention get front back');
   expect(stdout).toContain('deny');
   expect(stdout).not.toContain('team');

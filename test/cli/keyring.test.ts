@@ -68,7 +68,9 @@ test('changes keys, and prints the responses of the members', async () => {
   const { exit, stdout, stderr } = refused;
   expect(await run('-remove', KEY)).toEqual({ exit, stdout, stderr });
   expect(asked).toEqual([
+    'GET /v1/operator/keyring?relay-factor=2',
     `POST /v1/operator/keyring?relay-factor=2 {"Key":"${KEY}"}`,
+    'GET /v1/operator/keyring',
     `DELETE /v1/operator/keyring {"Key":"${KEY}"}`,
   ]);
 });

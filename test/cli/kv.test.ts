@@ -119,7 +119,10 @@ test('kv put reports success, lost check-and-set and a missing key', async () =>
     code: 1,
     err: 'Error! Did not write to app/name: CAS failed\n',
   });
-  expect(await run('kv', 'put')).toMatchObject({ code: 1, err: 'Error! Missing KEY argument\n' });
+  expect(await run('kv', 'put')).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/^Error! Missing KEY argument\n\nUsage: /),
+  });
 });
 
 test('kv export prints tabs and keeps 64-bit flags', async () => {
@@ -153,7 +156,8 @@ test('an agent that cannot be reached is reported with the text of Consul', asyn
   expect(code).toBe(1);
   expect(err).toBe(
     'Error retrieving members: Get "http://127.0.0.1:1/v1/agent/members?segment=_all": ' +
-      'dial tcp 127.0.0.1:1: connect: connection refused\n',
+      'dial tcp 127.0.0.1:1: connect: connection refused\n' +
+      'No agent runs there. Start one with "mobius start", or name another with -data-dir or -http-addr.\n',
   );
 });
 

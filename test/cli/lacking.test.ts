@@ -9,6 +9,8 @@ import { createMemoryTerminal } from '../support/agents/terminal.ts';
 const COMMANDS = [['login'], ['connect', 'envoy']].map(
   (path): Command => ({
     path,
+    does: 'acts',
+    json: 'prints one value',
     synopsis: '',
     examples: [],
     parameters: '',

@@ -10,6 +10,7 @@ import { intentionCommands } from '../../src/cli/commands/intention.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
 import { lockCommand } from '../../src/cli/commands/lock.ts';
 import { watchCommand } from '../../src/cli/commands/watch.ts';
+import { allFlagsOf, jsonFormsOf } from '../../src/cli/derived.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { runLine } from '../support/agents/terminal.ts';
 
@@ -29,8 +30,12 @@ const commands = [
 ].map(
   (command): Command => ({
     ...command,
+    does: 'acts',
+    json: jsonFormsOf(command),
     run: async (flags, terminal) => {
-      const names = command.flags.map(({ name }) => name).filter((name) => flags.has(name));
+      const names = allFlagsOf(command)
+        .map(({ name }) => name)
+        .filter((name) => flags.has(name));
       terminal.out(`${flags.rest.join(' ')}|${names.sort().join(' ')}`);
       return 0;
     },
@@ -41,7 +46,7 @@ const run = (line: string) => runLine(commands, line, {});
 it.each([
   ['federation promote west -yes', 'west|yes'],
   ['federation invite -server east-2 --ttl 2h', 'east-2|server ttl'],
-  ['federation explain east -json west', 'east west|json'],
+  ['federation explain east -json west', 'east west|format json'],
   ['kv get shop/ -recurse -datacenter=west', 'shop/|datacenter recurse'],
   ['kv put key 12 -cas -modify-index=3', 'key 12|cas modify-index'],
   ['kv put key -5 -cas', 'key -5|cas'],

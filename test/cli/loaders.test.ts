@@ -4,6 +4,8 @@ import { commandsFor } from '../../src/cli/loaders.ts';
 
 const command = (word: string): Command => ({
   path: [word],
+  does: 'acts',
+  json: 'prints one value',
   synopsis: '',
   examples: [],
   parameters: '',

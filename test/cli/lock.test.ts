@@ -7,7 +7,7 @@ import { kvCommands } from '../../src/cli/commands/kv.ts';
 import { lockCommand } from '../../src/cli/commands/lock.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
-import { readRecordedRun, runLine } from '../support/agents/terminal.ts';
+import { asRecorded, readRecordedRun, runLine } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
 const POLL_MS = 5;
@@ -47,7 +47,7 @@ const read = async (name: string) => Buffer.from(await disk.readFile(name)).toSt
 
 it.each(['lock-no-args', 'lock-fail'])('%s', async (name) => {
   const { command, exit, stdout, stderr } = readRecordedRun(name);
-  expect(await run(command)).toEqual({ exit, stdout, stderr: stderr.trimEnd() });
+  expect(asRecorded(await run(command))).toEqual({ exit, stdout, stderr: stderr.trimEnd() });
 });
 
 it('runs the program with the lock, and removes the key afterwards', async () => {

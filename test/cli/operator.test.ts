@@ -8,7 +8,11 @@ import { operatorCommands } from '../../src/cli/commands/operator.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
-import { createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
+import {
+  createMemoryTerminal,
+  readRecordedRun,
+  withoutAdvice,
+} from '../support/agents/terminal.ts';
 
 let server: BoxedServer;
 beforeAll(async () => {
@@ -42,7 +46,7 @@ it.each([
   const code = await runCommandLine('consul', operatorCommands(createMemoryDisk()), args, terminal);
   expect(code).toBe(recorded.exit);
   expect(ofAnyRun(terminal.stdout())).toBe(ofAnyRun(recorded.stdout));
-  expect(terminal.stderr().trimEnd()).toBe(recorded.stderr.trimEnd());
+  expect(withoutAdvice(terminal.stderr()).trimEnd()).toBe(recorded.stderr.trimEnd());
 });
 
 it('autopilot state says why a server cannot vote, also for an obstacle of a later release', async () => {

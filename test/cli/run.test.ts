@@ -12,6 +12,8 @@ import { createFolderDisk } from '../support/world/folder-disk.ts';
 
 const command = (words: string): Command => ({
   path: words.split(' '),
+  does: 'acts',
+  json: 'prints one value',
   synopsis: `Does ${words}`,
   examples: [],
   parameters: '',
@@ -45,9 +47,9 @@ it.each([
 ] as const)('%j lists the first words by subject', async (line, exit, stream) => {
   const seen = await run(line);
   expect(seen.exit).toBe(exit);
-  expect(seen[stream]).toMatch(/^Usage: consul <command>.*\n\nExamples:\n/);
+  expect(seen[stream]).toMatch(/^Usage: consul <command>.*\n\nEveryday commands:\n/);
   expect(seen[stream]).toMatch(
-    /Commands:\n +Federation +members\n +Data +kv\n +Operate +operator\n/,
+    /All commands:\n +Federation +members\n +Data +kv\n +Operate +operator\n/,
   );
   expect(seen[stream === 'stdout' ? 'stderr' : 'stdout']).toBe('');
 });

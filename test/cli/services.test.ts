@@ -5,7 +5,7 @@ import { serviceCommands } from '../../src/cli/commands/services.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
-import { createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
+import { asRecorded, createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
 let server: BoxedServer;
@@ -68,7 +68,7 @@ it.each([
 ])('%s', async (name) => {
   const { command, exit, stdout, stderr } = readRecordedRun(name);
   const line = command.split('; ').at(-1) ?? '';
-  expect(await run(line.replace(/^consul /, ''))).toEqual({
+  expect(asRecorded(await run(line.replace(/^consul /, '')))).toEqual({
     exit,
     stdout,
     stderr: stderr.trimEnd(),

@@ -137,7 +137,11 @@ test('invalid or missing files are rejected as by Consul', async () => {
     out: '',
     err: 'Error opening snapshot file: open none.snap: no such file or directory\n',
   });
-  expect(await run('save')).toEqual({ code: 1, out: '', err: 'Missing FILE argument\n' });
+  expect(await run('save')).toEqual({
+    code: 1,
+    out: '',
+    err: expect.stringMatching(/^Missing FILE argument\n\nUsage: /),
+  });
 });
 
 test('decode prints each record as a line of JSON', async () => {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { startCommand } from '../../src/cli/commands/start.ts';
 import { refusalText } from '../../src/cli/first-steps.ts';
+import { loneAddressIn } from '../../src/cli/lone-address.ts';
 import { programName } from '../../src/cli/program-name.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { systemError } from '../../src/world/errors.ts';
@@ -59,8 +60,11 @@ describe('a node without configuration', () => {
     expect(first.terminal.stdout()).toContain('`mobius --help` lists all commands');
     expect(await (await fetch(KEY, { method: 'PUT', body: 'hello' })).text()).toBe('true');
     expect(first.log.lines.filter(({ level }) => level === 'warn')).toEqual([]);
+    const { disk } = createNodeWorld();
+    expect(await loneAddressIn(disk, join(folder, 'data'))).toBe(`http://${ADDRESS}:8500`);
     first.stop();
     expect(await first.ended).toBe(0);
+    expect(await loneAddressIn(disk, join(folder, 'data'))).toBeUndefined();
 
     const second = start('pipe', ...args());
     const ready = () => second.log.lines.find(({ text }) => text === 'ready')?.fields;

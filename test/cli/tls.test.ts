@@ -6,7 +6,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { tlsCommands } from '../../src/cli/commands/tls.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
-import { createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
+import {
+  createMemoryTerminal,
+  readRecordedRun,
+  withoutAdvice,
+} from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
 let disk: FolderDisk;
@@ -41,7 +45,12 @@ describe('tls commands', () => {
       const line = /consul (tls .*)$/.exec(recorded.command)?.[1] as string;
       const { exit, stdout, stderr } = await run(line);
       const wanted = recorded.stdout.replace(/^\[four lines.*\]\n/, '');
-      expect({ name, exit, stdout: stdout.replace(WARNING, ''), stderr: stderr.trim() }).toEqual({
+      expect({
+        name,
+        exit,
+        stdout: stdout.replace(WARNING, ''),
+        stderr: withoutAdvice(stderr).trim(),
+      }).toEqual({
         name,
         exit: recorded.exit,
         stdout: wanted,
@@ -93,7 +102,7 @@ describe('tls commands', () => {
   ])('refuses `%s` in one line', async (line, text) => {
     await run('tls ca create');
     const { exit, stderr } = await run(line);
-    expect({ exit, stderr }).toEqual({ exit: 1, stderr: `${text}\n` });
+    expect({ exit, stderr: withoutAdvice(stderr) }).toEqual({ exit: 1, stderr: `${text}\n` });
   });
 
   it('creates constrained CAs that refuse to sign for other names', async () => {

@@ -57,7 +57,7 @@ it.each(['connect-envoy-unknown-sidecar', 'version-bad-format', 'unknown-command
     const commands = [connectEnvoyCommand(world), ...localCommands(world.random)];
     const { command, exit, stdout, stderr } = readRecordedRun(name);
     const seen = await runLine(commands, command, environment);
-    const shown = seen.stderr.replace(/(Unknown command: .*\n\n)?Usage: [\s\S]*/, USAGE);
+    const shown = seen.stderr.replace(/(Unknown command: [\s\S]*?\n\n)?Usage: [\s\S]*/, USAGE);
     expect({ ...seen, stderr: shown }).toEqual({ exit, stdout, stderr: stderr.trimEnd() });
   },
 );

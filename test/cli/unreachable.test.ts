@@ -39,7 +39,8 @@ it.each([
   const { exit, stdout, stderr } = await run(line);
   expect([exit, stdout]).toEqual([1, '']);
   expect(stderr.startsWith(`${text}: `), stderr).toBe(true);
-  expect(stderr).toMatch(/"http:\/\/127\.0\.0\.1:1\/v1\/.*": dial tcp .* connection refused$/);
+  expect(stderr).toMatch(/"http:\/\/127\.0\.0\.1:1\/v1\/.*": dial tcp .* connection refused$/m);
+  expect(stderr).toMatch(/\nNo agent runs there\. Start one with "mobius start"/);
 });
 
 it('has a separate exit code for invalid flags where 1 has another meaning', async () => {

@@ -8,7 +8,7 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { World } from '../../src/world/world.ts';
-import { createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
+import { asRecorded, createMemoryTerminal, readRecordedRun } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
 let disk: FolderDisk;
@@ -90,7 +90,8 @@ describe('validate', () => {
     const args = /consul (validate.*)$/.exec(command)?.[1]?.split(' ') as string[];
     const terminal = createMemoryTerminal();
     const exit = await runCommandLine('consul', [validateCommand(world, 'host1')], args, terminal);
-    expect({ exit, out: terminal.stdout().trim(), err: terminal.stderr().trim() }).toEqual({
+    const err = asRecorded({ stderr: terminal.stderr() }).stderr.trim();
+    expect({ exit, out: terminal.stdout().trim(), err }).toEqual({
       exit: recorded?.exit ?? 0,
       out: recorded?.stdout.trim() ?? 'Configuration is valid!',
       err: recorded?.stderr.trim() ?? '',

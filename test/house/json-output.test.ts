@@ -8,38 +8,6 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { ROOT } from '../support/bundle.ts';
 
-/** The commands without `-format=json`, by the reason. */
-const WITHOUT_JSON: Readonly<Record<string, readonly string[]>> = {
-  'runs until it is stopped, and writes a log': [
-    ...['agent', 'start', 'connect envoy', 'connect gateway', 'connect proxy', 'monitor'],
-  ],
-  'passes on the output of another program': ['exec', 'lock'],
-  'prints nothing but JSON': [
-    ...['connect ca get-config', 'kv export', 'openapi', 'snapshot decode', 'watch'],
-  ],
-  'prints one value, or text for another program': [
-    ...['acl translate-rules', 'completion', 'inspect', 'keygen', 'ui'],
-  ],
-  'writes files, and names them': [
-    ...['debug', 'login', 'machines', 'snapshot save'],
-    ...['tls ca create', 'tls cert create', 'tls cert renew'],
-  ],
-  'makes one change or check, and its exit code says all': [
-    ...['auth-method', 'binding-rule', 'policy', 'role', 'token'].map(
-      (kind) => `acl ${kind} delete`,
-    ),
-    ...['acl set-agent-token', 'config delete', 'config write', 'connect ca set-config'],
-    ...['connect expose', 'connect redirect-traffic', 'event', 'force-leave', 'join', 'leave'],
-    ...['intention create', 'intention delete', 'kv delete', 'kv import', 'kv put', 'logout'],
-    ...['kv share', 'kv unshare', 'history erase'],
-    ...['operator autopilot set-config', 'operator raft remove-peer'],
-    ...['operator raft transfer-leader', 'peering delete', 'peering establish', 'reload'],
-    ...['service install', 'service uninstall', 'services deregister', 'services export'],
-    ...['services register', 'snapshot restore', 'validate'],
-    ...['status accept', 'status unaccept'],
-  ],
-};
-
 /** The listings without `-datacenter=all`, each with the reason. */
 const OF_ONE_PLACE: Readonly<Record<string, string>> = {
   'federation sites': 'it lists the sites of all datacenters already',
@@ -66,12 +34,7 @@ const commands = readFileSync(`${ROOT}/docs/reference/commands.md`, 'utf8')
 
 const namesOf = (some: typeof commands): readonly string[] => some.map(({ name }) => name).sort();
 
-it('every command has -format=json, unless the table says why not', () => {
-  const excused = Object.values(WITHOUT_JSON).flat().sort();
-  expect(namesOf(commands.filter(({ hasFormat }) => !hasFormat))).toEqual(excused);
-});
-
-it('no listing is excused', () => {
+it('every listing has -format=json', () => {
   const listings = commands.filter(({ isListing }) => isListing);
   expect(listings.length).toBeGreaterThan(20);
   expect(namesOf(listings.filter(({ hasFormat }) => !hasFormat))).toEqual([]);

@@ -16,7 +16,7 @@ import { serviceCommands } from '../../src/cli/commands/services.ts';
 import { snapshotCommands } from '../../src/cli/commands/snapshot.ts';
 import { watchCommand } from '../../src/cli/commands/watch.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
-import { readRecordedRun, runLine } from '../support/agents/terminal.ts';
+import { readRecordedRun, runLine, withoutAdvice } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 import { buildProgram, type RunningAgents, startWanProfile, type WanAgents } from './agents.ts';
 import { isLaterInEntries } from './later-entries.ts';
@@ -114,7 +114,7 @@ function shape(text: string): string {
   );
 }
 
-async function run(line: string, input: string) {
+async function run(line: string, input: string, recorded = '') {
   const world = { ...createNodeWorld(), disk };
   const ignore = (): void => {};
   const commands = [
@@ -136,7 +136,11 @@ async function run(line: string, input: string) {
     { CONSUL_HTTP_ADDR: servers.target.baseUrl },
     input,
   );
-  return { exit: seen.exit, stdout: shape(seen.stdout), stderr: shape(seen.stderr) };
+  return {
+    exit: seen.exit,
+    stdout: shape(seen.stdout),
+    stderr: shape(withoutAdvice(seen.stderr, recorded)),
+  };
 }
 
 /** In this order, because some depend on earlier ones. */
@@ -196,7 +200,7 @@ it.each(STEPS)(
     for (;;) {
       // By default, a job that takes two seconds sends a heartbeat, or is given up.
       const patient = line.replace(' exec ', ' exec -wait=6s ');
-      const seen = await run(patient, input === '' ? '' : `${input}\n`);
+      const seen = await run(patient, input === '' ? '' : `${input}\n`, recorded.stderr);
       const ours = { ...seen, stdout: inOrder(seen.stdout) };
       const same = JSON.stringify(ours) === JSON.stringify(wanted);
       if (!same && performance.now() < giveUpAt) {

@@ -22,6 +22,8 @@ export function agentCommand(
 ): Command {
   return {
     path: ['agent'],
+    does: 'runs',
+    json: 'writes a log',
     synopsis: 'Runs a server or a client agent, with the flags and files of Consul',
     group: 'Start',
     explanation: `

@@ -4,6 +4,7 @@ import { blank, commandLine, inSentence, mobius } from '../../base/shell/command
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { timeText } from '../../federation/links/faults.ts';
+import { ABSENT } from '../../model/absence.ts';
 import { UNVERIFIED } from '../../model/federation/backup.ts';
 import type { ReplyOf, ValuesOf } from '../../wire/http/api.ts';
 import { pause } from '../../world/pause.ts';
@@ -18,9 +19,10 @@ import {
   tableOf,
 } from '../all-datacenters.ts';
 import { TRUST_FLAGS } from '../backup-origin.ts';
+import { CHANGED, removeUnless } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
 import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 import { byteSize } from '../snapshot-file.ts';
 import { type BackupStatus, backupStatus, backupsIn } from '../stored-backups.ts';
@@ -32,7 +34,6 @@ const LOOK_MS = 200;
 
 const COMMON: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
-  FORMAT,
   ...AGENT_FLAGS,
 ];
 
@@ -80,13 +81,15 @@ interface Session {
 }
 
 export function backupCommands(world: World): readonly Command[] {
-  const running = (work: (session: Session) => Promise<number>) =>
+  const running = <Result>(work: (session: Session) => Promise<Result>) =>
     withAgentApi(world.disk, (api, flags, output) =>
       work({ world, api, flags, output, terminal: proseTerminal(flags, output) }),
     );
   return [
     {
       path: ['backup', 'now'],
+      does: 'acts',
+      groupTwin: { name: 'snapshot', which: 'saves or restores one file by hand' },
       synopsis: 'Makes a backup in every store, and shows the results',
       group: 'Data',
       examples: ['', '-datacenter=west'],
@@ -97,6 +100,8 @@ export function backupCommands(world: World): readonly Command[] {
     },
     {
       path: ['backup', 'to'],
+      does: { usually: 'sets', removesWith: 'stop' },
+      everyday: { typed: 'DATACENTER', to: 'Keep copies of the backups in another place' },
       synopsis: 'Lets another datacenter keep an encrypted copy of each backup',
       explanation: `
 The copies go through the gateways. If the datacenter has no recovery key yet,
@@ -114,6 +119,7 @@ from the servers: without it no copy can be restored.`,
     },
     {
       path: ['backup', 'key'],
+      does: 'acts',
       synopsis: 'Sets the recovery key, to which copies of backups are encrypted',
       explanation: `
 Run it on a host of that datacenter. From the key, the servers get its public
@@ -128,15 +134,18 @@ Earlier backups still need the key of their time.`,
     },
     {
       path: ['backup', 'list'],
+      does: 'reads',
+      synonyms: ['backups'],
       synopsis: 'Lists the backups in all stores, and those kept for other datacenters',
       examples: ['', '-datacenter=all'],
       parameters: '',
-      flags: [ANY_DATACENTER, FORMAT, ...AGENT_FLAGS],
+      flags: [ANY_DATACENTER, ...AGENT_FLAGS],
       json: BACKUPS,
       run: running(list),
     },
     {
       path: ['backup', 'fetch'],
+      does: 'reads secrets',
       synopsis: 'Copies a backup to a file',
       explanation: `
 NAME is one from "mobius backup list", or a datacenter for its newest backup.
@@ -165,6 +174,7 @@ needs one that is not encrypted.`,
     },
     {
       path: ['backup', 'verify'],
+      does: 'reads secrets',
       synopsis: 'Tries the newest backup of each store, without starting anything',
       explanation: `
 It takes the backup that a restore would take, opens it with the recovery key,
@@ -195,18 +205,36 @@ The exit code is 0 only if a backup was loaded from every store.`,
   ];
 }
 
-async function chooseKeeper(session: Session): Promise<number> {
-  const { api, flags, terminal } = session;
+async function chooseKeeper(session: Session): Promise<Change> {
+  const { api, flags } = session;
   const keeper = onlyArgument(flags, 'datacenter').toLowerCase();
-  if (flags.bool('stop')) return shown(session, await order(api, { 'remove-keeper': keeper }));
-  const { RecoveryKeys } = await backupStatus(api);
+  if (flags.bool('stop')) return dropKeeper(session, keeper);
+  const { RecoveryKeys, Stores } = await backupStatus(api);
   const needsKey = RecoveryKeys === 0 || KEY_FLAGS.some(({ name }) => flags.has(name));
   const changes = { 'add-keeper': keeper };
   const code = await shown(
     session,
     await (needsKey ? orderWithKey(session, changes) : order(api, changes)),
   );
-  if (code !== 0) return code;
+  if (code === 0) await showRestore(session, keeper);
+  if (RecoveryKeys === 0 || !Stores.some(({ Store }) => Store === `datacenter:${keeper}`)) {
+    return { ...CHANGED, exitCode: code };
+  }
+  // Servers do not tell their recovery keys.
+  if (needsKey) return { changed: undefined, exitCode: code };
+  const note = `Nothing was changed: ${keeper} kept the copies already.`;
+  return { changed: false, note, exitCode: code };
+}
+
+async function dropKeeper(session: Session, keeper: string): Promise<Change> {
+  let exitCode = 0;
+  const change = await removeUnless(session.flags, ABSENT.keeper, async () => {
+    exitCode = await shown(session, await order(session.api, { 'remove-keeper': keeper }));
+  });
+  return { ...change, exitCode };
+}
+
+async function showRestore({ api, flags, terminal }: Session, keeper: string): Promise<void> {
   const { Datacenter, RestoreFrom, Signer, DialsOut } = await backupStatus(api);
   const from = RestoreFrom.find((one) => one.startsWith(`${keeper}@`));
   if (from === undefined) {
@@ -215,7 +243,7 @@ async function chooseKeeper(session: Session): Promise<number> {
       `${keeper} has no open port, so a restore cannot fetch the copies by itself. If ${Datacenter} is lost, run this in ${keeper} and give its file to "mobius start -restore": ${fetch}\n` +
         'That command needs a token with all rights, so keep a copy of management.token with the recovery key.\n',
     );
-    return 0;
+    return;
   }
   const restore = mobius('start', {
     restore: from,
@@ -228,7 +256,6 @@ async function chooseKeeper(session: Session): Promise<number> {
   terminal.out(
     `If ${Datacenter} is lost, run beside the key: ${printable(commandLine(restore))}\n`,
   );
-  return 0;
 }
 
 function onlyArgument({ rest }: Flags, what: string): string {

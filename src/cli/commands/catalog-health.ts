@@ -14,7 +14,7 @@ import {
 import { columns } from '../columns.ts';
 import { type Command, UsageError } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
-import { FORMAT, jsonForm } from '../json-output.ts';
+import { jsonForm } from '../json-output.ts';
 import { UNSEEN, unseenAmong } from '../unseen-nodes.ts';
 
 const HEAD = ['Node', 'ID', 'Address', 'Health', 'DC', 'Cause'];
@@ -45,6 +45,7 @@ interface Instance {
 export function healthCommand(disk: Disk): Command {
   return {
     path: ['catalog', 'health'],
+    does: 'reads',
     synopsis: 'Lists the instances of a service, and says which are healthy',
     explanation: `
 An instance is passing, warning or critical, as the worst of its checks and
@@ -55,7 +56,7 @@ The token needs "read" for the service and its nodes, as one with any
 -service-identity has.`,
     examples: ['web', '-datacenter=all web'],
     parameters: 'SERVICE',
-    flags: [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS, FORMAT],
+    flags: [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS],
     json: INSTANCES,
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const [service] = flags.rest;

@@ -20,10 +20,10 @@ import {
 import { columns } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
-import { FORMAT, jsonForm, jsonText, wantsJson } from '../json-output.ts';
+import { jsonForm, jsonText, wantsJson } from '../json-output.ts';
 import { healthCommand } from './catalog-health.ts';
 
-const COMMON = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS, FORMAT];
+const COMMON = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
 /** Number of characters of a node ID in the short table. */
 const SHORT_ID = 8;
 
@@ -59,11 +59,13 @@ export function catalogCommands(disk: Disk): readonly Command[] {
 function datacenters(disk: Disk): Command {
   return {
     path: ['catalog', 'datacenters'],
+    does: 'reads',
+    synonyms: ['dcs'],
     synopsis: 'Lists all known datacenters',
     group: 'Services',
     examples: [''],
     parameters: '',
-    flags: [...AGENT_FLAGS, ...DATACENTER_FLAGS, FORMAT],
+    flags: [...AGENT_FLAGS, ...DATACENTER_FLAGS],
     json: jsonForm('A list of the names, the nearest datacenter first.', {}),
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const names = await attempt('Error listing datacenters', () =>
@@ -79,6 +81,7 @@ function datacenters(disk: Disk): Command {
 function nodes(disk: Disk): Command {
   return {
     path: ['catalog', 'nodes'],
+    does: 'reads',
     synopsis: 'Lists the nodes of a datacenter',
     explanation: `
 Lists healthy and unhealthy ones alike; "mobius catalog health" tells them
@@ -159,6 +162,7 @@ function pairs(map: Readonly<Record<string, string>> | null): string {
 function services(disk: Disk): Command {
   return {
     path: ['catalog', 'services'],
+    does: 'reads',
     synopsis: 'Lists the services of a datacenter or node',
     examples: ['-tags', '-datacenter=all'],
     parameters: '',

@@ -4,6 +4,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { ABSENT } from '../../model/absence.ts';
 import { releaseOf } from '../../model/cluster/release.ts';
 import type { Disk } from '../../world/world.ts';
 import {
@@ -15,11 +16,20 @@ import {
   DATACENTER_FLAGS,
   withAgentApi,
 } from '../agent-api.ts';
+import { removeUnless } from '../changes.ts';
 import { type Colour, tinted } from '../colours.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import {
+  type Change,
+  type Command,
+  CommandError,
+  type Run,
+  type Terminal,
+  UsageError,
+} from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
-import { FORMAT, jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
+import { jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
+import { judged, look } from '../look.ts';
 import { UNSEEN, unseenMembers } from '../unseen-nodes.ts';
 
 /** Exit code of `members` when no member matches the wanted status. */
@@ -49,7 +59,6 @@ const MEMBERS_FLAGS: readonly FlagSpec[] = [
     fallback: '.*',
   },
   { name: 'wan', kind: 'bool', help: 'List the servers of all datacenters.' },
-  FORMAT,
 ];
 
 const MEMBERS = jsonForm('A list with one object for each member.', {
@@ -68,12 +77,15 @@ export function clusterCommands(disk: Disk): readonly Command[] {
   return [...poolCommands(withApi), ...agentCommands(withApi)];
 }
 
-type WithApi = (work: ApiWork) => Command['run'];
+type WithApi = <Result>(work: ApiWork<Result>) => Run<Result>;
 
 function poolCommands(withApi: WithApi): readonly Command[] {
   return [
     {
       path: ['members'],
+      does: 'reads',
+      synonyms: ['hosts', 'nodes', 'servers'],
+      twin: { name: 'federation members', which: 'lists the recorded and the expelled nodes' },
       synopsis: 'Lists the members of the LAN or WAN pool',
       group: 'Federation',
       examples: ['', '-wan'],
@@ -84,6 +96,9 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['join'],
+      does: 'acts',
+      twin: { name: 'start', which: 'joins a federation with -join=INVITATION' },
+      json: 'answers with its exit code',
       synopsis: 'Joins the agent to the cluster of another agent',
       group: 'Federation',
       examples: ['10.1.0.11'],
@@ -99,6 +114,9 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['leave'],
+      does: 'acts',
+      synonyms: ['stop', 'shutdown', 'down', 'quit'],
+      json: 'answers with its exit code',
       synopsis: 'Makes the agent leave its cluster and stop',
       group: 'Federation',
       examples: [''],
@@ -118,6 +136,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['force-leave'],
+      does: 'removes',
       synopsis: 'Marks a failed member as left',
       group: 'Federation',
       examples: ['web-3', '-wan -prune west-1.west'],
@@ -141,6 +160,8 @@ function agentCommands(withApi: WithApi): readonly Command[] {
   return [
     {
       path: ['reload'],
+      does: 'acts',
+      json: 'answers with its exit code',
       synopsis: 'Makes the agent read its configuration and certificates again',
       group: 'Operate',
       examples: [''],
@@ -154,6 +175,8 @@ function agentCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['event'],
+      does: 'acts',
+      json: 'answers with its exit code',
       synopsis: 'Fires a user event',
       group: 'Data',
       explanation: `
@@ -180,11 +203,12 @@ The token needs a rule such as event "deploy" { policy = "write" }.`,
     },
     {
       path: ['info'],
+      does: 'reads',
       synopsis: 'Prints statistics of the agent, its gossip pools and raft',
       group: 'Operate',
       examples: [''],
       parameters: '',
-      flags: [...AGENT_FLAGS, FORMAT],
+      flags: AGENT_FLAGS,
       json: jsonForm(
         'An object with the sections of the text, each with its figures as texts.',
         {},
@@ -321,15 +345,22 @@ async function join(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   return 0;
 }
 
-async function forceLeave(api: AgentApi, flags: Flags): Promise<number> {
-  await attempt('Error force leaving', () =>
-    api.send('PUT /v1/agent/force-leave/{node}', {
-      node: flags.rest[0] as string,
-      prune: flags.bool('prune'),
-      wan: flags.bool('wan'),
-    }),
+async function forceLeave(api: AgentApi, flags: Flags): Promise<Change> {
+  const [node = ''] = flags.rest;
+  const [prune, wan] = [flags.bool('prune'), flags.bool('wan')];
+  // Only the WAN pool has names with the datacenter.
+  const query = { wan: wan || node.includes('.') ? '1' : undefined };
+  const before = await look<readonly Member[]>(api, '/v1/agent/members', { query });
+  const change = await removeUnless(flags, ABSENT.member, () =>
+    attempt('Error force leaving', () =>
+      api.send('PUT /v1/agent/force-leave/{node}', { node, prune, wan }),
+    ),
   );
-  return 0;
+  if (prune || !change.changed) return change;
+  return judged(before, (all) => {
+    const member = all?.find(({ Name }) => Name === node);
+    return { changed: member && STATUS_NAMES[member.Status] !== 'left' };
+  });
 }
 
 async function fireEvent(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {

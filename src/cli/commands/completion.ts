@@ -2,8 +2,11 @@
 
 import { fileErrorText } from '../../base/errors/file.ts';
 import { quoted } from '../../base/shell/words.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
-import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { nothingToRemove, ONLY_SHOWN } from '../changes.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { wantsJson } from '../json-output.ts';
 
 /** The startup file of each shell, and the line that it needs. */
 const SHELLS: Readonly<Record<string, { readonly file: string; readonly line: Line }>> = {
@@ -35,6 +38,8 @@ function fishWord(word: string): string {
 export function completionCommand(disk: Disk, call: readonly string[]): Command {
   return {
     path: ['completion'],
+    does: { usually: 'sets', removesWith: 'uninstall', reads: (flags) => !flags.bool('install') },
+    synonyms: ['autocomplete'],
     synopsis: 'Prints or installs shell completion',
     group: 'Start',
     explanation: `
@@ -55,29 +60,34 @@ that exist. With the name of a shell, prints the line for its startup file.`,
       },
     ],
     async run(flags, terminal) {
+      if (flags.bool('install') && flags.bool('uninstall')) {
+        throw new UsageError('Only one of -install and -uninstall can be given.');
+      }
       if (flags.bool('install') || flags.bool('uninstall')) {
-        return change(flags.bool('install') ? 'install' : 'uninstall', disk, call, terminal);
+        return change(flags, disk, call, terminal);
       }
       const shell = SHELLS[flags.rest[0] ?? ''];
       if (shell === undefined) {
         throw new UsageError(`Must name one shell: ${Object.keys(SHELLS).join(', ')}`);
       }
+      if (wantsJson(flags)) throw new UsageError('-format=json requires -install or -uninstall.');
       terminal.out(`${shell.line(call)}\n`);
-      return 0;
+      return ONLY_SHOWN;
     },
   };
 }
 
 /** Adds the line to the startup files or removes it. A shell without such a file is skipped. */
 async function change(
-  how: 'install' | 'uninstall',
+  flags: Flags,
   disk: Disk,
   call: readonly string[],
   terminal: Terminal,
-): Promise<number> {
+): Promise<Change> {
+  const how = flags.bool('uninstall') ? 'uninstall' : 'install';
   const home = terminal.environment['HOME'];
   if (!home) throw new CommandError('HOME is not set: there is nowhere to look for settings');
-  let found = 0;
+  let [found, changed] = [0, false];
   for (const { file, line } of Object.values(SHELLS)) {
     const path = `${home}/${file}`;
     if (!(await disk.exists(path))) continue;
@@ -91,8 +101,9 @@ async function change(
     await disk.writeFileAtomic(path, Buffer.from(wanted)).catch((error: unknown) => {
       throw new CommandError(fileErrorText('open', path, error), { cause: error });
     });
+    changed = true;
     terminal.out(`${how === 'install' ? 'Added to' : 'Removed from'} ${path}\n`);
   }
-  if (found === 0) throw new CommandError(`No settings of bash, zsh or fish in ${home}`);
-  return 0;
+  if (found > 0) return { changed };
+  return nothingToRemove(flags, new CommandError(`No settings of bash, zsh or fish in ${home}`));
 }

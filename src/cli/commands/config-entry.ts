@@ -31,9 +31,11 @@ import {
   sectionsOf,
 } from '../all-datacenters.ts';
 import { cutOffWarnings } from '../call-problems.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { difference, nothingToRemove } from '../changes.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
-import { FORMAT, jsonForm } from '../json-output.ts';
+import { jsonForm } from '../json-output.ts';
+import { judged, lookAtEntry } from '../look.ts';
 
 /** Every token may read these. */
 const OPEN_KINDS = ['proxy-defaults', 'mesh'];
@@ -53,11 +55,12 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     writeCommand(disk, flags),
     {
       path: ['config', 'read'],
+      does: 'reads',
       synopsis: 'Prints a config entry as JSON',
       group: 'Services',
       examples: ['-kind=service-defaults -name=web'],
       parameters: '',
-      flags: [...flags, KIND, NAME, FORMAT],
+      flags: [...flags, KIND, NAME],
       json: jsonForm(
         'As without the flag: the entry, with the fields that "config write" takes.',
         {},
@@ -74,6 +77,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['config', 'list'],
+      does: 'reads',
       synopsis: 'Lists the names of the config entries of a kind',
       examples: ['-kind=service-defaults'],
       parameters: '',
@@ -82,7 +86,6 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
         ...ALL_DATACENTERS_FLAGS,
         KIND,
         { name: 'filter', kind: 'string', help: 'Filter over the entries of service-defaults.' },
-        FORMAT,
       ],
       json: ENTRIES,
       run: withAgentApi(disk, async (api, given, terminal) => {
@@ -105,6 +108,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['config', 'delete'],
+      does: 'removes',
       synopsis: 'Deletes a config entry',
       examples: ['-kind=service-defaults -name=web'],
       parameters: '',
@@ -119,15 +123,21 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
         const entry = namedEntry(given);
         const name = `${entry.kind}/${entry.name}`;
         const cas = deletionIndex(given);
+        const before = await lookAtEntry(
+          api,
+          JSON.stringify({ Kind: entry.kind, Name: entry.name }),
+        );
         const answer = await attempt(`Error deleting config entry ${name}`, () =>
           api.send('DELETE /v1/config/{kind}/{name}', { ...entry, cas }),
         );
         if (cas !== undefined && !answer.toString('utf8').includes('true')) {
-          throw new CommandError(`Config entry not deleted: ${name}`);
+          const refusal = new CommandError(`Config entry not deleted: ${name}`);
+          if (!('found' in before) || before.found.current) throw refusal;
+          return nothingToRemove(given, refusal);
         }
         terminal.out(`Config entry deleted: ${name}\n`);
         await warnOfCalls(api, terminal, entry.kind, entry.name);
-        return 0;
+        return judged(before, (found) => ({ changed: found?.current !== undefined }));
       }),
     },
   ];
@@ -136,6 +146,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
 function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
   return {
     path: ['config', 'write'],
+    does: 'sets',
     synopsis: 'Creates or changes a config entry from HCL or JSON',
     explanation: `
 Replaces the whole entry with this Kind and Name, in all datacenters. To
@@ -158,13 +169,14 @@ for the whole mesh and for gateways need mesh = "write".`,
     run: withAgentApi(disk, async (api, given, terminal) => {
       const [source, ...others] = given.rest;
       if (source === undefined || others.length > 0) {
-        throw new CommandError(
+        throw new UsageError(
           'Must provide exactly one positional argument to specify the config entry to write',
         );
       }
       const { json, entry } = decoded(await readSource(source, disk, terminal));
       const name = `${entry.Kind}/${entry.Name}`;
       const cas = given.bool('cas') ? (given.int('modify-index') ?? 0) : undefined;
+      const before = await lookAtEntry(api, json);
       const answer = await attempt(`Error writing config entry ${name}`, () =>
         api.send('PUT /v1/config', { cas }, json),
       );
@@ -176,7 +188,7 @@ for the whole mesh and for gateways need mesh = "write".`,
         entry.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, encode(any, entry)));
       if (warning) terminal.err(`Warning: ${warning}.\n`);
       await warnOfCalls(api, terminal, `${entry.Kind}`, `${entry.Name}`);
-      return 0;
+      return judged(before, (found) => difference(found?.current, found?.wanted ?? {}));
     }),
   };
 }
@@ -207,7 +219,7 @@ function deletionIndex(flags: Flags): number | undefined {
 
 function required(flags: Flags, name: 'kind' | 'name'): string {
   const value = flags.string(name) ?? '';
-  if (value === '') throw new CommandError(`Must specify the -${name} parameter`);
+  if (value === '') throw new UsageError(`Must specify the -${name} parameter`);
   return value;
 }
 

@@ -4,13 +4,19 @@ import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
-import { type Command, CommandError } from '../command.ts';
+import { difference } from '../changes.ts';
+import { type Change, type Command, CommandError, UsageError } from '../command.ts';
+import { judged, look } from '../look.ts';
+
+const CONFIGURATION = '/v1/connect/ca/configuration';
 
 export function connectCaCommands(disk: Disk): readonly Command[] {
   const flags = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
   return [
     {
       path: ['connect', 'ca', 'get-config'],
+      does: 'reads secrets',
+      json: 'prints nothing but JSON',
       synopsis: 'Prints the configuration of the certificate authority',
       group: 'Services',
       examples: [''],
@@ -28,6 +34,7 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['connect', 'ca', 'set-config'],
+      does: 'sets',
       synopsis: 'Changes the configuration of the certificate authority; may replace its root',
       examples: ['-config-file=ca.json'],
       parameters: '',
@@ -42,19 +49,32 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
       ],
       run: withAgentApi(disk, async (api, given, terminal) => {
         const path = given.string('config-file') ?? '';
-        if (path === '') throw new CommandError('The -config-file flag is required');
+        if (path === '') throw new UsageError('The -config-file flag is required');
         const read = await readConfig(disk, path);
         const config = given.bool('force-without-cross-signing')
           ? JSON.stringify({ ...JSON.parse(read), ForceWithoutCrossSigning: true })
           : read;
+        const before = await look(api, CONFIGURATION);
         await attempt('Error setting CA configuration', () =>
           api.send('PUT /v1/connect/ca/configuration', {}, config),
         );
         terminal.out('Configuration updated!\n');
-        return 0;
+        const after = await look(api, CONFIGURATION);
+        return judged(before, (old) =>
+          judged(after, (now = {}) => withoutSecrets(difference(old, now))),
+        );
       }),
     },
   ];
+}
+
+/** The settings of a provider may hold its private key or its token. */
+function withoutSecrets(change: Change): Change {
+  const { replaced } = change;
+  if (replaced === undefined || !('Config' in replaced)) return change;
+  const settings = Object.entries(replaced['Config'] ?? {});
+  const open = settings.filter(([name]) => !/^(private_?key|token|auth_?method)$/i.test(name));
+  return { ...change, replaced: { ...replaced, Config: Object.fromEntries(open) } };
 }
 
 /** Reads a JSON file and checks it before it is sent. */

@@ -11,7 +11,7 @@ import { OLDEST_ENVOY } from '../../mesh/envoy/versions.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
 import { type Waiting, whenAgentAnswers } from '../await-agent.ts';
-import type { Command, Terminal } from '../command.ts';
+import { type Command, type Terminal, UsageError } from '../command.ts';
 import { agentJson } from '../envoy/agent-address.ts';
 import { type AgentService, bootstrapOf } from '../envoy/bootstrap.ts';
 import { checkEnvoyFlags, ENVOY_FLAGS } from '../envoy/flags.ts';
@@ -24,6 +24,8 @@ const REGISTRATION_WAIT_MS = 10_000;
 export function connectEnvoyCommand(world: World): Command {
   return {
     path: ['connect', 'envoy'],
+    does: 'runs',
+    json: 'writes a log',
     synopsis: 'Runs or configures Envoy as a proxy or gateway',
     explanation: `
 Needs an Envoy on the PATH, and an agent with ports { grpc = 8502 }, which
@@ -106,7 +108,9 @@ async function registeredProxy(
   if (given) return given;
   const sidecarFor = flags.string('sidecar-for') ?? terminal.environment['CONNECT_SIDECAR_FOR'];
   if (!sidecarFor && kind === '') {
-    throw refusal('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required');
+    throw new UsageError(
+      '==> No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required',
+    );
   }
   const wanted = sidecarFor ? `sidecar proxy info for ${sidecarFor}` : `${kind}-gateway instances`;
   const found = await whenAgentAnswers(waiting, () =>

@@ -10,7 +10,8 @@ import {
   unlessMissing,
   withAgentApi,
 } from '../agent-api.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { difference } from '../changes.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 
 const KIND = 'ingress-gateway';
 
@@ -43,6 +44,8 @@ interface Options {
 export function connectExposeCommand(disk: Disk): Command {
   return {
     path: ['connect', 'expose'],
+    does: 'sets',
+    twin: { name: 'expose', which: 'makes a port of this host a service of the mesh' },
     synopsis: 'Makes a service reachable through an ingress gateway',
     examples: ['-ingress-gateway=edge -service=web -port=8080'],
     parameters: '',
@@ -63,9 +66,10 @@ export function connectExposeCommand(disk: Disk): Command {
     run: async (flags, terminal) => {
       const options = optionsOf(flags);
       return withAgentApi(disk, async (api) => {
-        await openListener(api, options, terminal);
-        await allow(api, options, terminal);
-        return 0;
+        const ofListener = await openListener(api, options, terminal);
+        return (await allow(api, options, terminal))
+          ? { ...ofListener, changed: true }
+          : ofListener;
       })(flags, terminal);
     },
   };
@@ -73,21 +77,19 @@ export function connectExposeCommand(disk: Disk): Command {
 
 function optionsOf(flags: Flags): Options {
   const service = flags.string('service') ?? '';
-  if (service === '') throw new CommandError('A service name must be given via the -service flag.');
+  if (service === '') throw new UsageError('A service name must be given via the -service flag.');
   const gateway = flags.string('ingress-gateway') ?? '';
   if (gateway === '') {
-    throw new CommandError(
-      'An ingress gateway service must be given via the -ingress-gateway flag.',
-    );
+    throw new UsageError('An ingress gateway service must be given via the -ingress-gateway flag.');
   }
   const port = flags.int('port') ?? 0;
-  if (port === 0) throw new CommandError('A port must be provided via the -port flag.');
+  if (port === 0) throw new UsageError('A port must be provided via the -port flag.');
   const protocol = flags.string('protocol') ?? 'tcp';
   return { gateway, service, port, protocol, hosts: flags.list('host') };
 }
 
 /** Adds the service to the listener of its port, or updates it there. */
-async function openListener(api: AgentApi, options: Options, terminal: Terminal): Promise<void> {
+async function openListener(api: AgentApi, options: Options, terminal: Terminal): Promise<Change> {
   const { gateway, service, port, protocol, hosts } = options;
   const entry = await attempt('Error fetching existing ingress gateway configuration', () =>
     found<GatewayEntry>(() =>
@@ -127,14 +129,16 @@ async function openListener(api: AgentApi, options: Options, terminal: Terminal)
     );
   }
   terminal.out(`Successfully updated config entry for ingress service "${gateway}"\n`);
+  const old = services.find(({ Name }) => Name === service);
+  return difference(old && { Hosts: old.Hosts }, { Hosts: hosts });
 }
 
-/** Allows connections from the gateway to the service. */
+/** Allows connections from the gateway to the service. Resolves to false if they were allowed. */
 async function allow(
   api: AgentApi,
   { gateway: source, service: destination }: Options,
   terminal: Terminal,
-): Promise<void> {
+): Promise<boolean> {
   const names = `"${source}" -> "${destination}"`;
   const existing = await attempt('Error looking up existing intention', () =>
     found<{ readonly Action?: string }>(() =>
@@ -143,7 +147,7 @@ async function allow(
   );
   if (existing?.Action === 'allow') {
     terminal.out(`Intention already exists for ${names}\n`);
-    return;
+    return false;
   }
   await attempt('Error upserting intention', () =>
     api.send(
@@ -153,6 +157,7 @@ async function allow(
     ),
   );
   terminal.out(`Successfully set up intention for ${names}\n`);
+  return true;
 }
 
 /** Reads a JSON object; `undefined` if there is none. */

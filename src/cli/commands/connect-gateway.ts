@@ -20,7 +20,7 @@ import { CORES_MAX } from '../../world/traffic-cores.ts';
 import type { Endpoint, World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { whenAgentAnswers } from '../await-agent.ts';
-import { type Command, CommandError } from '../command.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
 import {
   checkGatewayFlags,
   DEFAULT_GATEWAY_SERVICE,
@@ -77,6 +77,8 @@ const FLAGS: readonly FlagSpec[] = [
 export function connectGatewayCommand(surroundings: GatewaySurroundings): Command {
   return {
     path: ['connect', 'gateway'],
+    does: 'runs',
+    json: 'writes a log',
     synopsis: 'Runs a mesh gateway: the only way into a datacenter',
     explanation: `
 Forwards the connections of servers and services between datacenters, by the
@@ -199,7 +201,9 @@ interface Setup {
 function checkOwnFlags(flags: Flags): boolean {
   const { kind, registers } = checkGatewayFlags(flags);
   if (kind === '' && !flags.string('proxy-id')) {
-    throw refusal('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required');
+    throw new UsageError(
+      '==> No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required',
+    );
   }
   if (kind !== '' && kind !== 'mesh') {
     throw refusal(`The built-in gateway is a mesh gateway; -gateway=${kind} needs an Envoy`);

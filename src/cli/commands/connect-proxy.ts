@@ -23,7 +23,7 @@ import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { LEVELS } from '../agent-process.ts';
 import { type Waiting, whenAgentAnswers } from '../await-agent.ts';
-import type { Command, Terminal } from '../command.ts';
+import { type Command, type Terminal, UsageError } from '../command.ts';
 import { refusal } from '../gateway-flags.ts';
 import { inspectFlags } from '../inspect-flags.ts';
 import { openInspector } from '../open-inspector.ts';
@@ -85,6 +85,8 @@ const FLAGS: readonly FlagSpec[] = [
 export function connectProxyCommand(surroundings: ProxySurroundings): Command {
   return {
     path: ['connect', 'proxy'],
+    does: 'runs',
+    json: 'writes a log',
     synopsis: 'Runs a sidecar proxy without Envoy',
     explanation: `
 Encrypts the TCP connections of a service, and accepts only the callers that
@@ -152,8 +154,8 @@ async function setupOf(
     return { source: await registeredSidecar(sidecarFor, agent, { clock: world.clock, terminal }) };
   const service = flags.string('service') ?? '';
   if (service === '') {
-    throw refusal(
-      `${PREPARING}-service or -proxy-id must be specified so that proxy can configure itself.`,
+    throw new UsageError(
+      `==> ${PREPARING}-service or -proxy-id must be specified so that proxy can configure itself.`,
     );
   }
   const inbound = inboundOf(flags);

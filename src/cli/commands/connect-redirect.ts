@@ -13,7 +13,7 @@ import { OUTBOUND_PORT } from '../../model/catalog/service-parts.ts';
 import { ipFamily } from '../../model/ip.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
-import type { Command } from '../command.ts';
+import { type Command, UsageError } from '../command.ts';
 import { portOf } from '../envoy/flags.ts';
 import { refusal } from '../gateway-flags.ts';
 
@@ -51,6 +51,8 @@ type ProxyPorts = Pick<Redirection, 'inboundPort' | 'outboundPort' | 'excludedIn
 export function connectRedirectCommand(world: World): Command {
   return {
     path: ['connect', 'redirect-traffic'],
+    does: 'acts',
+    json: 'answers with its exit code',
     synopsis: 'Sends the TCP connections of this host through a transparent proxy',
     examples: ['-proxy-uid=envoy -proxy-id=web-sidecar-proxy -exclude-inbound-port=22'],
     parameters: '',
@@ -88,7 +90,7 @@ function givenRedirection(flags: Flags): Redirection {
   const users = (name: string) =>
     checked(name, 'the name or number of a user', (text) => /^\w[\w.-]*$/.test(text));
   const ports = (name: string) => checked(name, 'a port, or a range as in 8000:8010', isPorts);
-  if (!flags.string('proxy-uid')) throw refusal('-proxy-uid is required');
+  if (!flags.string('proxy-uid')) throw new UsageError('==> -proxy-uid is required');
   const inboundPort = portOf(flags, 'proxy-inbound-port');
   const outboundPort = portOf(flags, 'proxy-outbound-port') || OUTBOUND_PORT;
   if (!flags.string('proxy-id')) {

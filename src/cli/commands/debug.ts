@@ -52,6 +52,9 @@ type DebugWorld = Pick<World, 'clock' | 'disk'>;
 export function debugCommand(world: DebugWorld, onInterrupt: (stop: () => void) => void): Command {
   return {
     path: ['debug'],
+    does: 'reads',
+    synonyms: ['support', 'bundle'],
+    json: 'writes files',
     synopsis: 'Collects recordings, logs, status and settings into an archive',
     group: 'Diagnose',
     explanation: `
@@ -107,7 +110,7 @@ settings.`,
         throw new CommandError('==> debug: Too many arguments provided, expected 0');
       }
       if (flags.bool('offline')) return collectOffline(flags, terminal, world);
-      return usingAgent({ flags, terminal, disk: world.disk, token: 'diagnosis' }, async (api) => {
+      return usingAgent({ flags, terminal, disk: world.disk }, async (api) => {
         const stop = new AbortController();
         onInterrupt(() => stop.abort());
         const options = await optionsOf(api, flags, world, terminal).catch(async (cause) => {

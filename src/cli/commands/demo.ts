@@ -20,7 +20,7 @@ import { jsonReport, textReport } from '../../federation/demo/report.ts';
 import { silentLog } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
-import { FORMAT, jsonForm, SHORT_JSON, wantsJson } from '../json-output.ts';
+import { jsonForm, wantsJson } from '../json-output.ts';
 import { namedEnvoy } from '../named-envoy.ts';
 
 const GOSSIP_KEY_BYTES = 32;
@@ -45,6 +45,7 @@ export interface DemoSurroundings {
 export function demoCommand(surroundings: DemoSurroundings): Command {
   return {
     path: ['demo'],
+    does: 'runs',
     synopsis: 'Starts datacenters on this machine, federated through mesh gateways',
     group: 'Start',
     explanation: `
@@ -85,8 +86,6 @@ again. Ctrl-C stops all processes and removes their files.`,
         kind: 'bool',
         help: 'Check that the federation works, then exit with 0 or 1.',
       },
-      FORMAT,
-      SHORT_JSON,
       { name: 'keep', kind: 'bool', help: 'Keep the data and logs when the demo ends.' },
       { name: 'inspect', kind: 'bool', help: 'Show the actors of all processes in one inspector.' },
     ],

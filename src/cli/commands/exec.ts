@@ -31,6 +31,8 @@ type ExecWorld = Pick<World, 'clock' | 'disk'>;
 export function execCommand(world: ExecWorld, onInterrupt: (stop: () => void) => void): Command {
   return {
     path: ['exec'],
+    does: 'acts',
+    json: 'prints the output of another program',
     synopsis: 'Runs a program on the nodes of a datacenter',
     group: 'Operate',
     explanation: `

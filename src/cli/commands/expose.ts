@@ -8,11 +8,29 @@ import type { ReplyOf } from '../../wire/http/api.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
 import { declaredCalls, problemText } from '../call-problems.ts';
+import { CHANGED, difference, nothingToRemove, ONLY_SHOWN } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, UsageError } from '../command.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
-import { asHost, calledName, sidecarsOf, targetText } from '../own-sidecars.ts';
-import { ALLOW, callersOf, modeOf, type Rows, removeFlag, report } from '../service-commands.ts';
+import { type Change, type Command, CommandError, UsageError } from '../command.ts';
+import { formatted, jsonForm } from '../json-output.ts';
+import { judged, type Look, look } from '../look.ts';
+import {
+  calledName,
+  type Reported,
+  reportingAsHost,
+  sidecarsOf,
+  targetText,
+} from '../own-sidecars.ts';
+import {
+  ADDS_REMOVES_OR_LISTS,
+  ALLOW,
+  callersChange,
+  callersOf,
+  modeOf,
+  type Rows,
+  removeFlag,
+  report,
+  withCallers,
+} from '../service-commands.ts';
 
 type Made = ReplyOf<'PUT /v1/agent/expose/{service}'>;
 
@@ -51,6 +69,10 @@ export function exposeCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['expose'],
+      does: ADDS_REMOVES_OR_LISTS,
+      everyday: { typed: 'NAME PORT', to: 'Offer a port of this host as a service' },
+      synonyms: ['publish', 'offer'],
+      twin: { name: 'connect expose', which: 'opens a service to callers outside the mesh' },
       synopsis: 'Makes a port of this host a service that others can reach',
       group: 'Calls',
       explanation: `
@@ -77,21 +99,19 @@ operator:write, which the data directory of a server gives.`,
       ],
       parameters: '[NAME [[HOST:]PORT | SOCKET]]',
       argumentKind: 'several',
-      flags: [
-        ALLOW,
-        removeFlag('Stop exposing NAME. Its intentions stay.'),
-        FORMAT,
-        ...AGENT_FLAGS,
-      ],
+      flags: [ALLOW, removeFlag('Stop exposing NAME. Its intentions stay.'), ...AGENT_FLAGS],
       json: [SIDECARS, MADE],
-      run: asHost(disk, (api, flags) => {
+      run: reportingAsHost(disk, async (api, flags) => {
         const mode = modeOf(flags, 'allow', ['NAME'], ['NAME', 'PORT']);
-        if (mode === 'list') return listExposed(api, flags);
+        if (mode === 'list') return { text: await listExposed(api, flags), ...ONLY_SHOWN };
         return mode === 'add' ? expose(api, flags) : unexpose(api, flags);
       }),
     },
     {
       path: ['reach'],
+      does: ADDS_REMOVES_OR_LISTS,
+      everyday: { typed: 'NAME PORT', to: 'Open a local port that leads to a service' },
+      synonyms: ['forward', 'tunnel', 'dial', 'call'],
       synopsis: 'Makes a port of this host lead to a service, in any datacenter',
       group: 'Calls',
       explanation: `
@@ -121,13 +141,12 @@ gives.`,
       flags: [
         { name: 'as', kind: 'string', help: 'Name of the caller, by which intentions decide.' },
         removeFlag('Close PORT or SOCKET, or all ports that lead to NAME.'),
-        FORMAT,
         ...AGENT_FLAGS,
       ],
       json: [REACHED, MADE],
-      run: asHost(disk, (api, flags) => {
+      run: reportingAsHost(disk, async (api, flags) => {
         const mode = modeOf(flags, 'as', ['PORT'], ['NAME', 'PORT']);
-        if (mode === 'list') return listReached(api, flags);
+        if (mode === 'list') return { text: await listReached(api, flags), ...ONLY_SHOWN };
         return mode === 'add' ? reach(api, flags) : unreach(api, flags);
       }),
     },
@@ -162,6 +181,24 @@ function placeIn(text: string): { readonly Host?: string; readonly Port: number 
   return { ...(Host !== undefined && { Host }), Port: portOf(digits) };
 }
 
+function lookAtSidecars(api: AgentApi) {
+  return look<readonly Made['Sidecar'][] | null>(api, '/v1/agent/sidecars');
+}
+
+function sidecarChange(before: Look<readonly Made['Sidecar'][] | null>, { Sidecar }: Made): Change {
+  return judged(before, (all) => {
+    const old = all?.find(({ ID }) => ID === Sidecar.ID);
+    return difference(old && { ...old, State: Sidecar.State }, Sidecar);
+  });
+}
+
+function noSidecar(flags: Flags, refusal: string): Reported {
+  return {
+    ...nothingToRemove(flags, new CommandError(refusal)),
+    text: formatted(flags, SIDECARS, [], ''),
+  };
+}
+
 function tokenRows({ AccessorID, Policy }: Made): Rows {
   return AccessorID === '' ? [] : [['Token ID', `${AccessorID}, with the policy ${Policy}`]];
 }
@@ -176,9 +213,19 @@ function stateNote({ Sidecar: { State, ...place } }: Made): string | false {
   );
 }
 
-async function expose(api: AgentApi, flags: Flags): Promise<string> {
+/** Why `-allow` has kept nobody out. */
+function openNote({ Callers, Sidecar: { Service } }: Made, flags: Flags): string | false {
+  const named = callersOf(flags);
+  if (!Callers?.includes('*') || named.length === 0 || named.includes('*')) return false;
+  const deny = inSentence(mobius('intention create', { deny: true, replace: true }, '*', Service));
+  return `-allow keeps no other service out: an intention for * allows them, or the default does, as without ACLs. To deny them, run ${deny}.`;
+}
+
+async function expose(api: AgentApi, flags: Flags): Promise<Reported> {
   const [service = '', place = ''] = flags.rest;
   const body = JSON.stringify({ ...placeIn(place), Allow: callersOf(flags) });
+  const before = await lookAtSidecars(api);
+  const ofCallers = await callersChange(api, flags, service);
   const made = await api.read('PUT /v1/agent/expose/{service}', { service }, body);
   const { SidecarPort, ID } = made.Sidecar;
   const callers = (made.Callers ?? []).map((name) => (name === '*' ? 'every service' : name));
@@ -193,17 +240,19 @@ async function expose(api: AgentApi, flags: Flags): Promise<string> {
       ...tokenRows(made),
       ['Callers', callers.join(', ') || 'none yet: name them with -allow'],
     ],
-    [stateNote(made), ...(made.Notes ?? [])],
+    [stateNote(made), openNote(made, flags), ...(made.Notes ?? [])],
   );
-  return formatted(flags, MADE, made, text);
+  const change = withCallers(sidecarChange(before, made), ofCallers);
+  return { text: formatted(flags, MADE, made, text), ...change };
 }
 
-async function reach(api: AgentApi, flags: Flags): Promise<string> {
+async function reach(api: AgentApi, flags: Flags): Promise<Reported> {
   const As = flags.string('as') ?? '';
   if (As === '') throw new UsageError('Name the caller with -as: intentions decide by that name.');
   const [name = '', place = ''] = flags.rest;
   const { Port, Host } = placeIn(place);
   const body = JSON.stringify({ As, ...calledName(name), Host });
+  const before = await lookAtSidecars(api);
   const made = await api.read('PUT /v1/agent/reach/{port}', { port: `${Port}` }, body);
   const { ID, Service, Datacenter } = made.Sidecar;
   const where = Datacenter || 'the nearest datacenter with a healthy instance';
@@ -218,7 +267,7 @@ async function reach(api: AgentApi, flags: Flags): Promise<string> {
       made.Denied && `No intention lets ${As} call ${Service} yet. On its host, run ${allow}.`,
     ],
   );
-  return formatted(flags, MADE, made, text);
+  return { text: formatted(flags, MADE, made, text), ...sidecarChange(before, made) };
 }
 
 /** A call never goes to a peer that is not named. Empty also if the token may not list the peers. */
@@ -277,18 +326,18 @@ function permitNote(state: string, name: string): string {
   return state === 'kept' ? ` The host keeps its permit for ${name}: see "mobius permit".` : '';
 }
 
-async function unexpose(api: AgentApi, flags: Flags): Promise<string> {
+async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
   const [service = ''] = flags.rest;
   const found = (await sidecarsOf(api, 'expose')).filter(({ Service }) => Service === service);
   if (found.length === 0) {
-    throw new CommandError(`This host does not expose ${printable(service)}.`);
+    return noSidecar(flags, `This host does not expose ${printable(service)}.`);
   }
   const { Permit } = await api.read('DELETE /v1/agent/expose/{service}', { service });
   const text = `Removed ${service}, its check and its sidecar.${permitNote(Permit, service)} Its intentions stay, since they apply to all its instances.`;
-  return formatted(flags, SIDECARS, found, text);
+  return { text: formatted(flags, SIDECARS, found, text), ...CHANGED };
 }
 
-async function unreach(api: AgentApi, flags: Flags): Promise<string> {
+async function unreach(api: AgentApi, flags: Flags): Promise<Reported> {
   const [which = ''] = flags.rest;
   const found = (await sidecarsOf(api, 'reach')).filter((one) =>
     [`${one.Port || one.Host}`, placeOf(one), one.Service, targetText(one)].includes(
@@ -296,7 +345,7 @@ async function unreach(api: AgentApi, flags: Flags): Promise<string> {
     ),
   );
   if (found.length === 0) {
-    throw new CommandError(`This host reaches nothing by the port or name ${printable(which)}.`);
+    return noSidecar(flags, `This host reaches nothing by the port or name ${printable(which)}.`);
   }
   const lines: string[] = [];
   for (const one of found) {
@@ -305,5 +354,5 @@ async function unreach(api: AgentApi, flags: Flags): Promise<string> {
     const closed = `Closed ${placeOf(one)}, which led to ${targetText(one)}.`;
     lines.push(closed + permitNote(Permit, one.As));
   }
-  return formatted(flags, SIDECARS, found, lines.join('\n'));
+  return { text: formatted(flags, SIDECARS, found, lines.join('\n')), ...CHANGED };
 }

@@ -3,11 +3,10 @@
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, withAgentApi } from '../agent-api.ts';
-import { type Command, UsageError } from '../command.ts';
+import { type Change, type ChangingCommand, type Command, UsageError } from '../command.ts';
 import { OUTCOME, withOutcome } from '../federation-change/outcome.ts';
 import type { Session } from '../federation-change/session.ts';
 import { admit, promote, remove } from '../federation-change/verbs.ts';
-import { FORMAT } from '../json-output.ts';
 
 export const PLAN: FlagSpec = { name: 'plan', kind: 'bool', help: 'Only print what would change.' };
 export const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
@@ -15,14 +14,14 @@ export const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
 export function federationChangeCommands(world: World): readonly Command[] {
   const command = (
     verb: Session['verb'],
-    help: Pick<Command, 'synopsis' | 'explanation' | 'examples'>,
+    help: Pick<ChangingCommand, 'does' | 'synonyms' | 'synopsis' | 'explanation' | 'examples'>,
     own: readonly FlagSpec[],
-    work: (session: Session) => Promise<void>,
+    work: (session: Session) => Promise<Change>,
   ): Command => ({
     path: ['federation', verb],
     ...help,
     parameters: 'DATACENTER',
-    flags: [...own, FORMAT, ...AGENT_FLAGS],
+    flags: [...own, ...AGENT_FLAGS],
     json: OUTCOME,
     run: (flags, terminal) => {
       const [name, ...more] = flags.rest.map((word) => word.toLowerCase());
@@ -38,6 +37,8 @@ export function federationChangeCommands(world: World): readonly Command[] {
     command(
       'promote',
       {
+        does: 'sets',
+        synonyms: ['failover', 'primary'],
         synopsis: 'Makes another datacenter the primary',
         explanation: `
 Prints its plan and asks. Writes of config entries and ACLs wait for at most
@@ -54,6 +55,7 @@ is then lost too.`,
     command(
       'remove',
       {
+        does: 'removes',
         synopsis: 'Removes a datacenter, alive or dead, and keeps it out',
         explanation: `
 Prints its plan and asks. The datacenter may be alive or dead, but must not
@@ -74,6 +76,8 @@ each secret. "mobius federation admit" lets it join again.`,
     command(
       'admit',
       {
+        // It takes back a removal.
+        does: 'removes',
         synopsis: 'Lets a removed datacenter join again',
         examples: ['north'],
       },

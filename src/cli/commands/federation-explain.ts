@@ -9,7 +9,7 @@ import { AGENT_FLAGS, type AgentApi, attempt, usingAgent } from '../agent-api.ts
 import { type Colour, tinted } from '../colours.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, jsonForm, SHORT_JSON, wantsJson } from '../json-output.ts';
+import { jsonForm, wantsJson } from '../json-output.ts';
 
 const BROKEN = 2;
 
@@ -35,6 +35,7 @@ const TOKEN_HINT =
 export function federationExplainCommand(disk: Disk): Command {
   return {
     path: ['federation', 'explain'],
+    does: 'reads',
     synopsis: 'Walks the way between two datacenters, and says what is wrong and what to do',
     explanation: `
 Opens new connections in both directions, prints each hop, and ends with one
@@ -52,15 +53,13 @@ directory of a node of "start" needs none.`,
     examples: ['east west', '-json -token="$RECOVERY_TOKEN" west east'],
     parameters: 'FROM TO',
     argumentKind: 'several',
-    flags: [FORMAT, SHORT_JSON, ...AGENT_FLAGS],
+    flags: AGENT_FLAGS,
     json: EXPLANATION,
     run: (flags, terminal) => {
       if (flags.rest.length !== 2) {
         throw new UsageError('Name two datacenters: mobius federation explain east west');
       }
-      return usingAgent({ flags, terminal, disk, token: 'diagnosis' }, (api) =>
-        explain(api, flags, terminal),
-      );
+      return usingAgent({ flags, terminal, disk }, (api) => explain(api, flags, terminal));
     },
   };
 }

@@ -6,6 +6,7 @@ import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
+import { NO_SUCH_INVITATION } from '../../federation/joining/options.ts';
 import type { InvitationKind } from '../../model/federation/invitation.ts';
 import { isFor } from '../../server/shares/patterns.ts';
 import type { World } from '../../world/world.ts';
@@ -17,17 +18,12 @@ import {
   readInDatacenters,
   tableOf,
 } from '../all-datacenters.ts';
-import { type Command, type Terminal, UsageError } from '../command.ts';
+import { removeUnless } from '../changes.ts';
+import { type Change, type Command, type Terminal, UsageError } from '../command.ts';
 import { consulOrderOf, redeemFor, writeConsulFiles } from '../federated/consul-files.ts';
 import { writeKubernetesFiles } from '../federated/kubernetes-files.ts';
-import {
-  FORMAT,
-  formatted,
-  jsonForm,
-  printJson,
-  proseTerminal,
-  wantsJson,
-} from '../json-output.ts';
+import { formatted, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
+import { judged, type Look, look } from '../look.ts';
 
 const Status = z.object({
   ID: z.string(),
@@ -39,6 +35,10 @@ const Status = z.object({
   MadeBy: z.optional(z.string()),
 });
 const Invited = z.extend(Status, { Invitation: z.string(), Servers: z.array(z.string()) });
+
+type Invitation = z.infer<typeof Status>;
+
+const INVITATIONS = '/v1/operator/federation/invitations';
 
 /** The command redeems such an invitation itself. */
 const FOR_OTHERS = ['for-consul', 'for-kubernetes'];
@@ -54,7 +54,6 @@ const GIVES: Readonly<Record<InvitationKind, string>> = {
 
 const COMMON_FLAGS: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
-  FORMAT,
   ...AGENT_FLAGS,
 ];
 
@@ -78,6 +77,9 @@ export function invitationCommands(world: World): readonly Command[] {
   return [
     {
       path: ['federation', 'invite'],
+      does: 'acts',
+      everyday: { typed: 'NAME', to: 'Add a datacenter, a site, a server or a client' },
+      synonyms: ['add', 'federate', 'enroll'],
       synopsis: 'Prints an invitation with which a datacenter, a server or a client agent joins',
       explanation: `
 Run it beside a node of "mobius start", and give the output to the new host
@@ -137,15 +139,17 @@ tokens and keys, and gets only the services and keys that are shared with it.`,
     },
     {
       path: ['federation', 'invitations'],
+      does: 'reads',
       synopsis: 'Lists the invitations that a datacenter has issued',
       examples: ['', '-datacenter=west'],
       parameters: '',
-      flags: [ANY_DATACENTER, FORMAT, ...AGENT_FLAGS],
+      flags: [ANY_DATACENTER, ...AGENT_FLAGS],
       json: LISTED,
       run: withAgentApi(world.disk, list),
     },
     {
       path: ['federation', 'revoke'],
+      does: 'removes',
       synopsis: 'Revokes an invitation that has not been used',
       examples: ['5f1c09a27be4'],
       parameters: 'ID',
@@ -179,10 +183,12 @@ async function invite(
   const kind = kindOf(flags);
   const isForOthers = FOR_OTHERS.some((one) => flags.has(one));
   const consul = isForOthers ? await consulOrderOf(flags, name, world.disk) : undefined;
+  const earlier = await look<readonly Invitation[] | null>(api, INVITATIONS);
   const body = await attempt(`Error inviting ${name}`, () =>
     api.send('PUT /v1/operator/federation/invitations', { kind, name, ttl: flags.string('ttl') }),
   );
   const invited = Invited.parse(JSON.parse(body.toString('utf8')));
+  terminal.err(await revokedText(api, earlier, invited));
   if (consul !== undefined) {
     const invitation = { ...readInvitation(invited.Invitation), addresses: invited.Servers };
     const written = async (): Promise<string> => {
@@ -214,6 +220,24 @@ async function invite(
   return 0;
 }
 
+/** A name has one open invitation, so a new one revokes the earlier one. */
+async function revokedText(
+  api: AgentApi,
+  earlier: Look<readonly Invitation[] | null>,
+  { Name }: Invitation,
+): Promise<string> {
+  const inState = (seen: typeof earlier, state: string): readonly string[] =>
+    (('found' in seen && seen.found) || []).flatMap((one) =>
+      one.Name === Name && one.State === state ? one.ID : [],
+    );
+  const open = inState(earlier, 'open');
+  if (open.length === 0) return '';
+  return inState(await look(api, INVITATIONS), 'revoked')
+    .filter((id) => open.includes(id))
+    .map((id) => `${printable(`The earlier invitation ${id} for ${Name} is revoked.`)}\n`)
+    .join('');
+}
+
 /** A pattern such as `*` may have been meant for trusted datacenters, and covers a new site too. */
 async function sharedText(api: AgentApi, { Name, Invitation }: z.infer<typeof Invited>) {
   try {
@@ -240,16 +264,22 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   return printListing({ flags, terminal }, read, LISTED, table);
 }
 
-async function revoke(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+async function revoke(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [given] = flags.rest;
   if (given === undefined || flags.rest.length > 1)
     throw new UsageError('One ID is needed; "federation invitations" lists them.');
   const id = looksLikeInvitation(given) ? readInvitation(given).id : given;
-  const body = await attempt('Error revoking the invitation', () =>
-    api.send('DELETE /v1/operator/federation/invitations', { id }),
-  );
-  const revoked = Status.parse(JSON.parse(body.toString('utf8')));
-  const text = `Revoked the invitation for the ${revoked.Kind} ${revoked.Name}`;
-  terminal.out(`${formatted(flags, REVOKED, revoked, text)}\n`);
-  return 0;
+  const before = await look<readonly Invitation[] | null>(api, INVITATIONS);
+  const change = await removeUnless(flags, NO_SUCH_INVITATION, async () => {
+    const body = await attempt('Error revoking the invitation', () =>
+      api.send('DELETE /v1/operator/federation/invitations', { id }),
+    );
+    const revoked = Status.parse(JSON.parse(body.toString('utf8')));
+    const text = `Revoked the invitation for the ${revoked.Kind} ${revoked.Name}`;
+    terminal.out(`${formatted(flags, REVOKED, revoked, text)}\n`);
+  });
+  if (!change.changed) return change;
+  return judged(before, (all) => ({
+    changed: all?.find(({ ID }) => ID === id)?.State !== 'revoked',
+  }));
 }

@@ -8,11 +8,10 @@ import { ANY_DATACENTER, printListing, readInDatacenters, tableOf } from '../all
 import { type Command, UsageError } from '../command.ts';
 import { expel } from '../federation-change/expel.ts';
 import { OUTCOME, withOutcome } from '../federation-change/outcome.ts';
-import { FORMAT, jsonForm } from '../json-output.ts';
+import { jsonForm } from '../json-output.ts';
 
 const COMMON_FLAGS: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
-  FORMAT,
   ...AGENT_FLAGS,
 ];
 
@@ -28,13 +27,16 @@ export function memberCommands(world: World): readonly Command[] {
   return [
     {
       path: ['federation', 'members'],
+      does: 'reads',
+      synonyms: ['hosts'],
+      twin: { name: 'members', which: 'shows which nodes are alive' },
       synopsis: 'Lists the members of a datacenter, and the nodes that it has expelled',
       explanation: `
 A node is "unrecorded" until it and its leader run a release that has this
 command, or if "mobius start" has not set it up.`,
       examples: ['-datacenter=west', '-datacenter=all'],
       parameters: '',
-      flags: [ANY_DATACENTER, FORMAT, ...AGENT_FLAGS],
+      flags: [ANY_DATACENTER, ...AGENT_FLAGS],
       json: MEMBERS,
       run: withAgentApi(world.disk, async (api, flags, terminal) => {
         const read = await attempt('Error listing the members', () =>
@@ -48,6 +50,8 @@ command, or if "mobius start" has not set it up.`,
     },
     {
       path: ['federation', 'expel'],
+      does: 'removes',
+      synonyms: ['kick', 'evict', 'ban'],
       synopsis: 'Removes a server or a client agent, alive or off, and keeps it out',
       explanation: `
 Prints its plan and asks. The node leaves raft, gossip and the catalog, and

@@ -7,7 +7,6 @@ import { AGENT_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, UsageError } from '../command.ts';
 import { OUTCOME, withOutcome } from '../federation-change/outcome.ts';
 import { rotate } from '../federation-change/rotate.ts';
-import { FORMAT } from '../json-output.ts';
 import { PLAN, YES } from './federation-change.ts';
 
 const PART_FLAGS: readonly (FlagSpec & { readonly name: Part })[] = [
@@ -20,6 +19,8 @@ const PART_FLAGS: readonly (FlagSpec & { readonly name: Part })[] = [
 export function federationRotateCommand({ disk, clock }: World): Command {
   return {
     path: ['federation', 'rotate'],
+    does: 'acts',
+    synonyms: ['rekey'],
     synopsis: 'Replaces the gossip key, the tokens and the certificate authorities',
     explanation: `
 Prints its plan and asks. Nothing is restarted. A member that is off fetches
@@ -30,7 +31,7 @@ replaces only their tokens and the certificate authorities of their agents.`,
     examples: ['-plan', '-yes', '-gossip-key', '-tokens west'],
     parameters: '[DATACENTER...]',
     argumentKind: 'several',
-    flags: [...PART_FLAGS, PLAN, YES, FORMAT, ...AGENT_FLAGS],
+    flags: [...PART_FLAGS, PLAN, YES, ...AGENT_FLAGS],
     json: OUTCOME,
     run: (flags, terminal) => {
       const stray = flags.rest.find((word) => !/^\w[\w-]*$/.test(word));
@@ -41,9 +42,10 @@ replaces only their tokens and the certificate authorities of their agents.`,
       if (parts.length === 0 && off !== undefined)
         throw new UsageError('Name the parts to replace, not those to keep.');
       return withAgentApi(disk, (api) =>
-        withOutcome(flags, terminal, (noting) =>
-          rotate({ api, clock, disk, flags, ...noting }, { parts, datacenters: flags.rest }),
-        ),
+        withOutcome(flags, terminal, async (noting) => {
+          await rotate({ api, clock, disk, flags, ...noting }, { parts, datacenters: flags.rest });
+          return 0;
+        }),
       )(flags, terminal);
     },
   };

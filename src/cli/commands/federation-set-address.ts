@@ -8,7 +8,7 @@ import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
 import type { ShownStatus } from '../federation-status-text.ts';
-import { FORMAT, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
+import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
 
 const WAIT_SECONDS = 60;
 const ANSWER_MS = 5 * SECOND_MS;
@@ -23,6 +23,7 @@ const RESULT = jsonForm('One object, once the address is stored.', {
 export function federationAddressCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
   return {
     path: ['federation', 'set-address'],
+    does: 'acts',
     synopsis: 'Tells this datacenter the new address of another one, if both have moved',
     explanation: `
 Datacenters learn new addresses from each other, unless both move while they
@@ -33,7 +34,7 @@ needed, and the other side learns the new address of this one by itself.
 The token needs operator = "write".`,
     examples: ['east east.example.com:8443'],
     parameters: 'DATACENTER HOST:PORT',
-    flags: [FORMAT, ...AGENT_FLAGS],
+    flags: AGENT_FLAGS,
     json: RESULT,
     run: (flags, terminal) => {
       const [given, address, more] = flags.rest;

@@ -17,9 +17,10 @@ import {
 } from '../../model/federation/shape.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, unlessMissing, withAgentApi } from '../agent-api.ts';
+import { difference, ONLY_SHOWN } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { formatted, jsonForm } from '../json-output.ts';
 
 const UNITS: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 };
 /** A secondary has a write of the primary only after a moment. */
@@ -74,6 +75,7 @@ const Entry = z.object({
 export function federationShapeCommand(disk: Disk): Command {
   return {
     path: ['federation', 'shape'],
+    does: { usually: 'sets', reads: onlyShows },
     synopsis:
       'Shows and changes who relays, and which datacenters talk through a relay or not at all',
     explanation: `
@@ -89,7 +91,7 @@ A change needs a token with operator:write.`,
       "-apart='shop-*:shop-*' -relay-rate=10MB",
     ],
     parameters: '',
-    flags: [...FLAGS, PLANNED, FORMAT, ...AGENT_FLAGS],
+    flags: [...FLAGS, PLANNED, ...AGENT_FLAGS],
     json: SHAPE,
     run: (flags, terminal) => {
       if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
@@ -98,15 +100,19 @@ A change needs a token with operator:write.`,
   };
 }
 
-async function run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
-  if (!FLAGS.some(({ name }) => flags.has(name))) {
+function onlyShows(flags: Flags): boolean {
+  return !FLAGS.some(({ name }) => flags.has(name));
+}
+
+async function run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
+  if (onlyShows(flags)) {
     const { shape, violations } = readShape((await storedEntry(api, undefined))?.Meta ?? {});
     for (const one of violations)
       terminal.err(`Warning: nobody relays, since ${printable(one)}.\n`);
     terminal.out(`${formatted(flags, SHAPE, shapeJson(shape), shapeText(shape))}\n`);
-    return 0;
+    return ONLY_SHOWN;
   }
-  const shape = await attempt('Error changing the shape', async () => {
+  const { old, shape } = await attempt('Error changing the shape', async () => {
     const body = await api.send('GET /v1/federation/status');
     const { Primary, Datacenters } = Status.parse(JSON.parse(body.toString('utf8')));
     const known = [
@@ -114,15 +120,15 @@ async function run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<num
       ...(await api.read('GET /v1/catalog/datacenters')),
     ];
     if (!flags.bool('planned')) requireKnown(flags, known);
-    const made = await change(api, flags, Primary);
+    const { old, shape: made } = await change(api, flags, Primary);
     const named = new Set([...(made.relays ?? []), ...made.through.flat(), ...made.apart.flat()]);
     for (const violation of [...named].flatMap((one) => unknownViolation([one], known) ?? [])) {
       terminal.err(`Warning: ${printable(violation)}.\n`);
     }
-    return made;
+    return { old, shape: made };
   });
   terminal.out(`${formatted(flags, SHAPE, shapeJson(shape), shapeText(shape))}\n`);
-  return 0;
+  return difference(comparable(old), comparable(shape));
 }
 
 /** A mistyped relay would cut off all spokes, and a mistyped pair would go on talking. */
@@ -144,16 +150,14 @@ async function storedEntry(api: AgentApi, dc: string | undefined) {
 }
 
 /** Indexes differ between datacenters, so the entry is read where it is written. */
-async function change(api: AgentApi, flags: Flags, primary: string): Promise<Shape> {
+async function change(api: AgentApi, flags: Flags, primary: string) {
   for (let tries = 1; tries <= TRIES_MAX; tries += 1) {
     const stored = await storedEntry(api, primary);
-    const shape = changed(
-      flags.bool('reset') ? DEFAULT_SHAPE : readShape(stored?.Meta ?? {}).shape,
-      flags,
-    );
+    const old = readShape(stored?.Meta ?? {}).shape;
+    const shape = changed(flags.bool('reset') ? DEFAULT_SHAPE : old, flags);
     const entry = JSON.stringify({ Kind: SHAPE_KIND, Name: SHAPE_NAME, Meta: metaOf(shape) });
     const answer = await api.send('PUT /v1/config', { cas: stored?.ModifyIndex ?? 0 }, entry);
-    if (answer.toString('utf8').includes('true')) return shape;
+    if (answer.toString('utf8').includes('true')) return { old, shape };
   }
   throw new CommandError('others change it at the same time: try again');
 }
@@ -242,6 +246,17 @@ function shapeJson(shape: Shape) {
     Apart: shape.apart,
     RelayConnections: shape.connectionsMax,
     RelayRate: shape.bytesPerSecond,
+  };
+}
+
+/** The fields as the flags spell them. The order of pairs means nothing, and no relay is not the default. */
+function comparable(shape: Shape) {
+  const { relays, through, apart } = shape;
+  return {
+    ...shapeJson(shape),
+    Relays: relays === undefined ? 'default' : relays.toSorted().join() || 'none',
+    Through: through.map(keyOf).sort(),
+    Apart: apart.map(keyOf).sort(),
   };
 }
 

@@ -5,7 +5,7 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import type { Command } from '../command.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
+import { formatted, jsonForm } from '../json-output.ts';
 
 const SITES = jsonForm('A list with one object for each site.', {
   Name: 'Name of the site.',
@@ -22,13 +22,15 @@ const SITES = jsonForm('A list with one object for each site.', {
 export function federationSitesCommand(disk: Disk): Command {
   return {
     path: ['federation', 'sites'],
+    does: 'reads',
+    synonyms: ['shops'],
     synopsis: 'Lists the untrusted sites, and whether they are online',
     explanation: `
 A site joins with "mobius federation invite -untrusted". On a host of a site,
 the command shows the link to its hub, and why that fails.`,
     examples: [''],
     parameters: '',
-    flags: [FORMAT, ...AGENT_FLAGS],
+    flags: AGENT_FLAGS,
     json: SITES,
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const sites = await attempt('Error listing the sites', () =>

@@ -10,7 +10,8 @@ import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, usingAgent } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { type ShownStatus, statusText } from '../federation-status-text.ts';
-import { FORMAT, jsonForm, SHORT_JSON, wantsJson } from '../json-output.ts';
+import { jsonForm, wantsJson } from '../json-output.ts';
+import { UnknownDatacenterError } from '../refusal-words.ts';
 
 const PATH = '/v1/federation/status';
 const COULD_NOT = 'Error reading the status of the federation';
@@ -31,6 +32,8 @@ const STATUS = jsonForm('One object; with -watch, one line for each change.', {
 export function federationStatusCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
   return {
     path: ['federation', 'status'],
+    does: 'reads',
+    twin: { name: 'status', which: 'also covers nodes and services' },
     synopsis: 'Shows whether all datacenters reach each other; exits with 2 if something is wrong',
     group: 'Federation',
     explanation: `
@@ -40,21 +43,19 @@ Warnings come last: they say what the next fault would break.
 
 The token needs operator = "read"; a user who can read the data directory of a
 node of "start" needs none. To find where a broken link fails, run "mobius
-federation explain FROM TO". "mobius status" also covers nodes and services.`,
+federation explain FROM TO". `,
     examples: ['', '-watch', '-json -datacenter=west'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,
       { name: 'datacenter', kind: 'string', help: 'Show what this datacenter sees.' },
-      FORMAT,
-      SHORT_JSON,
       { name: 'strict', kind: 'bool', help: 'Exit with 2 also if there is a warning.' },
       { name: 'watch', kind: 'bool', help: 'Print the status again after each change.' },
     ],
     json: STATUS,
     run: (flags, terminal) => {
       if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
-      return usingAgent({ flags, terminal, disk, token: 'diagnosis' }, async (api) => {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         const first = await attempt(COULD_NOT, () => read(api));
         print(first.status, flags, terminal);
         if (flags.bool('watch')) await watch({ api, clock, flags, terminal }, first.index);
@@ -74,7 +75,7 @@ async function read(api: AgentApi, known?: string) {
     throw new Error('this agent is Consul or an earlier version. Ask one of mobius');
   if (status === 501) throw new Error(text.trim());
   if (status !== 200 && text.trim().endsWith(NO_PATH_TO_DATACENTER)) {
-    throw new Error('no datacenter has this name. "mobius catalog datacenters" lists them');
+    throw new UnknownDatacenterError();
   }
   if (status !== 200) throw new UnexpectedStatusError(status, text);
   return { status: JSON.parse(text) as ShownStatus, index: String(headers['x-consul-index']) };

@@ -1,13 +1,17 @@
 /** `history`: lists what was changed and what has happened, and excludes or erases values. */
 
 import { folded, type Listed } from '../../api/http/history-lines.ts';
+import { sameValue } from '../../base/same-value.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { ABSENT } from '../../model/absence.ts';
 import type { ReplyOf, ValuesOf } from '../../wire/http/api.ts';
 import type { Disk, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
-import { type Command, type Terminal, UsageError } from '../command.ts';
+import { ONLY_SHOWN, removeUnless } from '../changes.ts';
+import { type Command, hasNoArgument, type Terminal, UsageError } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
+import { warnOfOwnRights } from '../hidden-lists.ts';
 import {
   ENTRY,
   INTENTION,
@@ -20,7 +24,8 @@ import {
 } from '../history/flags.ts';
 import { historyText, localTime } from '../history/text.ts';
 import { undoCommand } from '../history/undo.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { judged, look } from '../look.ts';
 
 type Source = NonNullable<ReplyOf<'GET /v1/history'>['Datacenters']>[number];
 
@@ -75,6 +80,9 @@ export function historyCommands(world: Pick<World, 'disk' | 'clock'>): readonly 
 function listCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
   return {
     path: ['history'],
+    does: 'reads',
+    everyday: { to: 'See who has changed what, and what has happened' },
+    synonyms: ['audit', 'changes', 'events', 'who', 'log'],
     synopsis: 'Lists who has changed what, and what has happened, in all datacenters',
     group: 'Diagnose',
     explanation: `
@@ -127,7 +135,6 @@ ${TIME_HELP}`,
         help: 'The most changes to list; 0 is all.',
         fallback: '100, or 10000 with -since',
       },
-      FORMAT,
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const asked = questionOf(flags, clock.now());
@@ -151,6 +158,7 @@ ${TIME_HELP}`,
         );
       if (read.entries.length === 0)
         terminal.err('The history has nothing of this that the token may read.\n');
+      warnOfOwnRights(api, terminal, 'changes of keys and ACLs');
       return reportSources(read.sources, read.hasMore ? undefined : asked.since, terminal);
     }),
   };
@@ -226,6 +234,8 @@ function reportSources(
 function eraseCommand(disk: Disk): Command {
   return {
     path: ['history', 'erase'],
+    does: 'acts',
+    json: 'answers with its exit code',
     synopsis: 'Erases the values of keys or of a config entry from the history',
     explanation: `
 For a secret that was stored by mistake. All values that the object has had so
@@ -266,6 +276,7 @@ The token needs operator:write, and the right to write the keys or the entry.`,
 function excludeCommand(disk: Disk): Command {
   return {
     path: ['history', 'exclude'],
+    does: { usually: 'sets', removesWith: 'stop', reads: hasNoArgument },
     synopsis: 'Keeps the keys below a prefix out of the history',
     explanation: `
 The servers of the datacenter no longer record changes of these keys, and
@@ -279,7 +290,7 @@ The token needs operator:write, and the right to write the keys.`,
     flags: [
       ...[...AGENT_FLAGS, DATACENTER],
       { name: 'stop', kind: 'bool', help: 'Record the keys below PREFIX again.' },
-      ...[YES, FORMAT],
+      YES,
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const [given, more] = flags.rest;
@@ -287,12 +298,17 @@ The token needs operator:write, and the right to write the keys.`,
       if (more !== undefined || (stops && given === undefined))
         throw new UsageError('Name one prefix');
       const dc = flags.string('datacenter');
+      type Excluded = ReplyOf<'GET /v1/history/exclusions'>;
+      const before =
+        given === undefined ? undefined : await look<Excluded>(api, '/v1/history/exclusions');
       if (given !== undefined) {
         const prefix = withoutSlash(given);
         const question = `Stop recording the keys below ${printable(JSON.stringify(prefix))}, and erase their recorded values?`;
         if (!stops) await confirm({ flags, terminal }, question);
         const operation = stops ? 'DELETE /v1/history/exclusions' : 'PUT /v1/history/exclusions';
-        await attempt('Error changing the exclusions', () => api.send(operation, { dc, prefix }));
+        await removeUnless(flags, ABSENT.exclusion, () =>
+          attempt('Error changing the exclusions', () => api.send(operation, { dc, prefix })),
+        );
       }
       const found = await attempt('Error listing the exclusions', () =>
         api.read('GET /v1/history/exclusions', { dc }),
@@ -302,7 +318,8 @@ The token needs operator:write, and the right to write the keys.`,
       );
       if (wantsJson(flags)) printJson(terminal, EXCLUSIONS, found);
       else terminal.out(lines.join('') || 'No prefix is excluded.\n');
-      return 0;
+      if (before === undefined) return ONLY_SHOWN;
+      return judged(before, (old) => ({ changed: !sameValue(old?.Prefixes, found.Prefixes) }));
     }),
   };
 }

@@ -23,6 +23,8 @@ export interface InspectSurroundings {
 export function inspectCommand({ disk, onInterrupt, openBrowser }: InspectSurroundings): Command {
   return {
     path: ['inspect'],
+    does: 'reads',
+    json: 'prints one value',
     synopsis: 'Steps through the recordings in an archive of "debug", in a browser',
     group: 'Diagnose',
     explanation: `

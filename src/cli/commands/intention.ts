@@ -3,6 +3,7 @@
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
+import { ABSENT } from '../../model/absence.ts';
 import {
   callerOf,
   callerText,
@@ -28,11 +29,13 @@ import {
   tableOf,
 } from '../all-datacenters.ts';
 import { cutOffWarnings } from '../call-problems.ts';
+import { CHANGED, difference, removeUnless, together } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
-import { FORMAT, formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
+import { weekdayAndTime } from '../weekday-time.ts';
 
 /** Exit code if the check itself failed, since 1 means `Denied`. */
 const NO_ANSWER = 2;
@@ -71,33 +74,36 @@ const CHECKED = jsonForm('One object.', { Allowed: 'Whether the connection is al
 
 export function intentionCommands(disk: Disk): readonly Command[] {
   const flags = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
-  const listing = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS, FORMAT];
+  const listing = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
   return [
     createCommand(disk),
     {
       path: ['intention', 'check'],
+      does: 'reads',
       synopsis: 'Says whether one service may connect to another',
       group: 'Services',
       examples: ['web db', 'till@shop db'],
       parameters: 'SOURCE DESTINATION',
       argumentKind: 'pair',
-      flags: [...flags, FORMAT],
+      flags: [...flags],
       json: CHECKED,
       badFlagsCode: NO_ANSWER,
       run: (given, terminal) => answerOrFail(disk, check, given, terminal),
     },
     {
       path: ['intention', 'get'],
+      does: 'reads',
       synopsis: 'Shows an intention',
       examples: ['web db'],
       parameters: 'SOURCE DESTINATION | ID',
       argumentKind: 'several',
-      flags: [...flags, FORMAT],
+      flags: [...flags],
       json: ONE,
       run: withAgentApi(disk, get),
     },
     {
       path: ['intention', 'match'],
+      does: 'reads',
       synopsis: 'Lists the intentions that apply to a service',
       examples: ['db'],
       parameters: 'SERVICE',
@@ -112,6 +118,8 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['intention', 'list'],
+      does: 'reads',
+      synonyms: ['intentions', 'rules'],
       synopsis: 'Lists all intentions',
       examples: [''],
       parameters: '',
@@ -121,6 +129,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['intention', 'delete'],
+      does: 'removes',
       synopsis: 'Deletes an intention',
       explanation: `
 Name a caller in an untrusted site or a peer as CALLER@PEER.`,
@@ -136,6 +145,10 @@ Name a caller in an untrusted site or a peer as CALLER@PEER.`,
 function createCommand(disk: Disk): Command {
   return {
     path: ['intention', 'create'],
+    does: 'sets',
+    everyday: { typed: 'FROM TO', to: 'Allow or deny the calls of one service to another' },
+    synonyms: ['allow', 'deny', 'block', 'grant'],
+    twin: { name: 'permit', which: 'lets a client agent use the name of a service' },
     synopsis: 'Allows or denies connections from one service to another',
     explanation: `
 SOURCE and DESTINATION are names of services, or * for all. An exact name has
@@ -167,9 +180,15 @@ removes one, and leaves the decision to one with * or to the default.`,
       if (flags.bool('allow') && flags.bool('deny')) {
         throw new CommandError('Only one of -allow or -deny may be specified.');
       }
+      if (!flags.bool('file') && flags.rest.length !== 2) {
+        throw new UsageError('Error: Must specify two arguments: source and destination');
+      }
       const intentions = await attempt('Error', () => wanted(flags, terminal, disk));
+      const changes: [string, Change][] = [];
       for (const intention of intentions) {
-        if (!flags.bool('replace') || !(await replace(api, intention))) {
+        const replaced = flags.bool('replace') ? await replace(api, intention) : undefined;
+        changes.push([sidesOf(intention).join(' => '), replaced ?? CHANGED]);
+        if (replaced === undefined) {
           const text = described(intention);
           await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
             create(api, intention),
@@ -180,7 +199,7 @@ removes one, and leaves the decision to one with * or to the default.`,
         if (intention.Action === 'deny')
           terminal.err(await cutOffWarnings(api, intention.DestinationName));
       }
-      return 0;
+      return together(changes);
     }),
   };
 }
@@ -223,10 +242,7 @@ async function wanted(flags: Flags, terminal: Terminal, disk: Disk): Promise<rea
   if (flags.bool('file')) {
     return Promise.all(flags.rest.map((path) => intentionIn(path, terminal, disk)));
   }
-  const [source, destination, ...more] = flags.rest;
-  if (source === undefined || destination === undefined || more.length > 0) {
-    throw new Error('Must specify two arguments: source and destination');
-  }
+  const [source = '', destination = ''] = flags.rest;
   const meta = flags.list('meta').map((pair) => {
     const at = pair.indexOf('=');
     return at < 0 ? [pair, ''] : [pair.slice(0, at), pair.slice(at + 1)];
@@ -272,21 +288,25 @@ async function intentionIn(path: string, terminal: Terminal, disk: Disk): Promis
   return intention;
 }
 
-/** Resolves to `false` if no such intention exists. */
-async function replace(api: AgentApi, intention: Intention): Promise<boolean> {
+/** Resolves to `undefined` if no such intention exists. */
+async function replace(api: AgentApi, intention: Intention): Promise<Change | undefined> {
   const [source, destination] = sidesOf(intention);
   const names = `intention with source ${JSON.stringify(source)} and destination ${JSON.stringify(destination)}`;
   const old = await attempt(
     `Error looking up ${names.replace('intention', 'intention for replacement')}`,
     () => found(api, { source, destination }),
   );
-  if (old === undefined) return false;
+  if (old === undefined) return undefined;
   await attempt(`Error replacing ${names}`, () =>
     old.ID && !intention.SourcePeer
       ? api.send('PUT /v1/connect/intentions/{id}', { id: old.ID }, JSON.stringify(intention))
       : writeByNames(api, intention),
   );
-  return true;
+  return difference(settingsOf(old), settingsOf(intention));
+}
+
+function settingsOf({ Action, Permissions, Description, Meta }: Intention) {
+  return { Action, Permissions, Description: Description || undefined, Meta };
 }
 
 /** Finds an intention by its two services or by ID; `undefined` if there is none. */
@@ -305,7 +325,7 @@ async function found(
 async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [source, destination, ...more] = flags.rest;
   if (source === undefined || destination === undefined || more.length > 0) {
-    throw new CommandError('Error: command requires exactly two arguments: src and dst');
+    throw new UsageError('Error: command requires exactly two arguments: src and dst', NO_ANSWER);
   }
   const body = await attempt('Error checking the connection', () =>
     api.send('GET /v1/connect/intentions/check', {
@@ -330,6 +350,7 @@ async function answerOrFail(
   try {
     return await withAgentApi(disk, work)(flags, terminal);
   } catch (error) {
+    if (error instanceof UsageError) throw error;
     terminal.err(`${textOf(error)}\n`);
     return NO_ANSWER;
   }
@@ -337,7 +358,7 @@ async function answerOrFail(
 
 async function get(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [first, destination, ...more] = flags.rest;
-  if (first === undefined || more.length > 0) throw new CommandError(ONE_OR_TWO);
+  if (first === undefined || more.length > 0) throw new UsageError(ONE_OR_TWO);
   const options = destination === undefined ? { id: first } : { source: first, destination };
   const intention = await attempt('Error reading the intention', () => found(api, options));
   if (intention === undefined) {
@@ -378,31 +399,10 @@ function rowsOf(intention: Intention): readonly (readonly string[])[] {
 /** Go's text for a time that is not set. Intentions from config entries have no creation time. */
 const NEVER = '0001-01-01T00:00:00Z';
 
-/** `Monday, 02-Jan-06 15:04:05 MST` in the time zone of the host. */
-function weekdayAndTime(time: string): string {
-  const parts = new Intl.DateTimeFormat('en-GB', {
-    weekday: 'long',
-    day: '2-digit',
-    month: 'short',
-    year: '2-digit',
-    hour: '2-digit',
-    minute: '2-digit',
-    second: '2-digit',
-    hourCycle: 'h23',
-    timeZoneName: 'short',
-  }).formatToParts(new Date(time));
-  const part = Object.fromEntries(parts.map(({ type, value }) => [type, value]));
-  const month = part['month']?.slice(0, 3);
-  return (
-    `${part['weekday']}, ${part['day']}-${month}-${part['year']} ` +
-    `${part['hour']}:${part['minute']}:${part['second']} ${part['timeZoneName']}`
-  );
-}
-
 async function match(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [name, ...more] = flags.rest;
   if (name === undefined || more.length > 0) {
-    throw new CommandError('Error: command requires exactly one argument: src or dst');
+    throw new UsageError('Error: command requires exactly one argument: src or dst');
   }
   if (flags.bool('source') && flags.bool('destination')) {
     throw new CommandError('Error: only one of -source or -destination may be specified');
@@ -414,6 +414,7 @@ async function match(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
   );
   const read = mapReads(matches, (byName) => byName[name] ?? []);
   const texts = mapReads(read, (all) => all.map((one) => `${described(one)}\n`).join(''));
+  await warnOfHiddenLists(api, terminal, read, ['intention'], name);
   return printListing({ flags, terminal }, read, LIST, sectionsOf(texts));
 }
 
@@ -437,24 +438,29 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   return printListing({ flags, terminal }, read, LIST, table);
 }
 
-async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+const STAY_OPEN = 'Intentions decide on new connections: those that are open stay open.';
+
+async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [first, destination, ...more] = flags.rest;
-  if (first === undefined || more.length > 0) throw new CommandError(ONE_OR_TWO);
-  await attempt('Error deleting the intention', () =>
-    destination === undefined
-      ? api.send('DELETE /v1/connect/intentions/{id}', { id: first })
-      : removeByNames(api, first, destination),
+  if (first === undefined || more.length > 0) throw new UsageError(ONE_OR_TWO);
+  const change = await removeUnless(flags, ABSENT.intention, () =>
+    attempt('Error deleting the intention', () =>
+      destination === undefined
+        ? api.send('DELETE /v1/connect/intentions/{id}', { id: first })
+        : removeByNames(api, first, destination),
+    ),
   );
+  if (!change.changed) return change;
   terminal.out('Intention deleted.\n');
   terminal.err(await cutOffWarnings(api, destination ?? '*'));
-  return 0;
+  return { ...change, note: STAY_OPEN };
 }
 
 async function removeByNames(api: AgentApi, source: string, destination: string): Promise<unknown> {
   const caller = parseCaller(source);
   if (caller.Peer !== '' && (await deletePeerIntention(api, caller, destination))) return;
   if (caller.Peer !== '' && source.startsWith('peer:')) {
-    throw new Error(`there is none from ${source} to ${destination}`);
+    throw new Error(`${ABSENT.intention}: there is none from ${source} to ${destination}`);
   }
   // Earlier releases have stored `till@shop` as the name of a local service.
   return api.send('DELETE /v1/connect/intentions/exact', { source, destination });

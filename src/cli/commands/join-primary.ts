@@ -4,8 +4,8 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
-import { type Command, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, formatted, jsonForm, proseTerminal, wantsJson } from '../json-output.ts';
+import { type Command, hasNoArgument, type Terminal, UsageError } from '../command.ts';
+import { formatted, jsonForm, proseTerminal, wantsJson } from '../json-output.ts';
 
 const COULD_NOT = 'Error joining the primary datacenter';
 
@@ -32,11 +32,12 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['operator', 'join-primary'],
+      does: { usually: 'acts', reads: hasNoArgument },
       synopsis:
         'Lists what replicating from a new or changed primary would delete, or agrees to it',
       examples: ['', 'east'],
       parameters: '[PRIMARY]',
-      flags: [FORMAT, ...AGENT_FLAGS],
+      flags: AGENT_FLAGS,
       json: STATUS,
       run: (flags, terminal) => {
         if (flags.rest.length > 1) throw new UsageError('One primary datacenter can be joined.');

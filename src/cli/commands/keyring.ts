@@ -4,8 +4,10 @@ import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-api.ts';
-import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
+import { ONLY_SHOWN } from '../changes.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
+import { judged, look } from '../look.ts';
 
 const RELAY_FACTOR_MAX = 5;
 
@@ -42,6 +44,11 @@ const POOLS = jsonForm('With -list or -list-primary: a list with one object for 
 export function keyringCommand(disk: Disk): Command {
   return {
     path: ['keyring'],
+    does: {
+      usually: 'sets',
+      removesWith: 'remove',
+      readsSecrets: (flags) => flags.bool('list') || flags.bool('list-primary'),
+    },
     synopsis: 'Lists and changes the keys that encrypt gossip',
     group: 'Security',
     examples: ['-list', '-install="$NEW_KEY"'],
@@ -63,7 +70,6 @@ export function keyringCommand(disk: Disk): Command {
         kind: 'bool',
         help: 'With -list: ask only the LAN pool of this datacenter.',
       },
-      FORMAT,
     ],
     json: POOLS,
     run: (flags, terminal) => {
@@ -93,9 +99,7 @@ function wantedAction(flags: Flags): Action {
       'Error validating local-only: local-only can only be set for list requests',
     );
   }
-  if (wantsJson(flags) && !action.startsWith('list')) {
-    throw new CommandError('-format=json requires -list or -list-primary.');
-  }
+
   return action;
 }
 
@@ -104,7 +108,7 @@ async function perform(
   action: Action,
   flags: Flags,
   terminal: Terminal,
-): Promise<number> {
+): Promise<Change> {
   proseTerminal(flags, terminal).out(`==> ${ACTIONS[action]}\n`);
   const relay = flags.int('relay-factor') ?? 0;
   const query: Query = { 'relay-factor': relay > 0 ? relay : undefined };
@@ -115,17 +119,27 @@ async function perform(
       const pools = JSON.parse(body.toString('utf8')) as readonly PoolKeys[];
       if (wantsJson(flags)) printJson(terminal, POOLS, pools);
       else for (const pool of pools) terminal.out(poolText(pool, action));
-      return 0;
+      return ONLY_SHOWN;
     }
-    const body = JSON.stringify({ Key: flags.string(action) });
+    const Key = flags.string(action) ?? '';
+    const before = await look<readonly PoolKeys[]>(api, '/v1/operator/keyring', { query });
+    const body = JSON.stringify({ Key });
     if (action === 'install') await api.send('POST /v1/operator/keyring', query, body);
     else if (action === 'use') await api.send('PUT /v1/operator/keyring', query, body);
     else await api.send('DELETE /v1/operator/keyring', query, body);
-    return 0;
+    return judged(before, (pools = []) => ({
+      changed: pools.some((pool) => differs(pool, action, Key)),
+    }));
   } catch (error) {
     const text = textOf(error);
     throw new CommandError(`error: ${text}${adviceFor(action, text)}`, { cause: error });
   }
+}
+
+/** Whether some member of the pool is not yet as the action wants it. */
+function differs({ Keys, PrimaryKeys, NumNodes }: PoolKeys, action: Action, key: string): boolean {
+  const holders = (action === 'use' ? PrimaryKeys : Keys)?.[key] ?? 0;
+  return holders !== (action === 'remove' ? 0 : NumNodes);
 }
 
 /**

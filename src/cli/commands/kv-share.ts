@@ -9,12 +9,19 @@ import { isFor } from '../../server/shares/patterns.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
+import { CHANGED, IF_EXISTS, said, UNCHANGED } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Command, type Terminal, UsageError } from '../command.ts';
+import { type Change, type Command, type Terminal, UsageError } from '../command.ts';
 import { agrees } from '../federation-change/session.ts';
-import { warnIfHidden } from '../hidden-lists.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { mayStartWider, type ShareChange, shareEffect, unshareEffect } from '../share-effect.ts';
+import { firstUnreadable, warnIfHidden } from '../hidden-lists.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import {
+  hasChanged,
+  mayStartWider,
+  type ShareChange,
+  shareEffect,
+  unshareEffect,
+} from '../share-effect.ts';
 
 /**
  * How long `kv share` waits for the first report of a replica, for a transfer that has begun, and for
@@ -47,6 +54,9 @@ export function kvShareCommands(world: Needs): readonly Command[] {
 function shareCommand({ disk, clock }: Needs): Command {
   return {
     path: ['kv', 'share'],
+    does: 'sets',
+    everyday: { typed: 'PREFIX PLACE', to: 'Replicate keys to other datacenters or sites' },
+    synonyms: ['replicate', 'sync'],
     synopsis: 'Keeps a prefix of keys replicated in other datacenters',
     explanation: `
 Run this in the datacenter that has the keys. The others read and watch them
@@ -82,7 +92,12 @@ the whole prefix.`,
   };
 }
 
-async function share(api: AgentApi, clock: Clock, flags: Flags, terminal: Terminal) {
+async function share(
+  api: AgentApi,
+  clock: Clock,
+  flags: Flags,
+  terminal: Terminal,
+): Promise<Change> {
   const { prefix, to } = argumentsOf(flags);
   const allowEmpty = flags.bool('allow-empty');
   const { Shared: before } = await list(api, NOT_SHARED);
@@ -108,11 +123,12 @@ async function share(api: AgentApi, clock: Clock, flags: Flags, terminal: Termin
   const isAgreed = occupied.length > 0 && !flags.bool('yes') && (await agrees(terminal, question));
   const { replicas, after } = isAgreed ? await store(occupied) : first;
   const effect = shareEffect({ before, after, prefix, to });
+  const change = said(hasChanged({ before, after, prefix, to }));
   if (replicas.length === 0) {
     terminal.out(
       `No datacenter matches yet. One that joins will get ${printable(prefix)}.\n${effect}`,
     );
-    return 0;
+    return { changed: change.changed };
   }
   terminal.out(table(replicas) + effect);
   if (replicas.some(({ State }) => State === 'unknown' || State === 'behind')) {
@@ -120,7 +136,7 @@ async function share(api: AgentApi, clock: Clock, flags: Flags, terminal: Termin
       `The share is stored. ${inSentence(mobius('kv shares'))} shows when all have it.\n`,
     );
   }
-  return replicas.some(({ State }) => HELD.includes(State)) ? 1 : 0;
+  return { ...change, exitCode: replicas.some(({ State }) => HELD.includes(State)) ? 1 : 0 };
 }
 
 /** Waits until each of the named replicas has the keys, or has said why not. */
@@ -160,6 +176,7 @@ async function settledReplicas(
 function sharesCommand({ disk }: Needs): Command {
   return {
     path: ['kv', 'shares'],
+    does: 'reads',
     synopsis: 'Lists the shared prefixes, and how far each replica is behind',
     explanation: `
 It lists what this datacenter shares with others, and what it gets from them.
@@ -167,7 +184,7 @@ The token needs operator = "read", and sees only the prefixes under which it
 may read a key.`,
     examples: ['', '-datacenter=shop'],
     parameters: '',
-    flags: [...FLAGS, FORMAT],
+    flags: [...FLAGS],
     json: SHARING,
     run: withAgentApi(disk, async (api, flags, terminal) => {
       if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
@@ -195,6 +212,7 @@ may read a key.`,
 function unshareCommand({ disk }: Needs): Command {
   return {
     path: ['kv', 'unshare'],
+    does: 'removes',
     synopsis: 'Ends the share of a prefix; the replicas keep their keys',
     explanation: `
 Run this in the source, with the names or patterns that "mobius kv share" got,
@@ -217,11 +235,28 @@ If a source is lost for good, run this with -source in each of its replicas.`,
       }
       const ended = argumentsOf(flags);
       return withAgentApi(disk, async (api) => {
-        terminal.out(await (source === '' ? unshare(api, ended) : giveUp(api, source)));
-        return 0;
+        const kept = flags.bool(IF_EXISTS.name) ? await stillShared(api, ended, source) : ended;
+        if (kept === undefined) return UNCHANGED;
+        terminal.out(await (source === '' ? unshare(api, kept) : giveUp(api, source)));
+        return CHANGED;
       })(flags, terminal);
     },
   };
+}
+
+/** The arguments without the names that get nothing; `undefined` if there is nothing to end. */
+async function stillShared(api: AgentApi, ended: ReturnType<typeof argumentsOf>, source: string) {
+  const { prefix, to } = ended;
+  const { Shared, Received } = await list(api, NOT_ENDED);
+  // The listing lacks what the token may not read. The servers then decide.
+  if (await firstUnreadable(api, ['key'], prefix)) return ended;
+  if (Received.some((one) => (source ? one.Source === source : one.Prefix === prefix)))
+    return ended;
+  const share = source ? undefined : Shared.find(({ Prefix }) => Prefix === prefix);
+  const covered = to.filter(
+    (name) => share?.To.includes(name) || isFor({ to: share?.To ?? [] }, name),
+  );
+  return share && (to.length === 0 || covered.length > 0) ? { prefix, to: covered } : undefined;
 }
 
 async function giveUp(api: AgentApi, source: string): Promise<string> {

@@ -22,10 +22,13 @@ import {
   reportUnanswered,
   sectionsOf,
 } from '../all-datacenters.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { together } from '../changes.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
 import { warnIfHidden, warnOfHiddenLists } from '../hidden-lists.ts';
-import { FORMAT, jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
+import { jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
+import { judged } from '../look.ts';
+import { keyChange, lookAtKey, lookBelow } from './kv-changes.ts';
 import { pairsToImport } from './kv-import.ts';
 import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
 
@@ -72,6 +75,8 @@ export function kvCommands(disk: Disk): readonly Command[] {
 function getCommand(disk: Disk): Command {
   return {
     path: ['kv', 'get'],
+    does: 'reads secrets',
+    synonyms: ['key', 'keys', 'list', 'ls'],
     synopsis: 'Reads a key, or all keys below a prefix',
     group: 'Data',
     explanation: `
@@ -82,7 +87,6 @@ leave out the keys that it may not read. "mobius watch" waits for changes.`,
     flags: [
       ...AGENT_FLAGS,
       ...ALL_DATACENTERS_FLAGS,
-      FORMAT,
       { name: 'base64', kind: 'bool', help: 'Print the value in base64.' },
       { name: 'detailed', kind: 'bool', help: 'Print indexes, flags and session too.' },
       { name: 'keys', kind: 'bool', help: 'List keys only.' },
@@ -111,6 +115,8 @@ leave out the keys that it may not read. "mobius watch" waits for changes.`,
 function putCommand(disk: Disk): Command {
   return {
     path: ['kv', 'put'],
+    does: 'sets',
+    everyday: { typed: 'KEY VALUE', to: 'Store a value; "kv get" reads it' },
     synopsis: 'Writes a key',
     explanation: `
 A value is any bytes, by default at most 512 KiB. Each datacenter has its own
@@ -147,6 +153,7 @@ To overwrite no change of another client, give -cas and the ModifyIndex that
       return usingAgent({ flags, terminal, disk }, async (api) => {
         const key = await meantKey(api, flags);
         await refuseNewOddKey(api, key);
+        const before = await lookAtKey(api, key);
         const written = await attempt('Error! Failed writing data', () =>
           api.put(
             keyPath(key),
@@ -161,7 +168,9 @@ To overwrite no change of another client, give -cas and the ModifyIndex that
         );
         if (written.toString().trim() !== 'true') throw new CommandError(refusedWrite(flags, key));
         terminal.out(`${successfulWrite(flags, key)}\n`);
-        return 0;
+        const taken = flags.bool('acquire') ? flags.string('session') : undefined;
+        const session = flags.bool('release') ? '' : taken;
+        return keyChange(before, { value: data, flags: flags.string('flags') || '0', session });
       });
     },
   };
@@ -170,6 +179,7 @@ To overwrite no change of another client, give -cas and the ModifyIndex that
 function deleteCommand(disk: Disk): Command {
   return {
     path: ['kv', 'delete'],
+    does: 'removes',
     synopsis: 'Deletes a key, or all keys below a prefix',
     examples: ['shop/price', '-recurse shop/'],
     parameters: 'KEY_OR_PREFIX',
@@ -200,6 +210,7 @@ function deleteCommand(disk: Disk): Command {
           : flags.bool('cas')
             ? `Error! Did not delete key ${key}`
             : `Error deleting key ${key}`;
+        const before = await (flags.bool('recurse') ? lookBelow : lookAtKey)(api, key);
         const done = await attempt(failure, () =>
           api.delete(keyPath(key), {
             recurse: flags.bool('recurse'),
@@ -211,7 +222,7 @@ function deleteCommand(disk: Disk): Command {
         }
         const what = flags.bool('recurse') ? 'keys with prefix' : 'key';
         terminal.out(`Success! Deleted ${what}: ${key}\n`);
-        return 0;
+        return judged<unknown>(before, (found) => ({ changed: found !== undefined }));
       });
     },
   };
@@ -220,6 +231,8 @@ function deleteCommand(disk: Disk): Command {
 function exportCommand(disk: Disk): Command {
   return {
     path: ['kv', 'export'],
+    does: 'reads secrets',
+    json: 'prints nothing but JSON',
     synopsis: 'Prints a tree of keys as JSON',
     examples: ['shop/ > shop.json'],
     parameters: '[PREFIX]',
@@ -242,6 +255,7 @@ function exportCommand(disk: Disk): Command {
 function importCommand(disk: Disk): Command {
   return {
     path: ['kv', 'import'],
+    does: 'sets',
     synopsis: 'Writes the keys of an exported tree',
     examples: ['@shop.json'],
     parameters: '[DATA | @FILE | -]',
@@ -251,17 +265,19 @@ function importCommand(disk: Disk): Command {
     ],
     async run(flags, terminal) {
       const text = await argumentOrFile(flags.rest[0], terminal, disk);
-      if (text === undefined) throw new CommandError('Error! Missing DATA argument');
+      if (text === undefined) throw new UsageError('Error! Missing DATA argument');
       const pairs = pairsToImport(text);
       return usingAgent({ flags, terminal, disk }, async (api) => {
+        const changes: [string, Change][] = [];
         for (const pair of pairs) {
           const key = `${flags.string('prefix') ?? ''}${pair.key}`;
+          changes.push([key, keyChange(await lookAtKey(api, key), pair)]);
           await attempt(`Error! Failed writing data for key ${key}`, () =>
             api.put(keyPath(key), { flags: pair.flags }, pair.value),
           );
           terminal.out(`Imported: ${printable(key)}\n`);
         }
-        return 0;
+        return together(changes);
       });
     },
   };
@@ -390,7 +406,7 @@ function shownValue(pair: Pair, flags: Flags): string {
 
 function keyArgument(flags: Flags, mayBeEmpty: boolean): string {
   const key = (flags.rest[0] ?? '').replace(/^\//, '');
-  if (key === '' && !mayBeEmpty) throw new CommandError('Error! Missing KEY argument');
+  if (key === '' && !mayBeEmpty) throw new UsageError('Error! Missing KEY argument');
   return key;
 }
 

@@ -3,7 +3,7 @@
 import { CONSUL_VERSION, MOBIUS_COMMIT, MOBIUS_VERSION, PROTOCOL } from '../../base/version.ts';
 import type { Random } from '../../world/world.ts';
 import type { Command } from '../command.ts';
-import { FORMAT, jsonForm, wantsJson } from '../json-output.ts';
+import { jsonForm, wantsJson } from '../json-output.ts';
 
 const GOSSIP_KEY_BYTES = 32;
 
@@ -12,11 +12,12 @@ export function localCommands(random: Random): readonly Command[] {
   return [
     {
       path: ['version'],
+      does: 'reads',
       synopsis: 'Prints the version',
       group: 'Start',
       examples: [''],
       parameters: '',
-      flags: [FORMAT],
+      flags: [],
       json: jsonForm('One object.', {
         Mobius: 'The release of mobius.',
         Revision: 'The commit that it was built from.',
@@ -31,6 +32,8 @@ export function localCommands(random: Random): readonly Command[] {
     },
     {
       path: ['keygen'],
+      does: 'acts',
+      json: 'prints one value',
       synopsis: 'Generates a key for gossip encryption',
       group: 'Security',
       examples: [''],

@@ -17,7 +17,7 @@ import {
   withAgentApi,
 } from '../agent-api.ts';
 import { type ChildProgram, type StartChild, shellArgs } from '../child-program.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 
 export interface LockSurroundings {
   readonly world: Pick<World, 'clock' | 'disk'>;
@@ -38,6 +38,8 @@ export function lockCommand(surroundings: LockSurroundings): Command {
   );
   return {
     path: ['lock'],
+    does: 'runs',
+    json: 'prints the output of another program',
     synopsis: 'Runs a program while holding a lock',
     group: 'Data',
     explanation: `
@@ -147,7 +149,7 @@ function optionsOf(flags: Flags): LockOptions {
   if (limit <= 0) throw new CommandError('Lock holder limit must be positive');
   const [first = '', ...program] = flags.rest;
   if (program.length === 0) {
-    throw new CommandError('Key prefix and child command must be specified');
+    throw new UsageError('Key prefix and child command must be specified');
   }
   const prefix = first.replace(/^\//, '');
   const name = flags.has('timeout') ? 'timeout' : 'try';

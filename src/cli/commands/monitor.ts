@@ -12,6 +12,10 @@ const LEVEL_COLOURS: Readonly<Record<string, Colour>> = { '[WARN]': 'yellow', '[
 export function monitorCommand(disk: Disk, onInterrupt: (stop: () => void) => void): Command {
   return {
     path: ['monitor'],
+    does: 'reads',
+    everyday: { to: 'Follow the log of the running node' },
+    synonyms: ['logs', 'log', 'tail', 'follow'],
+    json: 'writes a log',
     synopsis: 'Shows what a running agent logs, as it happens',
     group: 'Operate',
     examples: ['-log-level=debug'],

@@ -7,6 +7,8 @@ import { type Command, CommandError } from '../command.ts';
 export function openApiCommand(): Command {
   return {
     path: ['openapi'],
+    does: 'reads',
+    json: 'prints nothing but JSON',
     synopsis: 'Prints the HTTP API as an OpenAPI 3.1 document',
     group: 'Data',
     examples: [''],

@@ -17,7 +17,7 @@ import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
 import { firstUnreadable } from '../hidden-lists.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 
 const PATH = '/v1/operator/restart';
 const ANSWER_LIMIT_MS = 15_000;
@@ -44,6 +44,8 @@ const PLAN = jsonForm(
 export function restartCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
   return {
     path: ['operator', 'restart'],
+    does: 'acts',
+    synonyms: ['upgrade'],
     synopsis: 'Restarts the nodes of a datacenter one at a time, for an upgrade',
     explanation: `
 Install the new release on each host first. The command prints its plan and
@@ -71,7 +73,6 @@ named, and the exit code is then 2.`,
         help: 'How long a node may take to be healthy again.',
         fallback: DEFAULT_LIMIT,
       },
-      FORMAT,
       ...AGENT_FLAGS,
     ],
     json: PLAN,

@@ -5,7 +5,7 @@ import { AGENT_FLAGS, attempt, withAgentApi } from '../agent-api.ts';
 import { ALL_DATACENTERS_FLAGS, readInDatacenters, reportUnanswered } from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError } from '../command.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
+import { formatted, jsonForm } from '../json-output.ts';
 
 interface Usage {
   readonly Services: number;
@@ -25,13 +25,13 @@ const USAGE = jsonForm('A list with one object for each datacenter that has answ
 export function usageCommand(disk: Disk): Command {
   return {
     path: ['operator', 'usage', 'instances'],
+    does: 'reads',
     synopsis: 'Counts services, their instances and nodes',
     examples: ['-all-datacenters'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,
       ...ALL_DATACENTERS_FLAGS,
-      FORMAT,
       { name: 'all-datacenters', kind: 'bool', help: 'Count in all datacenters.' },
       {
         name: 'billable',

@@ -1,6 +1,7 @@
 /** `operator raft …` and `operator autopilot …` */
 
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { ABSENT } from '../../model/absence.ts';
 import { obstacleText } from '../../state/obstacles.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
 import type { Disk } from '../../world/world.ts';
@@ -21,8 +22,17 @@ import {
   sectionsOf,
   tableOf,
 } from '../all-datacenters.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { difference, removeUnless } from '../changes.ts';
+import {
+  type Change,
+  type Command,
+  CommandError,
+  type Run,
+  type Terminal,
+  UsageError,
+} from '../command.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { judged, look } from '../look.ts';
 import { usageCommand } from './operator-usage.ts';
 
 type AutopilotConfig = Readonly<Record<string, string | number | boolean>>;
@@ -74,10 +84,10 @@ function flag(name: string, kind: FlagSpec['kind'], help: string): FlagSpec {
 
 type WithApi = (
   work: (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<unknown>,
-) => Command['run'];
+) => Run<number>;
 
 const FLAGS = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
-const LISTING = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS, FORMAT];
+const LISTING = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
 
 const PEERS = jsonForm('A list with one object for each server.', {
   Node: 'Name of the server.',
@@ -109,13 +119,15 @@ export function operatorCommands(disk: Disk): readonly Command[] {
       const code = await work(...call);
       return typeof code === 'number' ? code : 0;
     });
-  return [...raftCommands(withApi), usageCommand(disk), ...autopilotCommands(withApi)];
+  return [...raftCommands(disk, withApi), usageCommand(disk), ...autopilotCommands(disk, withApi)];
 }
 
-function raftCommands(withApi: WithApi): readonly Command[] {
+function raftCommands(disk: Disk, withApi: WithApi): readonly Command[] {
   return [
     {
       path: ['operator', 'raft', 'list-peers'],
+      does: 'reads',
+      synonyms: ['leader'],
       synopsis: 'Lists the servers of the raft configuration',
       group: 'Operate',
       examples: ['-stale'],
@@ -126,6 +138,7 @@ function raftCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['operator', 'raft', 'remove-peer'],
+      does: 'removes',
       synopsis: 'Takes a dead server out of the raft configuration',
       examples: ['-address=10.1.0.13:8300'],
       parameters: '',
@@ -134,10 +147,12 @@ function raftCommands(withApi: WithApi): readonly Command[] {
         flag('address', 'string', 'IP:port of the server.'),
         flag('id', 'string', 'ID of the server.'),
       ],
-      run: withApi(removePeer),
+      run: withAgentApi(disk, removePeer),
     },
     {
       path: ['operator', 'raft', 'transfer-leader'],
+      does: 'acts',
+      json: 'answers with its exit code',
       synopsis: 'Transfers leadership to another server',
       examples: [''],
       parameters: '',
@@ -155,14 +170,15 @@ function raftCommands(withApi: WithApi): readonly Command[] {
   ];
 }
 
-function autopilotCommands(withApi: WithApi): readonly Command[] {
+function autopilotCommands(disk: Disk, withApi: WithApi): readonly Command[] {
   return [
     {
       path: ['operator', 'autopilot', 'get-config'],
+      does: 'reads',
       synopsis: 'Prints the settings of autopilot',
       examples: [''],
       parameters: '',
-      flags: [...FLAGS, FORMAT],
+      flags: [...FLAGS],
       json: CONFIG,
       run: withApi(async (api, flags, terminal) => {
         if (wantsJson(flags)) return printJson(terminal, CONFIG, await config(api));
@@ -175,14 +191,16 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['operator', 'autopilot', 'set-config'],
+      does: 'sets',
       synopsis: 'Changes the settings of autopilot',
       examples: ['-min-quorum=3'],
       parameters: '',
       flags: [...FLAGS, ...CONFIG_FLAGS.map(([spec]) => spec)],
-      run: withApi(setConfig),
+      run: withAgentApi(disk, setConfig),
     },
     {
       path: ['operator', 'autopilot', 'state'],
+      does: 'reads',
       synopsis: 'Prints the health and role of each server',
       examples: [''],
       parameters: '',
@@ -211,11 +229,11 @@ async function listPeers(api: AgentApi, flags: Flags, terminal: Terminal): Promi
   return printListing({ flags, terminal }, read, PEERS, table);
 }
 
-async function removePeer(api: AgentApi, flags: Flags, terminal: Terminal): Promise<void> {
+async function removePeer(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const address = flags.string('address') ?? '';
   const id = flags.string('id') ?? '';
   if (address === '' && id === '') {
-    throw new CommandError(
+    throw new UsageError(
       'Error removing peer: an address or id is required for the peer to remove',
     );
   }
@@ -223,9 +241,11 @@ async function removePeer(api: AgentApi, flags: Flags, terminal: Terminal): Prom
     throw new CommandError('Error removing peer: cannot give both an address and id');
   }
   const by = address === '' ? { id } : { address };
-  await attempt('Error removing peer', () => api.send('DELETE /v1/operator/raft/peer', by));
-  const [[name, value] = []] = Object.entries(by);
-  terminal.out(`Removed peer with ${name} ${JSON.stringify(value)}\n`);
+  return removeUnless(flags, ABSENT.raftPeer, async () => {
+    await attempt('Error removing peer', () => api.send('DELETE /v1/operator/raft/peer', by));
+    const [[name, value] = []] = Object.entries(by);
+    terminal.out(`Removed peer with ${name} ${JSON.stringify(value)}\n`);
+  });
 }
 
 async function config(api: AgentApi): Promise<AutopilotConfig> {
@@ -236,7 +256,7 @@ async function config(api: AgentApi): Promise<AutopilotConfig> {
 }
 
 /** Changes the given fields, with check-and-set against concurrent changes. */
-async function setConfig(api: AgentApi, flags: Flags, terminal: Terminal): Promise<void> {
+async function setConfig(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const { CreateIndex: _created, ModifyIndex, ...before } = await config(api);
   const changes = CONFIG_FLAGS.filter(([{ name }]) => flags.has(name)).map(
     ([{ name, kind }, field]) => [
@@ -252,6 +272,9 @@ async function setConfig(api: AgentApi, flags: Flags, terminal: Terminal): Promi
     throw new CommandError('Configuration could not be atomically updated, please try again');
   }
   terminal.out('Configuration updated!\n');
+  // The servers spell durations in their own way.
+  const after = await look(api, '/v1/operator/autopilot/configuration');
+  return judged(after, (now = {}) => difference(before, now));
 }
 
 interface ServerState {

@@ -11,8 +11,16 @@ import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import {
+  type Change,
+  type Command,
+  CommandError,
+  type PlainCommand,
+  type Terminal,
+  UsageError,
+} from '../command.ts';
 import { FORMAT as ANY_FORMAT, jsonForm } from '../json-output.ts';
+import { look, partOf, removeLookedAt } from '../look.ts';
 
 type Peering = ReplyOf<'GET /v1/peering/{name}'>;
 
@@ -44,7 +52,7 @@ const MORE = 'Further fields are those of GET /v1/peerings.';
 export function peeringCommands(disk: Disk): readonly Command[] {
   const command = (
     name: string,
-    about: Pick<Command, 'synopsis' | 'examples' | 'group' | 'json'>,
+    about: Pick<PlainCommand, 'synopsis' | 'does' | 'examples' | 'group' | 'synonyms' | 'json'>,
     flags: readonly FlagSpec[],
     work: (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<string>,
   ): Command => ({
@@ -71,6 +79,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
     command(
       'generate-token',
       {
+        does: 'acts',
         synopsis: 'Makes the token with which another cluster becomes a peer',
         group: 'Federation',
         examples: ['-name=partner'],
@@ -82,6 +91,8 @@ export function peeringCommands(disk: Disk): readonly Command[] {
     command(
       'establish',
       {
+        does: 'acts',
+        json: 'answers with its exit code',
         synopsis: 'Becomes the peer of the cluster that has made a token',
         examples: ['-name=shop -peering-token=-'],
       },
@@ -91,6 +102,8 @@ export function peeringCommands(disk: Disk): readonly Command[] {
     command(
       'list',
       {
+        does: 'reads',
+        synonyms: ['peers'],
         synopsis: 'Lists the peerings, and why they fail',
         examples: [''],
         json: jsonForm(`A list with one object for each peering. ${MORE}`, FIELDS),
@@ -101,6 +114,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
     command(
       'read',
       {
+        does: 'reads',
         synopsis: 'Shows a peering',
         examples: ['-name=shop'],
         json: jsonForm(`The peering. ${MORE}`, FIELDS),
@@ -108,21 +122,21 @@ export function peeringCommands(disk: Disk): readonly Command[] {
       [NAME, FORMAT],
       read,
     ),
-    command(
-      'delete',
-      {
-        synopsis: 'Ends a peering, and removes its imports on both sides',
-        examples: ['-name=shop'],
-      },
-      [NAME],
-      remove,
-    ),
+    {
+      path: ['peering', 'delete'],
+      does: 'removes',
+      synopsis: 'Ends a peering, and removes its imports on both sides',
+      examples: ['-name=shop'],
+      parameters: '',
+      flags: [NAME, ...AGENT_FLAGS],
+      run: withAgentApi(disk, remove),
+    },
   ];
 }
 
 function required(flags: Flags, name: string): string {
   const value = flags.string(name) ?? '';
-  if (value === '') throw new CommandError(`Missing the required -${name} flag`);
+  if (value === '') throw new UsageError(`Missing the required -${name} flag`);
   return value;
 }
 
@@ -179,12 +193,16 @@ async function establish(api: AgentApi, flags: Flags, terminal: Terminal): Promi
   return `Successfully established peering connection with ${PeerName}`;
 }
 
-async function remove(api: AgentApi, flags: Flags): Promise<string> {
+async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const name = required(flags, 'name');
-  await attempt(`Error deleting peering for ${name}`, () =>
-    api.send('DELETE /v1/peering/{name}', { name }),
-  );
-  return `Successfully submitted peering connection, ${name}, for deletion`;
+  const seen = await look<Peering>(api, `/v1/peering/${encodeURIComponent(name)}`);
+  const before = partOf(seen, (peering) => (peering.State === 'DELETING' ? undefined : peering));
+  return removeLookedAt(flags, before, async () => {
+    await attempt(`Error deleting peering for ${name}`, () =>
+      api.send('DELETE /v1/peering/{name}', { name }),
+    );
+    terminal.out(`Successfully submitted peering connection, ${name}, for deletion\n`);
+  });
 }
 
 const pairsOf = ({ Meta }: Peering): readonly string[] =>

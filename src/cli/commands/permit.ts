@@ -5,11 +5,22 @@ import { hostUseOf } from '../../model/acl/host-access.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
 import { meansAll } from '../all-datacenters.ts';
+import { CHANGED, nothingToRemove, ONLY_SHOWN } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError } from '../command.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
-import { asHost } from '../own-sidecars.ts';
-import { ALLOW, callersOf, modeOf, removeFlag, report } from '../service-commands.ts';
+import { formatted, jsonForm } from '../json-output.ts';
+import { judged, look } from '../look.ts';
+import { type Reported, reportingAsHost } from '../own-sidecars.ts';
+import {
+  ADDS_REMOVES_OR_LISTS,
+  ALLOW,
+  callersChange,
+  callersOf,
+  modeOf,
+  removeFlag,
+  report,
+  withCallers,
+} from '../service-commands.ts';
 
 const PERMITS = jsonForm('A list of all permits, or of the one that was given or removed.', {
   Datacenter: 'Datacenter of the node; empty after a change in that of the agent.',
@@ -21,6 +32,8 @@ const PERMITS = jsonForm('A list of all permits, or of the one that was given or
 export function permitCommand(disk: Disk): Command {
   return {
     path: ['permit'],
+    does: ADDS_REMOVES_OR_LISTS,
+    twin: { name: 'intention create', which: 'allows or denies calls' },
     synopsis: 'Lets a client agent expose a service, and call as that service',
     group: 'Calls',
     explanation: `
@@ -39,17 +52,16 @@ arguments, lists the permits.`,
         help: 'Datacenter of NODE; by default that of the agent, and "all" for the list.',
       },
       removeFlag('Take the name from the host, and delete its token.'),
-      FORMAT,
       ...AGENT_FLAGS,
     ],
     json: PERMITS,
-    run: asHost(disk, permit),
+    run: reportingAsHost(disk, permit),
   };
 }
 
-async function permit(api: AgentApi, flags: Flags): Promise<string> {
+async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
   const mode = modeOf(flags, 'allow', ['NODE', 'NAME'], ['NODE', 'NAME']);
-  if (mode === 'list') return listPermits(api, flags);
+  if (mode === 'list') return { text: await listPermits(api, flags), ...ONLY_SHOWN };
   const [node = '', service = ''] = flags.rest;
   const changed = (Policy: string, text: string): string => {
     const Datacenter = flags.string('datacenter') ?? '';
@@ -57,14 +69,15 @@ async function permit(api: AgentApi, flags: Flags): Promise<string> {
   };
   if (mode === 'remove') {
     if (await api.read('DELETE /v1/operator/permits', { node, service })) {
-      return changed(
-        '',
-        `${node} may no longer use the name ${service}, and its token is deleted. A certificate that it has lasts until it expires.`,
-      );
+      const text = `${node} may no longer use the name ${service}, and its token is deleted. A certificate that it has lasts until it expires.`;
+      return { text: changed('', text), ...CHANGED };
     }
-    throw new CommandError(`${node} has no permit for ${service} in this datacenter.`);
+    const refusal = new CommandError(`${node} has no permit for ${service} in this datacenter.`);
+    return { ...nothingToRemove(flags, refusal), text: formatted(flags, PERMITS, [], '') };
   }
   const callers = callersOf(flags);
+  const before = await look<readonly { readonly Name: string }[] | null>(api, '/v1/acl/policies');
+  const ofCallers = await callersChange(api, flags, service);
   const { Policy } = await api.read('PUT /v1/operator/permits', {
     ...{ node, service },
     allow: callers.join(','),
@@ -75,7 +88,8 @@ async function permit(api: AgentApi, flags: Flags): Promise<string> {
     [['Policy', Policy], ...intentions],
     [],
   );
-  return changed(Policy, text);
+  const own = judged(before, (all) => ({ changed: !all?.some(({ Name }) => Name === Policy) }));
+  return { text: changed(Policy, text), ...withCallers(own, ofCallers) };
 }
 
 async function listPermits(api: AgentApi, flags: Flags): Promise<string> {

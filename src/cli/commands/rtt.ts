@@ -7,7 +7,7 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
+import { formatted, jsonForm } from '../json-output.ts';
 
 /** A node's coordinate in one network segment, as the API returns it. */
 interface Entry {
@@ -33,6 +33,7 @@ export function rttCommand(disk: Disk): Command {
   const measure = withAgentApi(disk, rtt);
   return {
     path: ['rtt'],
+    does: 'reads',
     synopsis: 'Estimates the round trip time between two nodes',
     group: 'Federation',
     examples: ['web-1 db-1', '-wan east-1.east west-1.west'],
@@ -45,7 +46,6 @@ export function rttCommand(disk: Disk): Command {
         kind: 'bool',
         help: 'Estimate between servers of the WAN pool, named NODE.DATACENTER.',
       },
-      FORMAT,
     ],
     json: ESTIMATE,
     async run(flags, terminal) {

@@ -39,6 +39,10 @@ export function systemServiceCommands(surroundings: ServiceSurroundings): readon
   return [
     {
       path: ['service', 'install'],
+      does: 'sets',
+      everyday: { to: 'Keep it running under systemd, also after a boot' },
+      synonyms: ['systemd', 'daemon', 'autostart'],
+      groupTwin: { name: 'services', which: 'registers your own services in the catalog' },
       synopsis: 'Runs the node of this host under systemd, from now on and after each boot',
       group: 'Start',
       explanation: `
@@ -48,9 +52,7 @@ hardened unit, starts it, and waits until the node is ready. Commands then
 find the node and its token from any directory.
 
 It remembers its flags. Run it again to change one; an empty value, as in
--config-file=, takes one back. The node restarts only if something changes.
-
-To register a service of your own in the catalog, see "mobius services".`,
+-config-file=, takes one back. The node restarts only if something changes.`,
       examples: [
         '-join=@shop.invitation',
         '-datacenter=east -address=10.1.0.11 -wan-address=east.example.com:8443',
@@ -60,12 +62,13 @@ To register a service of your own in the catalog, see "mobius services".`,
       flags: FLAGS,
       async run(flags, terminal) {
         refuseArguments(flags);
-        await install(surroundings, { flags, terminal, waitMs: waitOf(flags) });
-        return 0;
+        return install(surroundings, { flags, terminal, waitMs: waitOf(flags) });
       },
     },
     {
       path: ['service', 'uninstall'],
+      does: 'removes',
+      synonyms: ['stop'],
       synopsis: 'Stops the node of this host and removes its unit, but keeps its data',
       explanation: `
 The user, the data directory and the remembered flags stay, so "mobius service
@@ -76,8 +79,7 @@ datacenter; "mobius federation expel" takes a host out for good.`,
       flags: [],
       async run(flags, terminal) {
         refuseArguments(flags);
-        await uninstall(surroundings, terminal);
-        return 0;
+        return uninstall(surroundings, terminal);
       },
     },
   ];

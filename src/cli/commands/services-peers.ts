@@ -10,9 +10,10 @@ import {
   withAgentApi,
 } from '../agent-api.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { type Change, type Command, type Terminal, UsageError } from '../command.ts';
 import { changeConfigEntry } from '../config-entry-change.ts';
-import { FORMAT, jsonForm, wantsJson } from '../json-output.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
+import { jsonForm, wantsJson } from '../json-output.ts';
 
 const ENTRY = { kind: 'exported-services', name: 'default' } as const;
 
@@ -27,6 +28,7 @@ export function peerServiceCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['services', 'export'],
+      does: 'sets',
       synopsis: 'Lets peers find and call a service',
       examples: ['-name=db -consumer-peers=partner'],
       parameters: '',
@@ -43,19 +45,24 @@ export function peerServiceCommands(disk: Disk): readonly Command[] {
   ];
 }
 
-async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [name = '', given = ''] = [flags.string('name'), flags.string('consumer-peers')];
-  if (name === '') throw new CommandError('Missing the required -name flag');
-  if (given === '') throw new CommandError('Missing the required -consumer-peers flag');
+  if (name === '') throw new UsageError('Missing the required -name flag');
+  if (given === '') throw new UsageError('Missing the required -consumer-peers flag');
   const peers = given.split(',').map((peer) => peer.trim());
-  await changeConfigEntry<Entry>(api, ENTRY, (stored = {}) => withExport(stored, name, peers));
+  let changed = true;
+  await changeConfigEntry<Entry>(api, ENTRY, (stored = {}) => {
+    const known = stored.Services?.find(({ Name }) => Name === name)?.Consumers ?? [];
+    changed = peers.some((peer) => !known.some(({ Peer }) => Peer === peer));
+    return withExport(stored, name, peers);
+  });
   terminal.out(
     `Successfully exported service ${JSON.stringify(name)} to cluster peers ${JSON.stringify(given)}\n`,
   );
   for (const peer of flags.string('datacenter') ? [] : await unknownPeers(api, peers)) {
     terminal.err(`There is no peering named ${JSON.stringify(peer)} yet.\n`);
   }
-  return 0;
+  return { changed };
 }
 
 async function unknownPeers(api: AgentApi, names: readonly string[]): Promise<readonly string[]> {
@@ -78,6 +85,7 @@ function withExport(entry: Entry, Name: string, peers: readonly string[]): Entry
 function listCommand(disk: Disk, way: 'exported' | 'imported'): Command {
   return {
     path: ['services', `${way}-services`],
+    does: 'reads',
     examples: [''],
     synopsis: `Lists the services that are ${way === 'exported' ? 'exported to' : 'imported from'} peers`,
     parameters: '',
@@ -85,7 +93,6 @@ function listCommand(disk: Disk, way: 'exported' | 'imported'): Command {
       ...AGENT_FLAGS,
       ...DATACENTER_FLAGS,
       { name: 'filter', kind: 'string', help: 'Filter over the services.' },
-      FORMAT,
     ],
     json: jsonForm<string>('A list with one object for each service.', {
       Service: 'Name of the service.',
@@ -101,6 +108,7 @@ function listCommand(disk: Disk, way: 'exported' | 'imported'): Command {
         one.Service,
         'Consumers' in one ? (one.Consumers.Peers ?? []).join(', ') : one.SourcePeer,
       ]);
+      if (rows.length === 0) await warnIfHidden(api, terminal, ['service']);
       const head = ['Service', way === 'exported' ? 'Consumer Peers' : 'Source Peer'];
       const table = rows.length === 0 ? `No ${way} services found` : columns([head, ...rows]);
       terminal.out(`${wantsJson(flags) ? JSON.stringify(found, null, 4) : table}\n`);

@@ -13,9 +13,11 @@ import {
   DATACENTER_FLAGS,
   withAgentApi,
 } from '../agent-api.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { difference, IF_EXISTS, ONLY_SHOWN, together, UNCHANGED } from '../changes.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { judged, look, removeLookedAt } from '../look.ts';
 import { peerServiceCommands } from './services-peers.ts';
 
 type FileWorld = Pick<World, 'disk' | 'network' | 'clock'>;
@@ -27,6 +29,8 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
   return [
     {
       path: ['services', 'register'],
+      does: 'sets',
+      groupTwin: { name: 'service', which: 'runs mobius itself under systemd' },
       synopsis: 'Registers services with the local agent',
       group: 'Services',
       explanation: `
@@ -63,6 +67,7 @@ agent is down.`,
     },
     {
       path: ['services', 'deregister'],
+      does: 'removes',
       synopsis: 'Deregisters services from the local agent',
       explanation: `
 Run it at the agent that has the service. Give the ID, which is the name
@@ -78,7 +83,10 @@ token needs "write" for the service.`,
           : (await inFiles(filesOr(given, 'id'), terminal).catch(hintAtId)).map(
               ({ ID, Name }) => ID || Name,
             );
-        return withAgentApi(world.disk, (api) => deregister(api, ids, terminal))(given, terminal);
+        return withAgentApi(world.disk, (api) => deregister(api, ids, given, terminal))(
+          given,
+          terminal,
+        );
       },
     },
     ...peerServiceCommands(world.disk),
@@ -109,7 +117,7 @@ const REGISTER_FLAGS: readonly FlagSpec[] = [
 /** The files on the command line. `instead` is the flag that can replace them. */
 function filesOr({ rest }: Flags, instead: 'id' | 'name'): readonly string[] {
   if (rest.length > 0) return rest;
-  throw new CommandError(
+  throw new UsageError(
     instead === 'name'
       ? 'Service registration requires at least one argument or flags.'
       : 'Service deregistration requires at least one argument or -id.',
@@ -211,32 +219,54 @@ function isEmpty(value: unknown): boolean {
   return value === '' || value === 0 || value === false;
 }
 
+function lookAtService(api: AgentApi, id: string) {
+  return look(api, `/v1/agent/service/${encodeURIComponent(id)}`);
+}
+
 async function register(
   api: AgentApi,
   services: readonly NamedService[],
   terminal: Terminal,
-): Promise<number> {
+): Promise<Change> {
+  const changes: [string, Change][] = [];
   for (const service of services) {
+    const id = service.ID || service.Name;
+    const before = await lookAtService(api, id);
     await attempt(`Error registering service ${JSON.stringify(service.Name)}`, () =>
       api.send('PUT /v1/agent/service/register', {}, JSON.stringify(service)),
     );
     terminal.out(`Registered service: ${service.Name}\n`);
+    const after = await lookAtService(api, id);
+    const change = judged(before, (old) => judged(after, (now = {}) => difference(old, now)));
+    const hasMore = ['Check', 'Checks', 'Connect'].some((field) => field in service);
+    changes.push([id, change.changed === false && hasMore ? CHECKS_UNKNOWN : change]);
   }
-  return 0;
+  return together(changes);
 }
+
+/** An agent does not show the definitions of checks, which may hold secrets. */
+const CHECKS_UNKNOWN: Change = {
+  changed: undefined,
+  note: 'The service is as it was. Whether its checks or its sidecar have changed is not known.',
+};
 
 async function deregister(
   api: AgentApi,
   ids: readonly string[],
+  flags: Flags,
   terminal: Terminal,
-): Promise<number> {
+): Promise<Change> {
+  const changes: [string, Change][] = [];
   for (const id of ids) {
-    await attempt(`Error deregistering service ${JSON.stringify(id)}`, () =>
-      api.send('PUT /v1/agent/service/deregister/{id}', { id }),
-    );
-    terminal.out(`Deregistered service: ${id}\n`);
+    const change = await removeLookedAt(flags, await lookAtService(api, id), async () => {
+      await attempt(`Error deregistering service ${JSON.stringify(id)}`, () =>
+        api.send('PUT /v1/agent/service/deregister/{id}', { id }),
+      );
+      terminal.out(`Deregistered service: ${id}\n`);
+    });
+    changes.push([id, change]);
   }
-  return 0;
+  return together(changes);
 }
 
 const IN_MAINTENANCE = jsonForm(
@@ -251,6 +281,8 @@ const IN_MAINTENANCE = jsonForm(
 function maintCommand({ disk }: FileWorld): Command {
   return {
     path: ['maint'],
+    does: { usually: 'sets', removesWith: 'disable', reads: (flags) => !flags.bool('enable') },
+    synonyms: ['maintenance', 'drain'],
     synopsis: 'Turns maintenance mode of the node or a service on or off, or shows it',
     group: 'Services',
     explanation: `During maintenance, DNS and the mesh leave out the service, or all services of
@@ -264,28 +296,41 @@ the service or the node, as one with -service-identity or -node-identity has.`,
       { name: 'disable', kind: 'bool', help: 'End maintenance.' },
       { name: 'reason', kind: 'string', help: 'Reason that is shown in the maintenance check.' },
       { name: 'service', kind: 'string', help: 'ID of a service; the node when absent.' },
-      FORMAT,
     ],
     json: IN_MAINTENANCE,
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: withAgentApi<Change>(disk, async (api, flags, terminal) => {
       const options = optionsOf(flags);
-      if (options === 'show') return showMaintenance(api, flags, terminal);
+      if (options === 'show') return showMaintenance(api, flags, terminal).then(() => ONLY_SHOWN);
       const id = flags.string('service') ?? '';
       const what = id === '' ? 'node' : 'service';
       const query = { enable: String(options === 'enable'), reason: flags.string('reason') };
       const doing = options === 'enable' ? 'enabling' : 'disabling';
+      const check = id === '' ? '_node_maintenance' : `_service_maintenance:${id}`;
+      const before = await look<Readonly<Record<string, unknown>>>(api, '/v1/agent/checks');
+      if (id !== '' && flags.bool(IF_EXISTS.name)) {
+        const service = await lookAtService(api, id);
+        if ('found' in service && service.found === undefined)
+          return showIfJson(api, flags, terminal, UNCHANGED);
+      }
       await attempt(`Error ${doing} ${what} maintenance`, () =>
         id === ''
           ? api.send('PUT /v1/agent/maintenance', query)
           : api.send('PUT /v1/agent/service/maintenance/{id}', { id, ...query }),
       );
-      if (wantsJson(flags)) return showMaintenance(api, flags, terminal);
+      const change = judged(before, (checks = {}) => ({
+        changed: Object.hasOwn(checks, check) !== (options === 'enable'),
+      }));
       const title = id === '' ? 'Node' : 'Service';
       const whose = id === '' ? '' : ` for ${JSON.stringify(id)}`;
-      terminal.out(`${title} maintenance is now ${options}d${whose}\n`);
-      return 0;
+      if (!wantsJson(flags)) terminal.out(`${title} maintenance is now ${options}d${whose}\n`);
+      return showIfJson(api, flags, terminal, change);
     }),
   };
+}
+
+async function showIfJson(api: AgentApi, flags: Flags, terminal: Terminal, change: Change) {
+  if (wantsJson(flags)) await showMaintenance(api, flags, terminal);
+  return change;
 }
 
 function optionsOf(flags: Flags): 'enable' | 'disable' | 'show' {
@@ -303,7 +348,7 @@ function optionsOf(flags: Flags): 'enable' | 'disable' | 'show' {
   return disable ? 'disable' : 'show';
 }
 
-async function showMaintenance(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+async function showMaintenance(api: AgentApi, flags: Flags, terminal: Terminal): Promise<void> {
   const checks = await attemptWithAgent('Error getting checks', () =>
     api.read('GET /v1/agent/checks'),
   );
@@ -313,7 +358,7 @@ async function showMaintenance(api: AgentApi, flags: Flags, terminal: Terminal):
       .filter(({ CheckID }) => /^_(node_maintenance$|service_maintenance:)/.test(CheckID))
       .map(({ Node, ServiceID, Notes }) => ({ Node, ServiceID, Reason: Notes }));
     printJson(terminal, IN_MAINTENANCE, found);
-    return 0;
+    return;
   }
   for (const { Node, CheckID, ServiceID, Notes } of Object.values(checks)) {
     if (CheckID === '_node_maintenance') {
@@ -324,5 +369,4 @@ async function showMaintenance(api: AgentApi, flags: Flags, terminal: Terminal):
       );
     }
   }
-  return 0;
 }

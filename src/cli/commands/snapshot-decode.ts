@@ -17,6 +17,8 @@ const DEPTH_MAX = 64;
 export function snapshotDecodeCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'decode'],
+    does: 'reads',
+    json: 'prints nothing but JSON',
     synopsis: 'Prints the records of a snapshot file as lines of JSON, with all secrets',
     examples: ['backup.snap'],
     parameters: 'FILE',

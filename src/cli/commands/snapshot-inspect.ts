@@ -19,6 +19,7 @@ const FORMATS = ['pretty', 'json'];
 export function snapshotInspectCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'inspect'],
+    does: 'reads',
     synopsis: 'Shows what a snapshot file holds',
     examples: ['backup.snap'],
     parameters: 'FILE',

@@ -28,6 +28,9 @@ export function snapshotCommands(disk: Disk): readonly Command[] {
 function saveCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'save'],
+    does: 'reads secrets',
+    groupTwin: { name: 'backup', which: 'manages the backups that servers make by themselves' },
+    json: 'writes files',
     synopsis: 'Saves the state of a datacenter to a file',
     group: 'Data',
     explanation: `
@@ -125,6 +128,8 @@ async function download(
 function restoreCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'restore'],
+    does: 'acts',
+    json: 'answers with its exit code',
     synopsis: 'Replaces the state of a datacenter by that of a file',
     explanation: `
 Replaces the state of the datacenter on all its servers. After a restore in

@@ -7,6 +7,7 @@
  */
 
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import { type LoadRequest, loadPlan } from '../../config/load.ts';
@@ -16,10 +17,11 @@ import { isLoopback } from '../../model/ip.ts';
 import { STATUS_LEADER } from '../../rpc/methods/status.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
+import { within } from '../../world/within.ts';
 import type { World } from '../../world/world.ts';
 import { openLogOf, runAgent, type StartSurroundings } from '../agent-process.ts';
 import { TRUST_FLAGS } from '../backup-origin.ts';
-import { type Command, CommandError } from '../command.ts';
+import { CommandError, type PlainCommand } from '../command.ts';
 import { DEFAULT_DATA_DIR } from '../connection.ts';
 import { mendOrRefuse } from '../federated/damage.ts';
 import { raftRefusal } from '../federated/damage-remedy.ts';
@@ -27,9 +29,10 @@ import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
 import type { StartOrder } from '../federated/prepare.ts';
 import { restoreIfAsked } from '../federated/restore.ts';
 import { startFederated } from '../federated/start.ts';
-import { otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
+import { apiOf, otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 import { withKeptLock } from '../kept-lock.ts';
+import { loneAddressFile } from '../lone-address.ts';
 import { reportReadyStatus } from '../readiness.ts';
 import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 
@@ -37,6 +40,8 @@ const DEFAULT_ADDRESS = '127.0.0.1';
 /** Interval at which it checks for a leader, and the number of checks before it logs a warning. */
 const LOOK_MS = 5;
 const LOOKS_BEFORE_WARNING = 1_000;
+/** The time after which a disk that hangs no longer delays the end of the process. */
+const REMOVAL_MS = 1_000;
 
 export const START_FLAGS: readonly FlagSpec[] = [
   {
@@ -83,9 +88,14 @@ export const START_FLAGS: readonly FlagSpec[] = [
   ...inspectFlags('agent'),
 ];
 
-export function startCommand(surroundings: StartSurroundings): Command {
+export function startCommand(surroundings: StartSurroundings): PlainCommand {
   return {
     path: ['start'],
+    does: 'runs',
+    everyday: { to: 'Start a server, or join with an invitation' },
+    synonyms: ['up', 'run', 'serve', 'server', 'init', 'restore'],
+    twin: { name: 'join', which: 'adds a running "mobius agent" to a gossip pool' },
+    json: 'writes a log',
     synopsis:
       'Starts a server without any configuration, alone or in a federation (also: no command)',
     group: 'Start',
@@ -153,15 +163,31 @@ async function start(surroundings: StartSurroundings, order: StartOrder): Promis
     else terminal.out(welcome(facts));
     if (surroundings.systemdWaits) void reportReadyStatus(world, log);
   };
-  const started = (agent: RunningAgent): void =>
-    void untilReady(agent, { plan, log, world }).then((ready) => ready && greet(agent));
+  let noted: Promise<void> | undefined;
+  const started = (agent: RunningAgent): void => {
+    noted = noteAddress(world, log, loneAddressFile(folder), apiOf(plan));
+    const waits = [untilReady(agent, { plan, log, world }), noted] as const;
+    void Promise.all(waits).then(([ready]) => ready && greet(agent));
+  };
   try {
     const inspectAt = inspectAddress(flags, 'agent');
     return await runAgent(around, { plan, material: loaded.tls, log, inspectAt, started });
   } catch (error) {
     const damage = await raftRefusal(surroundings, order, error);
     throw damage ?? new CommandError(refusalText(error, { program, folder }), { cause: error });
+  } finally {
+    // A process that has not got the lock leaves the file of the one that has it.
+    const removed = noted?.then(() => world.disk.remove(loneAddressFile(folder)));
+    // If that fails, the file stays as it does after a crash.
+    if (removed) await within(world.clock, REMOVAL_MS, () => removed).catch(() => {});
   }
+}
+
+/** The node also works without that file, as on a full disk. */
+function noteAddress({ disk }: World, log: Log, path: string, api: string): Promise<void> {
+  return disk.writeFileAtomic(path, Buffer.from(`${api}\n`), 0o644).catch((error: unknown) => {
+    log.warn('commands need -http-addr to find this node', { path, error: textOf(error) });
+  });
 }
 
 function requestOf(flags: Flags, output: StartSurroundings['output']): LoadRequest {

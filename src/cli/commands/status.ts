@@ -9,8 +9,10 @@ import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
-import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { nothingToRemove, said } from '../changes.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { UnknownDatacenterError } from '../refusal-words.ts';
 import { overviewText, type ShownOverview } from '../status-text.ts';
 
 /** The exit codes of a plugin for Nagios, which Icinga, Zabbix, Sensu and script checks also read. */
@@ -36,6 +38,10 @@ export function statusCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['status'],
+      does: 'reads',
+      everyday: { to: 'See whether all is well, and what to do if not' },
+      synonyms: ['health', 'check', 'doctor', 'problems', 'warnings'],
+      twin: { name: 'federation status', which: 'shows each link, gateway and certificate' },
       synopsis: 'Shows whether everything is well, and what to do if not',
       group: 'Diagnose',
       explanation: `
@@ -55,19 +61,23 @@ services whose names it is to show.`,
       flags: [
         { name: 'all', kind: 'bool', help: 'List every problem, and also the accepted warnings.' },
         { name: 'datacenter', kind: 'string', help: 'Show what this datacenter sees.' },
-        FORMAT,
         ...AGENT_FLAGS,
       ],
       json: OVERVIEW,
       badFlagsCode: UNKNOWN,
-      run: (flags, terminal) =>
-        status(disk, flags, terminal).catch((error: unknown) => {
+      run: async (flags, terminal) => {
+        if (flags.rest.length > 0)
+          throw new UsageError('This command takes no arguments.', UNKNOWN);
+        return status(disk, flags, terminal).catch((error: unknown) => {
           terminal.err(`The status is not known: ${textOf(error)}\n`);
           return UNKNOWN;
-        }),
+        });
+      },
     },
     {
       path: ['status', 'accept'],
+      does: 'sets',
+      synonyms: ['ack', 'acknowledge', 'silence', 'mute', 'ignore'],
       synopsis: 'Accepts a warning, so that it stays quiet',
       explanation: `
 KEY is the one that "mobius status" shows below the warning. The warning then
@@ -82,13 +92,17 @@ operator = "write", which the data directory of a server gives.`,
         forEachKey(disk, flags, terminal, async (api, key) => {
           const isNew = await api.read('PUT /v1/overview/accepted', { key });
           const undo = inSentence(mobius('status unaccept', {}, key));
-          return isNew
-            ? `Accepted ${key}. ${undo} takes that back.`
-            : `${key} is accepted already.`;
+          return {
+            changed: isNew,
+            text: isNew
+              ? `Accepted ${key}. ${undo} takes that back.`
+              : `${key} is accepted already.`,
+          };
         }),
     },
     {
       path: ['status', 'unaccept'],
+      does: 'removes',
       synopsis: 'Takes back the acceptance of a warning',
       explanation: `
 "mobius status -all" lists the accepted warnings with their keys.`,
@@ -99,20 +113,21 @@ operator = "write", which the data directory of a server gives.`,
       run: (flags, terminal) =>
         forEachKey(disk, flags, terminal, async (api, key) => {
           if (await api.read('DELETE /v1/overview/accepted', { key })) {
-            return `${key} is no longer accepted.`;
+            return { changed: true, text: `${key} is no longer accepted.` };
           }
           const list = inSentence(mobius('status', { all: true }));
-          throw new CommandError(
-            `No datacenter that answers has accepted ${printable(key)}. ${list} lists the keys.`,
-          );
+          const text = `No datacenter that answers has accepted ${printable(key)}.`;
+          return {
+            ...nothingToRemove(flags, new CommandError(`${text} ${list} lists the keys.`)),
+            text,
+          };
         }),
     },
   ];
 }
 
 async function status(disk: Disk, flags: Flags, terminal: Terminal): Promise<number> {
-  if (flags.rest.length > 0) throw new Error('this command takes no arguments.');
-  const overview = await usingAgent({ flags, terminal, disk, token: 'diagnosis' }, readOverview);
+  const overview = await usingAgent({ flags, terminal, disk }, readOverview);
   if (wantsJson(flags)) printJson(terminal, OVERVIEW, overview);
   else terminal.out(`${overviewText(overview, terminal, flags.bool('all') ? 'all' : 'brief')}\n`);
   return EXIT_CODES[overview.Health] ?? UNKNOWN;
@@ -131,9 +146,7 @@ async function readOverview(api: AgentApi): Promise<ShownOverview> {
       'this agent runs Consul or an earlier release. Ask another one, or run "mobius federation status".',
     );
   }
-  if (text.trim().endsWith(NO_PATH_TO_DATACENTER)) {
-    throw new Error('no datacenter has this name. "mobius catalog datacenters" lists them.');
-  }
+  if (text.trim().endsWith(NO_PATH_TO_DATACENTER)) throw new UnknownDatacenterError();
   throw new Error(sentenceIn(text));
 }
 
@@ -148,12 +161,13 @@ function forEachKey(
   disk: Disk,
   flags: Flags,
   terminal: Terminal,
-  change: (api: AgentApi, key: string) => Promise<string>,
-): Promise<number> {
+  change: (api: AgentApi, key: string) => Promise<Change & { readonly text: string }>,
+): Promise<Change> {
   if (flags.rest.length === 0) throw new UsageError('Name the key of a warning.');
   return usingAgent({ flags, terminal, disk, token: 'host' }, async (api) => {
+    let hasChanged = false;
     for (const key of flags.rest) {
-      const said = await change(api, key).catch((cause: unknown) => {
+      const { changed, text } = await change(api, key).catch((cause: unknown) => {
         if (!(cause instanceof UnexpectedStatusError)) throw cause;
         const isUnknown = cause.status === 404;
         const text = isUnknown
@@ -161,8 +175,9 @@ function forEachKey(
           : sentenceIn(cause.body);
         throw new CommandError(text, { cause });
       });
-      terminal.out(`${printable(said)}\n`);
+      hasChanged ||= changed === true;
+      terminal.out(`${printable(text)}\n`);
     }
-    return 0;
+    return said(hasChanged);
   });
 }

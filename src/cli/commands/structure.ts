@@ -26,6 +26,7 @@ export function structureCommands(plan: ProgramStructure, disk: Disk): readonly 
 function routesCommand(plan: ProgramStructure): Command {
   return {
     path: ['routes'],
+    does: 'reads',
     synopsis: 'Prints the messages between actors, each with its reason',
     group: 'Diagnose',
     examples: ['gateway-locator'],
@@ -74,6 +75,8 @@ function routesText(routes: ProgramStructure['routes'], format: string): string 
 function machinesCommand(plan: ProgramStructure, disk: Disk): Command {
   return {
     path: ['machines'],
+    does: 'acts',
+    json: 'writes files',
     synopsis: 'Writes every statechart as JSON, for the visualizer',
     group: 'Diagnose',
     examples: ['charts'],

@@ -45,6 +45,8 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
   return [
     {
       path: ['tls', 'ca', 'create'],
+      does: 'acts',
+      json: 'writes files',
       synopsis: 'Creates a certificate authority for the agents',
       group: 'Security',
       examples: [''],
@@ -69,6 +71,8 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     },
     {
       path: ['tls', 'cert', 'create'],
+      does: 'acts',
+      json: 'writes files',
       synopsis: 'Creates a certificate for a server, a client or the command line',
       examples: ['-server -dc=east -node=east-1', '-client -dc=east'],
       parameters: '',
@@ -105,6 +109,8 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     },
     {
       path: ['tls', 'cert', 'renew'],
+      does: 'acts',
+      json: 'writes files',
       synopsis: 'Renews certificates in place, with the same names and keys',
       examples: ['east-server-consul-0.pem'],
       parameters: 'FILE...',
@@ -224,7 +230,7 @@ function kindOf(flags: Flags): CertificateKind {
   const kinds = (['server', 'client', 'cli'] as const).filter((kind) => flags.bool(kind));
   const [kind] = kinds;
   if (kind === undefined || kinds.length > 1) {
-    throw new CommandError('Please provide either -server, -client, or -cli');
+    throw new UsageError('Please provide either -server, -client, or -cli');
   }
   if (flags.string('node') && kind !== 'server') throw new CommandError('-node requires -server');
   return kind;

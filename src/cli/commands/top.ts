@@ -19,7 +19,7 @@ import {
 } from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { FORMAT, jsonForm, wantsJson } from '../json-output.ts';
+import { jsonForm, wantsJson } from '../json-output.ts';
 
 const DEFAULT_ROWS = 10;
 /** A server reports so many of each measure. */
@@ -47,6 +47,8 @@ const LOAD = jsonForm('One object; with -watch, one on each line.', {
 export function topCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
   return {
     path: ['top'],
+    does: 'reads',
+    synonyms: ['load', 'stats'],
     synopsis: 'Shows which tokens, nodes and operations load the servers',
     group: 'Operate',
     explanation: `
@@ -74,13 +76,12 @@ exit code is 2 if a server has not answered.`,
       },
       { name: 'watch', kind: 'bool', help: 'Print the tables again every two seconds.' },
       ANY_DATACENTER,
-      FORMAT,
       ...AGENT_FLAGS,
     ],
     json: LOAD,
     run: (flags, terminal) => {
       const choose = choiceOf(flags);
-      return usingAgent({ flags, terminal, disk, token: 'diagnosis' }, async (api) => {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         for (;;) {
           const code = await show(api, flags, terminal, choose);
           if (!flags.bool('watch')) return code;

@@ -6,7 +6,7 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { asHost, calledName, sidecarsOf, targetText } from '../own-sidecars.ts';
 
 const CALL_FAILS = 2;
@@ -22,6 +22,9 @@ const CALLS = jsonForm('A list with one object for each call.', {
 export function troubleshootCallCommand(disk: Disk): Command {
   return {
     path: ['troubleshoot', 'call'],
+    does: 'reads',
+    everyday: { to: 'Find out why a call fails' },
+    synonyms: ['trace', 'ping', 'test'],
     synopsis: 'Names the hop at which a call of a service fails, with a remedy',
     explanation: `
 Run it on the host of the caller. It checks the certificate, the catalog, the
@@ -34,7 +37,6 @@ is 2 if a call fails.`,
     parameters: '[NAME[.DATACENTER] | PORT]',
     flags: [
       { name: 'as', kind: 'string', help: 'Name of the caller; by default that of `reach`.' },
-      FORMAT,
       ...AGENT_FLAGS,
     ],
     json: CALLS,

@@ -1,8 +1,8 @@
 /** `troubleshoot ports`: tries to connect to the TCP ports of a server. */
 
 import type { World } from '../../world/world.ts';
-import { type Command, CommandError } from '../command.ts';
-import { FORMAT, formatted, jsonForm } from '../json-output.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
+import { formatted, jsonForm } from '../json-output.ts';
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** DNS, HTTP, HTTPS, gRPC, gRPC with TLS, gossip of both pools, and RPC. */
@@ -17,6 +17,7 @@ const PORTS = jsonForm('A list with one object for each port.', {
 export function troubleshootPortsCommand({ network }: Pick<World, 'network'>): Command {
   return {
     path: ['troubleshoot', 'ports'],
+    does: 'reads',
     synopsis: 'Shows which ports of a server are open',
     examples: ['-host=10.1.0.11'],
     parameters: '',
@@ -27,13 +28,12 @@ export function troubleshootPortsCommand({ network }: Pick<World, 'network'>): C
         help: 'Host name or address of the server. Also CONSUL_HTTP_ADDR.',
       },
       { name: 'ports', kind: 'string', help: 'Ports to try.', fallback: SERVER_PORTS },
-      FORMAT,
     ],
     json: PORTS,
     run: async (flags, terminal) => {
       const host = hostIn(flags.string('host') || terminal.environment['CONSUL_HTTP_ADDR'] || '');
       if (host === '') {
-        throw new CommandError('-host is required. or set environment variable CONSUL_HTTP_ADDR');
+        throw new UsageError('-host is required. or set environment variable CONSUL_HTTP_ADDR');
       }
       const ports = (flags.string('ports') || SERVER_PORTS).split(',').map((text) => text.trim());
       const invalid = ports.find((text) => !/^\d{1,5}$/.test(text) || Number(text) > 65_535);

@@ -25,8 +25,8 @@ import { HttpClient } from '../../wire/http/client.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, DATACENTER_FLAGS } from '../agent-api.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
-import { FORMAT, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { troubleshootCallCommand } from './troubleshoot-call.ts';
 import { troubleshootPortsCommand } from './troubleshoot-ports.ts';
 
@@ -45,7 +45,6 @@ const ENVOY_FLAGS: readonly FlagSpec[] = [
     kind,
     help: 'Without effect: only the Envoy is asked.',
   })),
-  FORMAT,
 ];
 
 const UPSTREAMS = jsonForm('One object.', {
@@ -106,6 +105,7 @@ async function readConfig(read: ReadEnvoy): Promise<EnvoyConfig> {
 function upstreamsCommand(): Command {
   return {
     path: ['troubleshoot', 'upstreams'],
+    does: 'reads',
     synopsis: 'Lists the upstreams of a sidecar’s Envoy',
     group: 'Services',
     examples: [''],
@@ -142,6 +142,7 @@ function upstreamsCommand(): Command {
 function proxyCommand({ clock }: World): Command {
   return {
     path: ['troubleshoot', 'proxy'],
+    does: 'reads',
     synopsis: 'Checks why a sidecar’s Envoy does not reach an upstream',
     examples: ['-upstream-envoy-id=db'],
     parameters: '',
@@ -190,7 +191,7 @@ function wantedUpstream(flags: Flags, { environment }: Terminal): WantedUpstream
   if (id) return { id };
   const address = flags.string('upstream-ip') || environment['UPSTREAM_IP'];
   if (address) return { address };
-  throw new CommandError(
+  throw new UsageError(
     '-upstream-envoy-id OR -upstream-ip is required.\n' +
       'Please run `troubleshoot upstreams` to find the corresponding upstream.',
   );

@@ -19,6 +19,9 @@ const NO_LOGIN =
 export function uiCommand(disk: Disk, openBrowser: OpenBrowser): Command {
   return {
     path: ['ui'],
+    does: 'reads',
+    synonyms: ['web', 'dashboard', 'browser', 'open', 'gui'],
+    json: 'prints one value',
     synopsis: 'Opens the web page of an agent, logged in with your token',
     group: 'Start',
     explanation: `
@@ -37,29 +40,24 @@ and open the address that "mobius ui -print" prints on that host.`,
       ...AGENT_FLAGS,
       { name: 'print', kind: 'bool', help: 'Only print the address; open no browser.' },
     ],
-    run: withAgentApi(
-      disk,
-      async (api, flags, terminal) => {
-        if (flags.rest.length > 0) throw new UsageError('ui takes no arguments');
-        const agent = api.connection.url.replace(/(?<!\/)\/+$/, '');
-        if (!/^https?:/.test(agent)) {
-          throw new CommandError(`A browser cannot open ${agent}: name a port with -http-addr`);
-        }
-        const page = agent + (await pagePath(api));
-        const hasToken = api.connection.token !== '';
-        const code = hasToken ? await attempt('Error logging in', () => codeFrom(api)) : null;
-        const url = code === null ? page : `${page}#code=${code}`;
-        if (isDiagnosisToken(api.connection.token)) terminal.err(`${READS_ONLY}\n`);
-        else if (!hasToken && api.mayBeFiltered()) terminal.err(`${NO_LOGIN}\n`);
-        if (flags.bool('print')) terminal.out(`${url}\n`);
-        else if (await openBrowser(url)) {
-          terminal.out(`Opening ${page} in your browser. If it does not open, add -print.\n`);
-        } else
-          terminal.out(`Open ${url}${code === null ? '' : ' within a minute; it works once'}\n`);
-        return 0;
-      },
-      'diagnosis',
-    ),
+    run: withAgentApi(disk, async (api, flags, terminal) => {
+      if (flags.rest.length > 0) throw new UsageError('ui takes no arguments');
+      const agent = api.connection.url.replace(/(?<!\/)\/+$/, '');
+      if (!/^https?:/.test(agent)) {
+        throw new CommandError(`A browser cannot open ${agent}: name a port with -http-addr`);
+      }
+      const page = agent + (await pagePath(api));
+      const hasToken = api.connection.token !== '';
+      const code = hasToken ? await attempt('Error logging in', () => codeFrom(api)) : null;
+      const url = code === null ? page : `${page}#code=${code}`;
+      if (isDiagnosisToken(api.connection.token)) terminal.err(`${READS_ONLY}\n`);
+      else if (!hasToken && api.mayBeFiltered()) terminal.err(`${NO_LOGIN}\n`);
+      if (flags.bool('print')) terminal.out(`${url}\n`);
+      else if (await openBrowser(url)) {
+        terminal.out(`Opening ${page} in your browser. If it does not open, add -print.\n`);
+      } else terminal.out(`Open ${url}${code === null ? '' : ' within a minute; it works once'}\n`);
+      return 0;
+    }),
   };
 }
 

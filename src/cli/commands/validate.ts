@@ -2,7 +2,7 @@
 
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
 import type { World } from '../../world/world.ts';
-import { type Command, CommandError } from '../command.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
 import { refusalText, settingsTable } from '../settings-table.ts';
 
 export function validateCommand(
@@ -12,6 +12,8 @@ export function validateCommand(
 ): Command {
   return {
     path: ['validate'],
+    does: 'reads',
+    json: 'answers with its exit code',
     synopsis: 'Checks configuration files and directories',
     group: 'Start',
     explanation: `
@@ -35,7 +37,7 @@ command line.`,
         throw new CommandError("-config-format must be either 'hcl' or 'json'");
       }
       if (flags.rest.length === 0) {
-        throw new CommandError('Must specify at least one config file or directory');
+        throw new UsageError('Must specify at least one config file or directory');
       }
       const request = { ...requestOfPaths(flags.rest, format), introToken };
       const loaded = await loadPlan(request, world, hostname);

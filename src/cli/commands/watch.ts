@@ -47,6 +47,11 @@ const FLAGS: readonly FlagSpec[] = [
 export function watchCommand(world: World, onInterrupt: (stop: () => void) => void): Command {
   return {
     path: ['watch'],
+    does: {
+      usually: 'reads',
+      readsSecrets: (flags) => ['key', 'keyprefix', 'event'].includes(flags.string('type') ?? ''),
+    },
+    json: 'prints nothing but JSON',
     synopsis: 'Watches for changes, and runs a program for each',
     group: 'Data',
     explanation: `

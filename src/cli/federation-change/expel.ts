@@ -5,18 +5,23 @@
 
 import { commandLine } from '../../base/shell/command.ts';
 import { rotationAfter } from '../../federation/problems/remedies.ts';
+import { ABSENT } from '../../model/absence.ts';
 import type { ExpelPlan } from '../../model/federation/membership.ts';
 import type { Query } from '../agent-api.ts';
+import { CHANGED, said, UNCHANGED } from '../changes.ts';
+import type { Change } from '../command.ts';
 import { section } from './plan-text.ts';
 import { type RotateSession, rotate } from './rotate.ts';
-import { agrees, askFor, confirm, follow, type Session, unlessRefused } from './session.ts';
+import { agrees, askFor, confirm, follow, isGone, type Session, unlessRefused } from './session.ts';
 import { underWay } from './verbs.ts';
 
-export async function expel(session: Session & RotateSession): Promise<void> {
+export async function expel(session: Session & RotateSession): Promise<Change> {
   const { flags, terminal } = session;
+  if (await isGone(session, ABSENT.node)) return UNCHANGED;
   const { Role, Secrets, Steps, Progress } = await takeOut(session);
   const isExposed = Secrets.length + Steps.length > 0 || Progress !== null;
-  if (flags.bool('plan') || !isExposed) return;
+  const change = said(!flags.bool('plan') && (Steps.length > 0 || Progress !== null));
+  if (flags.bool('plan') || !isExposed) return change;
   const what = Role === 'server' ? 'the keys and tokens that it knows' : 'the gossip key';
   if (
     flags.bool('rotate') ||
@@ -25,9 +30,11 @@ export async function expel(session: Session & RotateSession): Promise<void> {
     terminal.out('\n');
     const parts = Role === 'server' ? [] : (['gossip-key'] as const);
     const agreed = { ...session, flags: { bool: (name: string) => name === 'yes' } };
-    return rotate(agreed, { parts, datacenters: [] });
+    await rotate(agreed, { parts, datacenters: [] });
+    return CHANGED;
   }
   terminal.out(`To replace ${what}: ${commandLine(rotationAfter(Role))}\n`);
+  return change;
 }
 
 async function takeOut(session: Session): Promise<ExpelPlan> {

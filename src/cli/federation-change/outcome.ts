@@ -31,17 +31,20 @@ export interface Noting {
 }
 
 /** Runs a change, and prints its outcome if JSON is wanted and the servers have answered. */
-export async function withOutcome(
+export async function withOutcome<Result>(
   flags: Flags,
   terminal: Terminal,
-  change: (noting: Noting) => Promise<void>,
-): Promise<number> {
+  change: (noting: Noting) => Promise<Result>,
+): Promise<Result> {
   const parts: OutcomePart[] = [];
   let Done = false;
   try {
-    await change({ terminal: proseTerminal(flags, terminal), note: (part) => parts.push(part) });
+    const result = await change({
+      terminal: proseTerminal(flags, terminal),
+      note: (part) => parts.push(part),
+    });
     Done = !flags.bool('plan');
-    return 0;
+    return result;
   } finally {
     const all = (name: Lists) => [...new Set(parts.flatMap((part) => part[name] ?? []))];
     if (wantsJson(flags) && parts.length > 0) {

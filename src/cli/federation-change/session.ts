@@ -12,6 +12,7 @@ import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 import type { AgentApi, Query } from '../agent-api.ts';
+import { IF_EXISTS } from '../changes.ts';
 import { CommandError, type Terminal } from '../command.ts';
 import type { Noting, OutcomePart } from './outcome.ts';
 import { planText, section } from './plan-text.ts';
@@ -50,6 +51,15 @@ export async function request(session: Session, query: Query): Promise<ChangePla
   const plan = await askFor<ChangePlan>(session, query);
   if (plan.Refusals.length > 0) session.terminal.out(planText(plan, session.name));
   return unlessRefused(plan);
+}
+
+/** With `-if-exists`: whether the leader refuses the plan because it does not know the name. */
+export async function isGone(session: Session, absent: string): Promise<boolean> {
+  if (!session.flags.bool(IF_EXISTS.name)) return false;
+  const { Refusals } = await askFor<ChangePlan>({ ...session, note: () => {} }, { plan: true });
+  const isAbsent = Refusals.some((text) => text.includes(absent));
+  if (isAbsent) session.note({});
+  return isAbsent;
 }
 
 export function unlessRefused<Plan extends Pick<ChangePlan, 'Refusals'>>(plan: Plan): Plan {

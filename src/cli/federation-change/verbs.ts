@@ -4,25 +4,33 @@
  */
 
 import { commandLine, mobius } from '../../base/shell/command.ts';
+import { ABSENT } from '../../model/absence.ts';
 import type { ChangePlan, ChangeProgress } from '../../model/federation/federation-change.ts';
 import type { Random } from '../../world/world.ts';
-import { CommandError } from '../command.ts';
+import { CHANGED, ONLY_SHOWN, said, UNCHANGED } from '../changes.ts';
+import { type Change, CommandError } from '../command.ts';
+import { untrustedSites } from '../untrusted-sites.ts';
 import { replaceGossipKey } from './gossip-key.ts';
 import { planText } from './plan-text.ts';
-import { agrees, confirm, follow, request, type Session } from './session.ts';
+import { agrees, askFor, confirm, follow, isGone, request, type Session } from './session.ts';
 
-export async function promote(session: Session): Promise<void> {
+const SITES_MS = 5_000;
+
+export async function promote(session: Session): Promise<Change> {
   const { flags, terminal, name } = session;
   const query = { force: flags.bool('force') };
   let plan = await request(session, { ...query, plan: true });
+  const { Primary } = plan;
   if (plan.Progress === null && plan.Steps.length > 0) {
     terminal.out(planText(plan, name));
-    if (flags.bool('plan')) return;
+    if (flags.bool('plan')) return ONLY_SHOWN;
     await confirm(session, `Make ${name} the primary in place of ${plan.Primary}?`);
     plan = await request(session, query);
   }
-  if (plan.Progress === null) return terminal.out(`${name} is the primary already.\n`);
-  if (flags.bool('plan')) return terminal.out(underWay(plan.Progress));
+  if (plan.Progress === null || flags.bool('plan')) {
+    terminal.out(plan.Progress ? underWay(plan.Progress) : `${name} is the primary already.\n`);
+    return ONLY_SHOWN;
+  }
   const { Unanswered, Asking } = await follow(session, plan, plan.Progress);
   terminal.out(`${name} is the primary.\n`);
   for (const other of Unanswered) {
@@ -32,10 +40,12 @@ export async function promote(session: Session): Promise<void> {
     const next = `Run "mobius operator join-primary" there`;
     terminal.out(`${other} has writes that ${name} lacks, and replicates nothing yet. ${next}.\n`);
   }
+  return { ...said(true), ...(Primary !== name && { replaced: { Primary } }) };
 }
 
-export async function remove(session: Session, random: Random): Promise<void> {
+export async function remove(session: Session, random: Random): Promise<Change> {
   const { api, flags, terminal, name } = session;
+  if (await isGone(session, ABSENT.datacenter)) return UNCHANGED;
   const wanted = async (flag: string, question: string): Promise<boolean> =>
     flags.bool(flag) || (!flags.bool('yes') && (await agrees(terminal, question)));
   let deletes = flags.bool('delete-tokens') ?? false;
@@ -43,7 +53,11 @@ export async function remove(session: Session, random: Random): Promise<void> {
   if (plan.IsSite) return removeSite(session, plan);
   const tokens = plan.Tokens.length;
   if (plan.Progress === null) terminal.out(planText(plan, name));
-  if (flags.bool('plan')) return terminal.out(plan.Progress ? underWay(plan.Progress) : '');
+  if (flags.bool('plan')) {
+    terminal.out(plan.Progress ? underWay(plan.Progress) : '');
+    return ONLY_SHOWN;
+  }
+  const wasOut = plan.Progress === null && (await isRemoved(session));
   if (plan.Progress === null) {
     await confirm(session, `Remove ${name}?`);
     deletes ||=
@@ -71,13 +85,23 @@ export async function remove(session: Session, random: Random): Promise<void> {
     terminal.out('The gossip key is replaced. "mobius keyring -list" shows it, for new agents.\n');
   }
   const left = { 'delete-tokens': tokens > 0 && !deletes, 'replace-gossip-key': !replaces };
-  if (!Object.values(left).includes(true)) return;
-  terminal.out(
-    `To replace its secrets later: ${commandLine(mobius('federation remove', left, name))}\n`,
+  if (Object.values(left).includes(true)) {
+    const later = commandLine(mobius('federation remove', left, name));
+    terminal.out(`To replace its secrets later: ${later}\n`);
+  }
+  if (replaces || revoked > 0 || (deletes && tokens > 0)) return CHANGED;
+  return { changed: wasOut === undefined ? undefined : !wasOut };
+}
+
+/** A removal is planned alike for a removed datacenter. Only its admission then has steps. */
+function isRemoved(session: Session): Promise<boolean | undefined> {
+  return askFor<ChangePlan>({ ...session, verb: 'admit', note: () => {} }, { plan: true }).then(
+    ({ Steps }) => Steps.length > 0,
+    () => undefined,
   );
 }
 
-async function removeSite(session: Session, plan: ChangePlan): Promise<void> {
+async function removeSite(session: Session, plan: ChangePlan): Promise<Change> {
   const { flags, terminal, name } = session;
   const stray = ['delete-tokens', 'replace-gossip-key'].find((flag) => flags.bool(flag));
   if (stray !== undefined) {
@@ -86,8 +110,10 @@ async function removeSite(session: Session, plan: ChangePlan): Promise<void> {
     );
   }
   terminal.out(planText(plan, name));
-  if (flags.bool('plan')) return;
+  if (flags.bool('plan')) return ONLY_SHOWN;
   await confirm(session, `Remove ${name}?`);
+  // A removed site has the same plan, since its hub may not have confirmed the removal.
+  const sites = await untrustedSites(session.api, SITES_MS);
   const [hub] = (await request(session, {})).Progress?.Unanswered ?? [];
   if (hub !== undefined) {
     throw new CommandError(
@@ -97,10 +123,12 @@ async function removeSite(session: Session, plan: ChangePlan): Promise<void> {
   terminal.out(
     `${name} is removed. It held none of the tokens, gossip keys and authorities of this federation, so these need no rotation.\n`,
   );
+  return { changed: 'names' in sites ? sites.names.includes(name) : undefined };
 }
 
-export async function admit(session: Session): Promise<void> {
+export async function admit(session: Session): Promise<Change> {
   const { flags, terminal, name } = session;
+  if (await isGone(session, ABSENT.removal)) return UNCHANGED;
   const plan = await request(session, { plan: flags.bool('plan') });
   if (plan.Steps.length === 0) terminal.out(`${name} is a member already.\n`);
   else if (flags.bool('plan')) terminal.out(planText(plan, name));
@@ -108,6 +136,7 @@ export async function admit(session: Session): Promise<void> {
     terminal.out(
       `${name} is admitted. Its servers join again if their gossip key and tokens are still valid.\n`,
     );
+  return said(plan.Steps.length > 0 && !flags.bool('plan'));
 }
 
 export function underWay({ Phase, Waiting }: ChangeProgress): string {

@@ -3,7 +3,8 @@
 import { MOBIUS_VERSION } from '../../base/version.ts';
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command } from '../command.ts';
-import { byName, examplesOf, flagsOf, JSON_TITLE, jsonFormsOf } from './usage.ts';
+import { jsonFormsOf } from '../derived.ts';
+import { byName, examplesOf, flagsOf, JSON_TITLE, twinsOf } from './usage.ts';
 
 const DESCRIPTION = `mobius lets programs in different datacenters find and call each other through one TLS port of a gateway.
 It is compatible with the protocols, the HTTP API and the command line of Consul.
@@ -43,6 +44,7 @@ function section(program: string, command: Command): readonly string[] {
     ...['.SS', escaped(call)],
     ...paragraphs(`${command.synopsis}.`),
     ...paragraphs(command.explanation ?? ''),
+    ...twinsOf(program, command).flatMap(paragraphs),
     ...examplesOf(program, command).flatMap((line) => ['.IP', escaped(line)]),
     ...flagList(own),
     ...jsonFormsOf(command).flatMap(({ says, fields }) => [

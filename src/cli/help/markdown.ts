@@ -2,7 +2,8 @@
 
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command, JsonForm } from '../command.ts';
-import { byName, examplesOf, flagsOf, jsonFormsOf } from './usage.ts';
+import { jsonFormsOf } from '../derived.ts';
+import { byName, examplesOf, flagsOf, twinsOf } from './usage.ts';
 
 const OUTPUT = `On a terminal, errors, warnings and failed members have colours, unless \`NO_COLOR\` is set, and long
 commands show their progress. In a pipe or a file, the output is plain text. [Scripts](../operate/scripts.md) explains
@@ -12,14 +13,17 @@ const ORDER = `Flags may stand before or after the arguments, and \`--\` ends th
 \`connect envoy\`, all words from the first argument on belong to the program. A single word after the first argument of
 \`kv put\`, \`intention create\`, \`intention check\` or \`acl set-agent-token\` is the second argument, also with a dash.`;
 
-const DATA_DIR = `Beside the data directory of a federation's node, commands use its agent and its \`management.token\`. Elsewhere, they use
+const DATA_DIR = `Beside the data directory of a node of \`start\`, commands use its agent and its \`management.token\`. Elsewhere, they use
 the directory of \`service install\` as if \`-data-dir\` had named it, if they may read it:
 
 | You name | Agent | Token |
 | --- | --- | --- |
-| nothing, or the address of that node | the node | \`management.token\`, if the directory has it |
+| nothing, or the address of that node | the node | \`management.token\`, if the directory has it; else the diagnosis token, if the command only reads |
 | another address | that address | none |
 | a token, or \`-token=\` for none | the default address; with \`-data-dir\`, the node | that token |
+
+The diagnosis token reads no keys, events, ACLs or backups, so a command for those is sent without a token. A server
+without a federation is found only while it runs.
 
 \`login\`, \`logout\` and \`connect envoy\` never use \`management.token\`. If the agent does not answer or refuses, the error
 says what was used. An empty list comes with a warning if the token may not read everything.`;
@@ -59,6 +63,7 @@ function section(program: string, command: Command): readonly string[] {
     `\`${call}\``,
     `${command.synopsis}.`,
     command.explanation?.trim() ?? '',
+    ...twinsOf(program, command),
     `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
     own.length === 0 ? '' : table(own),
     ...jsonFormsOf(command).flatMap(formParagraphs),

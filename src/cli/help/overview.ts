@@ -1,24 +1,24 @@
-/** `mobius --help`: three examples, then the first words of all commands by group. */
+/** `mobius --help`: the everyday commands, and then the first words of all commands by group. */
 
 import { type Command, GROUPS } from '../command.ts';
 
-const FIRST_STEPS: readonly (readonly [line: string, effect: string])[] = [
-  ['start', 'Start one server on this machine'],
-  ['demo', 'Start two federated datacenters'],
-  ['kv put greeting hello', 'Write a key to the running server'],
-];
-
-/** Fits a terminal of 24 lines and 80 columns. */
+/** Its lines fit 80 columns. */
 export function overview(program: string, commands: readonly Command[]): string {
-  const examples = FIRST_STEPS.map(([line, effect]) => `  ${program} ${line.padEnd(24)}${effect}`);
-  const groups = byGroup(commands).map(
-    ([group, words]) => `  ${group.padEnd(12)}${words.join(', ')}`,
-  );
+  const groups = byGroup(commands);
+  const everyday = groups
+    .flatMap(([, words]) => words)
+    .flatMap((word) => commands.filter(({ path }) => path[0] === word))
+    .flatMap(({ path, everyday: one }) =>
+      one ? { line: [...path, ...(one.typed ? [one.typed] : [])].join(' '), to: one.to } : [],
+    );
+  const width = Math.max(0, ...everyday.map(({ line }) => line.length));
+  const taught = everyday.map(({ line, to }) => `  ${line.padEnd(width)}  ${to}`);
+  const listed = groups.map(([group, words]) => `  ${group.padEnd(12)}${words.join(', ')}`);
   return [
     `Usage: ${program} <command> [flags] [arguments]`,
-    `Examples:\n${examples.join('\n')}`,
-    `Commands:\n${groups.join('\n')}`,
-    `\`${program} <command> -h\` explains a command, \`${program} help -all\` all of them.`,
+    ['Everyday commands:', ...taught].join('\n'),
+    ['All commands:', ...listed].join('\n'),
+    `"${program} <command> -h" explains a command, or lists its subcommands.`,
   ].join('\n\n');
 }
 

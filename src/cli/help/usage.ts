@@ -1,7 +1,8 @@
 /** The help of one command, and of a group such as `kv`. */
 
 import { describeFlags, type FlagSpec } from '../../config/flag-syntax.ts';
-import type { Command, JsonForm } from '../command.ts';
+import type { Command, JsonForm, Twin } from '../command.ts';
+import { allFlagsOf, jsonFormsOf } from '../derived.ts';
 
 /** The flags with which a command reaches its agent. They are listed after its own. */
 const CONNECTION_FLAGS = new Set([
@@ -19,17 +20,17 @@ const CONNECTION_FLAGS = new Set([
 export const JSON_TITLE = 'Output of -format=json';
 
 export function usage(program: string, command: Command): string {
-  const name = command.path.join(' ');
   const explanation = command.explanation?.trim();
   const examples = examplesOf(program, command);
   const { own, connection } = flagsOf(command);
   return [
-    `Usage: ${program} ${name} [flags] ${command.parameters}`.trimEnd(),
+    usageLine(program, command),
     indented(command.synopsis),
     ...(explanation === undefined ? [] : [indented(explanation)]),
+    ...twinsOf(program, command).map(indented),
     ...(examples.length === 0 ? [] : ['Examples:', indented(examples.join('\n'))]),
     ...(own.length === 0 ? [] : ['Flags:', describeFlags(own)]),
-    ...(command.json === undefined ? [] : [`${JSON_TITLE}:`]),
+    ...(jsonFormsOf(command).length === 0 ? [] : [`${JSON_TITLE}:`]),
     ...jsonFormsOf(command).map((form) => indented(formText(form))),
     ...(connection.length === 0 ? [] : ['Flags of the connection:', describeFlags(connection)]),
   ].join('\n\n');
@@ -39,8 +40,27 @@ export function examplesOf(program: string, { path, examples }: Command): readon
   return examples.map((rest) => `${program} ${path.join(' ')} ${rest}`.trimEnd());
 }
 
-export function jsonFormsOf({ json = [] }: Command): readonly JsonForm[] {
-  return [json].flat();
+function twinText(program: string, { name, which }: Twin): string {
+  return `See also "${program} ${name}", which ${which}.`;
+}
+
+export function twinsOf(program: string, { twin, groupTwin }: Command): readonly string[] {
+  return [twin, groupTwin].flatMap((one) => (one === undefined ? [] : twinText(program, one)));
+}
+
+/** What follows an error in a command line. The whole help would push the error off the screen. */
+export function shortUsage(program: string, command: Command): string {
+  const example = examplesOf(program, command).find((_, at) => command.examples[at] !== '');
+  return [
+    usageLine(program, command),
+    ...(example === undefined ? [] : [`Example: ${example}`]),
+    `"${program} ${command.path.join(' ')} -h" explains the command and its flags.`,
+    ...twinsOf(program, command),
+  ].join('\n');
+}
+
+function usageLine(program: string, { path, parameters }: Command): string {
+  return `Usage: ${program} ${path.join(' ')} [flags] ${parameters}`.trimEnd();
 }
 
 function formText({ says, fields }: JsonForm): string {
@@ -49,7 +69,8 @@ function formText({ says, fields }: JsonForm): string {
   return [says, ...rows].join('\n');
 }
 
-export function flagsOf({ flags }: Command): Record<'own' | 'connection', readonly FlagSpec[]> {
+export function flagsOf(command: Command): Record<'own' | 'connection', readonly FlagSpec[]> {
+  const flags = allFlagsOf(command);
   const connects = flags.some(({ name }) => name === 'http-addr');
   const connection = flags.filter(({ name }) => connects && CONNECTION_FLAGS.has(name));
   return { own: flags.filter((flag) => !connection.includes(flag)), connection };
@@ -72,7 +93,11 @@ export function listing(
   const width = Math.max(...rows.map(({ name }) => name.length));
   const lines = rows.map(({ name, synopsis }) => `    ${name.padEnd(width)}    ${synopsis}`);
   const called = [program, ...prefix].join(' ');
-  return `Usage: ${called} <command> [flags] [arguments]\n\nCommands:\n${lines.join('\n')}`;
+  return [
+    `Usage: ${called} <command> [flags] [arguments]`,
+    `Commands:\n${lines.join('\n')}`,
+    ...commands.flatMap(({ groupTwin }) => (groupTwin ? twinText(program, groupTwin) : [])),
+  ].join('\n\n');
 }
 
 /** The help of every command, as one text to search in. */

@@ -9,7 +9,7 @@ import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.
 import { columns } from '../columns.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
-import { FORMAT, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
+import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
 import { ENTRY, INTENTION, idIn, KEY, objectOf, TIME_HELP, timeIn, withoutSlash } from './flags.ts';
 
 type Plan = ReplyOf<'PUT /v1/history/undo'>;
@@ -34,6 +34,9 @@ const PLAN = jsonForm('One object: the plan, or what was done.', {
 export function undoCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
   return {
     path: ['history', 'undo'],
+    does: 'acts',
+    everyday: { typed: 'ID', to: 'Take back a change' },
+    synonyms: ['revert', 'rollback', 'undelete', 'recover', 'restore'],
     synopsis: 'Puts back keys, a config entry or an intention as they were',
     explanation: `
 With an ID from the history, takes back what that write has changed, such as
@@ -62,7 +65,6 @@ ${TIME_HELP}`,
       { name: 'force', kind: 'bool', help: 'Also replace or delete what was written since.' },
       { name: 'plan', kind: 'bool', help: 'Only show the plan.' },
       { name: 'yes', kind: 'bool', help: 'Do not ask.' },
-      FORMAT,
     ],
     run: withAgentApi(disk, async (api, flags, output) => {
       const terminal = proseTerminal(flags, output);

@@ -10,6 +10,7 @@ import type { Flags } from '../../config/flag-syntax.ts';
 import { ManagedNode, NodeFolder, type NodeRecord } from '../../federation/joining/node-folder.ts';
 import type { Disk } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
+import { said } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { CommandError, type Terminal } from '../command.ts';
 import { dataDirOf, giveToService, needsSetUp, putBackFlags, setUp } from './directory.ts';
@@ -116,6 +117,8 @@ export async function install(surroundings: ServiceSurroundings, asked: Installa
   await awaitNode(surroundings, asked, before).finally(() => forgetOneStart(world));
   if (isNew && node?.record.role === 'server') await awaitLinks(world, folder, terminal);
   terminal.out(await summary(files, remembered, isUnchanged ? 'unchanged' : 'started'));
+  const isReplaced = !isUnchanged && kept !== undefined && kept.flags.join() !== lasting.join();
+  return { ...said(!isUnchanged), ...(isReplaced && { replaced: { Flags: kept.flags } }) };
 }
 
 function refuseSecondNode(earlier: Remembered | undefined, folder: string): void {
@@ -249,7 +252,7 @@ async function summary(
     : 'One server, without a federation or access control,';
   const token = (await files.has('managementToken'))
     ? `${files.path('managementToken')} has all rights; root's commands use it`
-    : record && 'none here with all rights; most commands need CONSUL_HTTP_TOKEN';
+    : record && 'none here with all rights; keys and most changes need CONSUL_HTTP_TOKEN';
   const rows = [
     ['Unit', UNIT_FILE],
     ['Data', dataDir],
@@ -280,8 +283,9 @@ export async function uninstall({ world, userId }: ServiceSurroundings, terminal
   terminal.out(
     text === undefined ? 'No service is installed.\n' : 'Stopped the node, and removed its unit.\n',
   );
-  if (remembered === undefined) return;
+  if (remembered === undefined) return said(text !== undefined);
   terminal.out(
     `Its data stay in ${remembered.dataDir}, and "mobius service install" starts it again with its flags.\n`,
   );
+  return said(text !== undefined);
 }

@@ -1,6 +1,8 @@
 /** Checks the unix sockets that `expose` connects to and `reach` listens on. */
 
+import { dirname } from 'node:path';
 import { textOf } from '../../base/errors/text.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { socketViolations } from '../../model/catalog/service-rules.ts';
 import { codeOf } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
@@ -34,6 +36,10 @@ export async function takenSocket(
     await (await network.listenUnix({ path, user: '', group: '', mode: '' }, discard)).close();
     return undefined;
   } catch (error) {
-    return `${textOf(error)}. Its directory must exist and be writable for the agent, and no other file may have the name`;
+    const needs = `${textOf(error)}. Its directory must exist and be writable for the agent, and no other file may have the name`;
+    // The unit of `service install` makes all but the data directory read-only.
+    if (!['EROFS', 'EACCES'].includes(codeOf(error) ?? '')) return needs;
+    const remedy = mobius('service install', { writable: dirname(path) });
+    return `${needs}. An agent under systemd also needs ${inSentence(remedy)}`;
   }
 }

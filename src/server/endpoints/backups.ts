@@ -23,6 +23,7 @@ import { carriesServers, wanAddress } from '../../federation/gateway-addresses.t
 import { dialsOut } from '../../federation/paths/marks.ts';
 import { namesOfAble, placesIn } from '../../federation/sites/places.ts';
 import { hubIn, siteNamed } from '../../federation/sites/records.ts';
+import { ABSENT } from '../../model/absence.ts';
 import {
   BackupOrder,
   type BackupQuery,
@@ -174,7 +175,7 @@ async function refusalOf(deps: BackupDeps, { Recipients, AddKeeper, RemoveKeeper
   const ofSite = await siteKeyRefusal(deps, Recipients);
   if (ofSite !== undefined) return ofSite;
   if (RemoveKeeper !== '' && !orders.keepers.includes(RemoveKeeper)) {
-    return `${JSON.stringify(RemoveKeeper)} keeps no backups of ${datacenter}`;
+    return `${JSON.stringify(RemoveKeeper)} ${ABSENT.keeper} ${datacenter}`;
   }
   if (AddKeeper === '') return undefined;
   const places = placesIn(deps.store.view(), datacenter, deps.router().datacenters);

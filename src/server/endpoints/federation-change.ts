@@ -4,6 +4,7 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import { type Change, changeIn } from '../../federation/charter/change.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { siteNamed } from '../../federation/sites/records.ts';
+import { ABSENT } from '../../model/absence.ts';
 import {
   ChangePlan,
   ChangeProgress,
@@ -103,7 +104,7 @@ async function admit(deps: StepDeps, { Name, Plan }: ChangeRequest): Promise<Cha
   if (!Removed.includes(Name)) {
     if (deps.known().includes(Name)) return planOf(deps, {});
     const others = Removed.length === 0 ? 'No name is' : `Only ${Removed.join(', ')} is`;
-    return planOf(deps, { Refusals: [`${Name} was not removed. ${others} kept out.`] });
+    return planOf(deps, { Refusals: [`${Name} ${ABSENT.removal}. ${others} kept out.`] });
   }
   if (!Plan && (await deps.changeCharter('admit', { name: Name }))) {
     deps.log.info('an operator has admitted a removed datacenter', { datacenter: Name });

@@ -5,6 +5,7 @@
  */
 
 import { refuseMisreadCallers } from '../../federation/sites/misread-callers.ts';
+import { ABSENT } from '../../model/absence.ts';
 import { featureOfRules } from '../../model/config-entry/server-versions.ts';
 import { permissionViolation } from '../../model/envoy/requests.ts';
 import { aboutEach } from '../../model/envoy/values.ts';
@@ -156,14 +157,14 @@ function removal(deps: IntentionWriteDeps, options: Intention): Change {
   const pair = { source: SourceName, destination: DestinationName };
   if (exactIntention(deps.store.view(), pair).result === null) {
     const names = `source=${JSON.stringify(SourceName)}, destination=${JSON.stringify(DestinationName)}`;
-    throw new RpcError(`Cannot delete non-existent intention: ${names}`);
+    throw new RpcError(`${ABSENT.intention}: ${names}`);
   }
   return { mutation: namesOf(options), id: '' };
 }
 
 function removalById(deps: IntentionWriteDeps, id: string): Change {
   const known = knownIntention(deps, id);
-  if (known === null) throw new RpcError(`Cannot delete non-existent intention: '${id}'`);
+  if (known === null) throw new RpcError(`${ABSENT.intention}: '${id}'`);
   return { mutation: { ID: id }, id };
 }
 

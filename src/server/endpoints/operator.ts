@@ -1,5 +1,6 @@
 /** `Operator.*` on a server: the Raft configuration, and autopilot's state and configuration. */
 
+import { ABSENT } from '../../model/absence.ts';
 import type { AutopilotState } from '../../model/cluster/operator.ts';
 import {
   AutopilotHealthReply,
@@ -82,7 +83,7 @@ async function removePeer(
 ): Promise<void> {
   const peer = deps.consensus.view().peers.find(isMeant);
   if (peer === undefined) {
-    throw new RpcError(`${by} ${JSON.stringify(name)} was not found in the Raft configuration`);
+    throw new RpcError(`${by} ${JSON.stringify(name)} ${ABSENT.raftPeer}`);
   }
   await deps.consensus.removeServer(peer.id);
   deps.log.warn('removed a raft server as it was asked for', {

@@ -6,6 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import type { WriteCommand } from '../../federation/replication/identity.ts';
+import { ABSENT } from '../../model/absence.ts';
 import type { Version } from '../../model/history/change.ts';
 import type { RuleRequest } from '../../model/history/undo.ts';
 import { RpcError } from '../../rpc/errors.ts';
@@ -116,7 +117,7 @@ export async function writeRule(
   const exclusions = rules.filter(({ excluded }) => excluded === 'now');
   const current = exclusions.find((rule) => rule.name === name);
   if (Op === 'include' && current === undefined) {
-    throw new RpcError('invalid rule for the history: this prefix is not excluded');
+    throw new RpcError(`invalid rule for the history: ${ABSENT.exclusion}`);
   }
   if (Op === 'exclude' && current === undefined && exclusions.length >= EXCLUSIONS_MAX) {
     const limit = `at most ${EXCLUSIONS_MAX} prefixes can be excluded: use shorter ones`;

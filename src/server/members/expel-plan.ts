@@ -10,6 +10,7 @@ import { exposures } from '../../federation/members/exposure.ts';
 import { limitRefusal } from '../../federation/members/limits.ts';
 import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
+import { ABSENT } from '../../model/absence.ts';
 import { serverOfMember } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import type { ExpelPlan, ExpelRequest, Expulsion } from '../../model/federation/membership.ts';
@@ -111,7 +112,7 @@ function withoutNode(deps: MembersDeps, view: StoreReader, name: string): ExpelP
   const before = expulsionsIn(view).find(isIt);
   if (before === undefined) {
     const list = inSentence(mobius('federation members', { datacenter }));
-    const text = `${datacenter} has no node named ${JSON.stringify(name)}. ${list} lists its nodes; for a node of another datacenter, add -datacenter.`;
+    const text = `${datacenter} ${ABSENT.node} ${JSON.stringify(name)}. ${list} lists its nodes; for a node of another datacenter, add -datacenter.`;
     return { Refusals: [text] };
   }
   const exposed = exposures(view, datacenter, deps.gossipKeys()).filter(isIt);

@@ -4,6 +4,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { ABSENT } from '../../model/absence.ts';
 import type { Standing } from '../../model/federation/standing.ts';
 import { askStanding, type StandingDeps } from './standing.ts';
 
@@ -56,5 +57,5 @@ export function listed(names: Iterable<string>): string {
 }
 
 export function unknownText(deps: SurveyDeps, name: string): string {
-  return `The federation has no datacenter named ${JSON.stringify(name)}. It has ${listed(deps.known())}.`;
+  return `The federation ${ABSENT.datacenter} ${JSON.stringify(name)}. It has ${listed(deps.known())}.`;
 }

@@ -7,7 +7,11 @@ import { connectGatewayCommand } from '../../../src/cli/commands/connect-gateway
 import { runCommandLine } from '../../../src/cli/run.ts';
 import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
-import { createMemoryTerminal, readRecordedRun } from '../../support/agents/terminal.ts';
+import {
+  createMemoryTerminal,
+  readRecordedRun,
+  withoutAdvice,
+} from '../../support/agents/terminal.ts';
 import { TestAgent } from '../../support/federation/agent-client.ts';
 import { gateway, server } from '../../support/federation/instances.ts';
 import { testCa, testCertificate } from '../../support/protocols/tls-files.ts';
@@ -222,7 +226,7 @@ describe('connect gateway', () => {
   it('fails without arguments, as the recorded Consul did', async () => {
     const recorded = readRecordedRun('connect-envoy-no-args');
     const { exit, stderr } = await run('connect gateway').ended;
-    expect({ exit, stderr: stderr.trim() }).toEqual({
+    expect({ exit, stderr: withoutAdvice(stderr).trim() }).toEqual({
       exit: recorded.exit,
       stderr: recorded.stderr.trim(),
     });

@@ -36,6 +36,23 @@ export interface RecordedRun {
   readonly stderr: string;
 }
 
+const ADVICE =
+  /^(Replaced: |Nothing was changed: |Intentions decide on new|No agent runs there).*\n?/gm;
+
+/** Standard error without what mobius adds to the texts of Consul, whose own is `recorded`. */
+export function withoutAdvice(stderr: string, recorded = ''): string {
+  const said = stderr.replace(ADVICE, '');
+  return recorded.includes('[usage') ? said : said.replace(/\nUsage: [\s\S]*/, '');
+}
+
+/** The result of a command, to be compared with the `recorded` standard error of Consul. */
+export function asRecorded<Seen extends { readonly stderr: string }>(
+  seen: Seen,
+  recorded = '',
+): Seen {
+  return { ...seen, stderr: withoutAdvice(seen.stderr, recorded).trimEnd() };
+}
+
 /** Reads `test/vectors/cli/<name>.txt`: the output of the real Consul. */
 export function readRecordedRun(name: string): RecordedRun {
   return recordedRun(name, readVector(name));

@@ -5,7 +5,7 @@ import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../../command.ts';
-import { deleting, listing, printing } from './commands.ts';
+import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
 import {
   dataOf,
   flag,
@@ -92,6 +92,7 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
     updateCommand(disk, path),
     printing(disk, SHAPE, {
       path: ['acl', 'auth-method', 'read'],
+      does: 'reads secrets',
       synopsis: 'Prints an auth method with its settings',
       examples: ['-name=ci'],
       flags: [NAME],
@@ -111,6 +112,7 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
     }),
     deleting(disk, 'Auth method', {
       path: ['acl', 'auth-method', 'delete'],
+      list: '/v1/acl/auth-methods',
       synopsis: 'Deletes an auth method with its binding rules and tokens',
       examples: ['-name=ci'],
       flags: [NAME],
@@ -126,6 +128,7 @@ function unknown(name: string): CommandError {
 function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'auth-method', 'create'],
+    does: 'acts',
     synopsis: 'Creates an auth method, which exchanges a JWT for an ACL token',
     examples: ['-name=ci -type=jwt -config=@ci.json'],
     flags: [
@@ -150,7 +153,7 @@ function createCommand(disk: Disk): Command {
 }
 
 function updateCommand(disk: Disk, path: (name: string) => string): Command {
-  return printing(disk, SHAPE, {
+  return updating(disk, SHAPE, {
     path: ['acl', 'auth-method', 'update'],
     synopsis: 'Changes the given settings of an auth method',
     examples: ['-name=ci -max-token-ttl=1h'],
@@ -174,7 +177,7 @@ function updateCommand(disk: Disk, path: (name: string) => string): Command {
         ? { Name, Type, ...said(flags), Config: settings }
         : { ...before, ...said(flags), Config };
       return attempt(`Error updating auth method ${JSON.stringify(name)}`, () =>
-        writeRow(api, path(name), method),
+        rewriteRow(api, path(name), method),
       );
     },
   });

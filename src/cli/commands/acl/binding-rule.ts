@@ -4,7 +4,7 @@ import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
-import { deleting, listing, printing } from './commands.ts';
+import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
 import {
   flag,
   formatOf,
@@ -83,6 +83,7 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
     updateCommand(disk),
     printing(disk, SHAPE, {
       path: ['acl', 'binding-rule', 'read'],
+      does: 'reads secrets',
       synopsis: 'Prints a binding rule',
       examples: ['-id=5f0e2a9c'],
       flags: [ID],
@@ -102,6 +103,7 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
     }),
     deleting(disk, 'Binding rule', {
       path: ['acl', 'binding-rule', 'delete'],
+      list: RULES.list,
       synopsis: 'Deletes a binding rule; existing tokens keep their rights',
       examples: ['-id=5f0e2a9c'],
       flags: [ID],
@@ -144,6 +146,7 @@ function bindVariable(text: string): readonly [string, string] {
 function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'create'],
+    does: 'acts',
     synopsis: 'Creates a binding rule, which gives rights to the tokens of a login',
     examples: ['-method=ci -bind-type=service -bind-name=web'],
     flags: [flag('method', 'string', 'Name of the auth method. Required.'), ...CONTENT_FLAGS],
@@ -161,7 +164,7 @@ function createCommand(disk: Disk): Command {
 }
 
 function updateCommand(disk: Disk): Command {
-  return printing(disk, SHAPE, {
+  return updating(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'update'],
     synopsis: 'Changes the given settings of a binding rule',
     examples: ['-id=5f0e2a9c -bind-name=api'],
@@ -181,7 +184,7 @@ function updateCommand(disk: Disk): Command {
       }
       const base = flags.bool('no-merge') ? { ID: id, AuthMethod, BindType: 'service' } : before;
       return attempt(`Error updating binding rule ${JSON.stringify(id)}`, () =>
-        writeRow(api, `/v1/acl/binding-rule/${encodeURIComponent(id)}`, {
+        rewriteRow(api, `/v1/acl/binding-rule/${encodeURIComponent(id)}`, {
           ...base,
           ...said(flags),
         }),

@@ -9,12 +9,23 @@ import {
   readInDatacenters,
   reportUnanswered,
 } from '../../all-datacenters.ts';
-import type { Command, Terminal } from '../../command.ts';
+import { difference, nothingToRemove } from '../../changes.ts';
+import type { Change, Command, PlainCommand, Terminal } from '../../command.ts';
+import { judged, look, partOf, removeLookedAt } from '../../look.ts';
 import { formOf } from './json-forms.ts';
-import { ACL_FLAGS, FORMAT, META, printList, printOne, type Row, type Shape } from './objects.ts';
+import {
+  ACL_FLAGS,
+  META,
+  NoSuchObjectError,
+  printList,
+  printOne,
+  type Row,
+  type Shape,
+  writeRow,
+} from './objects.ts';
 
 interface Spec<Result>
-  extends Pick<Command, 'path' | 'synopsis' | 'explanation' | 'examples' | 'json'> {
+  extends Pick<Command, 'path' | 'synopsis' | 'explanation' | 'examples' | 'synonyms'> {
   /** Its own flags, without those of the connection and the output. */
   readonly flags?: readonly FlagSpec[];
   run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Result>;
@@ -28,31 +39,54 @@ interface ListSpec extends Omit<Spec<never>, 'run'> {
   readonly usual?: Row;
 }
 
-function command<Result>(
+/** A command that prints the object that `run` has read or created. */
+export function printing(
   disk: Disk,
-  { flags = [], run, ...described }: Spec<Result>,
-  output: readonly FlagSpec[],
-  finish: (result: Result, api: AgentApi, flags: Flags, terminal: Terminal) => unknown,
+  shape: Shape,
+  { flags = [], run, ...described }: Spec<Row> & Pick<PlainCommand, 'does'>,
 ): Command {
   return {
     ...described,
     parameters: '',
-    flags: [...ACL_FLAGS, ...flags, ...output],
-    run: withAgentApi(disk, async (...call) => {
-      await finish(await run(...call), ...call);
+    flags: [...ACL_FLAGS, ...flags, META],
+    json: formOf(shape),
+    run: withAgentApi(disk, async (api, given, terminal) => {
+      printOne(terminal, given, shape, await run(api, given, terminal));
       return 0;
     }),
   };
 }
 
-/** A command that prints the object that `run` has read or written. */
-export function printing(disk: Disk, shape: Shape, spec: Spec<Row>): Command {
-  return command(
-    disk,
-    { ...spec, json: formOf(shape) },
-    [META, FORMAT],
-    (row, _, flags, terminal) => printOne(terminal, flags, shape, row),
-  );
+interface Update {
+  readonly row: Row;
+  readonly change: Change;
+}
+
+/** Writes the object at `path`, which exists. */
+export async function rewriteRow(api: AgentApi, path: string, wanted: Row): Promise<Update> {
+  const before = await look(api, path);
+  const row = await writeRow(api, path, wanted);
+  return { row, change: judged(before, (old) => difference(old, row)) };
+}
+
+/** A command that prints the object that `run` has written with `rewriteRow`. */
+export function updating(
+  disk: Disk,
+  shape: Shape,
+  { flags = [], run, ...described }: Spec<Update>,
+): Command {
+  return {
+    ...described,
+    does: 'sets',
+    parameters: '',
+    flags: [...ACL_FLAGS, ...flags, META],
+    json: formOf(shape),
+    run: withAgentApi(disk, async (api, given, terminal) => {
+      const { row, change } = await run(api, given, terminal);
+      printOne(terminal, given, shape, row);
+      return change;
+    }),
+  };
 }
 
 /** A command that prints a list of objects. `kind` names them in an error: `binding rule`. */
@@ -64,8 +98,9 @@ export function listing(
 ): Command {
   return {
     ...described,
+    does: 'reads secrets',
     parameters: '',
-    flags: [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS, ...flags, META, FORMAT],
+    flags: [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS, ...flags, META],
     json: formOf(shape, `A list with one object for each ${kind}.`),
     run: withAgentApi(disk, async (api, given, terminal) => {
       const path = route.slice('/v1/'.length);
@@ -80,11 +115,39 @@ export function listing(
 }
 
 /** A command that deletes the object whose ID or name `run` finds. `kind` begins a sentence. */
-export function deleting(disk: Disk, kind: string, spec: Spec<string>): Command {
-  return command(disk, spec, [], async (key, api, _, terminal) => {
-    const named = JSON.stringify(key);
-    const path = `/v1/acl/${spec.path[1]}/${encodeURIComponent(key)}`;
-    await attempt(`Error deleting ${kind.toLowerCase()} ${named}`, () => api.delete(path));
-    terminal.out(`${kind} ${named} deleted successfully\n`);
-  });
+export function deleting(
+  disk: Disk,
+  kind: string,
+  { flags = [], run, list, ...described }: Spec<string> & { readonly list: string },
+): Command {
+  return {
+    ...described,
+    does: 'removes',
+    parameters: '',
+    flags: [...ACL_FLAGS, ...flags],
+    run: withAgentApi(disk, async (api, given, terminal) => {
+      let key: string;
+      try {
+        key = await run(api, given, terminal);
+      } catch (error) {
+        if (!(error instanceof Error && error.cause instanceof NoSuchObjectError)) throw error;
+        return nothingToRemove(given, error);
+      }
+      const named = JSON.stringify(key);
+      const path = `/v1/acl/${described.path[1]}/${encodeURIComponent(key)}`;
+      return removeLookedAt(given, await lookAtObject(api, path, list, key), async () => {
+        await attempt(`Error deleting ${kind.toLowerCase()} ${named}`, () => api.delete(path));
+        terminal.out(`${kind} ${named} deleted successfully\n`);
+      });
+    }),
+  };
+}
+
+/** For a missing token or policy, the answer is that for an unknown caller. The list tells them apart. */
+async function lookAtObject(api: AgentApi, path: string, list: string, key: string) {
+  const one = await look<Row>(api, path);
+  if ('found' in one) return one;
+  return partOf(await look<readonly Row[] | null>(api, list), (rows) =>
+    rows?.find((row) => [row['ID'], row['AccessorID']].includes(key)),
+  );
 }

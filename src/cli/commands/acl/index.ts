@@ -3,12 +3,12 @@
 import { translateRules } from '../../../acl/translate.ts';
 import type { Disk } from '../../../world/world.ts';
 import { attempt, withAgentApi } from '../../agent-api.ts';
-import { type Command, CommandError } from '../../command.ts';
+import { type Command, CommandError, UsageError } from '../../command.ts';
 import { authMethodCommands } from './auth-method.ts';
 import { bindingRuleCommands } from './binding-rule.ts';
 import { formOf } from './json-forms.ts';
 import { legacyRules } from './legacy.ts';
-import { ACL_FLAGS, dataOf, FORMAT, flag, formatOf, printOne, type Row } from './objects.ts';
+import { ACL_FLAGS, dataOf, flag, formatOf, printOne, type Row } from './objects.ts';
 import { policyCommands } from './policy.ts';
 import { roleCommands } from './role.ts';
 import { templatedPolicyCommands } from './templated-policy.ts';
@@ -33,11 +33,12 @@ export function aclCommands(disk: Disk): readonly Command[] {
 function bootstrapCommand(disk: Disk): Command {
   return {
     path: ['acl', 'bootstrap'],
+    does: 'acts',
     synopsis: 'Creates the first token, which may do everything; works once',
     group: 'Security',
     examples: [''],
     parameters: '[SECRET, @FILE, or - for standard input]',
-    flags: [...ACL_FLAGS, FORMAT],
+    flags: ACL_FLAGS,
     json: formOf(TOKEN_SHAPE),
     run: withAgentApi(disk, async (api, flags, terminal) => {
       // Checked before the request: the secret is shown only once.
@@ -74,6 +75,7 @@ const AGENT_TOKENS: Readonly<Record<string, string>> = {
 function agentTokenCommand(disk: Disk): Command {
   return {
     path: ['acl', 'set-agent-token'],
+    does: 'sets',
     synopsis: 'Gives the agent a token: default, agent, recovery, replication, dns and others',
     examples: ['replication "$REPLICATION_TOKEN"'],
     parameters: 'TYPE TOKEN',
@@ -82,10 +84,10 @@ function agentTokenCommand(disk: Disk): Command {
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const [type = '', token, ...more] = flags.rest;
       const name = Object.hasOwn(AGENT_TOKENS, type) ? AGENT_TOKENS[type] : undefined;
-      if (type === '') throw new CommandError('Error! Missing TYPE and TOKEN arguments');
+      if (type === '') throw new UsageError('Error! Missing TYPE and TOKEN arguments');
       if (token === undefined) {
         const missing = name === undefined ? 'MISSING TYPE' : 'Missing TOKEN';
-        throw new CommandError(`Error! ${missing} argument`);
+        throw new UsageError(`Error! ${missing} argument`);
       }
       if (more.length > 0) {
         const count = flags.rest.length;
@@ -98,7 +100,8 @@ function agentTokenCommand(disk: Disk): Command {
         api.send('PUT /v1/agent/token/{kind}', { kind: name }, JSON.stringify({ Token })),
       );
       terminal.out(`ACL token ${named} set successfully\n`);
-      return 0;
+      // An agent never shows its tokens.
+      return { changed: undefined };
     }),
   };
 }
@@ -106,6 +109,8 @@ function agentTokenCommand(disk: Disk): Command {
 function translateCommand(disk: Disk): Command {
   return {
     path: ['acl', 'translate-rules'],
+    does: 'reads secrets',
+    json: 'prints one value',
     synopsis: 'Translates rules written before Consul 1.4',
     examples: ['@old-rules.hcl'],
     parameters: 'RULES, @FILE, or - for standard input',
@@ -121,7 +126,7 @@ function translateCommand(disk: Disk): Command {
         throw new CommandError(`Error - ${both}`);
       }
       const [given, ...more] = flags.rest;
-      if (given === undefined) throw new CommandError('Error! Missing TRANSLATE argument');
+      if (given === undefined) throw new UsageError('Error! Missing TRANSLATE argument');
       if (more.length > 0) {
         const count = flags.rest.length;
         throw new CommandError(`Error! Too many arguments: expected 1 got ${count}`);

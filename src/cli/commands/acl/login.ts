@@ -1,10 +1,12 @@
 /** `login` and `logout`. */
 
+import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
 import { fileErrorText } from '../../../base/errors/file.ts';
 import type { Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { attempt, usingAgent } from '../../agent-api.ts';
-import { type Command, CommandError, type Terminal } from '../../command.ts';
+import { CHANGED, removeUnless } from '../../changes.ts';
+import { type Change, type Command, CommandError, type Terminal } from '../../command.ts';
 import { ACL_FLAGS, flag, type Row, required, textIn } from './objects.ts';
 
 const NO_ARGUMENTS = 'Should have no non-flag arguments.';
@@ -15,6 +17,8 @@ export function loginCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['login'],
+      does: 'acts',
+      json: 'writes files',
       synopsis: 'Exchanges a JWT or Kubernetes token for an ACL token',
       group: 'Security',
       examples: ['-method=ci -bearer-token-file=job.jwt -token-sink-file=job.token'],
@@ -31,6 +35,7 @@ export function loginCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['logout'],
+      does: 'removes',
       synopsis: 'Deletes an ACL token that was created by a login',
       group: 'Security',
       examples: ['-token-file=job.token'],
@@ -38,9 +43,12 @@ export function loginCommands(disk: Disk): readonly Command[] {
       flags: ACL_FLAGS,
       run: async (flags, terminal) => {
         if (flags.rest.length > 0) throw new CommandError(NO_ARGUMENTS);
-        return usingAgent({ flags, terminal, disk, token: 'named' }, async (api) => {
-          await attempt('Error destroying token', () => api.send('POST /v1/acl/logout'));
-          return 0;
+        return usingAgent<Change>({ flags, terminal, disk, token: 'named' }, async (api) => {
+          const logOut = () =>
+            attempt('Error destroying token', () => api.send('POST /v1/acl/logout'));
+          // Without a token, the refusal is the same as for one that is gone.
+          if (api.connection.token === '') return logOut().then(() => CHANGED);
+          return removeUnless(flags, ACL_NOT_FOUND, logOut);
         });
       },
     },

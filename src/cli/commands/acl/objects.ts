@@ -13,16 +13,12 @@ import {
   unlessMissing,
 } from '../../agent-api.ts';
 import { type DatacenterReads, jsonOfReads, mapReads, sectionsOf } from '../../all-datacenters.ts';
-import { CommandError, type Terminal } from '../../command.ts';
+import { CommandError, type Terminal, UsageError } from '../../command.ts';
 
 export function flag(name: string, kind: FlagSpec['kind'], help: string): FlagSpec {
   return { name, kind, help };
 }
 
-export const FORMAT: FlagSpec = {
-  ...flag('format', 'string', 'Output format: pretty or json.'),
-  fallback: 'pretty',
-};
 export const META = flag('meta', 'bool', 'Also show the hash and the raft indexes.');
 export const ACL_FLAGS: readonly FlagSpec[] = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
 
@@ -196,6 +192,9 @@ export const POLICIES: IdKind = {
 export const ROLES: IdKind = { list: '/v1/acl/roles', field: 'ID', word: 'role' };
 export const RULES: IdKind = { list: '/v1/acl/binding-rules', field: 'ID', word: 'rule' };
 
+/** No object has this name, or an ID that begins so. */
+export class NoSuchObjectError extends CommandError {}
+
 /** Other texts of this length could name another route, such as `name/…` below `policy/`. */
 const WHOLE_ID = /^[0-9a-f-]{36}$/i;
 
@@ -206,7 +205,7 @@ export async function wholeId(api: AgentApi, kind: IdKind, beginning: string): P
   const ids = (await readRows(api, kind.list)).map((row) => textIn(row, kind.field));
   const [found, ...others] = ids.filter((id) => id.startsWith(beginning));
   if (found === undefined) {
-    throw new CommandError(`No such ${kind.word} ID with prefix: ${beginning}`);
+    throw new NoSuchObjectError(`No such ${kind.word} ID with prefix: ${beginning}`);
   }
   if (others.length > 0) throw new CommandError(`Partial ${kind.word} ID is not unique`);
   return found;
@@ -214,7 +213,7 @@ export async function wholeId(api: AgentApi, kind: IdKind, beginning: string): P
 
 export async function idByName(api: AgentApi, kind: IdKind, name: string): Promise<string> {
   const found = (await readRows(api, kind.list)).find((row) => row['Name'] === name);
-  if (found === undefined) throw new CommandError(`No such ${kind.word} with name ${name}`);
+  if (found === undefined) throw new NoSuchObjectError(`No such ${kind.word} with name ${name}`);
   return textIn(found, kind.field);
 }
 
@@ -230,9 +229,9 @@ export async function dataOf(text: string, disk: Disk, terminal: Terminal): Prom
   return Buffer.from(bytes).toString('utf8');
 }
 
-/** Returns the value of a required flag, or throws a CommandError with the text `refusal`. */
+/** Returns the value of a required flag, or throws a UsageError with the text `refusal`. */
 export function required(flags: Flags, names: readonly string[], refusal: string): string {
   const given = names.map((name) => flags.string(name) ?? '').find((value) => value !== '');
-  if (given === undefined) throw new CommandError(refusal);
+  if (given === undefined) throw new UsageError(refusal);
   return given;
 }

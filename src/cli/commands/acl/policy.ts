@@ -4,7 +4,7 @@ import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
-import { deleting, listing, printing } from './commands.ts';
+import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
 import { legacyRules } from './legacy.ts';
 import {
   dataOf,
@@ -71,6 +71,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
     updateCommand(disk),
     printing(disk, POLICY_SHAPE, {
       path: ['acl', 'policy', 'read'],
+      does: 'reads secrets',
       synopsis: 'Prints a policy with its rules',
       examples: ['-name=deploy'],
       flags: NAMED,
@@ -88,6 +89,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
     }),
     deleting(disk, 'Policy', {
       path: ['acl', 'policy', 'delete'],
+      list: POLICIES.list,
       synopsis: 'Deletes a policy; tokens and roles lose it',
       examples: ['-name=deploy'],
       flags: NAMED,
@@ -99,7 +101,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
 async function policyId(api: AgentApi, flags: Flags): Promise<string> {
   const [id, name] = [flags.string('id') ?? '', flags.string('name') ?? ''];
   if (id === '' && name === '') {
-    throw new CommandError('Must specify either the -id or -name parameters');
+    throw new UsageError('Must specify either the -id or -name parameters');
   }
   return attempt('Error determining policy ID', () =>
     id === '' ? idByName(api, POLICIES, name) : wholeId(api, POLICIES, id),
@@ -109,6 +111,7 @@ async function policyId(api: AgentApi, flags: Flags): Promise<string> {
 function createCommand(disk: Disk): Command {
   return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'create'],
+    does: 'acts',
     synopsis: 'Creates a policy',
     explanation: `
 A policy is a list of rules. It has no effect until a token or a role names
@@ -151,7 +154,7 @@ for it is agent "east-1" { policy = "read" }.`,
 }
 
 function updateCommand(disk: Disk): Command {
-  return printing(disk, POLICY_SHAPE, {
+  return updating(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'update'],
     synopsis: 'Changes the given settings of a policy',
     examples: ['-name=deploy -rules=@deploy.hcl'],
@@ -179,7 +182,7 @@ function updateCommand(disk: Disk): Command {
         ? {}
         : await attempt(`Error reading policy ${named}`, () => readRow(api, path));
       return attempt(`Error updating policy ${named}`, () =>
-        writeRow(api, path, { ...before, ...given, ID }),
+        rewriteRow(api, path, { ...before, ...given, ID }),
       );
     },
   });

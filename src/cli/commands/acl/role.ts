@@ -4,7 +4,7 @@ import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
-import { deleting, listing, printing } from './commands.ts';
+import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
 import { IDENTITIES, type Links, linksIn, merged, POLICY_LINKS } from './links.ts';
 import {
   flag,
@@ -56,6 +56,7 @@ export function roleCommands(disk: Disk): readonly Command[] {
     updateCommand(disk),
     printing(disk, SHAPE, {
       path: ['acl', 'role', 'read'],
+      does: 'reads secrets',
       synopsis: 'Prints a role',
       examples: ['-name=developers'],
       flags: NAMED,
@@ -69,6 +70,7 @@ export function roleCommands(disk: Disk): readonly Command[] {
     }),
     deleting(disk, 'Role', {
       path: ['acl', 'role', 'delete'],
+      list: ROLES.list,
       synopsis: 'Deletes a role; tokens lose it',
       examples: ['-name=developers'],
       flags: NAMED,
@@ -101,6 +103,7 @@ async function namedRole(api: AgentApi, flags: Flags): Promise<Row> {
 function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'role', 'create'],
+    does: 'acts',
     synopsis: 'Creates a role: rights that many tokens share',
     examples: ['-name=developers -policy-name=readers'],
     flags: [
@@ -115,7 +118,7 @@ function createCommand(disk: Disk): Command {
       if (Name === '') throw new UsageError("Missing require '-name' flag");
       if (![...LINK_FLAGS, ...NEW_TEMPLATES].some(({ name }) => flags.has(name))) {
         const names = '-policy-name, -policy-id, -service-identity, or -node-identity';
-        throw new CommandError(`Cannot create a role without specifying ${names} at least once`);
+        throw new UsageError(`Cannot create a role without specifying ${names} at least once`);
       }
       formatOf(flags);
       const Description = flags.string('description') ?? '';
@@ -131,7 +134,7 @@ function createCommand(disk: Disk): Command {
 }
 
 function updateCommand(disk: Disk): Command {
-  return printing(disk, SHAPE, {
+  return updating(disk, SHAPE, {
     path: ['acl', 'role', 'update'],
     synopsis: 'Changes a role, and adds the given policies and identities to it',
     examples: ['-id=9b1d44e7 -policy-name=deploy'],
@@ -155,7 +158,7 @@ function updateCommand(disk: Disk): Command {
       if (before === null) throw new CommandError(`Role not found with ID ${JSON.stringify(ID)}`);
       const templates = await templateField(disk, flags, flags.bool('no-merge') ? {} : before);
       return attempt(`Error updating role ${JSON.stringify(ID)}`, async () =>
-        writeRow(api, path, { ...(await changed(api, flags, before)), ...templates, ID }),
+        rewriteRow(api, path, { ...(await changed(api, flags, before)), ...templates, ID }),
       );
     },
   });

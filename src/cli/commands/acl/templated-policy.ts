@@ -4,12 +4,11 @@ import { POLICY_TEMPLATES } from '../../../acl/templates.ts';
 import { apart, blank, commandLine, mobius } from '../../../base/shell/command.ts';
 import type { Disk } from '../../../world/world.ts';
 import { attempt, withAgentApi } from '../../agent-api.ts';
-import { type Command, CommandError } from '../../command.ts';
+import { type Command, UsageError } from '../../command.ts';
 import { printing } from './commands.ts';
 import { formOf } from './json-forms.ts';
 import {
   ACL_FLAGS,
-  FORMAT,
   flag,
   formatOf,
   indented,
@@ -58,10 +57,11 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['acl', 'templated-policy', 'list'],
+      does: 'reads secrets',
       synopsis: 'Lists the built-in templates for policies',
       examples: [''],
       parameters: '',
-      flags: [...ACL_FLAGS, FORMAT],
+      flags: ACL_FLAGS,
       json: formOf(SHAPE, 'An object with one such object for each name.'),
       run: withAgentApi(disk, async (api, flags, terminal) => {
         const isJson = formatOf(flags) === 'json';
@@ -74,6 +74,7 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
     },
     printing(disk, SHAPE, {
       path: ['acl', 'templated-policy', 'read'],
+      does: 'reads secrets',
       synopsis: 'Describes a template; with -meta also its rules',
       examples: ['-name=builtin/dns -meta'],
       flags: [NAME],
@@ -86,6 +87,7 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
     }),
     printing(disk, POLICY_SHAPE, {
       path: ['acl', 'templated-policy', 'preview'],
+      does: 'reads secrets',
       synopsis: 'Prints the policy that a template gives with these variables',
       examples: ['-name=builtin/service -var=name:web'],
       flags: [
@@ -96,7 +98,7 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
       run: async (api, flags) => {
         const [use, ...more] = await templatesIn(disk, flags, { name: 'name', file: 'file' });
         if (use === undefined || more.length > 0) {
-          throw new CommandError('Must specify one templated policy, by -name or -file');
+          throw new UsageError('Must specify one templated policy, by -name or -file');
         }
         const body = await attempt('Failed to generate the templated policy preview', () =>
           api.send(

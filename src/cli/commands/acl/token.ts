@@ -3,13 +3,12 @@
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
-import { type Command, CommandError } from '../../command.ts';
-import { deleting, listing, printing } from './commands.ts';
+import { type Command, CommandError, UsageError } from '../../command.ts';
+import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
 import { formOf } from './json-forms.ts';
 import { IDENTITIES, type Links, linksIn, merged, POLICY_LINKS, ROLE_LINKS } from './links.ts';
 import {
   ACL_FLAGS,
-  FORMAT,
   flag,
   formatOf,
   lines,
@@ -142,6 +141,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     readCommand(disk),
     {
       path: ['acl', 'token', 'clone'],
+      does: 'acts',
       synopsis: 'Creates a token with the rights of another one',
       examples: ['-accessor-id=3c7a10d2 -description="second host"'],
       parameters: '',
@@ -149,7 +149,6 @@ export function tokenCommands(disk: Disk): readonly Command[] {
         ...ACL_FLAGS,
         ...NAMED,
         flag('description', 'string', 'Description of the new token.'),
-        FORMAT,
       ],
       json: formOf(TOKEN_SHAPE),
       run: withAgentApi(disk, async (api, flags, terminal) => {
@@ -173,6 +172,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     }),
     deleting(disk, 'Token', {
       path: ['acl', 'token', 'delete'],
+      list: TOKENS.list,
       synopsis: 'Deletes a token, which stops working at once',
       examples: ['-accessor-id=3c7a10d2'],
       flags: NAMED,
@@ -184,6 +184,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
 function readCommand(disk: Disk): Command {
   return {
     path: ['acl', 'token', 'read'],
+    does: 'reads secrets',
     synopsis: 'Prints a token with its secret',
     examples: ['-self', '-accessor-id=3c7a10d2 -expanded'],
     parameters: '',
@@ -193,7 +194,6 @@ function readCommand(disk: Disk): Command {
       flag('self', 'bool', 'Read the token that the command is called with.'),
       flag('expanded', 'bool', 'Also show the rules of its policies, roles and identities.'),
       META,
-      FORMAT,
     ],
     json: formOf(TOKEN_SHAPE, 'One object. -expanded adds ExpandedPolicies and ExpandedRoles.'),
     run: withAgentApi(disk, async (api, flags, terminal) => {
@@ -216,6 +216,8 @@ function readCommand(disk: Disk): Command {
 function createCommand(disk: Disk): Command {
   return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'create'],
+    does: 'acts',
+    synonyms: ['tokens'],
     synopsis: 'Creates a token',
     explanation: `
 Prints the SecretID, which programs send, and the AccessorID, which names the
@@ -245,7 +247,7 @@ policies: see "mobius acl policy create". Your own token needs acl = "write".`,
       if (![...LINK_FLAGS, ...NEW_TEMPLATES].some(({ name }) => flags.has(name))) {
         const names = '-policy-name, -policy-id, -role-name, -role-id, -service-identity';
         const refusal = `Cannot create a token without specifying ${names}, or -node-identity`;
-        throw new CommandError(`${refusal} at least once`);
+        throw new UsageError(`${refusal} at least once`);
       }
       formatOf(flags);
       const token = {
@@ -272,7 +274,7 @@ const MERGING: Readonly<Record<keyof Links, string>> = {
 };
 
 function updateCommand(disk: Disk): Command {
-  return printing(disk, TOKEN_SHAPE, {
+  return updating(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'update'],
     synopsis: 'Changes the given settings of a token',
     examples: ['-accessor-id=3c7a10d2 -append-policy-name=readers'],
@@ -310,7 +312,7 @@ function updateCommand(disk: Disk): Command {
         ...(await templateField(disk, flags, before)),
       };
       return attempt(`Failed to update token ${id}`, () =>
-        writeRow(api, `/v1/acl/token/${encodeURIComponent(id)}`, token),
+        rewriteRow(api, `/v1/acl/token/${encodeURIComponent(id)}`, token),
       );
     },
   });

@@ -8,7 +8,6 @@ import { jsonForm } from '../../json-output.ts';
 import {
   ACL_FLAGS,
   dataOf,
-  FORMAT,
   flag,
   formatOf,
   indented,
@@ -24,6 +23,7 @@ const VERBS = ['GET', 'PUT', 'POST', 'DELETE'];
 export function whyCommand(disk: Disk): Command {
   return {
     path: ['acl', 'why'],
+    does: 'reads secrets',
     synopsis: 'Explains why a token may or may not make a request',
     examples: ['PUT /v1/kv/shop/price'],
     parameters: '[GET|PUT|POST|DELETE] ROUTE|RPC-METHOD [NAME]',
@@ -36,7 +36,6 @@ export function whyCommand(disk: Disk): Command {
         'Token to explain; by default the one that the command is called with.',
       ),
       flag('data', 'string', 'Body of the request as text, as @file, or - for standard input.'),
-      FORMAT,
     ],
     json: jsonForm('One object.', {
       Allowed: 'Whether the request would be answered.',
