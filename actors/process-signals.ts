@@ -11,7 +11,7 @@ export interface SignalSource {
 }
 
 /**
- * Listens until the returned function is called. If the same shutdown signal arrives twice,
+ * Listens until `unbind` is called. If the same shutdown signal arrives twice,
  * `impatient` is called, so that a shutdown that hangs can be cut short.
  */
 export function bindProcessSignals(deps: {
@@ -20,7 +20,7 @@ export function bindProcessSignals(deps: {
   readonly impatient: (signal: 'SIGINT' | 'SIGTERM') => void;
   /** Called at SIGUSR1. */
   readonly showMetrics: () => void;
-}): () => void {
+}): { unbind(): void; wasAskedToStop(): boolean } {
   const { source, post, impatient, showMetrics } = deps;
   const asked = new Set<string>();
   const stop = (signal: 'SIGINT' | 'SIGTERM') => (): void => {
@@ -40,10 +40,11 @@ export function bindProcessSignals(deps: {
   source.on('SIGTERM', terminated);
   source.on('SIGHUP', reload);
   source.on('SIGUSR1', showMetrics);
-  return () => {
+  const unbind = (): void => {
     source.off('SIGUSR1', showMetrics);
     source.off('SIGINT', interrupted);
     source.off('SIGTERM', terminated);
     source.off('SIGHUP', reload);
   };
+  return { unbind, wasAskedToStop: () => asked.size > 0 };
 }

@@ -1,6 +1,7 @@
 /** All machines of the product, for tools that draw or list them. */
 
 import type { AnyStateMachine } from 'xstate';
+import { addressWatchMachine } from './agent/address-watch.ts';
 import { agentMachine } from './agent/agent.ts';
 import { autoConfigMachine } from './agent/auto-config.ts';
 import { autoEncryptMachine } from './agent/auto-encrypt.ts';
@@ -95,6 +96,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   supervisorMachine,
   childProcessMachine,
   agentMachine,
+  addressWatchMachine,
   localServicesMachine,
   checksMachine,
   checkMachine,

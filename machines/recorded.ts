@@ -22,6 +22,7 @@ const PHASES = ['run.phase', 'attempts', 'waiting'];
 
 /** By the ID of the machine. */
 const contexts: Readonly<Record<string, readonly string[]>> = {
+  'address-watch': ['own.address', 'lost.why', 'lost.successors'],
   agent: ['ending.kind', 'ending.text'],
   'alpn-listener': ['port'],
   'auto-config': ['origin', ...RETRIES],
@@ -79,6 +80,7 @@ const contexts: Readonly<Record<string, readonly string[]>> = {
 type PathIn<Payload> = `${keyof Payload & string}${'' | `.${string}`}`;
 
 const messages: { readonly [Type in MessageType]?: readonly PathIn<Messages[Type]>[] } = {
+  'address.replaced': ['move.from', 'move.to'],
   'checks.resulted': ['results.*.id', 'results.*.status'],
   'configuration.change': ['change.kind', 'change.address'],
   'contact.changed': ['isCutOff'],

@@ -26,7 +26,7 @@ export const BEFORE_RELEASE = `
 
   protocols/go- protocols/mixed-pool
 
-  running/hosts running/install`;
+  running/hosts running/install running/new-address`;
 
 /** The exceptions from the list above. */
 export const IN_EVERY_RUN = `faults/store-quota mesh/envoy-sidecars`;

@@ -3,6 +3,7 @@
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { EventLog } from '../../src/agent/event-log.ts';
+import type { MoveCheck } from '../../src/agent/host-address.ts';
 import type { SeenEvent } from '../../src/api/http/agent-access.ts';
 import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
@@ -12,6 +13,7 @@ import type { RpcCaller } from '../../src/rpc/method.ts';
 import { limitedCaller } from '../../src/rpc/rate-limit.ts';
 import type { RequestLimit } from '../../src/rpc/server/request-limit.ts';
 import { agentAcls } from '../agent/acls.ts';
+import { addressWatchSpecs } from '../agent/address-watch.ts';
 import { type AgentFactsDeps, createAgentAccess } from '../agent/agent-access.ts';
 import { countedCaller } from '../agent/agent-metrics.ts';
 import { coordinateParts } from '../agent/coordinate-sender.ts';
@@ -38,6 +40,7 @@ import { namesIn, type TreeParts } from './tree.ts';
 export interface AgentControl
   extends Pick<AgentFactsDeps, 'onLog' | 'leave'>,
     Pick<ReloadDeps, 'readAgain' | 'planAccepted'> {
+  readonly checkMove: MoveCheck | undefined;
   /** Stops all actors. */
   readonly endTree: (why: AgentEnding) => void;
 }
@@ -84,6 +87,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     ...agentAcls(base, caller, server?.acls),
     ...apiSettings(plan),
     isStarted: base.managed !== undefined,
+    lostAddress: () => base.views.lostAddress,
     recordings: base.recordings,
   };
   const listeners = await agentListeners(base, context, server?.endpoints, server?.peers);
@@ -118,6 +122,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...local.children,
       ...coordinateParts(base, caller),
       ...managedParts(base, rpc, server?.store),
+      ...addressWatchSpecs(base, control.checkMove),
     ],
     listeners: [...listeners, ...(server ? serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),

@@ -5,6 +5,7 @@
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import type { AuditStream } from '../../src/agent/audit/stream.ts';
+import type { AddressMove } from '../../src/agent/host-address.ts';
 import type { Recordings } from '../../src/agent/recording/flight-recorder.ts';
 import type { Own } from '../../src/base/views.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -53,6 +54,8 @@ export interface Foundation {
   readonly nodeId: string;
   /** Tells this process from the node's earlier ones; empty unless `world.isSupervised`. */
   readonly run: string;
+  /** Set if the node has just followed its host to a new address. */
+  readonly move?: AddressMove | undefined;
   readonly tls: TlsConfigurator;
   /** Refuses expelled nodes. `clusterWorld` and the server port apply it. */
   readonly refusalOfPeer: PeerCheck;

@@ -27,6 +27,7 @@ import { withFirstSettings } from '../agent/central-settings.ts';
 import { checkSettings, probeTls } from '../agent/check-settings.ts';
 import { createChecksActor } from '../agent/checks.ts';
 import { createLocalServicesActor, createLocalServicesFacade } from '../agent/local-services.ts';
+import { withSidecarsAt } from '../../src/mesh/own/registrations.ts';
 import { createLocalStore, forgetfulStore, type LocalStore } from '../agent/local-store.ts';
 import { child } from './child.ts';
 import type { AgentBase, Foundation } from './foundation.ts';
@@ -63,7 +64,7 @@ export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<Local
   const defined = fileDefinitions(definitions.services, definitions.checks, settings);
   const definedIds = defined.services.flatMap(instancesOf).map(({ service }) => service.ID);
   const { fed, sidecarPorts, ...kept } = await store.load(new Set(definedIds));
-  const restored = allowedOf(kept, settings, log);
+  const restored = withSidecarsAt(allowedOf(kept, settings, log), plan.addresses.bind);
   const input = {
     ...{ facts, restored, fed, checks: settings, sidecarPorts: plan.ports.sidecar },
     exposedPorts: plan.ports.expose,

@@ -4,6 +4,7 @@ import type { PoolConfig } from '../../machines/gossip/config.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { wanPoolLog } from '../../src/federation/links/quiet-log.ts';
+import { movedTags } from '../../src/model/cluster/moved-tag.ts';
 import { releaseTags } from '../../src/model/cluster/release.ts';
 import { ROTATION_FEATURE } from '../../src/rpc/methods/secrets.ts';
 import { createLanGossipActor, type LanListener } from '../gossip/lan.ts';
@@ -103,13 +104,14 @@ export async function wanParts(
   };
 }
 
-function withOwnTags({ managed, run }: Foundation, config: PoolConfig): PoolConfig {
+function withOwnTags({ managed, run, move }: Foundation, config: PoolConfig): PoolConfig {
   const replaces = managed?.record.replaces?.join();
   const tags = {
     ...config.tags,
     // Every tag of the WAN pool crosses the WAN in each push/pull, and nothing reads these there.
     ...(config.pool === 'lan' && releaseTags(run)),
     ...(managed && { [`ft_${ROTATION_FEATURE}`]: '1' }),
+    ...(move && movedTags(move)),
     ...(replaces && { replaces }),
   };
   return { ...config, tags };

@@ -6,6 +6,7 @@
 
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import type { GatewayState } from '../../machines/gateway/own-gateway.ts';
+import type { AddressMove, MoveCheck } from '../../src/agent/host-address.ts';
 import { nodeIdOf } from '../../src/agent/identity.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import type { Recordings } from '../../src/agent/recording/flight-recorder.ts';
@@ -71,6 +72,10 @@ export interface StartRequest {
   readonly managed?: ManagedNode | undefined;
   /** For a server of `start` with a gateway: the client with which that calls this agent's API. */
   readonly gatewayClient?: OwnGatewayDeps['client'] | undefined;
+  /** Absent: the caller cannot start the agent again at a new address of its host. */
+  readonly checkMove?: MoveCheck | undefined;
+  /** The move that has led to this start. */
+  readonly move?: AddressMove | undefined;
   /** Loopback address of the inspector; absent: it is not started. */
   readonly inspectAt?: Endpoint;
   /** What an inspector has recorded before the agent's start. */
@@ -133,6 +138,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     leave: () => askToLeave(bus),
     readAgain: request.readAgain,
     planAccepted: request.planAccepted,
+    checkMove: request.checkMove,
     endTree: (why) => {
       ending = why;
       const lastAnswerMs = why.kind === 'left' ? LAST_ANSWER_MS : 0;
@@ -210,6 +216,7 @@ async function layFoundation({
   readWith,
   managed: opened,
   sent,
+  move,
   bus,
 }: Beginning): Promise<Foundation> {
   // Before anything in the directory is changed, so that Consul can go on with it.
@@ -269,6 +276,7 @@ async function layFoundation({
     bus,
     nodeId,
     run: world.isSupervised ? Buffer.from(world.random.bytes(RUN_BYTES)).toString('hex') : '',
+    move,
     tls,
     refusalOfPeer,
     views,

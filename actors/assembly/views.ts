@@ -1,6 +1,7 @@
 /** What the actors of an agent publish for synchronous reads, by owner. */
 
 import type { GatewayState } from '../../machines/gateway/own-gateway.ts';
+import type { LostAddress } from '../../src/agent/host-address.ts';
 import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
 import type { Concealed } from '../../src/base/concealed.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -40,6 +41,8 @@ export interface AgentViews {
   readonly sidecars: ReadonlyMap<string, SidecarState>;
   /** `own-gateway`: whether the gateway of `start` listens. */
   readonly gateway: GatewayState;
+  /** `address-watch`: `null` while the host has the node's address. */
+  readonly lostAddress: LostAddress | null;
   /** `dns-token`: empty until the servers have sent one. */
   readonly dnsToken: string;
   /** `links`: the links to other datacenters. */
@@ -91,6 +94,7 @@ export const INITIAL_VIEWS: AgentViews = {
   local: EMPTY_LOCAL_VIEW,
   sidecars: new Map(),
   gateway: { kind: 'closed' },
+  lostAddress: null,
   dnsToken: '',
   links: new Map(),
   paths: NO_PATHS,

@@ -6,6 +6,7 @@
  */
 
 import { setup } from 'xstate';
+import type { AddressMove } from '../../src/agent/host-address.ts';
 import type {
   CoordinatesView,
   MembersView,
@@ -29,6 +30,7 @@ export type AgentEvent =
   | Message<'user-events.received'>
   | Message<'retry-join.exhausted'>
   | Message<'leave.requested'>
+  | Message<'address.replaced'>
   | { readonly type: 'restart.announced' }
   | { readonly type: 'restart.confirmed' }
   | { readonly type: 'restart.denied' }
@@ -41,6 +43,8 @@ export type AgentEnding =
   | { readonly kind: 'left' }
   /** Its service manager will start it again, so even a client agent stays a member. */
   | { readonly kind: 'restarting' }
+  /** The same process starts it again at a new address. */
+  | { readonly kind: 'moving'; readonly move: AddressMove }
   | { readonly kind: 'failed'; readonly text: string };
 
 export interface AgentContext {
@@ -90,6 +94,12 @@ const noteLeaver = agentSetup.assign(({ context, event }) => ({
 }));
 const noteLeft = agentSetup.assign({ ending: { kind: 'left' } });
 const noteRestarting = agentSetup.assign({ ending: { kind: 'restarting' } });
+const noteMoving = agentSetup.assign(({ context, event }) => ({
+  ending:
+    event.type === 'address.replaced'
+      ? ({ kind: 'moving', move: event.move } as const)
+      : context.ending,
+}));
 const noteExhausted = agentSetup.assign(({ context, event }) => ({
   ending:
     event.type === 'retry-join.exhausted'
@@ -134,6 +144,7 @@ export const agentMachine = agentSetup.createMachine({
         'leave.requested': { target: 'leaving', actions: noteLeaver },
         'retry-join.exhausted': { target: 'ended', actions: noteExhausted },
         'restart.confirmed': { target: 'handingOver', actions: noteRestarting },
+        'address.replaced': { target: 'handingOver', actions: noteMoving },
       },
       initial: 'serving',
       states: {

@@ -15,7 +15,7 @@ import {
 import { decodeTags, META_BYTES_MAX } from '../../src/wire/gossip/serf.ts';
 import { refusalOf, strangerRefusal } from './admission.ts';
 import { noteDuplicate, noteIfOwnId } from './duplicates.ts';
-import { lostMembers, replaces } from './replacement.ts';
+import { isFormerSelf, isMovedSelf, lostMembers, replaces } from './replacement.ts';
 import {
   broadcastLeave,
   eraseMember,
@@ -134,7 +134,11 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
   } else {
     const moved = known.address !== claim.address || known.port !== claim.port;
     if (moved && replaces(decodeTags(known.meta), tags)) return;
-    const isSuccessor = moved && known.name !== self && replaces(tags, decodeTags(known.meta));
+    if (moved && !mayMove(work, known) && isFormerSelf(known, { ...claim, tags })) return;
+    const isSuccessor =
+      moved &&
+      known.name !== self &&
+      (replaces(tags, decodeTags(known.meta)) || isMovedSelf(work, known, tags));
     if (moved && !isSuccessor && !mayMove(work, known)) {
       conflict(work, known, claim);
       return;

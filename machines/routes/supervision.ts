@@ -1,5 +1,6 @@
 /** Messages and routes of supervision: the ways to end an agent. */
 
+import type { AddressMove } from '../../src/agent/host-address.ts';
 import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 
@@ -8,6 +9,8 @@ export interface SupervisionMessages {
   'shutdown.requested': { readonly signal: 'SIGINT' | 'SIGTERM' };
   /** Answered when the pools have been left. */
   'leave.requested': { readonly reply: Reply<null> };
+  /** The host has got another address in place of the node's. */
+  'address.replaced': { readonly move: AddressMove };
 }
 
 export const SUPERVISION_ROUTES = [
@@ -18,4 +21,10 @@ export const SUPERVISION_ROUTES = [
     why: 'a signal starts the shutdown in tree order: leave, flush, close',
   },
   { from: 'http', type: 'leave.requested', to: 'agent', why: 'a client asks the agent to leave' },
+  {
+    from: 'address-watch',
+    type: 'address.replaced',
+    to: 'agent',
+    why: "the agent stops, and starts again at its host's new address",
+  },
 ] as const satisfies readonly RouteShape[];

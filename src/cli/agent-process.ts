@@ -4,6 +4,7 @@ import { type AgentFiles, keepNodeId, mendAgentFiles } from '../../actors/assemb
 import { type RunningAgent, type StartRequest, startAgent } from '../../actors/assembly/start.ts';
 import { openFlightRecorder, recordedLog } from '../../actors/flight-recorder.ts';
 import { bindProcessSignals, type SignalSource } from '../../actors/process-signals.ts';
+import type { AddressMove } from '../agent/host-address.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { AgentPlan } from '../config/plan.ts';
 import type { ReadAgain } from '../config/reload.ts';
@@ -69,13 +70,27 @@ export interface AgentRun {
   readonly readWith?: StartRequest['readWith'];
   readonly managed?: StartRequest['managed'];
   readonly gatewayClient?: StartRequest['gatewayClient'];
+  readonly checkMove?: StartRequest['checkMove'];
+  readonly move?: StartRequest['move'];
   readonly inspectAt: Endpoint | undefined;
   /** Called as soon as the agent serves requests. A rejection does not end the agent. */
   readonly started: (agent: RunningAgent) => void;
 }
 
-/** Resolves with the exit code when the agent has ended normally. Rejects with a `CommandError`. */
-export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): Promise<number> {
+/** The exit code, or the new address at which the agent must be started again. */
+export type RunEnd = number | AddressMove;
+
+/** Repeats `run` after each move to a new address, and resolves with the exit code. */
+export async function untilExit(
+  run: (move: AddressMove | undefined) => Promise<RunEnd>,
+): Promise<number> {
+  let end = await run(undefined);
+  while (typeof end !== 'number') end = await run(end);
+  return end;
+}
+
+/** Resolves when the agent has ended normally. Rejects with a `CommandError`. */
+export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): Promise<RunEnd> {
   const { plan, material, readAgain, readWith, inspectAt } = run;
   const { world, signals, abort } = surroundings;
   const folder = await takeDataFolder(surroundings, plan);
@@ -99,6 +114,8 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
       managed: run.managed,
       gatewayClient: run.gatewayClient,
       planAccepted: run.planAccepted,
+      checkMove: run.checkMove,
+      move: run.move,
       recorder: surroundings.recorder,
       capture: flight?.capture,
       recordings: flight,
@@ -115,7 +132,7 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
     warnOfOldNode(surroundings, log);
     const post = agent.bus.postFor('process');
     const { metrics } = agent.context;
-    const unbind = bindProcessSignals({
+    const bound = bindProcessSignals({
       source: signals,
       post,
       impatient: abort,
@@ -126,9 +143,10 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
     if (surroundings.systemdWaits) void reportReadiness(agent, world, log, running.signal);
     const kept = keepNodeId(files, agent.nodeId);
     const ending = await endingOf(agent)
-      .finally(unbind)
+      .finally(bound.unbind)
       .finally(() => kept);
     if (ending.kind === 'failed') throw new CommandError(`==> ${ending.text}`);
+    if (ending.kind === 'moving' && !bound.wasAskedToStop()) return ending.move;
     return ending.kind === 'restarting' ? RESTART_EXIT_CODE : 0;
   } catch (error) {
     // The command prints it. The recording must have it too, for a node that no longer starts.

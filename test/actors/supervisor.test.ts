@@ -296,7 +296,7 @@ describe('process signals', () => {
     };
     const sent: unknown[] = [];
     const impatient: string[] = [];
-    const unbind = bindProcessSignals({
+    const { unbind } = bindProcessSignals({
       source,
       post: {
         send: (to, message) => void sent.push([to, message.type]),

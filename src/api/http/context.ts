@@ -1,6 +1,7 @@
 /** What handlers can use. */
 
 import type { PortRange } from '../../agent/local/definitions.ts';
+import type { LostAddress } from '../../agent/host-address.ts';
 import type { Recordings } from '../../agent/recording/flight-recorder.ts';
 import type { SidecarState } from '../../mesh/own/registrations.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
@@ -44,6 +45,8 @@ export interface HttpContext {
   readonly acls?: HttpAcls;
   /** Whether `start` has set the node up for a federation. */
   readonly isStarted?: boolean;
+  /** The node's address, if its host no longer has it. */
+  readonly lostAddress?: () => LostAddress | null;
   /** `default_intention_policy`, if it is set. */
   readonly intentionPolicy?: IntentionPolicy | undefined;
   /** Absent if the flight recorder is turned off. */

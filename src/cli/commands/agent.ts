@@ -2,17 +2,20 @@
 
 import type { ReadWith } from '../../../actors/agent/auto-config.ts';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import type { AddressMove } from '../../agent/host-address.ts';
 import { CONSUL_VERSION, MOBIUS_VERSION } from '../../base/version.ts';
 import { watchFiles } from '../../config/file-watch.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
 import { AGENT_FLAGS } from '../../config/flags.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import { loadPlan, requestOfFlags } from '../../config/load.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { readAgain, worldForReloads } from '../../config/reload.ts';
 import { tlsPaths } from '../../config/tls-plan.ts';
-import { type AgentSurroundings, logSettingsOf, openLogOf, runAgent } from '../agent-process.ts';
-import { type Command, CommandError } from '../command.ts';
+import { type AgentSurroundings, logSettingsOf, openLogOf, type RunEnd, runAgent, untilExit } from '../agent-process.ts';
+import { type Command, CommandError, type Terminal } from '../command.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
+import { obstacleInSettings } from '../moved-settings.ts';
 import { refusalText, settingsTable } from '../settings-table.ts';
 
 /** `args` are the arguments after `agent`; configuration files are read in their order. */
@@ -40,9 +43,24 @@ checks the files, and -plan prints each setting with its source.`,
     ],
     parameters: '',
     flags: [...AGENT_FLAGS, ...inspectFlags('agent')],
-    async run(flags, terminal) {
+    run: (flags, terminal) =>
+      untilExit((move) => runOnce(surroundings, { flags, terminal, args: args(), move })),
+  };
+}
+
+interface Order {
+  readonly flags: Flags;
+  readonly terminal: Terminal;
+  readonly args: readonly string[];
+  readonly move: AddressMove | undefined;
+}
+
+async function runOnce(
+  surroundings: AgentSurroundings,
+  { flags, terminal, args, move }: Order,
+): Promise<RunEnd> {
       const { world, hostname, introToken } = surroundings;
-      const request = requestOfFlags(flags, args());
+      const request = requestOfFlags(flags, args);
       if ('refusal' in request) throw new CommandError(`==> ${request.refusal}`);
       let sent: Fragment | undefined;
       const loaded = await loadPlan({ ...request, introToken }, world, hostname);
@@ -74,14 +92,14 @@ checks the files, and -plan prints each setting with its source.`,
         readAgain: () => readAgain(() => load(), running),
         planAccepted: (accepted) => log.setLevel(logSettingsOf(accepted).level),
         readWith,
+        move,
+        checkMove: (from, to) => obstacleInSettings(load, from, to.address),
         inspectAt: inspectAddress(flags, 'agent'),
         started: (agent) => {
           terminal.out(banner(agent));
           if (plan.autoReload) stopWatching = reloadOnChange(agent, later, request.paths, plan);
         },
       }).finally(() => stopWatching());
-    },
-  };
 }
 
 /** A changed file triggers the same reload as SIGHUP. */

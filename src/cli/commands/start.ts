@@ -19,7 +19,7 @@ import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import { within } from '../../world/within.ts';
 import type { World } from '../../world/world.ts';
-import { openLogOf, runAgent, type StartSurroundings } from '../agent-process.ts';
+import { openLogOf, runAgent, type StartSurroundings, untilExit } from '../agent-process.ts';
 import { TRUST_FLAGS } from '../backup-origin.ts';
 import { CommandError, type PlainCommand } from '../command.ts';
 import { DEFAULT_DATA_DIR } from '../connection.ts';
@@ -171,7 +171,8 @@ async function start(surroundings: StartSurroundings, order: StartOrder): Promis
   };
   try {
     const inspectAt = inspectAddress(flags, 'agent');
-    return await runAgent(around, { plan, material: loaded.tls, log, inspectAt, started });
+    return await untilExit(() =>
+ runAgent(around, { plan, material: loaded.tls, log, inspectAt, started }));
   } catch (error) {
     const damage = await raftRefusal(surroundings, order, error);
     throw damage ?? new CommandError(refusalText(error, { program, folder }), { cause: error });

@@ -68,13 +68,13 @@ export async function awaitAddress(
   { network, clock }: Pick<World, 'network' | 'clock'>,
   address: string,
   terminal: Pick<Terminal, 'err'>,
-): Promise<void> {
+): Promise<'present' | 'missing'> {
   const isMissing = () =>
     checkFreePort(network, { address, port: 0 }).then(
       () => false,
       (error) => codeOf(error) === 'EADDRNOTAVAIL',
     );
-  if (address === '' || !(await isMissing())) return;
+  if (address === '' || !(await isMissing())) return 'present';
   const { limitMs, pauseMs } = ADDRESS_WAIT;
   terminal.err(
     `This host lacks the address ${address}. Waiting ${limitMs / SECOND_MS} s for it.\n`,
@@ -82,6 +82,7 @@ export async function awaitAddress(
   const endMs = clock.monotonic() + limitMs;
   do await pause(clock, pauseMs);
   while (clock.monotonic() < endMs && (await isMissing()));
+  return (await isMissing()) ? 'missing' : 'present';
 }
 
 async function checkListener(network: Network, { host, port }: Address, flag: string) {

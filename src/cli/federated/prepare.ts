@@ -4,6 +4,7 @@
  * starts remember.
  */
 
+import type { AddressMove } from '../../agent/host-address.ts';
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { textOfFile } from '../../base/text/file.ts';
@@ -32,6 +33,7 @@ import { CommandError, type Terminal } from '../command.ts';
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
 import { type AddressOptions, awaitAddress, checkAddresses } from './gateway-place.ts';
+import { moveAtStart } from './new-address.ts';
 
 const GATEWAY_FLAGS = ['wan-address', 'dial-out', 'gateway-address', PROXY_SENDERS_FLAG.name];
 
@@ -44,6 +46,8 @@ export interface StartOrder {
 export interface Prepared {
   readonly node: ManagedNode;
   readonly data: 'new' | 'continued';
+  /** Set if the node has followed its host to a new address. */
+  readonly move?: AddressMove | undefined;
 }
 
 export async function prepareNode(
@@ -63,12 +67,10 @@ export async function prepareNode(
     const kept = await ManagedNode.open(files);
     const opened = kept ?? (await newNode(surroundings, flags, files, invitation));
     if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
-    const { address } = opened.record;
-    if (kept !== undefined && (addressOf(flags) ?? address) === address)
-      await awaitAddress(surroundings.world, address, order.terminal);
-    const flagged = await applyFlags(surroundings.world, files, opened, flags);
+    const move = kept && (await awaitedMove(surroundings.world, kept, order));
+    const flagged = await applyFlags(surroundings.world, files, opened, flags, move?.to);
     const node = await foundAgainIfEmpty(surroundings.world, files, flagged);
-    return { node, data: kept === undefined ? 'new' : 'continued' };
+    return { node, data: kept === undefined ? 'new' : 'continued', move };
   } catch (error) {
     if (!(error instanceof JoinRefusal)) throw error;
     throw new CommandError(`Cannot join: ${error.message}.`, { cause: error });
@@ -76,6 +78,17 @@ export async function prepareNode(
     await giveBack();
     if (!existed && (await disk.list(folder)).length === 0) await disk.remove(folder);
   }
+}
+
+/** Waits for the address that the node remembers. If the host has another instead, the node may move. */
+async function awaitedMove(world: World, { record }: ManagedNode, { flags, terminal }: StartOrder) {
+  const { address } = record;
+  if ((addressOf(flags) ?? address) !== address) return undefined;
+  const outcome = await awaitAddress(world, address, terminal);
+  const move = outcome === 'missing' && !flags.has('address') && moveAtStart(world, record);
+  if (!move) return undefined;
+  terminal.err(`This host now has ${move.to} in the same network. The node moves there.\n`);
+  return move;
 }
 
 export async function invitationOf(
@@ -217,11 +230,12 @@ async function applyFlags(
   files: NodeFolder,
   node: ManagedNode,
   flags: Flags,
+  address = node.record.address,
 ): Promise<ManagedNode> {
   const { record } = node;
   refuseForRole(record.role, flags);
   return writeNodeRecord(files, node, {
-    ...(await checkedOptions(world, flags, record)),
+    ...(await checkedOptions(world, flags, { ...record, address })),
     certificateLifeMs: certificateLifeOf(flags) ?? record.certificateLifeMs,
   });
 }

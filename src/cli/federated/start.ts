@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { recordedLog } from '../../../actors/flight-recorder.ts';
 import { startEarly } from '../../../actors/processes/early-start.ts';
+import type { AddressMove, MoveCheck } from '../../agent/host-address.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import type { AgentPlan } from '../../config/plan.ts';
@@ -25,20 +26,24 @@ import type { World } from '../../world/world.ts';
 import {
   logSettingsOf,
   openLogOf,
+  type RunEnd,
   runAgent,
   type StartSurroundings,
   unlessInterrupted,
+  untilExit,
 } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { apiOf, refusalText } from '../first-steps.ts';
 import { inspectAddress } from '../inspect-flags.ts';
+import { obstacleInSettings } from '../moved-settings.ts';
 import { reportReadyStatus } from '../readiness.ts';
 import { raftRefusal } from './damage-remedy.ts';
 import { openOwnGateway } from './gateway.ts';
 import { type GatewayPlace, placeGateway, withLocalDials } from './gateway-place.ts';
 import { followingToken } from './gateway-token.ts';
+import { addressAfter, obstacleInRecord } from './new-address.ts';
 import { federatedFields, federatedWelcome } from './output.ts';
-import { loadNodePlan, planRefusal } from './plan.ts';
+import { loadNodePlan, type PlanSources, planRefusal } from './plan.ts';
 import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
 import { printConfig } from './print-config.ts';
 import { quietAtFirst, untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
@@ -61,9 +66,12 @@ export async function startFederated(
   const prepared = await unlessInterrupted(prepareNode(surroundings, order), signals, early).catch(
     (error: unknown) => (error instanceof CommandError ? Promise.reject(error) : explained(error)),
   );
-  const ahead = hasGateway(prepared.node.record) ? await startEarly(world, 'gateway') : undefined;
-  const around = { ...surroundings, world: ahead?.world ?? world };
-  const running = run(around, order, { ...prepared, beganMs }).finally(() => ahead?.discard());
+  const running = untilExit(async (move) => {
+    const next = move ? await afterMove(world, prepared, move) : { ...prepared, beganMs };
+    const ahead = hasGateway(next.node.record) ? await startEarly(world, 'gateway') : undefined;
+    const around = { ...surroundings, world: ahead?.world ?? world };
+    return run(around, order, next).finally(() => ahead?.discard());
+  });
   return running.catch(async (error: unknown) => {
     // The agent may have learned of other servers since its start, which changes the remedy.
     const latest = await ManagedNode.open(prepared.node.files).catch(() => undefined);
@@ -72,11 +80,38 @@ export async function startFederated(
   });
 }
 
+interface Beginning extends Prepared {
+  readonly beganMs: number;
+  /** The flags that ask for something to be done once have had their effect. */
+  readonly isRepeated?: true;
+}
+
+/** The agent has changed the node's files while it ran, so they are read again. */
+async function afterMove(world: World, first: Prepared, move: AddressMove): Promise<Beginning> {
+  const beganMs = world.clock.monotonic();
+  const files = new NodeFolder(world.disk, first.node.files.folder);
+  const kept = await ManagedNode.open(files);
+  if (kept === undefined) throw new CommandError(`${files.folder} no longer holds this node.`);
+  const node = await writeNodeRecord(files, kept, { address: addressAfter(kept.record, move) });
+  return { node, data: 'continued', move, beganMs, isRepeated: true };
+}
+
+function moveCheck(world: World, node: ManagedNode, sources: PlanSources): MoveCheck {
+  return async (from, to) => {
+    const address = addressAfter(node.record, { from, to: to.address });
+    // A founding may have ended meanwhile, and its token file may be gone.
+    const record = { ...node.record, address, founding: false };
+    const settings = withBackups(await nodeSettings({ ...node, record }));
+    const load = () => loadNodePlan(settings, sources, worldForReloads(world));
+    return obstacleInRecord(node.record, from, to) ?? obstacleInSettings(load, from, to.address);
+  };
+}
+
 async function run(
   surroundings: StartSurroundings,
   order: Order,
-  prepared: Prepared & { readonly beganMs: number },
-) {
+  prepared: Beginning,
+): Promise<RunEnd> {
   const { world, output, program } = surroundings;
   const { flags, terminal, folder } = order;
   const settings = withBackups(await nodeSettings(prepared.node));
@@ -96,7 +131,7 @@ async function run(
   const node = await writeNodeRecord(files, prepared.node, {
     api: apiOf(plan),
     paths,
-    ...(flags.bool('take-over') && { refusedAsCopyBy: undefined }),
+    ...(flags.bool('take-over') && !prepared.isRepeated && { refusedAsCopyBy: undefined }),
   });
   const log = openLogOf(surroundings, plan);
   for (const error of gateway?.failures ?? []) {
@@ -147,6 +182,8 @@ async function run(
     managed: node,
     gatewayClient: client && followingToken(client, () => node.files.read('gatewayToken')),
     readAgain: reload,
+    move: prepared.move,
+    checkMove: moveCheck(world, node, sources),
     planAccepted: (accepted) => log.setLevel(logSettingsOf(accepted).level),
     inspectAt: inspectAddress(flags, 'agent'),
     started: (agent) => {

@@ -11,6 +11,7 @@ import { CALL_PROBLEMS } from './kinds/calls.ts';
 import { CATALOG_PROBLEMS } from './kinds/catalog.ts';
 import { CERTIFICATE_PROBLEMS } from './kinds/certificates.ts';
 import { GATEWAY_PROBLEMS } from './kinds/gateways.ts';
+import { HOST_PROBLEMS } from './kinds/hosts.ts';
 import { PATH_PROBLEMS } from './kinds/paths.ts';
 import { PEER_PROBLEMS } from './kinds/peers.ts';
 import { REPORT_PROBLEMS } from './kinds/reports.ts';
@@ -21,6 +22,7 @@ import { SITE_PROBLEMS } from './kinds/sites.ts';
 export const PROBLEM_GROUPS = {
   'Datacenters and their reports': REPORT_PROBLEMS,
   'Nodes and services': CATALOG_PROBLEMS,
+  Hosts: HOST_PROBLEMS,
   Calls: CALL_PROBLEMS,
   Servers: SERVER_PROBLEMS,
   Backups: BACKUP_PROBLEMS,
@@ -34,6 +36,7 @@ export const PROBLEM_GROUPS = {
 
 type Table = typeof REPORT_PROBLEMS &
   typeof CATALOG_PROBLEMS &
+  typeof HOST_PROBLEMS &
   typeof CALL_PROBLEMS &
   typeof SERVER_PROBLEMS &
   typeof BACKUP_PROBLEMS &

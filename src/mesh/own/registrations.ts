@@ -62,6 +62,10 @@ function registration(body: object, token: string): Registration {
   );
 }
 
+function checkedAt(host: string, port: number): string {
+  return joinHostPort(isAnyAddress(host) ? UPSTREAM_HOST : host, port);
+}
+
 /** The registration for `expose`. `at` is where its sidecar listens. */
 export function exposedRegistration(
   { Service, Host, Port }: Pick<OwnSidecar, 'Service' | 'Host' | 'Port'>,
@@ -70,7 +74,7 @@ export function exposedRegistration(
 ): Registration {
   const tcp = (Name: string, host: string, port: number, Interval: string) => ({
     ...{ Name, Interval },
-    TCP: joinHostPort(isAnyAddress(host) ? UPSTREAM_HOST : host, port),
+    TCP: checkedAt(host, port),
   });
   const [host, SocketPath] = isSocket(Host) ? ['', Host] : [Host, ''];
   const SidecarService = {
@@ -94,6 +98,27 @@ export function exposedRegistration(
     checks,
     sidecar: sidecar && { ...sidecar, service: runByAgent(sidecar.service) },
   };
+}
+
+/**
+ * Moves the stored sidecars of `expose` to the address that the agent binds now. Their registrations
+ * have the one of the day on which they were made.
+ */
+export function withSidecarsAt(view: LocalView, address: string): LocalView {
+  const [services, checks] = [new Map(view.services), new Map(view.checks)];
+  for (const [id, local] of view.services) {
+    const { Kind, Port, Proxy: proxy } = local.service;
+    if (local.runBy !== 'agent' || Kind !== 'connect-proxy') continue;
+    if (proxy.Config?.['bind_address'] === address) continue;
+    const moved = { ...proxy, Config: { ...proxy.Config, bind_address: address } };
+    services.set(id, { ...local, service: { ...local.service, Proxy: moved } });
+    for (const [checkId, { definition, ...check }] of view.checks) {
+      if (definition.serviceId !== id || definition.run.kind !== 'tcp') continue;
+      const run = { ...definition.run, address: checkedAt(address, Port) };
+      checks.set(checkId, { ...check, definition: { ...definition, run } });
+    }
+  }
+  return { ...view, services, checks };
 }
 
 export function reachRegistration(

@@ -20,12 +20,14 @@ import type { Trace } from './trace.ts';
 export interface Placed {
   readonly address: string;
   readonly segment: string;
+  /** Only reported with the host's interfaces. It does not affect routing. */
+  readonly prefixLength?: number;
 }
 
 /** A host as the network sees it. */
 export interface Station {
   readonly name: string;
-  readonly places: readonly Placed[];
+  places: readonly Placed[];
   readonly tcp: Map<number, TcpPort[]>;
   readonly udp: Map<number, UdpPort[]>;
   /** Number of the current process. */

@@ -36,6 +36,8 @@ export interface SimulatedHost {
   kill(): void;
   /** Power failure: like `kill`, but peers receive nothing and unsynced writes are lost or torn. */
   crash(): void;
+  /** Replaces the host's addresses, as DHCP does. Its open connections to other hosts go silent. */
+  readdress(addresses: HostOptions['addresses']): void;
   /** How far `clock.now()` is ahead of the simulation; may be changed at any time. */
   clockSkewMs: number;
   /** How fast its clocks run: 1.1 is 10 % too fast. May be changed at any time. */
@@ -58,6 +60,10 @@ const NO_PROGRAMS: Programs = {
   },
 };
 
+function placed(address: string | Placed): Placed {
+  return typeof address === 'string' ? { address, segment: 'lan' } : address;
+}
+
 export function createHost(
   parts: {
     readonly timeline: Timeline;
@@ -68,12 +74,9 @@ export function createHost(
   options: HostOptions,
 ): SimulatedHost {
   const { timeline, fabric, random } = parts;
-  const places = options.addresses.map((address) =>
-    typeof address === 'string' ? { address, segment: 'lan' } : address,
-  );
   const station: Station = {
     name: options.name,
-    places,
+    places: options.addresses.map(placed),
     tcp: new Map(),
     udp: new Map(),
     process: 0,
@@ -104,6 +107,12 @@ export function createHost(
     thawed: () => new Promise<void>((resolve) => whenThawed(resolve)),
     get frozen() {
       return timeline.nowMs < station.frozenUntilMs;
+    },
+    readdress: (addresses: HostOptions['addresses']): void => {
+      station.places = addresses.map(placed);
+      for (const stream of fabric.streams(options.name)) {
+        if (stream.there.host !== options.name) stream.silence();
+      }
     },
     kill: (): void => {
       for (const stream of fabric.streams(options.name)) stream.abandon();
@@ -238,6 +247,7 @@ function createNetwork(
         name: `eth${number}`,
         address: place.address,
         internal: false,
+        ...(place.prefixLength !== undefined && { prefixLength: place.prefixLength }),
       })),
     ],
   };

@@ -93,6 +93,7 @@ export class SimulatedStream implements ByteStream {
   #error: Error | undefined;
   #gone = false;
   #vanished = false;
+  #isSilenced = false;
   #closedTold = false;
   #turnScheduled = false;
 
@@ -179,6 +180,12 @@ export class SimulatedStream implements ByteStream {
     this.#forget();
   }
 
+  /** One end has lost its address: from now on nothing passes in either direction. */
+  silence(): void {
+    this.#isSilenced = true;
+    this.#peer.#isSilenced = true;
+  }
+
   /** The process was killed: the system closes the stream, and the listener is not called. */
   abandon(): void {
     if (this.#gone) return;
@@ -259,6 +266,7 @@ export class SimulatedStream implements ByteStream {
   }
 
   #cut(): boolean {
+    if (this.#isSilenced) return true;
     return this.#fabric.links.isCut(this.here.host, this.there.host);
   }
 

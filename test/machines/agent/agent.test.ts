@@ -19,6 +19,7 @@ test('the model reaches every state and transition of an agent', () => {
     { type: 'user-events.received', pool: 'lan', events: [] },
     { type: 'retry-join.exhausted', error: 'max retries' },
     { type: 'leave.requested', reply },
+    { type: 'address.replaced', move: { from: '10.0.0.1', to: '10.0.0.2', atMs: 1 } },
     { type: 'restart.announced' },
     { type: 'restart.confirmed' },
     { type: 'restart.denied' },

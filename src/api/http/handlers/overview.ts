@@ -5,6 +5,8 @@ import { isRefusal } from '../../../acl/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { SECOND_MS } from '../../../base/time.ts';
 import { withOwnProblems } from '../../../federation/overview/compose.ts';
+import { lostAddressFault } from '../../../federation/overview/lost-address.ts';
+import { namedProblem } from '../../../federation/overview/problems.ts';
 import { unansweredOverview } from '../../../federation/overview/unanswered.ts';
 import {
   reportedAbsences,
@@ -40,6 +42,9 @@ import { answerRead } from '../read.ts';
 
 const NOT_OURS =
   'The server that answered runs Consul or an earlier release, which has no overview. Ask an agent of a datacenter whose servers have this release, or run "mobius federation status".';
+/** For a caller whose rights cannot be checked, so it names no address. */
+const ADDRESS_IS_LOST =
+  'No server answers, and the host no longer has the address of this node. The log of the node says what to do.';
 /** A server answers a request that does not block within half of this, whatever is down. */
 const ANSWER_MS = 10 * SECOND_MS;
 const PING_EVERY_MS = 5 * SECOND_MS;
@@ -73,14 +78,14 @@ async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAn
   const { clock, agent, acls } = context;
   const isOwn = datacenterOf(http, agent) === agent.own.datacenter;
   const rights = () => Promise.resolve(acls?.resolve(tokenOf(http, agent))).catch(() => null);
-  const ownRights = isOwn && context.local.view().absent.size > 0 ? await rights() : null;
+  const ownRights = isOwn && ownProblems(context).length > 0 ? await rights() : null;
   const answer = answerRead(http, context, {
     method: OPERATOR_OVERVIEW,
     // The overview is read from the memory of servers, and needs no leader.
     request: ({ datacenter: Datacenter, options: { Token, MinQueryIndex, MaxQueryTime } }) =>
       DCSpecificRequest.of({ Datacenter, Token, MinQueryIndex, MaxQueryTime, AllowStale: true }),
     answer: ({ Status }, headers) =>
-      jsonAnswer(overviewJson.text(withAbsences(Status, context, ownRights)), headers),
+      jsonAnswer(overviewJson.text(withOwn(Status, context, ownRights)), headers),
   });
   const answered = new AbortController();
   try {
@@ -95,24 +100,34 @@ async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAn
     if (isAnswer || !isOwn || http.signal.aborted) throw error;
     // That no server answers is the most important thing that an agent can report.
     const may = await rights();
+    if (may === null && context.lostAddress?.()) throw new HttpError(500, ADDRESS_IS_LOST);
     if (may === null || may?.allows('operator:read') === false) throw error;
     const alone = unansweredOverview(agent.own, reasonOf(error), clock.now());
-    return jsonAnswer(overviewJson.text(withAbsences(alone, context, may)));
+    return jsonAnswer(overviewJson.text(withOwn(alone, context, may)));
   } finally {
     answered.abort();
   }
 }
 
-/** Adds the services of this agent that the catalog lacks. `null`: the caller's rights are not known. */
-function withAbsences(
+/** What this agent knows first: a lost address, and its services that the catalog lacks. */
+function ownProblems({ agent, local, lostAddress, isStarted = false }: HttpContext) {
+  const lost = lostAddress?.();
+  return [
+    ...(lost ? [namedProblem(lostAddressFault(agent.own, lost, isStarted))] : []),
+    ...reportedAbsences(local.view().absent.values()).map((one) =>
+      unregisteredProblem(agent.own, one),
+    ),
+  ];
+}
+
+/** `may` is `null` if the caller's rights are not known. */
+function withOwn(
   overview: Overview,
-  { agent, local }: HttpContext,
+  context: HttpContext,
   may: Authorizer | undefined | null,
 ): Overview {
   if (may === null) return overview;
-  const own = reportedAbsences(local.view().absent.values()).map(
-    (one) => readableProblem(unregisteredProblem(agent.own, one), may).Problem,
-  );
+  const own = ownProblems(context).map((one) => readableProblem(one, may).Problem);
   return withOwnProblems(overview, own);
 }
 

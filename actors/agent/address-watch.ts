@@ -1,0 +1,85 @@
+/** Binds the `address-watch` chart to the host's interfaces, the log and the agent. */
+
+import { fromCallback, fromPromise } from 'xstate';
+import { type AddressesChanged, addressWatchMachine } from '../../machines/agent/address-watch.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { type MoveCheck, outwardAddresses } from '../../src/agent/host-address.ts';
+import { sameValue } from '../../src/base/same-value.ts';
+import { remedyText } from '../../src/base/shell/remedy.ts';
+import { SECOND_MS } from '../../src/base/time.ts';
+import { lostAddressFault } from '../../src/federation/overview/lost-address.ts';
+import type { HostAddress, World } from '../../src/world/world.ts';
+import { child } from '../assembly/child.ts';
+import type { AgentBase } from '../assembly/foundation.ts';
+
+/** Node is not told of changes of addresses, so the interfaces are read at this interval. */
+const LOOK_MS = 3 * SECOND_MS;
+
+/** Empty for a node on loopback, and for one that only knows the address of a NAT. */
+export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): readonly ChildSpec[] {
+  const { plan, world } = base;
+  const atStart = outwardAddresses(world.network.interfaces());
+  const [own] = [plan.addresses.advertiseLan, plan.addresses.bind].flatMap((wanted) =>
+    atStart.filter(({ address }) => address === wanted),
+  );
+  if (own === undefined) return [];
+  const from = own.address;
+  const log = base.log.child('address-watch');
+  const publish = base.own('lostAddress');
+  const node = { datacenter: plan.datacenter, node: plan.node.name };
+  const logic = addressWatchMachine.provide({
+    actors: {
+      watchHost: fromCallback<AddressesChanged, readonly HostAddress[]>(({ input, sendBack }) =>
+        watchHost(world, input, sendBack),
+      ),
+      checkMove: fromPromise(async ({ input }) => {
+        if (hasOtherServers(base)) return { why: 'servers' } as const;
+        return checkMove ? checkMove(from, input) : ({ why: 'configured' } as const);
+      }),
+    },
+    actions: {
+      report: (_, { lost }) => {
+        publish(lost);
+        if (lost === null) return log.info('the host has the address again', { address: from });
+        const { cause, remedy } = lostAddressFault(node, lost, base.managed !== undefined);
+        log.error('the host has lost the address of this node', {
+          cause,
+          remedy: remedyText(remedy),
+        });
+      },
+      move: (_, { to }) => {
+        log.warn('the host has a new address: starting again there', { from, to });
+        const move = { from, to, atMs: Math.floor(world.clock.now()) };
+        base.bus.postFor('address-watch').send('agent', { type: 'address.replaced', move });
+      },
+    },
+  });
+  return [child('address-watch', logic, { input: { own, atStart } })];
+}
+
+function hasOtherServers({ raft, nodeId }: AgentBase): boolean {
+  return raft()?.configuration.servers.some(({ id }) => id !== nodeId) ?? false;
+}
+
+function watchHost(
+  { clock, network }: World,
+  first: readonly HostAddress[],
+  send: (event: AddressesChanged) => void,
+): () => void {
+  const look = (last: readonly HostAddress[]): void => {
+    const addresses = addressesOr(last, network);
+    timer = clock.setTimeout(() => look(addresses), LOOK_MS);
+    if (!sameValue(addresses, last)) send({ type: 'addresses.changed', addresses });
+  };
+  let timer = clock.setTimeout(() => look(first), LOOK_MS);
+  return () => clock.clearTimeout(timer);
+}
+
+function addressesOr(last: readonly HostAddress[], network: World['network']) {
+  try {
+    return outwardAddresses(network.interfaces());
+  } catch {
+    // Reading them takes a file descriptor. A shortage of those has its own warning.
+    return last;
+  }
+}

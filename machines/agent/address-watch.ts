@@ -1,0 +1,142 @@
+/**
+ * Notices that the host has lost the node's IP address. Listeners, gossip, raft and the catalog all
+ * have that address since the start, so the node follows by starting again at the new one. Where that
+ * is not safe, the machine reports why, and keeps looking.
+ *
+ *     holding ⇄ settling → choosing → checking → moving
+ *                   ↑          ↓          ↓
+ *                   └────── stranded ←────┘
+ */
+
+import { fromCallback, fromPromise, setup } from 'xstate';
+import {
+  type AddressHistory,
+  type AddressObstacle,
+  type LostAddress,
+  successorsOf,
+} from '../../src/agent/host-address.ts';
+import { sameValue } from '../../src/base/same-value.ts';
+import { SECOND_MS } from '../../src/base/time.ts';
+import type { HostAddress } from '../../src/world/world.ts';
+import { failureOf, outputOf } from '../invoked.ts';
+
+/** A DHCP client may remove an address and add it again, as when it renews a lease. */
+const SETTLE_MS = 3 * SECOND_MS;
+/** The operator may have mended a file, or removed the other servers. */
+const RETRY_MS = 30 * SECOND_MS;
+
+export type AddressWatchInput = Pick<AddressHistory, 'own' | 'atStart'>;
+
+export interface AddressWatchContext extends AddressHistory {
+  /** What was last reported; `null` while the host has the address. */
+  readonly lost: LostAddress | null;
+}
+
+export interface AddressesChanged {
+  readonly type: 'addresses.changed';
+  readonly addresses: readonly HostAddress[];
+}
+
+const s = setup({
+  types: {
+    context: {} as AddressWatchContext,
+    events: {} as AddressesChanged,
+    input: {} as AddressWatchInput,
+  },
+  actors: {
+    /** Reports the host's addresses whenever they differ from the last report, or from its input. */
+    watchHost: fromCallback<AddressesChanged, readonly HostAddress[]>(() => {}),
+    checkMove: fromPromise<AddressObstacle | null, HostAddress>(async () => null),
+  },
+  actions: {
+    report: (_, _params: { readonly lost: LostAddress | null }) => {},
+    move: (_, _params: { readonly to: string }) => {},
+  },
+  guards: {
+    hasAddress: ({ context, event }) =>
+      event.addresses.some(({ address }) => address === context.own.address),
+    hasSuccessors: ({ context }, count: number) => successorsOf(context).length === count,
+    isSafe: ({ event }) => outputOf(event) === null,
+  },
+  delays: { settle: SETTLE_MS, retry: RETRY_MS },
+});
+
+const successorOf = (context: AddressHistory): HostAddress =>
+  successorsOf(context)[0] ?? context.own;
+
+const noteAddresses = s.assign(({ event }) => ({ present: event.addresses }));
+
+const noteHeld = s.enqueueActions(({ context, event, enqueue }) => {
+  enqueue.assign({ present: event.addresses, before: event.addresses, lost: null });
+  if (context.lost !== null) enqueue({ type: 'report', params: { lost: null } });
+});
+
+/** An obstacle that repeats is reported once. */
+const noteObstacle = (obstacleOf: (event: unknown) => AddressObstacle) =>
+  s.enqueueActions(({ context, event, enqueue }) => {
+    const successors = successorsOf(context).map(({ address }) => address);
+    const lost = { address: context.own.address, successors, ...obstacleOf(event) };
+    if (sameValue(lost, context.lost)) return;
+    enqueue.assign({ lost });
+    enqueue({ type: 'report', params: { lost } });
+  });
+
+export const addressWatchMachine = s.createMachine({
+  id: 'address-watch',
+  description: "Starts the node again at its host's new address, or reports why it cannot.",
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({ ...input, before: input.atStart, present: input.atStart, lost: null }),
+  invoke: { src: 'watchHost', input: ({ context }) => context.present },
+  on: {
+    'addresses.changed': [
+      { guard: 'hasAddress', target: '.holding', actions: noteHeld },
+      { target: '.settling', actions: noteAddresses },
+    ],
+  },
+  initial: 'holding',
+  states: {
+    holding: { description: 'The host has the address of this node.' },
+    settling: {
+      description: 'The address is gone, and the host gets a moment to finish its changes.',
+      after: { settle: 'choosing' },
+    },
+    choosing: {
+      description: 'The node can move only if exactly one address has come in place of its own.',
+      always: [
+        { guard: { type: 'hasSuccessors', params: 1 }, target: 'checking' },
+        {
+          guard: { type: 'hasSuccessors', params: 0 },
+          target: 'stranded',
+          actions: noteObstacle(() => ({ why: 'no-successor' })),
+        },
+        { target: 'stranded', actions: noteObstacle(() => ({ why: 'unclear' })) },
+      ],
+    },
+    checking: {
+      description: 'The settings are read as a start at the new address would read them.',
+      invoke: {
+        id: 'checkMove',
+        src: 'checkMove',
+        input: ({ context }) => successorOf(context),
+        onDone: [
+          { guard: 'isSafe', target: 'moving' },
+          { target: 'stranded', actions: noteObstacle(outputOf) },
+        ],
+        onError: {
+          target: 'stranded',
+          actions: noteObstacle((event) => ({ why: 'failing', error: failureOf(event) })),
+        },
+      },
+    },
+    stranded: {
+      description: 'Other nodes cannot reach this one, and it cannot move by itself.',
+      tags: 'trouble',
+      after: { retry: 'choosing' },
+    },
+    moving: {
+      description: 'The agent stops, to start again at the new address.',
+      entry: { type: 'move', params: ({ context }) => ({ to: successorOf(context).address }) },
+      on: { 'addresses.changed': {} },
+    },
+  },
+});

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import {
+  type AddressWatchContext,
+  addressWatchMachine,
+} from '../../../machines/agent/address-watch.ts';
+import { successorsOf } from '../../../src/agent/host-address.ts';
+import { did } from '../../support/invariants.ts';
+import { modelTest } from '../../support/model-test.ts';
+
+const at = (name: string, address: string) => ({ name, address, internal: false });
+const own = at('eth0', '10.0.0.5');
+const [NEXT, OTHER, BRIDGE] = [at('eth0', '10.0.0.6'), at('eth0', '10.0.0.7'), at('br0', '172.17.0.1')];
+
+test('a node moves only after a check, to the one address that has replaced its own', () => {
+  const lists = [[own], [own, BRIDGE], [], [BRIDGE], [NEXT], [NEXT, OTHER]];
+  modelTest(addressWatchMachine, {
+    inputs: [{ own, atStart: [own] }],
+    events: [
+      ...lists.map((addresses) => ({ type: 'addresses.changed', addresses })),
+      ...[null, { why: 'servers' }].map((output) => ({ type: 'xstate.done.actor.checkMove', output })),
+      ...[new Error('unknown key')].map((error) => ({ type: 'xstate.error.actor.checkMove', error })),
+    ],
+    key: (context: AddressWatchContext) => context,
+    invariant: (step) => {
+      const context: AddressWatchContext = step.snapshot.context;
+      if (step.snapshot.matches('holding')) expect(context.lost).toBeNull();
+      if (step.snapshot.matches('stranded')) expect(context.lost).not.toBeNull();
+      if (!did(step, 'move')) return;
+      expect(step.event).toMatchObject({ output: null });
+      expect(context.present).not.toContain(own);
+      expect(successorsOf(context)).toHaveLength(1);
+    },
+  });
+});
+
+test.each([
+  ['a lease that came before the old one went', [own], [own, NEXT], [NEXT], [NEXT]],
+  ['no second address that the interface always had', [own, OTHER], [own, OTHER], [OTHER], []],
+  ['no bridge that was there before', [own], [own, BRIDGE], [BRIDGE], []],
+  ['the same interface before another', [own], [own], [BRIDGE, NEXT], [NEXT]],
+  ['another interface that has come since', [own], [own], [BRIDGE], [BRIDGE]],
+  ['no address of the other family', [own], [own], [at('eth0', '2001:db8::1')], []],
+])('the successor is %s', (_, atStart, before, present, successors) => {
+  expect(successorsOf({ own, atStart, before, present })).toEqual(successors);
+});

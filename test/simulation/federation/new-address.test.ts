@@ -1,0 +1,147 @@
+/** Goal: a node of `start` follows its host to a new address, or says why it cannot. */
+
+import { expect, test } from 'vitest';
+import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { HostInSimulator } from '../everything/simulated/host.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const LIMIT = { timeout: 300_000 };
+const DATA = '-data-dir=/data';
+const placed = (address: string) => ({ address, segment: 'lan', prefixLength: 24 });
+
+async function federation(wanAddress = 'east.example:8443') {
+  const simulation = createSimulation({ seed: 1 });
+  const { clock } = simulation.host({ name: 'stage', addresses: [] }).world;
+  const settle = <T>(work: Promise<T>) => simulation.settle(work, 2 * MINUTE_MS);
+  let token = '';
+  const add = async (name: string, address: string, flags: string) => {
+    const machine = simulation.host({ name, addresses: [placed(address)] });
+    const host = new HostInSimulator(machine, address, clock);
+    const start = (line = '') => host.start([DATA, ...line.split(' ').filter(Boolean)]);
+    expect(await settle(start(flags).ready), host.log.join('')).toBe(true);
+    const run = (line: string, as?: string) => settle(host.run(line.split(' '), as));
+    const output = async (line: string, as: string | undefined = token) => {
+      const { exit, stdout, stderr } = await run(line, as || undefined);
+      expect(exit, `${line}: ${stderr}`).toBe(0);
+      return stdout.trim();
+    };
+    return {
+      host,
+      start,
+      run,
+      output,
+      lease: (...addresses: string[]) => machine.readdress(addresses.map(placed)),
+      logged: (text: string) => host.log.filter((line) => line.includes(text)),
+    };
+  };
+  /** Resolves with the time that has passed. */
+  const untilCalls = async ({ host }: { readonly host: HostInSimulator }, port: number) => {
+    const beganMs = simulation.nowMs;
+    while ((await settle(host.call(port))) === '' && simulation.nowMs - beganMs < 3 * MINUTE_MS) {
+      await simulation.run(SECOND_MS);
+    }
+    return simulation.nowMs - beganMs;
+  };
+  simulation.network.name('east.example', ['10.1.0.11']);
+  const east = await add('east-1', '10.1.0.11', `-datacenter=east -wan-address=${wanAddress}`);
+  token = String(await settle(east.host.files.read('/data/management.token'))).trim();
+  const invited = async (flags: string) => `-join=${await east.output(`federation invite ${flags}`)}`;
+  return { simulation, settle, add, east, token, invited, untilCalls };
+}
+
+test.each([
+  ['a site', '-untrusted shop', '', 'shop'],
+  ['a spoke with -address', 'shop', '-address=10.2.0.50', 'shop'],
+  ['a lone server that others dial by name', 'shop', '-wan-address=shop.example:8443', 'shop'],
+  ['a client agent', '-client shop-1', '', 'east'],
+])('calls to and from %s return within a minute', LIMIT, async (_, kind, flags, datacenter) => {
+  const { simulation, settle, add, east, token, invited, untilCalls } = await federation();
+  simulation.network.name('shop.example', ['10.2.0.50']);
+  const shop = await add('shop-1', '10.2.0.50', `${await invited(kind)} ${flags}`);
+  const isSite = kind.includes('untrusted');
+  const atShop = (line: string) => shop.output(line.replace(' ', ` ${DATA} `), isSite ? '' : token);
+  for (const { host } of [east, shop]) host.serve(9090);
+  await east.output(`expose -allow=till${isSite ? '@shop' : ''} app 9090`);
+  await atShop('reach -as=till app.east 9191');
+  await atShop(`expose -allow=office${isSite ? '@east' : ''} stock 9090`);
+  await east.output(`reach -as=office stock.${datacenter} 9191`);
+  for (const caller of [shop, east]) expect(await untilCalls(caller, 9191)).toBeLessThan(MINUTE_MS);
+
+  for (const address of ['10.2.0.51', '10.2.0.50']) {
+    shop.lease(address);
+    simulation.network.name('shop.example', [address]);
+    const beganMs = simulation.nowMs;
+    const moves = shop.logged('starting again there').length;
+    while (shop.logged('starting again there').length === moves) {
+      expect(simulation.nowMs - beganMs).toBeLessThan(10 * SECOND_MS);
+      await simulation.run(SECOND_MS);
+    }
+    await simulation.run(SECOND_MS);
+    for (const caller of [shop, east]) await untilCalls(caller, 9191);
+    expect(simulation.nowMs - beganMs, shop.host.log.slice(-30).join('')).toBeLessThan(MINUTE_MS);
+    await simulation.run(20 * SECOND_MS);
+    const path = `/v1/agent/members${datacenter === 'east' ? '' : '?wan=1'}`;
+    const { text } = await settle(east.host.request({ token, method: 'GET', path }));
+    const member = expect.objectContaining({ Addr: address, Status: 1 });
+    if (!isSite) expect(JSON.parse(text)).toContainEqual(member);
+    for (const caller of [shop, east]) expect(await untilCalls(caller, 9191)).toBeLessThan(SECOND_MS);
+  }
+  expect(shop.logged('second copy')).toEqual([]);
+});
+
+test('a node that cannot move names the cause and the step', LIMIT, async () => {
+  const { simulation, add, east, token, invited } = await federation('10.1.0.11:8443');
+  const spoke = await add('shop-1', '10.2.0.50', `${await invited('shop')} -address=10.2.0.50`);
+  const expectTold = async (node: typeof east, ...parts: readonly string[]) => {
+    await simulation.run(10 * SECOND_MS);
+    const { stdout, exit } = await node.run('status', token);
+    const [line = ''] = node.logged('has lost the address').slice(-1);
+    for (const part of parts) for (const text of [stdout, line]) expect(text).toContain(part);
+    expect([exit, node.logged('starting again there')]).toEqual([2, []]);
+  };
+  await spoke.run('status', token);
+  spoke.lease('169.254.3.4');
+  await expectTold(spoke, 'no longer has the address 10.2.0.50', 'Connect the host');
+  spoke.lease('10.9.0.7');
+  await expectTold(spoke, 'now has 10.9.0.7', 'start -address=10.9.0.7');
+  spoke.lease('10.2.0.50');
+  await simulation.run(10 * SECOND_MS);
+  expect((await spoke.run('status', token)).stdout).not.toContain('no longer has');
+
+  east.lease('10.1.0.12');
+  await expectTold(east, 'other datacenters dial the old address', 'set-address east');
+  east.lease('10.1.0.11');
+  const second = await add('east-2', '10.1.0.20', await invited('-server east-2'));
+  await simulation.run(20 * SECOND_MS);
+  await second.run('status', token);
+  second.lease('10.1.0.21');
+  await expectTold(second, 'the other servers know it', 'start -address=10.1.0.21');
+});
+
+test('a spoke whose host boots with another address moves, and remembers it', LIMIT, async () => {
+  const { simulation, settle, add, invited } = await federation();
+  const spoke = await add('shop-1', '10.2.0.50', `${await invited('shop')} -address=10.2.0.50`);
+  spoke.host.cutPower();
+  spoke.lease('10.9.0.7');
+  expect((await settle(spoke.start().ended)).stderr).toContain('-address must be an address');
+  spoke.lease('10.2.0.51');
+  expect((await settle(spoke.start('-address=10.2.0.50').ended)).exit).toBe(1);
+  expect(await settle(spoke.start().ready)).toBe(true);
+  spoke.host.cutPower();
+  const beganMs = simulation.nowMs;
+  expect(await settle(spoke.start().ready)).toBe(true);
+  expect(simulation.nowMs - beganMs).toBeLessThan(15 * SECOND_MS);
+});
+
+test('a signal that comes during a move ends the node', LIMIT, async () => {
+  const { simulation, east } = await federation();
+  east.lease('10.1.0.12');
+  while (east.logged('starting again there').length === 0) await simulation.run(1);
+  east.host.signal('SIGTERM');
+  await simulation.run(MINUTE_MS);
+  expect(east.logged('the process ends with 0')).toHaveLength(1);
+});
