@@ -107,6 +107,8 @@ export interface TlsClientOptions {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   /** Allowed cipher suites in OpenSSL's format; its defaults when omitted. */
   readonly ciphers?: string;
+  /** Accepts a server without secure renegotiation (RFC 5746), and never renegotiates. */
+  readonly legacyServers?: true;
   readonly handshakeTimeoutMs: number;
   /**
    * `tcp`: `end` half-closes only the TCP connection, without TLS's close_notify. For peers that

@@ -2,10 +2,11 @@
 
 import ipaddr from 'ipaddr.js';
 import type { ProxyVariables } from '../../world/world.ts';
+import type { HttpUrl } from './go-url.ts';
 import { readProxyAddress } from './proxy-address.ts';
 
 /** `undefined`: the request is sent directly. Throws if the variable names no usable proxy. */
-export function proxyFor(url: URL, variables: ProxyVariables | undefined): URL | undefined {
+export function proxyFor(url: HttpUrl, variables: ProxyVariables | undefined): URL | undefined {
   const secure = url.protocol === 'https:';
   const text = (secure ? variables?.https : variables?.http) ?? '';
   if (text === '' || isExempt(url, variables?.except ?? '')) return undefined;
@@ -16,11 +17,11 @@ export function proxyFor(url: URL, variables: ProxyVariables | undefined): URL |
 }
 
 /** Without the brackets of an IPv6 address. */
-export function hostOf(url: URL): string {
+export function hostOf(url: HttpUrl): string {
   return url.hostname.replace(/^\[|\]$/g, '');
 }
 
-export function portOf(url: URL): number {
+export function portOf(url: HttpUrl): number {
   return Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
 }
 
@@ -31,7 +32,7 @@ function addressOf(text: string): Address | undefined {
   return isAddress ? ipaddr.process(text) : undefined;
 }
 
-function isExempt(url: URL, except: string): boolean {
+function isExempt(url: HttpUrl, except: string): boolean {
   const host = hostOf(url);
   const address = addressOf(host);
   if (host === 'localhost' || address?.range() === 'loopback') return true;

@@ -3,6 +3,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import { readSystemRoots } from '../tls/system-roots.ts';
+import type { HttpUrl } from './go-url.ts';
 import { hostOf, portOf, proxyFor } from './proxy-choice.ts';
 
 const HEAD_BYTES_MAX = 64 * 1024;
@@ -29,7 +30,7 @@ export interface Route {
 
 export async function openRoute(
   world: RouteWorld,
-  url: URL,
+  url: HttpUrl,
   options: RouteOptions,
 ): Promise<Route> {
   const proxy = options.proxy ?? proxyFor(url, world.proxies);
@@ -45,7 +46,7 @@ export async function openRoute(
   if (proxy === undefined) return { stream, target, header: {} };
   const login = loginOf(proxy);
   const header = login === undefined ? {} : { 'Proxy-Authorization': [login] };
-  return { stream, target: `${url.origin}${target}`, header };
+  return { stream, target: `${url.protocol}//${url.host}${target}`, header };
 }
 
 async function reachProxy(
@@ -86,7 +87,7 @@ function loginAdvice(proxy: URL, head: string): string {
 }
 
 /** Resolves when the proxy has connected the stream to the server (RFC 9110, 9.3.6). */
-function tunnel(stream: ByteStream, url: URL, proxy: URL): Promise<void> {
+function tunnel(stream: ByteStream, url: HttpUrl, proxy: URL): Promise<void> {
   return new Promise((resolve, reject) => {
     const fail = (why: string): void => {
       reject(new Error(`proxy ${proxy.host}: ${why}`));

@@ -37,6 +37,7 @@ import { ClientSessions, SESSION_SECONDS, ServerSessions } from './tls-sessions.
  * handshake.
  */
 const CONTEXTS_MAX = 32;
+const LEGACY_SERVERS = constants.SSL_OP_LEGACY_SERVER_CONNECT | constants.SSL_OP_NO_RENEGOTIATION;
 
 /** Runs the client side. Rejects with a `TlsError`. */
 export async function tlsClient(
@@ -136,13 +137,15 @@ export class TlsContexts {
 
   client(options: TlsClientOptions, stream: ByteStream): Client {
     const key = [...options.caPem, options.identity?.certPem, options.identity?.keyPem].join('|');
-    return remember(this.#clients, `${options.minVersion}|${options.ciphers}|${key}`, () => ({
+    const rules = `${options.minVersion}|${options.ciphers}|${options.legacyServers}`;
+    return remember(this.#clients, `${rules}|${key}`, () => ({
       sessions: new ClientSessions(options.caPem, options.identity?.certPem ?? ''),
       context: orBadIdentity(stream, () =>
         createSecureContext({
           ca: trustAnchors(options.caPem),
           minVersion: options.minVersion,
           ...(options.ciphers ? { ciphers: options.ciphers } : {}),
+          ...(options.legacyServers && { secureOptions: LEGACY_SERVERS }),
           ...(options.identity
             ? { cert: options.identity.certPem, key: options.identity.keyPem }
             : {}),

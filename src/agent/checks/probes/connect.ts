@@ -17,6 +17,13 @@ export interface ProbeWorld {
   readonly tls: () => Promise<ProbeTls>;
 }
 
+/**
+ * The ciphers of Node's default, to which a security level of OpenSSL is added. Level 1 admits the RSA
+ * keys of 1,024 bits that Go's client admits, and that Node 24 refuses. Level 0 also admits signatures
+ * with SHA-1, and is only for checks that verify nothing.
+ */
+const CHECK_CIPHERS = 'ECDHE+AESGCM:HIGH:!aNULL:!PSK:!SRP:!CAMELLIA';
+
 const CONNECT_TEXTS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connect: connection refused',
   EHOSTUNREACH: 'connect: no route to host',
@@ -87,6 +94,8 @@ export async function secured(
     verify: check.tlsSkipVerify ? 'none' : 'name',
     ...(alpn === undefined ? {} : { alpn }),
     minVersion: 'TLSv1.2',
+    ciphers: `${CHECK_CIPHERS}:@SECLEVEL=${check.tlsSkipVerify ? 0 : 1}`,
+    legacyServers: true,
     handshakeTimeoutMs: check.timeoutMs,
   });
 }

@@ -1,6 +1,7 @@
 /** One run of an HTTP check: a request, and the requests that follow redirects. */
 
 import { textOf } from '../../../base/errors/text.ts';
+import { type HttpUrl, readGoUrl } from '../../../wire/http/go-url.ts';
 import { type ProbeAnswer, type ProbeRequest, probeHttp } from '../../../wire/http/probe.ts';
 import { probeHttp2 } from '../../../wire/http/probe-http2.ts';
 import { openRoute, type Route } from '../../../wire/http/route.ts';
@@ -73,8 +74,7 @@ async function follow(
   outputBytesMax: number,
   limit: TimeLimit,
 ): Promise<ProbeAnswer> {
-  // Go dials this host for an address without one, such as `http://:8080/`.
-  let url = new URL(run.url.replace(/^(https?:\/\/)(?=:\d)/, '$1127.0.0.1'));
+  let url = readGoUrl(run.url);
   let { method, body, header: given } = run;
   for (let redirects = 0; ; redirects++) {
     const route = await connect(deps, run, url, limit);
@@ -85,7 +85,7 @@ async function follow(
     if (!redirected || answer.location === null || run.redirects === 'report') return answer;
     if (limit.passed) throw new Error(TOO_LATE);
     if (redirects >= REDIRECTS_MAX) throw new Error(`stopped after ${REDIRECTS_MAX} redirects`);
-    const next = new URL(answer.location, url);
+    const next = readGoUrl(answer.location, url);
     if (!isWithin(next.hostname, url.hostname)) given = withoutSecrets(given);
     url = next;
     if (answer.status < 307 && method !== 'GET' && method !== 'HEAD') {
@@ -124,16 +124,21 @@ function withoutSecrets(header: HttpRun['header']): HttpRun['header'] {
   return Object.fromEntries(kept);
 }
 
-function credentialsOf({ username, password }: URL): Readonly<Record<string, readonly string[]>> {
+function credentialsOf({
+  username,
+  password,
+}: HttpUrl): Readonly<Record<string, readonly string[]>> {
   if (username === '' && password === '') return {};
   const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
   return { Authorization: [`Basic ${Buffer.from(pair).toString('base64')}`] };
 }
 
-async function connect(deps: ProbeWorld, run: HttpRun, url: URL, limit: TimeLimit): Promise<Route> {
-  if (url.protocol !== 'https:' && url.protocol !== 'http:') {
-    throw new Error(`unsupported protocol scheme "${url.protocol.replace(/:$/, '')}"`);
-  }
+async function connect(
+  deps: ProbeWorld,
+  run: HttpRun,
+  url: HttpUrl,
+  limit: TimeLimit,
+): Promise<Route> {
   const { timeoutMs } = run;
   return openRoute(deps.world, url, {
     timeoutMs,

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createSecureServer, type Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
 import { createServer } from 'node:https';
-import type { AddressInfo, Server } from 'node:net';
+import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { probeHttpCheck } from '../../../../src/agent/checks/probes/http.ts';
 import { createCa } from '../../../../src/wire/tls/pki/certificate.ts';
@@ -69,4 +69,23 @@ it('uses HTTP/1.1 with a server that has nothing else, whose headers may be long
     response.writeHead(200, { 'Content-Security-Policy': 'x'.repeat(100_000) }).end(httpVersion);
   });
   expect(await check(server)).toEqual(['passing', 'HTTP GET URL: 200 OK Output: 1.1']);
+});
+
+it('sends the target of a redirect as it is written', async () => {
+  const server = createServer(TLS, ({ url }, response) => {
+    if (url === '/health') response.writeHead(302, { location: `/%2e%2e/up?q='a'` });
+    response.end(url);
+  });
+  expect(await check(server)).toEqual(['passing', `HTTP GET URL: 200 OK Output: /%2e%2e/up?q='a'`]);
+});
+
+it('goes on with a server that lacks secure renegotiation', async () => {
+  // Node's servers always have it. This is a ServerHello of TLS 1.2 without extensions, and then the
+  // alert `access_denied`, which only a client that has accepted the first can report.
+  const hello = `160303002a020000260303${'07'.repeat(32)}00c02f00`;
+  const server = createTcpServer((socket) => {
+    socket.on('error', () => {});
+    socket.once('data', () => socket.end(Buffer.from(`${hello}15030300020231`, 'hex')));
+  });
+  expect(await check(server)).toEqual(['critical', expect.stringMatching(/access.denied/i)]);
 });

@@ -1,0 +1,83 @@
+/**
+ * Reads a URL as Go's `net/url` does, for the checks and handlers that users bring from Consul. Node's
+ * `URL` follows browsers instead: it removes `..` and `%2e` from paths, turns `\` into `/`, escapes
+ * quotes in queries, drops a default port, and refuses an IPv6 zone and names such as `web.1`.
+ */
+
+import { domainToASCII } from 'node:url';
+
+/** The parts of a URL that a request needs. Node's `URL` has them too. */
+export type HttpUrl = Readonly<
+  Pick<
+    URL,
+    'protocol' | 'username' | 'password' | 'host' | 'hostname' | 'port' | 'pathname' | 'search'
+  >
+>;
+
+/** Scheme, authority, path and query (RFC 3986, appendix B). It matches every text. */
+const PARTS = /^([a-z][a-z\d+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)(\?[^#]*)?/i;
+const HOST_AND_PORT = /^(\[[^\]]+\]|[^\s:[\]\\]*)(?::(\d*))?$/;
+const NOT_IN_PATH = /[^\w.~!$&'()*+,;=:@[\]%/-]+/g;
+/** Go sends these as they are, which no server needs and most refuse. */
+const NOT_IN_QUERY = /[^!-~]+/g;
+const PORT_MAX = 65_535;
+
+/** With a `base`, the text is the `Location` of a redirect. Throws if it names no host. */
+export function readGoUrl(text: string, base?: HttpUrl): HttpUrl {
+  const [, scheme, authority, path = '', query] = PARTS.exec(text.trim()) ?? [];
+  const protocol = scheme?.toLowerCase() ?? base?.protocol ?? ':';
+  if (protocol !== 'http:' && protocol !== 'https:') {
+    throw new Error(`unsupported protocol scheme "${protocol.slice(0, -1)}"`);
+  }
+  const search = escaped(query ?? '', NOT_IN_QUERY);
+  const written = escaped(path, NOT_IN_PATH);
+  if (authority !== undefined) {
+    const pathname = base === undefined ? written || '/' : withoutDots(written);
+    return { protocol, ...authorityOf(authority), pathname, search };
+  }
+  if (base === undefined || scheme !== undefined) throw new Error('http: no Host in request URL');
+  if (written === '') return { ...base, search: query === undefined ? base.search : search };
+  const directory = base.pathname.slice(0, base.pathname.lastIndexOf('/') + 1);
+  const pathname = withoutDots(written.startsWith('/') ? written : directory + written);
+  return { ...base, pathname, search };
+}
+
+function authorityOf(authority: string) {
+  const at = authority.lastIndexOf('@');
+  const [username = '', ...rest] = authority.slice(0, Math.max(at, 0)).split(':');
+  const place = authority.slice(at + 1);
+  const [, written, port = ''] = HOST_AND_PORT.exec(place) ?? [];
+  if (written === undefined || Number(port) > PORT_MAX) {
+    throw new Error(`invalid host or port ${JSON.stringify(place)}`);
+  }
+  if (place === '') throw new Error('http: no Host in request URL');
+  // Go dials this host for an address without one, such as `http://:8080/`.
+  const name = (/[^!-~]/.test(written) && domainToASCII(written)) || written || '127.0.0.1';
+  const [address, zone] = name.split('%25');
+  return {
+    username,
+    password: rest.join(':'),
+    // A zone names an interface of this host, and means nothing to the server.
+    host: `${zone === undefined ? name : `${address}]`}${port && `:${port}`}`,
+    hostname: zone === undefined ? name.toLowerCase() : `${address}%${zone}`,
+    port,
+  };
+}
+
+function escaped(text: string, unwanted: RegExp): string {
+  return text.replace(unwanted, (run) =>
+    Buffer.from(run).toString('hex').toUpperCase().replace(/../g, '%$&'),
+  );
+}
+
+/** RFC 3986, 5.2.4. */
+function withoutDots(path: string): string {
+  const segments = path.split('/').slice(1);
+  const kept: string[] = [];
+  for (const segment of segments) {
+    if (segment === '..') kept.pop();
+    else if (segment !== '.') kept.push(segment);
+  }
+  if (['.', '..'].includes(segments.at(-1) ?? '')) kept.push('');
+  return `/${kept.join('/')}`;
+}
