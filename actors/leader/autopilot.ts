@@ -9,6 +9,7 @@ import {
   AutopilotSetConfigRequest,
   type AutopilotState,
 } from '../../src/model/cluster/operator.ts';
+import { endsOnlyByTtl } from '../../src/model/kv/session.ts';
 import {
   deadServerCleanup,
   promotions,
@@ -24,6 +25,7 @@ import type { Consensus } from '../../src/state/consensus.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { autopilotConfiguration } from '../../src/state/store/index.ts';
+import { nodeSessions } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pause, untilNextBeat } from '../../src/world/pause.ts';
@@ -182,7 +184,9 @@ async function cleanUp(deps: AutopilotDeps): Promise<void> {
   const { log } = deps;
   const config = configOf(deps) ?? deps.initialConfig;
   const known = deps.knownServers();
-  const { removals, kept } = deadServerCleanup(config, peersOf(deps), known);
+  const hasLeases = (node: string): boolean =>
+    nodeSessions(deps.store.view(), node).result.some(endsOnlyByTtl);
+  const { removals, kept } = deadServerCleanup(config, peersOf(deps), known, hasLeases);
   for (const { server, why } of kept) log.debug('not removing a dead server', { server, why });
   for (const removal of removals) await remove(deps, removal);
   await leaveWan(deps, known);

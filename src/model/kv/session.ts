@@ -1,5 +1,6 @@
 /** Sessions: they hold locks, and end by timeout, with their checks or with their node. */
 
+import { parseGoDurationMs } from '../../base/go/duration.ts';
 import { duration, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { sequence } from '../../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from '../blocks.ts';
@@ -27,6 +28,12 @@ export const Session = storedRecord('Session', {
   ...RaftIndex.fields,
 });
 export type Session = TypeOf<typeof Session>;
+
+/** Whether a session has a TTL, and no check that would end it earlier. */
+export function endsOnlyByTtl({ TTL, NodeChecks, ServiceChecks, Checks }: Session): boolean {
+  const hasTtl = (parseGoDurationMs(TTL) ?? 0) > 0;
+  return hasTtl && [NodeChecks, ServiceChecks, Checks].every((checks) => !checks?.length);
+}
 
 /** `Op`: `create` or `destroy`. */
 export const SessionRequest = struct({

@@ -38,6 +38,8 @@ export type Removal =
   | { readonly kind: 'force-leave'; readonly name: string }
   | { readonly kind: 'remove-peer'; readonly id: string };
 
+const LEASED = 'it has a session without checks, whose TTL has not ended';
+
 export interface Cleanup {
   readonly removals: readonly Removal[];
   /** Dead voters that are not removed, with the reason. */
@@ -48,11 +50,15 @@ export interface Cleanup {
  * Dead servers to remove: non-voters first, then stale voters (in raft, unknown to gossip), then
  * failed ones. One pass removes less than half of the voters, and never leaves fewer than
  * `MinQuorum`.
+ *
+ * A removal also ends the sessions of a server. So one that `hasLeases`, which are sessions that only
+ * their TTL should end, stays for as long as its removal would not raise the failure tolerance.
  */
 export function deadServerCleanup(
   config: AutopilotConfig,
   peers: readonly RaftPeerStatus[],
   known: ReadonlyMap<string, KnownServer>,
+  hasLeases: (node: string) => boolean = () => false,
 ): Cleanup {
   if (!config.CleanupDeadServers) return { removals: [], kept: [] };
   const voterIds = new Set(peers.filter(({ voter }) => voter).map(({ id }) => id));
@@ -70,7 +76,10 @@ export function deadServerCleanup(
   let voters = voterIds.size;
   let left = Math.floor((voters - 1) / 2);
   for (const removal of dead) {
-    const why = reasonToKeep(config, voters, left);
+    const isLeased = removal.kind === 'force-leave' && hasLeases(removal.name);
+    // With one dead voter, an odd number of voters tolerates as many failures as one fewer.
+    const isHarmless = voters % 2 === 1 && dead.length === 1;
+    const why = isLeased && isHarmless ? LEASED : reasonToKeep(config, voters, left);
     if (why !== null) {
       kept.push({ server: removal.kind === 'force-leave' ? removal.name : removal.id, why });
       continue;

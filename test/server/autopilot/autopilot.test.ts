@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Member, MemberStatus, MembersView } from '../../../src/model/cluster/member.ts';
 import { AutopilotConfig } from '../../../src/model/cluster/operator.ts';
+import { endsOnlyByTtl, Session } from '../../../src/model/kv/session.ts';
 import { deadServerCleanup, promotions } from '../../../src/server/autopilot/decisions.ts';
 import { knownServers } from '../../../src/server/autopilot/known-servers.ts';
 import {
@@ -192,6 +193,31 @@ describe('dead servers', () => {
   it('are removed when they are fewer than half of the voters', () => {
     expect(removed(CONFIG, five, failed('e'))).toEqual(['node-e']);
     expect(removed(CONFIG, five, failed('d', 'e'))).toEqual(['node-d', 'node-e']);
+  });
+
+  it('are kept for a session that only its TTL should end, unless that costs tolerance', () => {
+    const withLease = (voters: number, ...dead: readonly string[]) =>
+      deadServerCleanup(
+        CONFIG,
+        five.slice(0, voters),
+        failed(...dead),
+        (node) => node === 'node-c',
+      );
+    const kept = [{ server: 'node-c', why: expect.stringContaining('TTL') }];
+    for (const voters of [3, 5]) expect(withLease(voters, 'c')).toEqual({ removals: [], kept });
+    expect(withLease(3, 'b').removals).toHaveLength(1);
+    expect(withLease(4, 'c').removals).toHaveLength(1);
+    expect(withLease(5, 'c', 'd').removals).toHaveLength(2);
+  });
+
+  it.each([
+    [{ TTL: '600s' }, true],
+    [{ TTL: '' }, false],
+    [{ TTL: '0s' }, false],
+    [{ TTL: '600s', NodeChecks: ['serfHealth'] }, false],
+    [{ TTL: '600s', Checks: ['serfHealth'] }, false],
+  ])('count %j as such a session: %s', (fields, counts) => {
+    expect(endsOnlyByTtl(Session.of(fields))).toBe(counts);
   });
 
   it('are kept beyond that, with a reason', () => {
