@@ -1,14 +1,15 @@
 /** Finds out whether an event that tells this node to restart comes from an operator, and can be obeyed. */
 
-import { RestartRequest } from '../../src/model/cluster/restart.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { REFUSAL_LENGTH_MAX, RestartRequest } from '../../src/model/cluster/restart.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
-import { RESTART_IS_ORDERED } from '../../src/rpc/methods/restart.ts';
+import { RESTART_IS_ORDERED, RESTART_REFUSE } from '../../src/rpc/methods/restart.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import type { ReloadDeps } from './reload.ts';
 
 /** Never rejects: without an answer the node goes on, and the command repeats its order. */
 export async function isRestartOrdered(
-  { plan, run, log }: Pick<Foundation, 'plan' | 'run' | 'log'>,
+  { plan, run, log, tokens }: Pick<Foundation, 'plan' | 'run' | 'log' | 'tokens'>,
   rpc: RpcCaller,
   readAgain: ReloadDeps['readAgain'],
 ): Promise<boolean> {
@@ -30,6 +31,10 @@ export async function isRestartOrdered(
     await readAgain?.();
   } catch (error) {
     log.error('refusing to restart: the next start would fail; mend the configuration', { error });
+    const Reason = textOf(error).slice(0, REFUSAL_LENGTH_MAX);
+    await rpc
+      .call(RESTART_REFUSE, { ...request, Reason, Token: tokens.own() })
+      .catch((cause: unknown) => log.warn('cannot report the refusal', { error: cause }));
     return false;
   }
   log.info('restarting, as an operator has ordered');

@@ -9,7 +9,7 @@ import {
   rollingRestartMachine,
 } from '../../machines/agent/rolling-restart.ts';
 import { textOf } from '../../src/base/errors/text.ts';
-import type { RestartNode } from '../../src/model/cluster/restart.ts';
+import { RESTART_REFUSED, type RestartNode } from '../../src/model/cluster/restart.ts';
 import { UnexpectedStatusError } from '../../src/wire/http/client.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
 import type { Clock } from '../../src/world/world.ts';
@@ -38,10 +38,7 @@ export async function restartInTurn(deps: RollingRestartDeps, input: RollingRest
     },
     actions: {
       order: ({ self }, { node, run }) =>
-        void deps.order(node, run).catch((error: unknown) => {
-          const isRefused = error instanceof UnexpectedStatusError && error.status === FORBIDDEN;
-          tell(self, { type: isRefused ? 'order.refused' : 'order.failed', error: textOf(error) });
-        }),
+        void deps.order(node, run).catch((error: unknown) => tell(self, failureEvent(error))),
       reportBeginning: (_, { node }) => deps.reportBeginning(node),
       reportReturn: (_, { node }) => node && deps.reportReturn(node),
     },
@@ -51,6 +48,14 @@ export async function restartInTurn(deps: RollingRestartDeps, input: RollingRest
   await toPromise(actor.start());
   const { value, context } = actor.getSnapshot();
   return { ending: value, ...context };
+}
+
+function failureEvent(error: unknown): RollingRestartEvent {
+  const { status = 0, body = '' } = error instanceof UnexpectedStatusError ? error : {};
+  const at = body.indexOf(RESTART_REFUSED);
+  // The text of a faulty file may have several lines.
+  if (at >= 0) return { type: 'order.refused', error: body.slice(at).trim().replace(/\s+/g, ' ') };
+  return { type: status === FORBIDDEN ? 'order.refused' : 'order.failed', error: textOf(error) };
 }
 
 async function watch(

@@ -9,7 +9,7 @@ import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { OF_THE_LEADER } from '../../model/cluster/leader-checks.ts';
 import { releaseOf, releaseTags } from '../../model/cluster/release.ts';
-import type { RestartNode } from '../../model/cluster/restart.ts';
+import { RESTART_REFUSED, type RestartNode } from '../../model/cluster/restart.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-api.ts';
@@ -244,7 +244,11 @@ async function restartAll(
   if (ending === 'done') return;
   const [node, ...rest] = pending.map(printable);
   const what = ending === 'notBack' ? 'has not come back healthy' : 'was not restarted';
-  const next = ending === 'notBack' ? ' Read its log with "journalctl -u mobius" on its host.' : '';
+  const mend = waiting.startsWith(RESTART_REFUSED)
+    ? ' It still runs. Mend its configuration, and run the command again.'
+    : '';
+  const next =
+    ending === 'notBack' ? ' Read its log with "journalctl -u mobius" on its host.' : mend;
   const untouched = rest.length === 0 ? '' : `\nLeft as they were: ${rest.join(', ')}.`;
   throw new CommandError(`Stopped: ${node} ${what}: ${printable(waiting)}.${next}${untouched}`);
 }

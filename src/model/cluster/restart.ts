@@ -4,9 +4,11 @@
  *     command → leader   Restart.Order {Node, Run}     needs operator:write
  *     leader  → all      the event `_restart`, with the run
  *     node    → leader   Restart.IsOrdered {Node, Run}
+ *     node    → leader   Restart.Refuse {Node, Run, Reason}    if its next start would fail
  *
  * A client agent has no port on which it could be called, so gossip wakes it. Every member can fire
- * any event, so the node restarts only if the leader confirms the order.
+ * any event, so the node restarts only if the leader confirms the order. The command repeats its order,
+ * and gets a refusal as the error of the next repetition.
  */
 
 import { bool, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
@@ -26,6 +28,13 @@ export const RestartRequest = struct({
   ...WriteRequest.fields,
 });
 export type RestartRequest = TypeOf<typeof RestartRequest>;
+
+export const RestartRefusal = struct({ Reason: str, ...RestartRequest.fields });
+export type RestartRefusal = TypeOf<typeof RestartRefusal>;
+
+/** The beginning of the error with which the leader passes a refusal on. */
+export const RESTART_REFUSED = 'its next start would fail: ';
+export const REFUSAL_LENGTH_MAX = 1_024;
 
 export const RestartNode = record('RestartNode', {
   Node: str,

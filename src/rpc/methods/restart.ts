@@ -1,7 +1,7 @@
 /** `Restart.…`: an operator orders a node to restart. `model/cluster/restart.ts` has the exchange. */
 
 import { EmptyReply } from '../../model/blocks.ts';
-import { RestartRequest } from '../../model/cluster/restart.ts';
+import { RestartRefusal, RestartRequest } from '../../model/cluster/restart.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
@@ -17,6 +17,17 @@ export const RESTART_ORDER: RpcMethod<RestartRequest, EmptyReply> = {
     command: ({ Node, Run }) => ({ Name: 'operator restart', words: [Node], Node, once: Run }),
   },
   needs: { rights: () => [['operator:write']] },
+  feature: 'restart',
+};
+
+/** The leader keeps it in memory. A node without this right has the cause only in its log. */
+export const RESTART_REFUSE: RpcMethod<RestartRefusal, EmptyReply> = {
+  name: 'Restart.Refuse',
+  request: RestartRefusal,
+  reply: EmptyReply,
+  effect: { does: 'change', object: ({ Node }) => Node },
+  needs: { rights: ({ Node }) => [['node:write', Node]] },
+  routing: { to: 'leader', access: 'read' },
   feature: 'restart',
 };
 

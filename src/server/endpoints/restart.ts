@@ -4,14 +4,21 @@
  */
 
 import { runOf } from '../../model/cluster/release.ts';
-import { RESTART_EVENT, type RestartRequest } from '../../model/cluster/restart.ts';
+import {
+  REFUSAL_LENGTH_MAX,
+  RESTART_EVENT,
+  RESTART_REFUSED,
+  type RestartRequest,
+} from '../../model/cluster/restart.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
-import { RESTART_IS_ORDERED, RESTART_ORDER } from '../../rpc/methods/restart.ts';
+import { RESTART_IS_ORDERED, RESTART_ORDER, RESTART_REFUSE } from '../../rpc/methods/restart.ts';
 import { encodeConsulEvent } from '../../wire/gossip/consul-event.ts';
 import type { Needs } from './deps.ts';
 
 const ORDER_LIFE_MS = 30_000;
+/** Longer than the pause between two orders of one command, and too short to mend a file. */
+const REFUSAL_LIFE_MS = 5_000;
 /** Matches no name, so that Consul and earlier releases neither list the event nor run a watch. */
 const NO_NODE = '^$';
 
@@ -23,6 +30,7 @@ type Process = Pick<RestartRequest, 'Node' | 'Run'>;
 
 export function restartEndpoints(deps: RestartDeps): readonly ServedMethod[] {
   let last: (Process & { readonly untilMs: number }) | undefined;
+  let refusal: (Process & { readonly untilMs: number; readonly reason: string }) | undefined;
   const open = () =>
     last !== undefined && deps.clock.monotonic() < last.untilMs ? last : undefined;
   const isMember = ({ Node, Run }: Process): boolean =>
@@ -31,6 +39,11 @@ export function restartEndpoints(deps: RestartDeps): readonly ServedMethod[] {
     serve(RESTART_ORDER, async ({ Node, Run }) => {
       if (Run === '' || !isMember({ Node, Run })) {
         throw new RpcError('no member that can restart itself has this name and run');
+      }
+      const refused = refusal;
+      refusal = undefined;
+      if (refused?.Run === Run && deps.clock.monotonic() < refused.untilMs) {
+        throw new RpcError(`${RESTART_REFUSED}${refused.reason}`);
       }
       const earlier = open();
       if (earlier !== undefined && earlier.Node !== Node && isMember(earlier)) {
@@ -41,6 +54,14 @@ export function restartEndpoints(deps: RestartDeps): readonly ServedMethod[] {
       const event = { id: randomUuid(deps.random), name: RESTART_EVENT, payload: Buffer.from(Run) };
       const filters = { nodeFilter: NO_NODE, serviceFilter: '', tagFilter: '' };
       await deps.fireEvent(RESTART_EVENT, encodeConsulEvent({ ...event, ...filters }));
+      return {};
+    }),
+
+    serve(RESTART_REFUSE, ({ Node, Run, Reason }) => {
+      if (open()?.Node !== Node || open()?.Run !== Run) return {};
+      const untilMs = deps.clock.monotonic() + REFUSAL_LIFE_MS;
+      refusal = { Node, Run, untilMs, reason: Reason.slice(0, REFUSAL_LENGTH_MAX) };
+      last = undefined;
       return {};
     }),
 

@@ -17,6 +17,7 @@ import {
   OPERATOR_REPORT_UNREGISTERED,
   OPERATOR_STORE_ACCEPTANCE,
 } from '../../../src/rpc/methods/overview.ts';
+import { RESTART_REFUSE } from '../../../src/rpc/methods/restart.ts';
 import { SITE_CALL } from '../../../src/rpc/methods/sites.ts';
 import type { AclCluster } from '../../support/acl/acl-cluster.ts';
 
@@ -280,6 +281,7 @@ export function callsOnly(csr: string): readonly Call[] {
     [HISTORY_NOTE_SIDECAR, { ...HISTORY_NOTE_SIDECAR.request.zero(), Node: 'n1' }],
     [OPERATOR_CLOSED_PORTS, { ...OPERATOR_CLOSED_PORTS.request.zero(), Node: 'n1' }],
     [OPERATOR_REPORT_UNREGISTERED, { ...OPERATOR_REPORT_UNREGISTERED.request.zero(), Node: 'n1' }],
+    [RESTART_REFUSE, { ...RESTART_REFUSE.request.zero(), Node: 'n1' }],
     [SITE_CALL, SITE_CALL.request.zero()],
     [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],

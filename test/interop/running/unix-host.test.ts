@@ -157,6 +157,15 @@ test('a node whose configuration has got an error refuses an order to restart', 
     return node.lines.some((line) => text.test(line));
   };
   writeFileSync(file, JSON.stringify({ ...config, log_levle: 'debug' }));
+  const address = `-http-addr=${NETWORK}.9.2:8500`;
+  const restart = (...flags: readonly string[]) =>
+    startCommand(process.execPath, [BUNDLE, 'operator', 'restart', address, ...flags]);
+  await until('a healthy server', LIMIT_MS, async () => (await restart('-plan').ended).code === 0);
+  const command = restart('-yes');
+  expect((await command.ended).code).toBe(1);
+  await until('the cause at the prompt', LIMIT_MS, () =>
+    command.lines.some((line) => /was not restarted: its next start .*log_levle/.test(line)),
+  );
   await until('the refusal', LIMIT_MS, says(/log_levle.*refusing to restart/));
   expect(node.child.exitCode).toBeNull();
   writeFileSync(file, JSON.stringify(config));
