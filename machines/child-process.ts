@@ -67,6 +67,8 @@ export type ChildProcessEvent =
   | { readonly type: 'shutdown' }
   | { readonly type: 'process.needed' }
   | { readonly type: 'process.answered'; readonly memoryBytes: number; readonly isUnused: boolean }
+  /** The container is nearly full, and this process is the one that must give way. */
+  | { readonly type: 'budget.exceeded' }
   | { readonly type: 'process.seen'; readonly look: ProcessLook }
   | { readonly type: 'process.ended'; readonly reason: string };
 
@@ -168,6 +170,9 @@ const noteEnd = childProcess.assign(({ event }) =>
 const noteSize = childProcess.assign(({ context }) => ({
   reason: `took more than its ${Math.round(context.memoryBytesMax / 2 ** 20)} MiB of memory`,
 }));
+const noteBudget = childProcess.assign({
+  reason: 'was the largest child in a container that had nearly no memory left',
+});
 
 const reasonIn = ({ context }: { readonly context: Context }) => ({ reason: context.reason });
 
@@ -210,6 +215,7 @@ export const childProcessMachine = childProcess.createMachine({
       after: { steady: { actions: forgetLosses } },
       on: {
         shutdown: 'stopping',
+        'budget.exceeded': { target: 'replaced', actions: noteBudget },
         'process.answered': [
           { guard: 'isTooLarge', target: 'replaced', actions: noteSize },
           {

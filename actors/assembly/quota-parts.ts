@@ -19,6 +19,7 @@ import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { StoreSize } from '../../src/state/store/size.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import { isVoter } from '../../src/wire/raft/servers.ts';
+import { limitsBesideChildren } from '../../src/world/memory-budget.ts';
 import { createStoreQuotaActor } from '../server/store-quota.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
@@ -48,8 +49,9 @@ interface Raft {
 export function quotaParts(base: Foundation, raft: Raft): QuotaParts {
   const { plan, views, world, memory, metrics } = base;
   const { store } = raft;
-  let own = limitOf(memory?.limits, plan.limits.storeMaxBytes);
-  const limit = groupLimit(base, raft, () => own);
+  let configuredBytes = plan.limits.storeMaxBytes;
+  const ownLimit = ownLimitOf(memory, () => configuredBytes);
+  const limit = groupLimit(base, raft, ownLimit);
   let refusals = 0;
   metrics.total('store.quota.refusals', () => refusals);
   addReports(base, store);
@@ -60,14 +62,14 @@ export function quotaParts(base: Foundation, raft: Raft): QuotaParts {
     log: base.log.child('store-quota'),
     isLeading: () => views.readyForConsistentReads,
     reconfigure: (read) => {
-      own = limitOf(memory?.limits, read.limits.storeMaxBytes);
+      configuredBytes = read.limits.storeMaxBytes;
     },
     publish: base.own('storeQuota'),
     published: () => views.storeQuota,
   });
   return {
     spec: child('store-quota', logic),
-    ownLimit: () => own,
+    ownLimit,
     admission: new Admission({
       store,
       clock: world.clock,
@@ -88,6 +90,19 @@ export function quotaParts(base: Foundation, raft: Raft): QuotaParts {
         (limit()[part] * IMPORTS_UNTIL_PERCENT) / 100 - size[part];
       return Math.min(left('heapBytes'), left('totalBytes'));
     },
+  };
+}
+
+/** It follows the number of child processes in the container, and is the same object until it changes. */
+function ownLimitOf(memory: Foundation['memory'], configuredBytes: () => number): () => StoreLimit {
+  let last: { children: number; bytes: number; limit: StoreLimit } | undefined;
+  return () => {
+    const [children, bytes] = [memory?.use?.()?.children.length ?? 0, configuredBytes()];
+    if (last?.children !== children || last.bytes !== bytes) {
+      const limits = memory && limitsBesideChildren(memory.limits, children);
+      last = { children, bytes, limit: limitOf(limits, bytes) };
+    }
+    return last.limit;
   };
 }
 

@@ -149,8 +149,9 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
       }, lastAnswerMs);
     },
   });
-  const memoryLimits = world.children && (await world.memory?.())?.limits;
-  const around = { ...base, world, capture, memoryLimits, inspect: () => inspector?.inspect };
+  const memory = world.children && (await world.memory?.());
+  const budget = { memoryLimits: memory?.limits, memoryUse: memory?.use };
+  const around = { ...base, world, capture, ...budget, inspect: () => inspector?.inspect };
   // The process for programs outlasts all that need it; the sidecars end before their agent's API.
   const agent = [childProcessSpec('programs', around), ...parts.agent];
   const listeners = [...parts.listeners, childProcessSpec('sidecars', around)];

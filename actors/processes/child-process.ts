@@ -17,7 +17,8 @@ import { ProcessLosses } from '../../src/federation/status/processes.ts';
 import type { Warnings } from '../../src/federation/status/warnings.ts';
 import { UNKNOWN_LOOK } from '../../src/world/child-processes.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import type { MemoryLimits } from '../../src/world/memory.ts';
+import type { MemoryLimits, ProcessMemory } from '../../src/world/memory.ts';
+import { mustGiveWay } from '../../src/world/memory-budget.ts';
 import type { GaugeValue, Metrics } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
@@ -43,6 +44,7 @@ export interface ChildProcessDeps extends ChildDeps {
   readonly capture?: Capture | undefined;
   /** Those of the agent's own process; `undefined` if they are not known. */
   readonly memoryLimits: MemoryLimits | undefined;
+  readonly memoryUse?: ProcessMemory['use'] | undefined;
   readonly warnings: Pick<Warnings, 'derive'>;
   readonly plan: { readonly datacenter: string; readonly node: { readonly name: string } };
 }
@@ -116,7 +118,11 @@ class ProcessKeeper {
   }
 
   ping(): void {
-    this.#connection?.ping();
+    const connection = this.#connection;
+    if (connection === undefined) return;
+    connection.ping();
+    if (mustGiveWay(this.#deps.memoryUse?.(), connection.pid))
+      this.#tell({ type: 'budget.exceeded' });
   }
 
   askToStop(): void {

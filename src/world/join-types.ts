@@ -18,6 +18,8 @@ export interface JoinCores {
   readonly count: number;
   /** A further core is in use, or is not any more; `problem` is set if its worker has failed. */
   changed(workers: number, problem?: Error): void;
+  /** A further worker is wanted, but the container has no memory left for it. */
+  lacksMemory?(): void;
 }
 
 export interface Joined {

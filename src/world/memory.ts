@@ -7,8 +7,18 @@ export interface MemoryLimits {
   readonly totalBytes: number;
 }
 
+/** The private memory of an agent's processes, each with its workers. */
+export interface MemoryUse {
+  /** The limit of their container. */
+  readonly limitBytes: number;
+  readonly ownBytes: number;
+  readonly children: readonly { readonly pid: number; readonly bytes: number }[];
+}
+
 export interface ProcessMemory {
   readonly limits: MemoryLimits;
+  /** Cheap, and at most a moment old. `undefined` without a container's limit, since a host is shared. */
+  readonly use?: () => MemoryUse | undefined;
   /**
    * Whether the process is about to reach one of its limits even without garbage. If it looks so,
    * this collects the garbage first, which stops the process for a moment.

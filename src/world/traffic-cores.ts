@@ -2,15 +2,14 @@
 
 import type { JoinCores } from './join-types.ts';
 import type { Log } from './log/log.ts';
+import { WORKER_BYTES } from './memory-budget.ts';
 import type { World } from './world.ts';
 
 export const CORES_MAX = 256;
 const DEFAULT_CORES_MAX = 8;
-/** The memory that a busy worker takes. Each core but the first is a worker. */
-const WORKER_BYTES = 50 * 2 ** 20;
 /**
- * The share of all memory for the workers of the gateway, and again for those of the sidecars. In a
- * full container the kernel ends the largest process, and that is the server.
+ * The share of all memory for the workers of the gateway, and again for those of the sidecars. Each
+ * core but the first is a worker. In a container, `memory-budget.ts` may allow fewer.
  */
 const WORKERS_SHARE = 1 / 16;
 
@@ -25,6 +24,10 @@ export function trafficCores(world: Pick<World, 'hostCores'>, log: Log, given?: 
   const count = given ?? countOf(world, log);
   return {
     count,
+    lacksMemory: () =>
+      log.warn('no further core is used for traffic: give the container more memory', {
+        most: count,
+      }),
     changed: (workers, error) => {
       if (error === undefined) log.info('cores in use', { cores: workers + 1, most: count });
       else log.error('a forwarding worker has failed, and its connections are closed', { error });

@@ -35,6 +35,7 @@ test('every process that is launched is discarded before the next', () => {
       ...[NEEDED, answered(), answered(101), answered(1, true)],
       ...[seen('stopped'), seen('runnable'), seen('runnable', 0, 101)],
       { type: 'shutdown' },
+      { type: 'budget.exceeded' },
       ENDED,
     ],
     key: (context) => [

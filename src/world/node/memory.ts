@@ -1,7 +1,8 @@
 /** The memory of this process: the limits of its heap, its container and its host. */
 
-import type { MemoryLimits, ProcessMemory } from '../memory.ts';
+import type { MemoryLimits, MemoryUse, ProcessMemory } from '../memory.ts';
 import { controlGroupLimit } from './control-groups.ts';
+import { memoryUse } from './memory-use.ts';
 
 const MIB = 2 ** 20;
 /** V8 gives young objects up to 48 MiB of its limit, and less on a small host. */
@@ -15,7 +16,11 @@ export const OTHER_BYTES = 64 * MIB;
  */
 const EXHAUSTED_SHARE = { heap: 0.75, total: 0.85 } as const;
 
+/** Less than the interval at which children are pinged. */
+const USE_VALID_MS = 500;
+
 let known: MemoryLimits | undefined;
+let lastUse: { readonly atMs: number; readonly use: MemoryUse | undefined } | undefined;
 
 /** The first call reads files of the kernel, and belongs to the start of the process. */
 export function memoryLimits(): MemoryLimits {
@@ -25,6 +30,16 @@ export function memoryLimits(): MemoryLimits {
     totalBytes: Math.min(totalmem(), controlGroupLimit(textOfFile)),
   };
   return known;
+}
+
+/** The same in an agent and in each of its children. */
+export function containerUse(): MemoryUse | undefined {
+  const atMs = performance.now();
+  if (lastUse !== undefined && atMs - lastUse.atMs < USE_VALID_MS) return lastUse.use;
+  const { totalBytes } = memoryLimits();
+  const isLimited = totalBytes < process.getBuiltinModule('node:os').totalmem();
+  lastUse = { atMs, use: isLimited ? memoryUse(textOfFile, process, totalBytes) : undefined };
+  return lastUse.use;
 }
 
 export function nodeMemory(): ProcessMemory {
@@ -39,6 +54,7 @@ export function nodeMemory(): ProcessMemory {
   };
   return {
     limits,
+    use: containerUse,
     isNearlyExhausted: () => {
       if (!looksExhausted()) return false;
       collectGarbage();

@@ -8,6 +8,7 @@ import { startRoot } from '../../../actors/supervisor.ts';
 import { Warnings } from '../../../src/federation/status/warnings.ts';
 import { type ChildRequest, UNKNOWN_LOOK } from '../../../src/world/child-processes.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
+import type { MemoryUse } from '../../../src/world/memory.ts';
 import { Metrics } from '../../../src/world/metrics/metrics.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
@@ -17,7 +18,7 @@ const MIB = 2 ** 20;
 const SMALL = { heapBytes: 256 * MIB, totalBytes: 512 * MIB };
 
 /** The node for a gateway, whose processes never answer. Its user asks again after each loss. */
-function gatewayNode() {
+function gatewayNode(memoryUse?: () => MemoryUse) {
   const [clock, log, warnings] = [new ManualClock(), createMemoryLog(), new Warnings()];
   const bus = createBus({ clock, log });
   const started: ChildRequest[] = [];
@@ -29,7 +30,7 @@ function gatewayNode() {
   const spec = childProcessSpec('gateway', {
     world: { ...createNodeWorld(), clock, children: async () => ({ start }) },
     ...{ bus, log, warnings, metrics: new Metrics(clock, 'test'), inspect: () => undefined },
-    ...{ memoryLimits: SMALL, plan: { datacenter: 'east', node: { name: 'east-1' } } },
+    ...{ memoryLimits: SMALL, memoryUse, plan: { datacenter: 'east', node: { name: 'east-1' } } },
   });
   const run = () => startRoot({ ...spec, name: spec.id, clock, bus }).actor;
   const need = () => bus.postFor('own-gateway').send('gateway-runner', { type: 'gateway.prepare' });
@@ -47,6 +48,25 @@ test('the limits of a child are never above what its agent has', async () => {
   const large = { heapBytes: 4_096 * MIB, totalBytes: 16_384 * MIB };
   expect(limitsOf('gateway', large)).toEqual(limitsOf('gateway', undefined));
   expect(limitsOf('sidecars', { ...SMALL, heapBytes: 64 * MIB }).heapBytesMax).toBe(128 * MIB);
+});
+
+test('a child below its own limit is replaced when the container is nearly full', async () => {
+  let ownBytes = 200 * MIB;
+  const children = [{ pid: 0, bytes: 200 * MIB }];
+  const { actor, clock } = gatewayNode(() => ({
+    limitBytes: SMALL.totalBytes,
+    ownBytes,
+    children,
+  }));
+  const reasonAfterPing = async () => {
+    await settle();
+    actor.send({ type: 'process.answered', memoryBytes: 200 * MIB, isUnused: false });
+    await clock.advance(1_000);
+    return actor.getSnapshot().context.reason;
+  };
+  expect(await reasonAfterPing()).toBe('');
+  ownBytes = 300 * MIB;
+  expect(await reasonAfterPing()).toContain('nearly no memory left');
 });
 
 test('a process that fails again and again is a warning, until that has stopped', async () => {

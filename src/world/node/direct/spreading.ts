@@ -8,8 +8,10 @@
 import { toError } from '../../../base/errors/text.ts';
 import { JoinedStreams } from '../../join.ts';
 import type { JoinCores, Joined, JoinListener } from '../../join-types.ts';
+import { hasRoomForWorker } from '../../memory-budget.ts';
 import type { Worker, Workers } from '../../worker-types.ts';
 import type { ByteStream } from '../../world.ts';
+import { containerUse } from '../memory.ts';
 import { DirectStream } from './stream.ts';
 import { TURNS } from './turns.ts';
 import { ForwardingWorker, type WorkerProgram } from './worker.ts';
@@ -17,7 +19,7 @@ import { PERIOD_MS } from './worker-messages.ts';
 
 /** A pair is considered each time that it has carried this much. */
 const HEAVY_BYTES = 256 * 1024;
-/** After a worker has failed, none is started for this long. */
+/** After a worker has failed, or has found no memory, none is started for this long. */
 const RETRY_MS = 60_000;
 /** New connections with TLS go to workers for this long after the last overload. */
 const SPREAD_MS = 5 * 60_000;
@@ -109,6 +111,11 @@ export class Spreading implements Workers {
 
   #start(place: number): ForwardingWorker | undefined {
     if (performance.now() - this.#failedAtMs < RETRY_MS) return undefined;
+    if (!hasRoomForWorker(containerUse())) {
+      this.#failedAtMs = performance.now();
+      this.#cores.lacksMemory?.();
+      return undefined;
+    }
     try {
       const worker = new ForwardingWorker(this.#settings, (problem) => {
         this.#workers.delete(place);
