@@ -22,7 +22,12 @@ import {
 import { isAnyAddress } from '../../model/catalog/service-rules.ts';
 import { decodeJson } from '../../model/json/input.ts';
 import type { Endpoint } from '../../world/world.ts';
-import { type ProxySettings, UPSTREAM_HOST, type UpstreamSettings } from '../proxy/settings.ts';
+import {
+  IPV6_LOOPBACK,
+  type ProxySettings,
+  UPSTREAM_HOST,
+  type UpstreamSettings,
+} from '../proxy/settings.ts';
 
 /**
  * The interval of an exposed service's check. Callers go to another instance this soon after the
@@ -193,6 +198,8 @@ export function reachSettings({
     kind: 'upstream',
     at: { host: isSocket(Host) || Host === '' ? UPSTREAM_HOST : Host, port: Port },
     ...(isSocket(Host) && { socket: { path: Host, mode: SOCKET_MODE } }),
+    // Many programs take "localhost" for this address.
+    ...(Host === '' && { alsoAt: IPV6_LOOPBACK }),
     by: 'service',
     name: Service,
     datacenter: IsPeer ? '' : Datacenter,

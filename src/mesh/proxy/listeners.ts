@@ -100,13 +100,24 @@ export class ProxyListeners {
     }
     const accept = (stream: ByteStream): void =>
       this.#accepted(stream, this.#open.get(place)?.settings ?? settings);
-    const { host: address, port } = settings.at;
     const listener =
       settings.kind === 'upstream' && settings.socket !== undefined
         ? await this.#listenUnix(settings.socket, accept)
-        : await this.#network.listenTcp({ address, port }, accept, 'join-tls');
+        : await this.#listenTcp(settings, accept);
     const { endpoint } = listener;
     this.#open.set(place, { settings, endpoint, listener });
+  }
+
+  async #listenTcp(settings: ListenerSettings, accept: (stream: ByteStream) => void) {
+    const open = (address: string) =>
+      this.#network.listenTcp({ address, port: settings.at.port }, accept, 'join-tls');
+    const first = await open(settings.at.host);
+    if (settings.kind !== 'upstream' || settings.alsoAt === undefined) return first;
+    // The host may lack IPv6. That another program has the port there is reported by `reach`.
+    const second = await open(settings.alsoAt).catch(() => undefined);
+    const close = async (): Promise<void> =>
+      void (await Promise.all([first.close(), second?.close()]));
+    return { endpoint: first.endpoint, close };
   }
 
   /** Listening replaces a socket at the path, which another program may have taken since the last start. */

@@ -13,6 +13,7 @@ const LOCAL_CONNECT_TIMEOUT_MS = 1_000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 export const UPSTREAM_CONNECT_TIMEOUT_MS = 10_000;
 export const UPSTREAM_HOST = '127.0.0.1';
+export const IPV6_LOOPBACK = '::1';
 const ANY_ADDRESS = '0.0.0.0';
 
 /** The listener for other services, which must present a certificate. */
@@ -33,6 +34,8 @@ export interface UpstreamSettings {
   readonly at: Address;
   /** A unix socket in place of `at`. `mode` is octal, or ''. */
   readonly socket?: { readonly path: string; readonly mode: string };
+  /** A second host for the port of `at`. The listener does without it if that cannot be opened. */
+  readonly alsoAt?: string;
   readonly by: 'service' | 'prepared query';
   readonly name: string;
   /** The datacenter of the upstream; '' means that of the agent. */

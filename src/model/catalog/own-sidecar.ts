@@ -100,7 +100,7 @@ export const MadeSidecar = record('MadeSidecar', {
   Callers: list(str),
   /** For `reach`: whether intentions deny its calls. */
   Denied: bool,
-  /** What is still missing for calls with a site, as sentences. */
+  /** What may still keep calls from working, as sentences. */
   Notes: optional(list(str)),
 });
 export type MadeSidecar = TypeOf<typeof MadeSidecar>;

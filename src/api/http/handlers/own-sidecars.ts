@@ -12,6 +12,7 @@ import {
   sidecarAccess,
   useOf,
 } from '../../../mesh/own/access.ts';
+import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
 import {
   exposedRegistration,
   type RegisteredSidecar,
@@ -259,7 +260,10 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
   const host = hostOf(context);
   const is = ({ Kind, As }: OwnSidecar) => Kind === 'expose' && As === Service;
   const known = find(context, is);
-  const Notes = await peerCallerNotes(context, caller.token, Allow ?? []);
+  const Notes = [
+    ...(await exposedPortNotes(host.world.network, { Service, Host, Port })),
+    ...(await peerCallerNotes(context, caller.token, Allow ?? [])),
+  ];
   if (known === undefined) requireUnused(context, Service, `${Service}-sidecar-proxy`);
   const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, Allow ?? []).catch(
     withStatus,
@@ -334,19 +338,24 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
     const use = `${isSocket(Host) ? 'The socket' : 'Port'} ${placeArgument(known)} leads to ${known.Service}, as ${known.As}`;
     throw new HttpError(409, `${use}. Choose another ${what}, or first run ${remove}.`);
   }
+  const ofPort = known === undefined ? await reachedPortNotes(host.world.network, wanted) : [];
   const access = await sidecarAccess(onBehalfOf(http, context), caller, As, []).catch(withStatus);
+  const made = ({ Notes = [], ...more }: Partial<MadeSidecar>) => {
+    const all = [...ofPort, ...(Notes ?? [])];
+    return answer(context, is, access, { ...more, ...(all.length > 0 && { Notes: all }) });
+  };
   await context.local.registerService(reachRegistration(wanted, access.SecretID), 'replace');
   note({ Kind: 'reach', ...wanted }, { allow: [] });
   // The intentions of a site or a peer are its own.
-  if (peer !== undefined) return answer(context, is, access, { Notes: notesOf(peer) });
+  if (peer !== undefined) return made({ Notes: notesOf(peer) });
   const Notes = Datacenter === '' ? await missingPlaceNotes(context, access.SecretID, wanted) : [];
-  if (Notes.length > 0) return answer(context, is, access, { Notes });
+  if (Notes.length > 0) return made({ Notes });
   // A token of the caller need not read them.
   const intentions = await intentionsTo(context, access.SecretID, Service).catch(() => undefined);
   const deciding = intentions && intentionFor(intentions, { Name: As, Peer: '' });
   const Denied =
     intentions !== undefined && (deciding?.Action ?? intentionsDefault(context)) !== 'allow';
-  return answer(context, is, access, { Denied });
+  return made({ Denied });
 }
 
 async function answer(
