@@ -3,6 +3,8 @@
 import { fromCallback } from 'xstate';
 import type { Message } from '../../machines/messages.ts';
 import { toError } from '../../src/base/errors/text.ts';
+import { limitedWarnings } from '../../src/world/log/repeats.ts';
+import { SOCKETS_WARNING } from '../../src/world/program-types.ts';
 import type { ProgramEnd, Programs } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { answer, refuse } from '../replies.ts';
@@ -16,9 +18,12 @@ interface Run {
   readonly output: Handover;
 }
 
-export const programRunnerSpecs: ChildSpecs = ({ world }) => [
-  child('program-runner', createProgramRunner(world.programs)),
-];
+export const programRunnerSpecs: ChildSpecs = ({ world, log }) => {
+  const warn = limitedWarnings(log.child('programs'), world.clock);
+  const onSockets = (reason: string): void => warn(SOCKETS_WARNING, '', { reason });
+  const run: Programs['run'] = (request) => world.programs.run({ onSockets, ...request });
+  return [child('program-runner', createProgramRunner({ run }))];
+};
 
 function createProgramRunner(programs: Programs) {
   return fromCallback<Order>(({ receive }) => {

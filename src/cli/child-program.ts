@@ -49,7 +49,11 @@ export async function startChild({
     child.once('error', (error) => reject(new Error(fileErrorText('exec', program, error))));
     child.once('spawn', () => {
       const pid = child.pid as number;
-      const family = familyOf(pid, group);
+      const family = familyOf(
+        pid,
+        group,
+        (text) => void process.stderr.write(`Warning: ${text}\n`),
+      );
       resolve({ pid, ended: endOf(child, family), ...family });
     });
   });

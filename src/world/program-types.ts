@@ -15,9 +15,15 @@ export interface ProgramRequest {
   readonly timeoutMs: number;
   /** Whether it is run once more if the child process that runs it is replaced meanwhile. */
   readonly isRepeatable?: boolean;
+  /** Called with the reason if the program gets unix sockets in place of pipes. */
+  readonly onSockets?: (reason: string) => void;
   /** Also kills the program when it is aborted. */
   readonly signal?: AbortSignal;
 }
+
+/** The warning for `onSockets`. */
+export const SOCKETS_WARNING =
+  'no pipes could be made, so programs get sockets, and cannot open /dev/stdin, /dev/stdout or /dev/stderr; pipes need /bin/sh, /proc and free file descriptors';
 
 export interface ProgramEnd {
   /** `null` when it was killed. */

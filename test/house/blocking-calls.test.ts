@@ -41,7 +41,11 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('packed-launcher'), /^writeFileSync$/, 'at the exit of a trial run of the packaging'],
   [node('standard-outputs'), /^fstatSync$/, 'once, when the log is opened'],
   [node('socket-claim'), /^existsSync$/, 'asks /proc, which is in memory'],
-  [node('own-program'), /^existsSync$/, 'asks /proc, which is in memory'],
+  [
+    node('own-program'),
+    /^existsSync$/,
+    'asks /proc; without that, where Node is, which is then started',
+  ],
   [node('process-start'), /^writeFileSync$/, 'once, to /proc, which is in memory'],
   [node('program-start'), /^existsSync$/, 'once, in the child process for programs'],
   [node('syslog'), /^existsSync$/, 'once, when the log is opened'],
@@ -78,6 +82,7 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('direct/worker'), /^spawn$/, 'starts this program, which is loaded already'],
   [node('child-processes'), /^(spawn|readFileSync)$/, 'starts this program; reads /proc'],
   [node('pipes'), /^spawn$/, 'starts /bin/sh and /bin/cat, wherever programs are run'],
+  [node('descriptors'), /^spawn$/, 'starts /bin/sh once, on systems without /proc'],
   [node('process-family'), /^spawn$/, 'starts ps, in the command lock'],
   [node('process-groups'), /^spawn$/, 'starts /bin/sh, once for each child process'],
   [

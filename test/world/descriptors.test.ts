@@ -4,7 +4,12 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { dropIdle } from '../../src/api/http/idle-connections.ts';
 import { clusterNetwork } from '../../src/world/cluster-network.ts';
 import type { DescriptorUse } from '../../src/world/descriptors.ts';
-import { DescriptorBudget, descriptors, readFileLimit } from '../../src/world/node/descriptors.ts';
+import {
+  DescriptorBudget,
+  descriptors,
+  fileLimitOfShell,
+  readFileLimit,
+} from '../../src/world/node/descriptors.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 
 async function limited(budget: DescriptorBudget, limit: number) {
@@ -13,6 +18,10 @@ async function limited(budget: DescriptorBudget, limit: number) {
   await budget.keep(listener, async () => limit);
   return refused;
 }
+
+it('a shell tells the limit that /proc tells', async () => {
+  expect(await fileLimitOfShell()).toBe(await readFileLimit());
+});
 
 it.each([
   [1_024, 'traffic', 640],

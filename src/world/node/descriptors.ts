@@ -32,6 +32,7 @@ const PART_MAX = 128;
 const SEARCH_PAUSE_MS = 100;
 /** `prlimit` changes the limit of a running process. It is read again while descriptors are taken. */
 const LIMIT_VALID_MS = 5_000;
+const SHELL_MS = 5_000;
 
 /** Closes up to `count` idle connections, and returns how many it has closed. */
 type CloseIdle = (count: number) => number;
@@ -99,8 +100,24 @@ export class DescriptorBudget {
 /** Descriptors belong to the process, and so does their budget. */
 export const descriptors = new DescriptorBudget();
 
-/** Rejects on systems other than Linux, which then have no budget. */
+let inheritedLimit: Promise<number> | undefined;
+
+/** For a system without `/proc`, such as macOS: a shell inherits the limit of this process. */
+export function fileLimitOfShell(): Promise<number> {
+  return new Promise((resolve) => {
+    const { execFile } = process.getBuiltinModule('node:child_process');
+    execFile('/bin/sh', ['-c', 'ulimit -Sn'], { timeout: SHELL_MS }, (_, text) =>
+      resolve(Number(text) || Number.POSITIVE_INFINITY),
+    );
+  });
+}
+
+/** Only Linux can change the limit of a running process, so elsewhere it is asked for once. */
 export async function readFileLimit(): Promise<number> {
+  if (process.platform !== 'linux') {
+    inheritedLimit ??= fileLimitOfShell();
+    return inheritedLimit;
+  }
   const { readFile } = process.getBuiltinModule('node:fs/promises');
   const soft = /^Max open files +(\d+)/m.exec(await readFile('/proc/self/limits', 'latin1'))?.[1];
   return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);

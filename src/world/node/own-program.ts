@@ -1,7 +1,7 @@
 /** How a process starts this same program again: Node with a script, or the single executable. */
 
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { isAbsolute, join, resolve } from 'node:path';
 
 const OWN_EXECUTABLE = '/proc/self/exe';
 
@@ -17,10 +17,13 @@ export function ownScript(): readonly string[] {
 
 /**
  * The executable of this process. Linux has it in `/proc` also after an upgrade has replaced or
- * removed it. Other systems, and a chroot without `/proc`, have only its path.
+ * removed it. Other systems, and a chroot without `/proc`, have only its path. Once an upgrade of Node
+ * has removed that, as Homebrew does, the Node on the `PATH` takes its place.
  */
 export function lastingExecutable(): string {
-  return existsSync(OWN_EXECUTABLE) ? OWN_EXECUTABLE : process.execPath;
+  const directories = isSingleExecutable() ? [] : (process.env['PATH'] ?? '').split(':');
+  const others = directories.filter(isAbsolute).map((directory) => join(directory, 'node'));
+  return [OWN_EXECUTABLE, process.execPath, ...others].find(existsSync) ?? process.execPath;
 }
 
 /** The file to run for a child that must be of the same release. */

@@ -12,6 +12,7 @@ import { close, constants, open } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { promisify } from 'node:util';
+import { textOf } from '../../base/errors/text.ts';
 
 /** For each line, a subshell holds two new pipes as 4 and 5, prints its ID, and waits for a second line. */
 const MAKER = [
@@ -44,10 +45,14 @@ let shell: Shell | undefined;
 let idle: NodeJS.Timeout | undefined;
 let turn: Promise<unknown> = Promise.resolve();
 
-/** Resolves to `undefined` on a host that has no shell or no `/proc`, or no descriptors left. */
-export function newPipes(): Promise<Pipes | undefined> {
+/** Calls `failed`, and resolves to `undefined`, on a host without a shell, `/proc` or free descriptors. */
+export function newPipes(failed: (reason: string) => void): Promise<Pipes | undefined> {
   if (process.platform !== 'linux') return Promise.resolve(undefined);
-  const made = turn.then(fromShell).catch(() => void endShell());
+  const made = turn.then(fromShell).catch((error: unknown) => {
+    endShell();
+    failed(textOf(error));
+    return undefined;
+  });
   turn = made;
   return made;
 }

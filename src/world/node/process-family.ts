@@ -6,9 +6,12 @@
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { textOf } from '../../base/errors/text.ts';
 import { ProcessGroups } from './process-groups.ts';
 
 const PS_MS = 2_000;
+
+type Warn = (text: string) => void;
 
 export interface Family {
   signal(signal: NodeJS.Signals): Promise<void>;
@@ -27,8 +30,8 @@ export function hasTerminal(): Promise<boolean> {
 }
 
 /** `group` says whether the program leads a process group, or is in that of this process. */
-export function familyOf(pid: number, group: 'own' | 'shared'): Family {
-  return group === 'own' ? groupOf(pid) : descendantsOf(pid);
+export function familyOf(pid: number, group: 'own' | 'shared', warn: Warn): Family {
+  return group === 'own' ? groupOf(pid) : descendantsOf(pid, warn);
 }
 
 /** Until it is released, the group is killed if this process is, by whatever signal. */
@@ -46,14 +49,14 @@ function groupOf(id: number): Family {
 }
 
 /** A process that has lost its parent before the first signal is not found. */
-function descendantsOf(pid: number): Family {
+function descendantsOf(pid: number, warn: Warn): Family {
   const known = new Set([pid]);
   const forgetEnded = (): void => {
     for (const id of known) if (!send(id, 0)) known.delete(id);
   };
   return {
     signal: async (signal) => {
-      const children = await childrenByParent();
+      const children = await childrenByParent(warn);
       forgetEnded();
       for (const id of known) for (const child of children.get(id) ?? []) known.add(child);
       for (const id of known) send(id, signal);
@@ -67,9 +70,14 @@ function descendantsOf(pid: number): Family {
 }
 
 /** Empty on a host without `ps`. */
-function childrenByParent(): Promise<ReadonlyMap<number, readonly number[]>> {
+function childrenByParent(warn: Warn): Promise<ReadonlyMap<number, readonly number[]>> {
   return new Promise((resolve) => {
-    execFile('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { timeout: PS_MS }, (_, table) => {
+    execFile('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { timeout: PS_MS }, (error, table) => {
+      if (error !== null) {
+        warn(
+          `"ps" has failed (${textOf(error).trim()}), so only the program itself is signalled. Processes that it has started may go on: end them by hand, and install ps.`,
+        );
+      }
       const children = new Map<number, number[]>();
       for (const line of table.trim().split('\n')) {
         const [id = 0, parent = 0] = line.trim().split(/ +/).map(Number);

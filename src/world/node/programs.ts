@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { close } from 'node:fs';
 import { pipeline, Readable, type Writable } from 'node:stream';
 import { systemErrorFrom } from '../errors.ts';
+import { SOCKETS_WARNING } from '../program-types.ts';
 import type { ProgramEnd, ProgramRequest, Programs } from '../world.ts';
 import { drain, newPipes, type Pipes } from './pipes.ts';
 import { killGroup } from './process-groups.ts';
@@ -28,7 +29,8 @@ export interface GroupListener {
 }
 
 export const nodePrograms: Programs = {
-  run: async (request) => run(request, directStart(request.args), await newPipes(), undefined),
+  run: async (request) =>
+    run(request, directStart(request.args), await pipesFor(request), undefined),
 };
 
 /** For a process that runs many programs at once, of which none may hold up the others. */
@@ -55,11 +57,22 @@ export function manyPrograms(groups: GroupListener): Programs {
         groups.ended(id);
       };
       const program = startThroughEnv(request.args);
-      const end = await run(request, program, await newPipes(), { ...groups, ended });
+      const end = await run(request, program, await pipesFor(request), { ...groups, ended });
       if (!isOver) stuck.add(line);
       return end;
     },
   };
+}
+
+let hasWarned = false;
+
+/** A caller without a log, such as the command `watch`, gets one line on standard error. */
+function pipesFor({ onSockets }: ProgramRequest): Promise<Pipes | undefined> {
+  const warnOnce = (reason: string): void => {
+    if (!hasWarned) process.stderr.write(`Warning: ${SOCKETS_WARNING} (${reason}).\n`);
+    hasWarned = true;
+  };
+  return newPipes(onSockets ?? warnOnce);
 }
 
 interface Started {
