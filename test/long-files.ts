@@ -57,6 +57,7 @@ const LISTED = new Set([
   'test/cli/exec.test.ts',
   'test/cli/foreign-text.test.ts',
   'test/cli/operator-restart.test.ts',
+  'test/cli/readiness.test.ts',
   'test/cli/snapshot.test.ts',
   'test/compliance/node-world.test.ts',
   'test/config/earlier-releases.test.ts',

@@ -18,6 +18,7 @@ import { type CatalogIdentity, catalogMeta } from '../../src/agent/local/sync.ts
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
 import { isKeptCheck } from '../../src/federation/status/checks.ts';
+import { withSidecarsAt } from '../../src/mesh/own/registrations.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { familyOf } from '../../src/world/addresses.ts';
@@ -27,7 +28,6 @@ import { withFirstSettings } from '../agent/central-settings.ts';
 import { checkSettings, probeTls } from '../agent/check-settings.ts';
 import { createChecksActor } from '../agent/checks.ts';
 import { createLocalServicesActor, createLocalServicesFacade } from '../agent/local-services.ts';
-import { withSidecarsAt } from '../../src/mesh/own/registrations.ts';
 import { createLocalStore, forgetfulStore, type LocalStore } from '../agent/local-store.ts';
 import { child } from './child.ts';
 import type { AgentBase, Foundation } from './foundation.ts';

@@ -31,7 +31,10 @@ export function isMovedSelf({ config }: Work, known: Node, tags: Tags): boolean 
 }
 
 /** Whether a claim describes `known` before its move, as a member that has missed the move does. */
-export function isFormerSelf(known: Node, claim: { readonly address: string; readonly tags: Tags }) {
+export function isFormerSelf(
+  known: Node,
+  claim: { readonly address: string; readonly tags: Tags },
+) {
   return hasMovedFrom(decodeTags(known.meta), claim);
 }
 

@@ -1,7 +1,7 @@
 /** What handlers can use. */
 
-import type { PortRange } from '../../agent/local/definitions.ts';
 import type { LostAddress } from '../../agent/host-address.ts';
+import type { PortRange } from '../../agent/local/definitions.ts';
 import type { Recordings } from '../../agent/recording/flight-recorder.ts';
 import type { SidecarState } from '../../mesh/own/registrations.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';

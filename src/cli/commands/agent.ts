@@ -12,7 +12,14 @@ import { loadPlan, requestOfFlags } from '../../config/load.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { readAgain, worldForReloads } from '../../config/reload.ts';
 import { tlsPaths } from '../../config/tls-plan.ts';
-import { type AgentSurroundings, logSettingsOf, openLogOf, type RunEnd, runAgent, untilExit } from '../agent-process.ts';
+import {
+  type AgentSurroundings,
+  logSettingsOf,
+  openLogOf,
+  type RunEnd,
+  runAgent,
+  untilExit,
+} from '../agent-process.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 import { obstacleInSettings } from '../moved-settings.ts';
@@ -59,47 +66,46 @@ async function runOnce(
   surroundings: AgentSurroundings,
   { flags, terminal, args, move }: Order,
 ): Promise<RunEnd> {
-      const { world, hostname, introToken } = surroundings;
-      const request = requestOfFlags(flags, args);
-      if ('refusal' in request) throw new CommandError(`==> ${request.refusal}`);
-      let sent: Fragment | undefined;
-      const loaded = await loadPlan({ ...request, introToken }, world, hostname);
-      const later = worldForReloads(world);
-      const load = (from = sent) =>
-        loadPlan({ ...request, introToken, sent: from }, later, hostname);
-      for (const warning of loaded.warnings) terminal.err(`==> ${warning}\n`);
-      if (!loaded.ok) throw new CommandError(`==> ${refusalText(loaded)}`);
-      const { plan } = loaded;
-      if (flags.bool('plan')) {
-        terminal.out(settingsTable(loaded.given));
-        return 0;
-      }
-      terminal.out('==> Starting mobius agent...\n');
-      const log = openLogOf(surroundings, plan);
-      let running = loaded.settings;
-      const readWith: ReadWith = async (fragment) => {
-        const read = await load(fragment);
-        if (!read.ok) throw new Error(`with the settings from the servers: ${read.text.trim()}`);
-        sent = fragment;
-        running = read.settings;
-        return { plan: read.plan, material: read.tls };
-      };
-      let stopWatching = (): void => {};
-      return runAgent(surroundings, {
-        plan,
-        material: loaded.tls,
-        log,
-        readAgain: () => readAgain(() => load(), running),
-        planAccepted: (accepted) => log.setLevel(logSettingsOf(accepted).level),
-        readWith,
-        move,
-        checkMove: (from, to) => obstacleInSettings(load, from, to.address),
-        inspectAt: inspectAddress(flags, 'agent'),
-        started: (agent) => {
-          terminal.out(banner(agent));
-          if (plan.autoReload) stopWatching = reloadOnChange(agent, later, request.paths, plan);
-        },
-      }).finally(() => stopWatching());
+  const { world, hostname, introToken } = surroundings;
+  const request = requestOfFlags(flags, args);
+  if ('refusal' in request) throw new CommandError(`==> ${request.refusal}`);
+  let sent: Fragment | undefined;
+  const loaded = await loadPlan({ ...request, introToken }, world, hostname);
+  const later = worldForReloads(world);
+  const load = (from = sent) => loadPlan({ ...request, introToken, sent: from }, later, hostname);
+  for (const warning of loaded.warnings) terminal.err(`==> ${warning}\n`);
+  if (!loaded.ok) throw new CommandError(`==> ${refusalText(loaded)}`);
+  const { plan } = loaded;
+  if (flags.bool('plan')) {
+    terminal.out(settingsTable(loaded.given));
+    return 0;
+  }
+  terminal.out('==> Starting mobius agent...\n');
+  const log = openLogOf(surroundings, plan);
+  let running = loaded.settings;
+  const readWith: ReadWith = async (fragment) => {
+    const read = await load(fragment);
+    if (!read.ok) throw new Error(`with the settings from the servers: ${read.text.trim()}`);
+    sent = fragment;
+    running = read.settings;
+    return { plan: read.plan, material: read.tls };
+  };
+  let stopWatching = (): void => {};
+  return runAgent(surroundings, {
+    plan,
+    material: loaded.tls,
+    log,
+    readAgain: () => readAgain(() => load(), running),
+    planAccepted: (accepted) => log.setLevel(logSettingsOf(accepted).level),
+    readWith,
+    move,
+    checkMove: (from, to) => obstacleInSettings(load, from, to.address),
+    inspectAt: inspectAddress(flags, 'agent'),
+    started: (agent) => {
+      terminal.out(banner(agent));
+      if (plan.autoReload) stopWatching = reloadOnChange(agent, later, request.paths, plan);
+    },
+  }).finally(() => stopWatching());
 }
 
 /** A changed file triggers the same reload as SIGHUP. */

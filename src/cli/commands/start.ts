@@ -161,7 +161,7 @@ async function start(surroundings: StartSurroundings, order: StartOrder): Promis
     const facts = { program, plan, folder, continues, readyMs, agent };
     if (plan.log.json ?? surroundings.output === 'pipe') log.info('ready', readyFields(facts));
     else terminal.out(welcome(facts));
-    if (surroundings.systemdWaits) void reportReadyStatus(world, log);
+    if (surroundings.systemdWaits) void reportReadyStatus(agent, world, log);
   };
   let noted: Promise<void> | undefined;
   const started = (agent: RunningAgent): void => {
@@ -172,7 +172,8 @@ async function start(surroundings: StartSurroundings, order: StartOrder): Promis
   try {
     const inspectAt = inspectAddress(flags, 'agent');
     return await untilExit(() =>
- runAgent(around, { plan, material: loaded.tls, log, inspectAt, started }));
+      runAgent(around, { plan, material: loaded.tls, log, inspectAt, started }),
+    );
   } catch (error) {
     const damage = await raftRefusal(surroundings, order, error);
     throw damage ?? new CommandError(refusalText(error, { program, folder }), { cause: error });

@@ -170,7 +170,7 @@ async function run(
     };
     if (plan.log.json ?? output === 'pipe') log.info('ready', federatedFields(facts));
     else terminal.out(federatedWelcome(facts));
-    if (surroundings.systemdWaits) void reportReadyStatus(world, log);
+    if (surroundings.systemdWaits) void reportReadyStatus(agent, world, log);
   };
   const client =
     gateway && (surroundings.ownApi?.() ?? new HttpClient({ url: apiOf(plan), verify: true }));

@@ -25,7 +25,10 @@ function moveOf(tags: Tags): Move {
 }
 
 /** Whether the member with the tags `later` is the node `earlier`, after a move away from its address. */
-export function hasMovedFrom(later: Tags, earlier: { readonly tags: Tags; readonly address: string }) {
+export function hasMovedFrom(
+  later: Tags,
+  earlier: { readonly tags: Tags; readonly address: string },
+) {
   const move = moveOf(later);
   return (
     later['id'] === earlier.tags['id'] &&

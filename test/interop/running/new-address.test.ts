@@ -70,7 +70,9 @@ test.skipIf(!CAN_RUN).each([
     await shop.output(`expose${rights} -allow=office${atEast} stock 9090`);
     await east.output(`reach -as=office stock.${datacenter} 9191`);
     const untilCalls = (limitMs: number) =>
-      Promise.all([east, shop].map((host) => untilAnswers(host, '127.0.0.1:9191', 'hello', limitMs)));
+      Promise.all(
+        [east, shop].map((host) => untilAnswers(host, '127.0.0.1:9191', 'hello', limitMs)),
+      );
     await untilCalls(READY_MS);
 
     lease(NEW);
@@ -78,7 +80,9 @@ test.skipIf(!CAN_RUN).each([
     const starts = () => node.lines.filter((line) => line.includes('"msg":"ready"')).length;
     await until('the second start', RETURN_MS_MAX, () => starts() === 2);
     await untilCalls(RETURN_MS_MAX - (Date.now() - beganMs));
-    figure(`from the new address of ${what} until calls work both ways: ${Date.now() - beganMs} ms`);
+    figure(
+      `from the new address of ${what} until calls work both ways: ${Date.now() - beganMs} ms`,
+    );
     node.child.kill('SIGTERM');
     expect((await node.ended).code).toBe(0);
   },

@@ -9,16 +9,24 @@ import { modelTest } from '../../support/model-test.ts';
 
 const at = (name: string, address: string) => ({ name, address, internal: false });
 const own = at('eth0', '10.0.0.5');
-const [NEXT, OTHER, BRIDGE] = [at('eth0', '10.0.0.6'), at('eth0', '10.0.0.7'), at('br0', '172.17.0.1')];
+const [NEXT, OTHER, BRIDGE] = [
+  at('eth0', '10.0.0.6'),
+  at('eth0', '10.0.0.7'),
+  at('br0', '172.17.0.1'),
+];
+const RESULTS = [
+  { type: 'xstate.done.actor.checkMove', output: null },
+  { type: 'xstate.done.actor.checkMove', output: { why: 'servers' } },
+  { type: 'xstate.error.actor.checkMove', error: new Error('unknown key') },
+];
 
 test('a node moves only after a check, to the one address that has replaced its own', () => {
   const lists = [[own], [own, BRIDGE], [], [BRIDGE], [NEXT], [NEXT, OTHER]];
   modelTest(addressWatchMachine, {
     inputs: [{ own, atStart: [own] }],
-    events: [
+    events: (snapshot) => [
       ...lists.map((addresses) => ({ type: 'addresses.changed', addresses })),
-      ...[null, { why: 'servers' }].map((output) => ({ type: 'xstate.done.actor.checkMove', output })),
-      ...[new Error('unknown key')].map((error) => ({ type: 'xstate.error.actor.checkMove', error })),
+      ...(snapshot.matches('checking') ? RESULTS : []),
     ],
     key: (context: AddressWatchContext) => context,
     invariant: (step) => {

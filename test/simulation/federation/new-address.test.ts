@@ -49,7 +49,8 @@ async function federation(wanAddress = 'east.example:8443') {
   simulation.network.name('east.example', ['10.1.0.11']);
   const east = await add('east-1', '10.1.0.11', `-datacenter=east -wan-address=${wanAddress}`);
   token = String(await settle(east.host.files.read('/data/management.token'))).trim();
-  const invited = async (flags: string) => `-join=${await east.output(`federation invite ${flags}`)}`;
+  const invited = async (flags: string) =>
+    `-join=${await east.output(`federation invite ${flags}`)}`;
   return { simulation, settle, add, east, token, invited, untilCalls };
 }
 
@@ -88,7 +89,8 @@ test.each([
     const { text } = await settle(east.host.request({ token, method: 'GET', path }));
     const member = expect.objectContaining({ Addr: address, Status: 1 });
     if (!isSite) expect(JSON.parse(text)).toContainEqual(member);
-    for (const caller of [shop, east]) expect(await untilCalls(caller, 9191)).toBeLessThan(SECOND_MS);
+    for (const caller of [shop, east])
+      expect(await untilCalls(caller, 9191)).toBeLessThan(SECOND_MS);
   }
   expect(shop.logged('second copy')).toEqual([]);
 });
@@ -108,6 +110,8 @@ test('a node that cannot move names the cause and the step', LIMIT, async () => 
   await expectTold(spoke, 'no longer has the address 10.2.0.50', 'Connect the host');
   spoke.lease('10.9.0.7');
   await expectTold(spoke, 'now has 10.9.0.7', 'start -address=10.9.0.7');
+  const { Problems } = JSON.parse((await spoke.run('status -format=json', token)).stdout);
+  expect(Problems).toContainEqual(expect.objectContaining({ Kind: 'address.lost' }));
   spoke.lease('10.2.0.50');
   await simulation.run(10 * SECOND_MS);
   expect((await spoke.run('status', token)).stdout).not.toContain('no longer has');
