@@ -114,6 +114,7 @@ describe('the tree of an agent', () => {
           checks
           local-services
           coordinate-sender
+          address-watch
         supervisor.listeners  one-for-one, 5
           http-listener
           own-sidecars
@@ -148,6 +149,7 @@ describe('the tree of an agent', () => {
           checks
           local-services
           coordinate-sender
+          address-watch
         supervisor.listeners  one-for-one, 5
           http-listener
           own-sidecars

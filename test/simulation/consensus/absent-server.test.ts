@@ -17,6 +17,7 @@ test('autopilot removes a failed server when its session has ended', {
     const { text } = await simulation.settle(answerOf(agent, method, `/v1/${path}`, { body }));
     return JSON.parse(text);
   };
+  while ((await ask('GET', 'catalog/nodes')).length < servers.length) await simulation.run(100);
   const session = { Node: away.host.name, NodeChecks: [], Checks: [], TTL: '45s' };
   const { ID } = await ask('PUT', 'session/create', session);
   expect(await ask('PUT', `kv/leader?acquire=${ID}`)).toBe(true);

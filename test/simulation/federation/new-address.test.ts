@@ -72,7 +72,8 @@ test.each([
   await east.output(`reach -as=office stock.${datacenter} 9191`);
   for (const caller of [shop, east]) expect(await untilCalls(caller, 9191)).toBeLessThan(MINUTE_MS);
 
-  for (const address of ['10.2.0.51', '10.2.0.50']) {
+  // The way back matters to gossip, of which a site has none with its hub.
+    for (const address of ['10.2.0.51', ...(isSite ? [] : ['10.2.0.50'])]) {
     shop.lease(address);
     simulation.network.name('shop.example', [address]);
     const beganMs = simulation.nowMs;
