@@ -8,12 +8,13 @@ import { sameValue } from '../../src/base/same-value.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { lostAddressFault } from '../../src/federation/overview/lost-address.ts';
+import { onBeats } from '../../src/world/beats.ts';
 import type { HostAddress, World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { AgentBase } from '../assembly/foundation.ts';
 
 /** Node is not told of changes of addresses, so the interfaces are read at this interval. */
-const LOOK_MS = 3 * SECOND_MS;
+const LOOK_MS = 4 * SECOND_MS;
 
 /** Empty for a node on loopback, and for one that only knows the address of a NAT. */
 export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): readonly ChildSpec[] {
@@ -66,20 +67,13 @@ function watchHost(
   first: readonly HostAddress[],
   send: (event: AddressesChanged) => void,
 ): () => void {
-  const look = (last: readonly HostAddress[]): void => {
-    const addresses = addressesOr(last, network);
-    timer = clock.setTimeout(() => look(addresses), LOOK_MS);
+  let last = first;
+  const run = (): void => {
+    const addresses = outwardAddresses(network.interfaces());
     if (!sameValue(addresses, last)) send({ type: 'addresses.changed', addresses });
+    last = addresses;
   };
-  let timer = clock.setTimeout(() => look(first), LOOK_MS);
-  return () => clock.clearTimeout(timer);
-}
-
-function addressesOr(last: readonly HostAddress[], network: World['network']) {
-  try {
-    return outwardAddresses(network.interfaces());
-  } catch {
-    // Reading them takes a file descriptor. A shortage of those has its own warning.
-    return last;
-  }
+  // Reading them takes a file descriptor. A shortage of those has its own warning.
+  const failed = (): void => {};
+  return onBeats(clock, { intervalMs: LOOK_MS, run, failed }, 'next beat');
 }

@@ -73,7 +73,7 @@ test.each([
   for (const caller of [shop, east]) expect(await untilCalls(caller, 9191)).toBeLessThan(MINUTE_MS);
 
   // The way back matters to gossip, of which a site has none with its hub.
-    for (const address of ['10.2.0.51', ...(isSite ? [] : ['10.2.0.50'])]) {
+  for (const address of ['10.2.0.51', ...(isSite ? [] : ['10.2.0.50'])]) {
     shop.lease(address);
     simulation.network.name('shop.example', [address]);
     const beganMs = simulation.nowMs;
