@@ -122,15 +122,19 @@ export function unshareEffect(change: ShareChange): string {
   const { before, after, prefix, to } = change;
   const { share, replicas } = named(before, change);
   const left = overlapping(after, prefix).filter(({ Replicas }) => Replicas.length > 0);
-  const remaining = new Set(left.flatMap(({ Replicas }) => Replicas.map(({ Replica }) => Replica)));
   const places = replicas.map(({ Replica }) => Replica);
-  const ended = places.filter((place) => !remaining.has(place));
-  const kept = places.filter((place) => remaining.has(place));
+  const kept = places.filter((place) => delivering(after, prefix, place).length > 0);
+  const ended = places.filter((place) => !kept.includes(place));
   const subject = `${printable(prefix)} (${keysText(share?.Keys ?? 0)})`;
   const whom = namesText(to.length > 0 ? to : (share?.To ?? []));
   const rows = left.map(({ Prefix, Keys, Replicas }) => {
-    const names = namesText(Replicas.map(({ Replica }) => Replica));
-    return `  ${printable(Prefix)} (${keysText(Keys)}) with ${names}`;
+    const names = (hasTaken: boolean) =>
+      namesText(
+        Replicas.flatMap((one) => (NOT_TAKEN.includes(one.State) !== hasTaken ? one.Replica : [])),
+      );
+    const [going, waiting] = [names(true), names(false)];
+    const parts = [going && `with ${going}`, waiting && `not yet taken by ${waiting}`];
+    return `  ${printable(Prefix)} (${keysText(Keys)}) ${parts.filter(Boolean).join('; ')}`;
   });
   return [
     places.length === 0 &&

@@ -57,3 +57,14 @@ test('the end of a share names all that still get keys under the prefix', () => 
     '',
   ]);
 });
+
+test('the end of a share does not call a place a replica that has not taken the keys', () => {
+  const narrower = share('p/q/', 1, 'plant', 'shop:own-keys');
+  const before = [share('p/', 3, 'shop:own-keys'), narrower];
+  expect(unshareEffect({ before, after: [narrower], prefix: 'p/', to: [] }).split('\n')).toEqual([
+    'p/ (3 keys) is no longer shared with shop. The keys stay there, and become writable.',
+    'These shares still give keys under p/ away:',
+    '  p/q/ (1 key) with plant; not yet taken by shop',
+    '',
+  ]);
+});
