@@ -2,10 +2,11 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { namesOfAble, placesIn } from '../../src/federation/sites/places.ts';
+import { placesIn } from '../../src/federation/sites/places.ts';
 import { hubIn, siteNamed } from '../../src/federation/sites/records.ts';
 import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
 import { releaseOf } from '../../src/model/cluster/release.ts';
+import { namesOfAble } from '../../src/model/federation/place-kinds.ts';
 import { NO_LEADER, RpcError } from '../../src/rpc/errors.ts';
 import {
   KEY_SHARE_ANNOUNCE,

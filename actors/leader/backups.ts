@@ -9,9 +9,15 @@ import {
   type Situation,
 } from '../../machines/leader/backups.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { ordersIn, resultIn, writeResult } from '../../src/federation/backups/records.ts';
+import {
+  ordersIn,
+  resultIn,
+  resultOrDamageIn,
+  writeResult,
+} from '../../src/federation/backups/records.ts';
 import { recipientsOf, storeNames } from '../../src/federation/backups/settings.ts';
 import { UNVERIFIED } from '../../src/model/federation/backup.ts';
+import { clearDamagedRows } from '../../src/server/backups/damaged-rows.ts';
 import type { MakingDeps } from '../../src/server/backups/making.ts';
 import { type HostSidecars, keepSidecars } from '../../src/server/backups/own-sidecars.ts';
 import { keepSetup, type SetupDeps } from '../../src/server/backups/setup.ts';
@@ -71,9 +77,11 @@ export function backupDuty(deps: BackupDutyDeps): ChildSpec {
 
 function situationOf(deps: BackupDutyDeps): Situation {
   const view = deps.store.view();
+  const last = resultOrDamageIn(view);
   return {
     orders: { ordered: ordersIn(view).ordered },
-    last: resultIn(view),
+    // A backup is then due, whose preparation reports and clears the damaged record.
+    last: last instanceof Error ? null : last,
     digest: digestOf(deps, view),
     version: versionOf(view),
     intervalMs: deps.settings.intervalMs,
@@ -105,6 +113,7 @@ function digestOf({ settings, inviting, sidecars }: BackupDutyDeps, view: StoreR
 
 async function prepare(deps: BackupDutyDeps): Promise<PreparedBackup> {
   if (!deps.mayRecord()) throw new Error(NEEDS_LATER_SERVERS);
+  await clearDamagedRows(deps);
   if (deps.inviting !== undefined) await keepSetup(deps, deps.inviting);
   await keepSidecars(deps, deps.sidecars());
   const view = deps.store.view();

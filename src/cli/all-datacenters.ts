@@ -1,15 +1,16 @@
-/** `-datacenter=all`: a read in one datacenter or in all, as the flags say. */
+/** `-datacenter=all`: a read in one datacenter, or in all and in their untrusted sites, as the flags say. */
 
 import type { DatacenterAnswer, ReadFailure } from '../api/http/watch/protocol.ts';
 import { textOf } from '../base/errors/text.ts';
 import { printable } from '../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import { namesOfAble, placesOfClient } from '../model/federation/place-kinds.ts';
 import { isUnknownMethod } from '../rpc/errors.ts';
 import { type AgentApi, DATACENTER_FLAGS, type Query, unlessMissing } from './agent-api.ts';
 import { columns } from './columns.ts';
 import type { JsonForm, Terminal } from './command.ts';
 import { describedPart, jsonText, wantsJson } from './json-output.ts';
-import { type KnownSites, untrustedSites } from './untrusted-sites.ts';
+import { type KnownSites, readInSites, type Unasked, untrustedSites } from './untrusted-sites.ts';
 
 /** Some datacenters have answered, and others have not. */
 const INCOMPLETE = 2;
@@ -31,8 +32,10 @@ export interface DatacenterReads<Value> {
   readonly isAll: boolean;
   readonly answered: readonly { readonly Datacenter: string; readonly Value: Value }[];
   readonly unanswered: readonly { readonly Datacenter: string; readonly Error: ReadFailure }[];
-  /** The untrusted sites, which "all" does not include. */
+  /** The list of the untrusted sites, which may have failed. */
   readonly sites?: KnownSites;
+  /** The sites that this token or this read cannot ask. */
+  readonly unasked?: readonly Unasked[];
 }
 
 interface Reading<Value> {
@@ -64,7 +67,17 @@ export async function readInDatacenters<Value>(
   if (body === undefined) {
     throw new Error('this agent cannot read all datacenters at once: name one with -datacenter');
   }
-  const answers = (parse(body.toString()) as readonly DatacenterAnswer<Value>[]).map((answer) =>
+  const own = parse(body.toString()) as readonly DatacenterAnswer<Value>[];
+  const datacenters = own.map(({ Datacenter }) => Datacenter);
+  const places = placesOfClient(datacenters, 'names' in sites ? sites.names : []);
+  const others = namesOfAble(places, 'isOperated').filter((name) => !datacenters.includes(name));
+  const ofSites = await readInSites(
+    api,
+    others,
+    { path: `/v1/${route}`, query },
+    (text) => parse(text) as Value,
+  );
+  const answers = [...own, ...ofSites.answers].map((answer) =>
     missing !== undefined && 'Error' in answer && answer.Error.Status === NOT_FOUND
       ? { Datacenter: answer.Datacenter, Value: missing }
       : answer,
@@ -74,6 +87,7 @@ export async function readInDatacenters<Value>(
     answered: answers.filter((answer) => 'Value' in answer),
     unanswered: answers.filter((answer) => 'Error' in answer),
     sites,
+    unasked: ofSites.unasked,
   };
 }
 
@@ -152,20 +166,19 @@ export function reportUnanswered(read: DatacenterReads<unknown>, terminal: Termi
       : failure.Message;
     terminal.err(`${printable(`No answer from ${Datacenter}: ${cause}`)}\n`);
   }
-  const gap = sitesGap(read);
-  if (gap !== undefined) terminal.err(`${printable(gap)}\n`);
+  for (const gap of sitesGaps(read)) terminal.err(`${printable(gap)}\n`);
   if (read.unanswered.length === 0) return 0;
   return read.answered.length === 0 ? 1 : INCOMPLETE;
 }
 
-function sitesGap({ sites, answered, unanswered }: DatacenterReads<unknown>): string | undefined {
-  if (sites === undefined) return undefined;
-  if ('failure' in sites) {
-    return `Untrusted sites were not asked, and it is unknown whether there are any: ${textOf(sites.failure)}`;
+function sitesGaps({ sites, unasked = [] }: DatacenterReads<unknown>): readonly string[] {
+  if (sites !== undefined && 'failure' in sites) {
+    return [
+      `Untrusted sites were not asked, and it is unknown whether there are any: ${textOf(sites.failure)}`,
+    ];
   }
-  // A site lists itself.
-  const asked = [...answered, ...unanswered].map(({ Datacenter }) => Datacenter);
-  const names = sites.names.filter((name) => !asked.includes(name));
-  if (names.length === 0) return undefined;
-  return `Untrusted sites were not asked: ${names.join(', ')}. Name one with -datacenter.`;
+  return [...new Set(unasked.map(({ why }) => why))].map((why) => {
+    const names = unasked.flatMap((one) => (one.why === why ? one.name : []));
+    return `Untrusted sites were not asked: ${names.join(', ')}. ${why}`;
+  });
 }

@@ -28,6 +28,8 @@ export function createProcessTerminal(streams: Streams): Terminal {
     if (stream.isTTY) stream.write(withColours(printableOutput(text.toString())));
     else stream.write(typeof text === 'string' ? printableOutput(text) : text);
   };
+  // A restore reads its invitation before the start does, and the stream can be read only once.
+  let input: Promise<Buffer> | undefined;
   return {
     out: (text) => write(stdout, text),
     err: (text) => write(stderr, text),
@@ -48,12 +50,17 @@ export function createProcessTerminal(streams: Streams): Terminal {
         return nextLine(streams.stdin);
       };
     },
-    async readInput() {
-      const chunks: Buffer[] = [];
-      for await (const chunk of streams.stdin) chunks.push(chunk as Buffer);
-      return Buffer.concat(chunks);
+    readInput() {
+      input ??= readAll(streams.stdin);
+      return input;
     },
   };
+}
+
+async function readAll(stream: AsyncIterable<unknown>): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of stream) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks);
 }
 
 /** Lines may end as they do on Windows: a return before a line feed hides nothing. */

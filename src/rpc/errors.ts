@@ -17,6 +17,8 @@ export class RpcError extends Error {
 
 export const NO_LEADER = 'No cluster leader';
 export const NO_PATH_TO_DATACENTER = 'No path to datacenter';
+/** Follows the name of a method that a hub does not pass on to its sites. */
+export const NOT_FOR_SITES = 'is not sent to an untrusted site';
 export const NO_REMOTE_SERVER = 'Remote DC has no server currently reachable';
 export const FEDERATION_STATES_DISABLED =
   'Federation states are currently disabled until all servers in the datacenter support the feature';

@@ -123,11 +123,35 @@ describe('-datacenter=all', () => {
     });
   });
 
-  it('names the untrusted sites, which it does not ask', async () => {
-    answers['/v1/operator/federation/sites'] = [200, [{ Name: 'kiosk', Hub: 'east' }]];
-    expect(await run('catalog services -datacenter=all')).toMatchObject({
+  const withSites = (...sites: readonly (readonly [string, Prepared])[]) => {
+    answers['/v1/operator/federation/sites'] = [200, sites.map(([Name]) => ({ Name }))];
+    for (const [name, answer] of sites) answers[`/v1/catalog/services?dc=${name}`] = answer;
+    return run('catalog services -datacenter=all');
+  };
+
+  it('asks the untrusted sites too, and names one that is offline', async () => {
+    expect(await withSites(['kiosk', [200, { till: [] }]], ['van', [500, 'offline']])).toEqual({
+      exit: 2,
+      out: expect.stringMatching(/till +kiosk/),
+      err: 'No answer from van: "offline"\n',
+    });
+  });
+
+  it('asks each of many sites once, and a site not for itself', async () => {
+    const names = Array.from({ length: 70 }, (_, at) => `shop-${at}`);
+    const sites = ['east', ...names].map((name) => [name, [200, { till: [] }]] as const);
+    const { exit, out } = await withSites(...sites);
+    const rows = [...out.matchAll(/^till +(\S+)/gm)].map(([, name]) => name);
+    expect([exit, rows.sort()]).toEqual([0, names.sort()]);
+  });
+
+  it.each([
+    [403, 'Permission denied', 'That needs a token with "write" for operator and acl.'],
+    [500, 'X.Y is not sent to an untrusted site', 'Run this command on their own hosts.'],
+  ])('names the sites that it cannot ask, and exits with 0: %i', async (code, text, why) => {
+    expect(await withSites(['kiosk', [code, text]], ['van', [code, text]])).toMatchObject({
       exit: 0,
-      err: 'Untrusted sites were not asked: kiosk. Name one with -datacenter.\n',
+      err: `Untrusted sites were not asked: kiosk, van. ${why}\n`,
     });
   });
 

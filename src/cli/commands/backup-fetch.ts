@@ -57,7 +57,7 @@ export async function fetchBackup(fetching: Fetching, wanted: string): Promise<n
     const where = unlisted.length === 0 ? '' : ' where backups could be listed';
     throw new CommandError(
       fitting[0] === undefined
-        ? `There is no such backup${where}: "mobius backup list" shows all.`
+        ? `There is no such backup as ${printable(JSON.stringify(wanted))}${where}: "mobius backup list" shows all.`
         : `${fitting[0].Name} is not encrypted, and is refused: ${reason}.`,
     );
   }

@@ -57,7 +57,9 @@ export function usageCommand(disk: Disk): Command {
       const read = await attempt('Error fetching usage information', () =>
         readInDatacenters<Counts>(api, flags, 'operator/usage', { global }),
       );
-      const all = new Map(read.answered.flatMap(({ Value }) => Object.entries(Value.Usage ?? {})));
+      // The first answer for a name counts, so that a site, which comes last, replaces no datacenter's.
+      const counts = read.answered.flatMap(({ Value }) => Object.entries(Value.Usage ?? {}));
+      const all = new Map(counts.toReversed());
       const found = [...all].sort(([a], [b]) => (a < b ? -1 : 1));
       const parts = [
         ...(flags.bool('connect') ? [] : [services(found), nodes(found)]),

@@ -108,7 +108,10 @@ async function restore(
     folder,
     source,
     address: flags.string('address') ?? '',
-    find: () => backupAt(surroundings.world, flags, source, reach),
+    find: async () => {
+      const invitation = await invitationOf(world, order);
+      return backupAt(surroundings.world, flags, source, { reach, invitation });
+    },
     orderFor: async (draft) => {
       const datacenter = datacenterIn(draft);
       if (datacenter) return federationOrder(surroundings, order, datacenter, draft);

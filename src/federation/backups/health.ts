@@ -14,7 +14,7 @@ import { hubIn, sitesIn } from '../sites/records.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
 import { factsOf } from './names.ts';
-import { ordersIn, resultIn } from './records.ts';
+import { ordersIn, resultOrDamageIn } from './records.ts';
 import { type BackupSettings, keeperOf, LOCAL, storeNames } from './settings.ts';
 
 /**
@@ -35,9 +35,11 @@ export interface BackupWatch {
  * datacenters that an operator has added with `backup to`.
  */
 export function storeStatuses(reader: StoreReader, settings: BackupSettings): StoreStatus[] {
-  const tried = resultIn(reader)?.stores ?? [];
+  const result = resultOrDamageIn(reader);
   return storeNames(settings, ordersIn(reader)).map((Store) =>
-    StoreStatus.of(tried.find((one) => one.Store === Store) ?? { Store }),
+    result instanceof Error
+      ? StoreStatus.of({ Store, Error: result.message })
+      : StoreStatus.of(result?.stores.find((one) => one.Store === Store) ?? { Store }),
   );
 }
 

@@ -73,15 +73,14 @@ export class KeeperDirectory implements BackupSource {
   }
 
   /**
-   * Lists the backups kept for all datacenters, including those marked as removed. With a `ticket`
-   * (the password that a restoring host derives from a recovery key), it lists only the datacenters
-   * that have registered that ticket.
+   * Lists the backups kept for all datacenters, including those marked as removed. With `isShown`, it
+   * lists only the datacenters that this accepts.
    */
-  async list(ticket?: string): Promise<readonly KeptCopy[]> {
+  async list(isShown?: (owner: string) => Promise<boolean>): Promise<readonly KeptCopy[]> {
     const found: KeptCopy[] = [];
     for (const owner of await this.owners()) {
-      const isShown = ticket === undefined || (await this.admits(owner, ticket));
-      if (isShown) found.push(...(await this.of(owner).list()));
+      if (isShown === undefined || (await isShown(owner)))
+        found.push(...(await this.of(owner).list()));
     }
     return found;
   }
@@ -91,7 +90,7 @@ export class KeeperDirectory implements BackupSource {
   }
 
   async admits(owner: string, ticket: string): Promise<boolean> {
-    return this.of(owner).hasTicket(ticketHash(ticket));
+    return (await this.of(owner).knownTickets()).includes(ticketHash(ticket));
   }
 
   async owners(): Promise<readonly string[]> {

@@ -160,14 +160,13 @@ export class KeptCopies {
   }
 
   /**
-   * Whether a ticket (download password) with this hash is known. In case the file `tickets` is
-   * damaged or missing, the tickets that came with the newest backup count too.
+   * Returns the hashes of all known tickets (download passwords). In case the file `tickets` is
+   * damaged or missing, those that came with the newest backup count too.
    */
-  async hasTicket(hash: string): Promise<boolean> {
-    if ((await this.tickets()).includes(hash)) return true;
+  async knownTickets(): Promise<readonly string[]> {
     const newest = [...(await this.#byName()).arrivals.values()].sort((a, b) => b.atMs - a.atMs)[0];
-    if (newest === undefined) return false;
-    return (await this.#ticketsIn(`${this.#receipts}/${newest.file}`)).includes(hash);
+    const ofNewest = newest ? await this.#ticketsIn(`${this.#receipts}/${newest.file}`) : [];
+    return [...(await this.tickets()), ...ofNewest];
   }
 
   async ticketsOf(name: string): Promise<readonly string[]> {

@@ -6,7 +6,12 @@
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
-import { checkedRecordIn, rewrittenRecordIn } from '../../state/store/read/checked-record.ts';
+import {
+  checkedRecordIn,
+  type DamagedRecordError,
+  recordOrDamageIn,
+  rewrittenRecordIn,
+} from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { WriteCommand } from '../replication/identity.ts';
 
@@ -27,9 +32,14 @@ export function writeOrders(raftApply: WriteCommand, orders: BackupOrders): Prom
   return writeRecord(raftApply, ROWS.backupOrders, orders);
 }
 
-/** A result of another form counts as missing, since the next backup writes it again. */
+/** The result of the last backup. Throws if the record is damaged. */
 export function resultIn(reader: StoreReader): BackupResult | null {
   return rewrittenRecordIn(reader, ROWS.backupResult);
+}
+
+/** The same for the status, which reports the damage, and for the next backup, which ends it. */
+export function resultOrDamageIn(reader: StoreReader): BackupResult | DamagedRecordError | null {
+  return recordOrDamageIn(reader, ROWS.backupResult);
 }
 
 export function writeResult(raftApply: WriteCommand, result: BackupResult | null): Promise<void> {

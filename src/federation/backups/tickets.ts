@@ -3,12 +3,22 @@
  * certificate, so it shows a ticket that is derived from the public half of the recovery key. A
  * ticket only keeps other hosts from listing and downloading encrypted files. Whether a backup is
  * genuine is decided by its label (`label.ts`).
+ *
+ * The thief of an untrusted site knows its ticket. `src/server/sites/tickets.ts` ends that ticket.
  */
 
 import { createHash } from 'node:crypto';
 
 export function ticketFor(keeper: string, recipient: string): string {
   return ticketHash(`backup ticket\n${keeper}\n${recipient.toLowerCase()}`);
+}
+
+/**
+ * The ticket of a host that is invited in place of a removed site. `secretHash` is the SHA-256 of the
+ * invitation's secret. The secret itself is not sent, since the keeper's certificate is not verified.
+ */
+export function invitationTicket(secretHash: string): string {
+  return ticketHash(`invitation ticket\n${secretHash}`);
 }
 
 /**

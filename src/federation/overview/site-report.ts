@@ -16,7 +16,7 @@ import type { Steps } from '../../world/turns.ts';
 import { inTurns } from '../../world/turns.ts';
 import { within } from '../../world/within.ts';
 import { factsOf } from '../backups/names.ts';
-import { ordersIn, resultIn } from '../backups/records.ts';
+import { ordersIn, resultOrDamageIn } from '../backups/records.ts';
 import { keeperOf, LOCAL } from '../backups/settings.ts';
 import type { ChangeLog } from '../changes/log.ts';
 import { timeText } from '../links/faults.ts';
@@ -213,9 +213,11 @@ export function limited(
   return [...open, unacceptable, ...problems.filter(isQuiet)];
 }
 
-function backupElsewhere(reader: StoreReader): BackupElsewhere {
-  const { keepers } = ordersIn(reader);
-  const [newest] = (resultIn(reader)?.stores ?? [])
+/** `null` if it is not known. The warnings of the backups then name the damaged record. */
+function backupElsewhere(reader: StoreReader): BackupElsewhere | null {
+  const [{ keepers }, result] = [ordersIn(reader), resultOrDamageIn(reader)];
+  if (result instanceof Error) return null;
+  const [newest] = (result?.stores ?? [])
     .flatMap(({ Store, Name }) => {
       const [keeper, atMs] = [keeperOf(Store), factsOf(Name)?.atMs];
       const isInUse = keeper === undefined ? Store !== LOCAL : keepers.includes(keeper);

@@ -3,7 +3,7 @@
  * untrusted sites or its hub, and its peers. Ask it for the places with an ability, not for one kind.
  */
 
-import { PLACE_KINDS, type PlaceKind } from '../../model/federation/place-kinds.ts';
+import type { Place, PlaceKind } from '../../model/federation/place-kinds.ts';
 import { isLive } from '../../model/peering/peering.ts';
 import { peeringByName, peerings } from '../../state/store/read/peering.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
@@ -11,11 +11,6 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
 import { dialsOut } from '../paths/marks.ts';
 import { hubIn, isLinked, siteNamed, sitesIn } from './records.ts';
-
-export interface Place {
-  readonly name: string;
-  readonly kind: PlaceKind;
-}
 
 /** `federated` has the datacenters that the router knows, which may include `own` and removed ones. */
 export function placesIn(
@@ -34,9 +29,7 @@ export function placesIn(
     ...federated
       .filter(({ name }) => name !== own && !Removed.includes(name))
       .map((one) => of(isSpoke(one.name) ? 'spoke' : 'datacenter')(one)),
-    ...sitesIn(reader)
-      .filter((site) => site.hub === own)
-      .map(of('site')),
+    ...sitesOf(reader, own),
     ...(hub === null ? [] : [of('hub')(hub), ...hub.partners.map(of('partner'))]),
     ...peerings(reader)
       .result.filter((one) => isLive(one) && !isLinked(one))
@@ -44,11 +37,11 @@ export function placesIn(
   ];
 }
 
-export function namesOfAble(
-  places: readonly Place[],
-  ability: 'getsShares' | 'keepsBackups',
-): readonly string[] {
-  return places.flatMap(({ name, kind }) => (PLACE_KINDS[kind][ability] ? name : []));
+/** The untrusted sites of any hub of this federation. */
+export function sitesOf(reader: StoreReader, hub: string): readonly Place[] {
+  return sitesIn(reader).flatMap((site) =>
+    site.hub === hub ? { name: site.name, kind: 'site' as const } : [],
+  );
 }
 
 /** The kind of the place outside the federation that has this name; `undefined` if there is none. */

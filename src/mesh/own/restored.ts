@@ -11,6 +11,7 @@ import { membersIn } from '../../federation/members/records.ts';
 import { hostUseDescription, hostUseOf } from '../../model/acl/host-access.ts';
 import { placeArgument } from '../../model/catalog/own-sidecar.ts';
 import { recordedSidecars, type Sidecar } from '../../server/backups/own-sidecars.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { policies } from '../../state/store/read/acl.ts';
 import { nodeServiceList } from '../../state/store/read/catalog.ts';
 import { checksOf } from '../../state/store/read/health.ts';
@@ -22,6 +23,8 @@ import {
   reachId,
   reachRegistration,
 } from './registrations.ts';
+
+const DAMAGED_RECORD = `The stored record ${ROWS.backupSidecars.name} of the backup cannot be read, so only the sidecars in its catalog are known. Repeat each "mobius expose" and "mobius reach" that is not named here`;
 
 interface LostSidecar extends Sidecar {
   readonly node: string;
@@ -35,10 +38,13 @@ interface LostSidecar extends Sidecar {
 interface Lost {
   readonly servers: readonly string[];
   readonly sidecars: readonly LostSidecar[];
+  /** Set if the leader's record of its sidecars is damaged, so that only the catalog has them. */
+  readonly isRecordDamaged?: true;
 }
 
 export function lostSidecars(backup: StoreReader, servers: readonly string[]): Lost {
-  const recorded = recordedSidecars(backup);
+  const stored = recordedSidecars(backup);
+  const recorded = stored instanceof Error ? null : stored;
   const others = servers.filter((node) => node !== recorded?.node);
   const sidecars = [
     ...(recorded?.sidecars.map((one) => ({ ...one, node: recorded.node, isRecorded: true })) ?? []),
@@ -48,7 +54,8 @@ export function lostSidecars(backup: StoreReader, servers: readonly string[]): L
   ];
   // A server that was down may be missing from the catalog, but it is still a member.
   const members = membersIn(backup).flatMap(({ name, role }) => (role === 'server' ? [name] : []));
-  return { servers: [...servers, ...members], sidecars };
+  const damage = stored instanceof Error && ({ isRecordDamaged: true } as const);
+  return { servers: [...servers, ...members], sidecars, ...damage };
 }
 
 /**
@@ -104,6 +111,7 @@ export function restoredSidecars(
   return {
     registrations: lost.sidecars.filter(returns).map(registrationOf),
     notes: [
+      ...(lost.isRecordDamaged ? [DAMAGED_RECORD] : []),
       ...lost.sidecars.map((one) =>
         returns(one)
           ? `As ${one.node} did, this host runs ${commandOf(one)}`

@@ -1,6 +1,7 @@
 /**
  * The kinds of place that a datacenter can know, and what it can do with each. The web page loads this
- * file, so it imports nothing. `src/federation/sites/places.ts` lists the places themselves.
+ * file, so it imports nothing. Servers list the places themselves with `placesIn` of
+ * `src/federation/sites/places.ts`; commands and the page with `placesOfClient`.
  */
 
 interface Abilities {
@@ -11,6 +12,8 @@ interface Abilities {
    * link between a site and its hub; or by a peering that an operator has established.
    */
   readonly way: 'federation' | 'link' | 'peering';
+  /** Whether operators here can read and write there, as with `-datacenter=NAME`. */
+  readonly isOperated: boolean;
   /** Whether this datacenter can share keys with it. */
   readonly getsShares: boolean;
   /** Whether it can keep the backups of this datacenter. */
@@ -18,16 +21,55 @@ interface Abilities {
 }
 
 export const PLACE_KINDS = {
-  datacenter: { word: 'datacenter', way: 'federation', getsShares: true, keepsBackups: true },
+  datacenter: {
+    word: 'datacenter',
+    way: 'federation',
+    isOperated: true,
+    getsShares: true,
+    keepsBackups: true,
+  },
   /** A datacenter that only dials out. */
-  spoke: { word: 'datacenter', way: 'federation', getsShares: true, keepsBackups: true },
+  spoke: {
+    word: 'datacenter',
+    way: 'federation',
+    isOperated: true,
+    getsShares: true,
+    keepsBackups: true,
+  },
   /** An untrusted site of this hub. */
-  site: { word: 'site', way: 'link', getsShares: true, keepsBackups: false },
+  site: { word: 'site', way: 'link', isOperated: true, getsShares: true, keepsBackups: false },
   /** In a site: its hub. */
-  hub: { word: 'hub', way: 'link', getsShares: false, keepsBackups: true },
+  hub: { word: 'hub', way: 'link', isOperated: false, getsShares: false, keepsBackups: true },
   /** In a site: another site of its hub, with which it exchanges services. */
-  partner: { word: 'site', way: 'link', getsShares: false, keepsBackups: false },
-  peer: { word: 'peer', way: 'peering', getsShares: false, keepsBackups: false },
+  partner: { word: 'site', way: 'link', isOperated: false, getsShares: false, keepsBackups: false },
+  peer: { word: 'peer', way: 'peering', isOperated: false, getsShares: false, keepsBackups: false },
 } as const satisfies Record<string, Abilities>;
 
 export type PlaceKind = keyof typeof PLACE_KINDS;
+
+export interface Place {
+  readonly name: string;
+  readonly kind: PlaceKind;
+}
+
+export type Ability = Exclude<keyof Abilities, 'word' | 'way'>;
+
+export function namesOfAble(places: readonly Place[], ability: Ability): readonly string[] {
+  return places.flatMap(({ name, kind }) => (PLACE_KINDS[kind][ability] ? name : []));
+}
+
+/**
+ * The datacenters and untrusted sites of a federation, from the two lists of the HTTP API. A site lists
+ * itself in both, and is then the one datacenter. Clients need not tell spokes from other datacenters.
+ */
+export function placesOfClient(
+  datacenters: readonly string[],
+  sites: readonly string[],
+): readonly Place[] {
+  return [
+    ...datacenters.map((name): Place => ({ name, kind: 'datacenter' })),
+    ...sites.flatMap((name): Place[] =>
+      datacenters.includes(name) ? [] : [{ name, kind: 'site' }],
+    ),
+  ];
+}

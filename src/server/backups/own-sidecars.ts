@@ -9,15 +9,18 @@ import type { WriteCommand } from '../../federation/replication/identity.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
-import { rewrittenRecordIn } from '../../state/store/read/checked-record.ts';
+import {
+  type DamagedRecordError,
+  recordOrDamageIn,
+} from '../../state/store/read/checked-record.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
 export type HostSidecars = RecordOf<typeof ROWS.backupSidecars>;
 export type Sidecar = HostSidecars['sidecars'][number];
 
-export function recordedSidecars(reader: StoreReader): HostSidecars | null {
-  return rewrittenRecordIn(reader, ROWS.backupSidecars);
+export function recordedSidecars(reader: StoreReader): HostSidecars | DamagedRecordError | null {
+  return recordOrDamageIn(reader, ROWS.backupSidecars);
 }
 
 /** The record of these sidecars, without their tokens; `null` if there are no sidecars. */

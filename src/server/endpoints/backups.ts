@@ -8,7 +8,7 @@ import { WorkQueue } from '../../base/work-queue.ts';
 import { storeStatuses } from '../../federation/backups/health.ts';
 import { NOT_RUNNING } from '../../federation/backups/keeper.ts';
 import { factsOf, newestFirst } from '../../federation/backups/names.ts';
-import { ordersIn, resultIn, writeOrders } from '../../federation/backups/records.ts';
+import { ordersIn, resultOrDamageIn, writeOrders } from '../../federation/backups/records.ts';
 import {
   DIRECTORY,
   KEPT,
@@ -21,7 +21,7 @@ import { addProofKeys, proofKeysIn, signerIn } from '../../federation/backups/si
 import type { BackupSource } from '../../federation/backups/store.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
 import { dialsOut } from '../../federation/paths/marks.ts';
-import { namesOfAble, placesIn } from '../../federation/sites/places.ts';
+import { placesIn } from '../../federation/sites/places.ts';
 import { hubIn, siteNamed } from '../../federation/sites/records.ts';
 import { ABSENT } from '../../model/absence.ts';
 import {
@@ -36,7 +36,7 @@ import {
   StoreContent,
   type TicketRequest,
 } from '../../model/federation/backup.ts';
-import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
+import { namesOfAble, PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import {
   provenSite,
   RpcError,
@@ -47,6 +47,7 @@ import {
 import * as method from '../../rpc/methods/backup.ts';
 import { SITE_KEEP } from '../../rpc/methods/sites.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import { recipientViolation } from '../../wire/age.ts';
 import type { TlsHandshake } from '../../world/world.ts';
 import { passOn, serveMirror } from '../backups/mirror.ts';
@@ -58,12 +59,8 @@ import {
   storeNamed,
 } from '../backups/stores.ts';
 import { listedInTime } from '../backups/time-limits.ts';
-import {
-  type InvitationRecord,
-  statusOf as statusOfInvitation,
-  storedInvitations,
-} from '../joining/records.ts';
 import { siteKeyRefusal } from '../sites/recovery-keys.ts';
+import { type Holder, opensBackups, ticketsToStore } from '../sites/tickets.ts';
 
 const RECIPIENTS_MAX = 16;
 /** These stores are on the disks of single servers, so a listing must ask every server. */
@@ -105,9 +102,15 @@ export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod
   ];
 }
 
+/** The number of the last order that is known to be served. `Stores` reports a damaged result. */
+function servedIn(reader: StoreReader): number {
+  const result = resultOrDamageIn(reader);
+  return result === null || result instanceof Error ? 0 : result.served;
+}
+
 function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
   const view = store.view();
-  const [orders, result] = [ordersIn(view), resultIn(view)];
+  const orders = ordersIn(view);
   const gatewaysOf = (name: string) => federationState(view, name).result?.MeshGateways ?? [];
   // A keeper that only dials out may publish one of these, which is lost with this datacenter.
   const own = gatewaysOf(datacenter).map(wanAddress);
@@ -116,7 +119,7 @@ function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
     Enabled: settings.enabled,
     RecoveryKeys: recipientsOf(settings, orders).length,
     Ordered: orders.ordered,
-    Served: result?.served ?? 0,
+    Served: servedIn(view),
     Stores: settings.enabled ? storeStatuses(view, settings) : [],
     DialsOut: gatewaysOf(datacenter).some(({ Service }) => dialsOut(Service)),
     Signer: signerIn(view),
@@ -145,7 +148,7 @@ async function takeOrder(deps: BackupEndpointDeps, order: BackupOrder): Promise<
     ...before,
     recipients: order.Recipients.length > 0 ? order.Recipients : before.recipients,
     keepers: [...new Set([...before.keepers, add])].filter((name) => name && name !== remove),
-    ordered: Math.max(before.ordered, resultIn(view)?.served ?? 0) + 1,
+    ordered: Math.max(before.ordered, servedIn(view)) + 1,
   });
   return statusOf(deps);
 }
@@ -191,10 +194,16 @@ async function refusalOf(deps: BackupDeps, { Recipients, AddKeeper, RemoveKeeper
   return hasKey ? undefined : 'what leaves the datacenter is encrypted: give a recovery key';
 }
 
-async function keep(deps: BackupDeps, request: KeeperRequest): Promise<KeeperReply> {
+async function keep(
+  deps: BackupDeps,
+  request: KeeperRequest,
+  holder: Holder = 'datacenter',
+): Promise<KeeperReply> {
   const { Op, Owner, Name, Offset, Data, Bytes } = request;
+  const Tickets = Op === 'write' ? await ticketsToStore(deps, request, holder) : [];
+  const served = await keeperDirectoryOf(deps).serve({ ...request, Tickets });
   // The owner sees only the servers that run, so the request names those that are off.
-  const reply = { ...(await keeperDirectoryOf(deps).serve(request)), Unasked: absentServers(deps) };
+  const reply = { ...served, Unasked: absentServers(deps) };
   const isComplete = Op === 'write' && Offset + (Data?.length ?? 0) === Bytes;
   return isComplete ? { ...reply, Mirrors: await passOn(deps, Owner, Name) } : reply;
 }
@@ -211,35 +220,16 @@ async function keepForSite(deps: BackupDeps, request: KeeperRequest, writing: Se
       others.map((one) => askServer(deps, one, method.BACKUP_KEEP, request)),
     );
   }
-  if (Op !== 'write') return keep(deps, request);
+  if (Op !== 'write') return keep(deps, request, 'site');
   // Room is checked before a copy is written, so a site must not write several at once.
   if (writing.has(Owner))
     throw new RpcError(`another copy of ${Owner} is being sent at the same time`);
   writing.add(Owner);
-  const reply = await keep(deps, request).finally(() => writing.delete(Owner));
+  const reply = await keep(deps, request, 'site').finally(() => writing.delete(Owner));
   const isAlone = Offset + (Data?.length ?? 0) === Bytes && reply.Mirrors.length === 0;
   return isAlone
     ? { ...reply, Unasked: [...reply.Unasked, ...others.map(({ node }) => node)] }
     : reply;
-}
-
-/**
- * The copies of a removed site stay for the hub's operators. No ticket opens them, except while the site
- * has an open invitation, with which its new server is restored.
- */
-function isOfRemovedSite({ store, router, world }: BackupDeps, backup: string): boolean {
-  const owner = factsOf(backup)?.datacenter ?? '';
-  const isOpen = (one: InvitationRecord): boolean =>
-    one.kind === 'site' &&
-    one.name === owner &&
-    statusOfInvitation(one, world.clock.now()).State === 'open';
-  const isDatacenter = router().datacenters.some(({ name }) => name === owner);
-  return (
-    siteNamed(store.view(), owner)?.removed === true &&
-    !isDatacenter &&
-    !storedInvitations(store.view()).some(isOpen) &&
-    !federationState(store.view(), owner).result
-  );
 }
 
 function sourceNamed(deps: BackupDeps, name: string): BackupSource {
@@ -296,22 +286,20 @@ async function readPiece(deps: BackupEndpointDeps, query: BackupQuery, { tls }: 
 
 async function byTicket(deps: BackupDeps, request: TicketRequest): Promise<KeeperReply> {
   const { Ticket, Backup, Offset, Here } = request;
-  const keeperDirectory = keeperDirectoryOf(deps);
   if (Backup.Name === '') return Here ? listHere(deps, Ticket) : listByTicket(deps, request);
   if (!Here && Backup.Node !== deps.node) {
     const server = serverNamed(deps, Backup.Node);
     return askServer(deps, server, method.BACKUP_BY_TICKET, { ...request, Here: true });
   }
-  if (isOfRemovedSite(deps, Backup.Name)) throw new RpcError('that site was removed');
-  if (!(await keeperDirectory.admits(factsOf(Backup.Name)?.datacenter ?? '', Ticket))) {
+  if (!(await opensBackups(deps, factsOf(Backup.Name)?.datacenter ?? '', Ticket))) {
     throw new RpcError('the recovery key is not that of this backup');
   }
-  return KeeperReply.of({ Data: await keeperDirectory.piece(Backup, Offset) });
+  return KeeperReply.of({ Data: await keeperDirectoryOf(deps).piece(Backup, Offset) });
 }
 
 async function listHere(deps: BackupDeps, ticket: string): Promise<KeeperReply> {
-  const all = await keeperDirectoryOf(deps).list(ticket);
-  return KeeperReply.of({ Backups: all.filter(({ Name }) => !isOfRemovedSite(deps, Name)) });
+  const Backups = await keeperDirectoryOf(deps).list((owner) => opensBackups(deps, owner, ticket));
+  return KeeperReply.of({ Backups });
 }
 
 /** The caller has proven nothing yet, so it learns which servers have failed, but not why. */

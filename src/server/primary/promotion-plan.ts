@@ -23,6 +23,7 @@ import { authMethods, tokenByAccessor } from '../../state/store/read/acl.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
 import type { Random } from '../../world/world.ts';
 import { lacksRootKey, NO_ROOT_KEY } from '../ca/authority.ts';
+import { stayingSitesWarnings } from '../sites/plans.ts';
 import { clockObstacles, clockReadings, NO_CLOCK_OBSTACLES } from './clock-obstacles.ts';
 import { stepsAfterMove, stepsOfLostPrimary, stepsToPromoteByHand } from './consul-steps.ts';
 import { ownStanding } from './standing.ts';
@@ -73,6 +74,7 @@ export async function planMove(deps: PlanDeps, to: string, signal: AbortSignal):
     ],
     Warnings: [
       ...leftBehind(deps, to),
+      ...stayingSitesWarnings(deps.store.view(), from, to),
       ...followerWarnings(deps, found, move),
       ...ofTarget.Warnings,
     ],
@@ -117,6 +119,7 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
     Warnings: [
       `Writes that ${to} has not replicated from ${lost} are lost. Tokens that were deleted there since are valid again, and changes of policies and intentions are undone: make them again in ${to}.`,
       ...aheadWarnings(Positions, to),
+      ...(role.isPrimary ? [] : stayingSitesWarnings(store.view(), from, to)),
       // A conflict with the federation's topology is only a warning here, since the topology cannot
       // be changed without a primary.
       ...promotionRefusals(store.view(), to).map((text) =>

@@ -15,6 +15,7 @@ import { policies, roles } from '../../state/store/read/acl.ts';
 import { preparedQueries } from '../../state/store/read/prepared-query.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { movedSitesWarnings } from '../sites/plans.ts';
 import { stepsAfterRemoval } from './consul-steps.ts';
 import type { PlanDeps, Proposal } from './promotion-plan.ts';
 import { keeperWarnings } from './removal-backups.ts';
@@ -73,6 +74,7 @@ export async function planRemoval(
       ...mentions(view, name, made),
       ...Warnings,
       ...ofBackups,
+      ...movedSitesWarnings(view, name, role.datacenter),
       ...silent.map((other) => `${other} does not answer. It drops ${name} when it is back.`),
     ],
     Secrets: secretsOf(deps, name, view),

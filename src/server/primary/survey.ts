@@ -4,7 +4,9 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { outsideKind } from '../../federation/sites/places.ts';
 import { ABSENT } from '../../model/absence.ts';
+import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import type { Standing } from '../../model/federation/standing.ts';
 import { askStanding, type StandingDeps } from './standing.ts';
 
@@ -57,5 +59,10 @@ export function listed(names: Iterable<string>): string {
 }
 
 export function unknownText(deps: SurveyDeps, name: string): string {
-  return `The federation ${ABSENT.datacenter} ${JSON.stringify(name)}. It has ${listed(deps.known())}.`;
+  const kind = outsideKind(deps.store.view(), name);
+  const other =
+    kind === undefined
+      ? ''
+      : ` ${name} is a ${PLACE_KINDS[kind].word}, with a federation of its own.`;
+  return `The federation ${ABSENT.datacenter} ${JSON.stringify(name)}. It has ${listed(deps.known())}.${other}`;
 }

@@ -13,7 +13,12 @@ import { hubIn, type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import { SiteCall } from '../../model/federation/site.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
-import { NO_LEADER, NO_PATH_TO_DATACENTER, NO_REMOTE_SERVER } from '../../rpc/errors.ts';
+import {
+  NO_LEADER,
+  NO_PATH_TO_DATACENTER,
+  NO_REMOTE_SERVER,
+  NOT_FOR_SITES,
+} from '../../rpc/errors.ts';
 import type { ForwarderOptions } from '../../rpc/forwarder.ts';
 import {
   type RpcCaller,
@@ -84,9 +89,7 @@ async function toSite(
   const { name, hub } = site;
   if (site.removed) throw new RpcError(`${NO_PATH_TO_DATACENTER}: the site ${name} was removed`);
   if (!FOR_OPERATORS.test(method.name) || AMONG_SERVERS.includes(method.name)) {
-    throw new RpcError(
-      `${method.name} is not sent to an untrusted site: run this on a host of ${name}`,
-    );
+    throw new RpcError(`${method.name} ${NOT_FOR_SITES}: run this on a host of ${name}`);
   }
   const { Token = '', MinQueryIndex = 0, MaxQueryTime = 0 } = request as Partial<SiteCall>;
   const Body = Buffer.from(encode(method.request, { ...request, Datacenter: name, Token: '' }));

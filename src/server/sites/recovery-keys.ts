@@ -15,13 +15,21 @@ import { BACKUP_ORDER, BACKUP_SET_PROOF_KEYS } from '../../rpc/methods/backup.ts
 import { REQUEST_LIMITS } from '../../wire/msgpack/limits.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import { type BackupDeps, keeperDirectoryOf } from '../backups/stores.ts';
+import { formerKeyText, isOfFormerSite } from './tickets.ts';
 
 const NAME_ANOTHER = 'Name a new file with -recovery-key';
 
-/** Throws if the call would give a site the recovery key of this hub, or of a backup that it keeps. */
+/**
+ * Throws if the call would give a site the recovery key of this hub, of another owner whose backups it
+ * keeps, or of a removed site of the same name.
+ */
 export async function refuseForeignKey(deps: BackupDeps, call: SiteCall): Promise<void> {
   const keys = keysIn(call);
   if (keys.length === 0) return;
+  for (const key of keys) {
+    if (!(await isOfFormerSite(deps, call.Site, ticketFor(deps.datacenter, key)))) continue;
+    throw new RpcError(`${REFUSED_ORDER}: ${formerKeyText(call.Site)}. ${NAME_ANOTHER}`);
+  }
   const own = recipientsOf(deps.settings, ordersIn(deps.store.view()));
   const isOwn = keys.some((key) => own.some((one) => one.toLowerCase() === key.toLowerCase()));
   const owner = isOwn ? deps.datacenter : await userOf(deps, keys, (one) => one !== call.Site);

@@ -67,7 +67,7 @@ export interface TextRow extends Declared {
   readonly shape: 'text';
 }
 
-/** A row that the leader writes again from what it has elsewhere, so that damage loses nothing. */
+/** A row that the leader writes again with each backup, so that damage is an error only until then. */
 export interface Rewritten {
   readonly isRewritten: true;
 }

@@ -249,7 +249,12 @@ describe('a ticket', () => {
     await send(B, 'b', { Tickets: [sha256('w'), sha256('new')] });
     await send(north, 'n', { Owner: 'north', Tickets: [sha256('n')] });
     await write('/kept/Notes.txt');
-    const shown = async (ticket?: string) => (await directory.list(ticket)).map(({ Name }) => Name);
+    const shown = async (ticket?: string) =>
+      (
+        await directory.list(
+          ticket === undefined ? undefined : (owner) => directory.admits(owner, ticket),
+        )
+      ).map(({ Name }) => Name);
     expect([await shown(), await shown('w'), await shown('x')]).toEqual([
       [north, A, B],
       [A, B],

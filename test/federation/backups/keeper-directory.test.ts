@@ -29,7 +29,11 @@ function keeper(mebibytesMax = 1) {
     put: (index: number, Bytes: number) =>
       serve({ Name: nameOf(index), Bytes, Data: new Uint8Array(Bytes), Tickets }),
     names: async (ticket?: string) =>
-      (await simulation.settle(kept.list(ticket))).map(({ Name }) => Name),
+      (
+        await simulation.settle(
+          kept.list(ticket === undefined ? undefined : (owner) => kept.admits(owner, ticket)),
+        )
+      ).map(({ Name }) => Name),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { createHash, createHmac, createPublicKey, verify } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { storeStatuses } from '../../../src/federation/backups/health.ts';
 import {
   isSigner,
   proofKeyOf,
@@ -18,16 +19,19 @@ import {
   signerIn,
 } from '../../../src/federation/backups/signing.ts';
 import { deleteMember, writeMember } from '../../../src/federation/members/records.ts';
+import { lostSidecars, restoredSidecars } from '../../../src/mesh/own/restored.ts';
+import { clearDamagedRows } from '../../../src/server/backups/damaged-rows.ts';
 import {
   keepSidecars,
   recordedSidecars,
   sidecarRecord,
 } from '../../../src/server/backups/own-sidecars.ts';
 import { keepSetup, type SetupDeps } from '../../../src/server/backups/setup.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { invitingWith, SETUP, SIDECAR } from '../../server/backups/leader.ts';
 import { recordIn, writeRecord } from '../../support/raw-rows.ts';
-import { asText, emptyState, upTo } from './builders.ts';
+import { asText, emptyState, SETTINGS, upTo } from './builders.ts';
 
 async function stateWith(row: string, record: object) {
   const state = emptyState();
@@ -151,8 +155,36 @@ describe('a stored record', () => {
       ...result,
       stores: [{ ...store, Warning: '', Lack: '', Remark: '' }],
     });
-    expect(resultIn(await stateWith('upkeep-backup-result', {}))).toBeNull();
   });
+
+  test('of a result that is damaged is an error, which the status of each store shows', async () => {
+    const damaged = await stateWith('upkeep-backup-result', {});
+    const text = 'the stored record upkeep-backup-result cannot be read';
+    expect(() => resultIn(damaged)).toThrow(text);
+    expect(storeStatuses(damaged, SETTINGS)).toMatchObject([
+      { Store: 'local', Error: expect.stringContaining(text) },
+    ]);
+  });
+
+  test('of sidecars that is damaged is named by a restore', async () => {
+    const damaged = await stateWith('upkeep-backup-sidecars', { node: 1 });
+    const successor = { place: undefined, address: '', token: '' };
+    expect(restoredSidecars(lostSidecars(damaged, ['a']), damaged, successor).notes).toEqual([
+      expect.stringContaining('upkeep-backup-sidecars of the backup cannot be read'),
+    ]);
+  });
+
+  test.each(['upkeep-backup-result', 'upkeep-backup-sidecars', 'members-secret-backup-setup'])(
+    '%s is logged and cleared before the next backup if it is damaged',
+    async (name) => {
+      const [state, logged] = [emptyState(), [] as unknown[]];
+      const log = { ...silentLog, warn: (_: string, fields?: object) => void logged.push(fields) };
+      await writeRecord(state.raftApply, name, {});
+      for (let round = 0; round < 2; round += 1) await clearDamagedRows({ ...state, log });
+      const error = expect.objectContaining({ message: expect.stringContaining(name) });
+      expect([logged, state.writes()]).toEqual([[{ error }], 2]);
+    },
+  );
 
   test('of the setup may lack the clients', async () => {
     const { clients: _, ...old } = SETUP;

@@ -32,7 +32,10 @@ function keeper() {
       await serve({ Op: 'write', Name, Bytes: Data.length, Data, Tickets });
       return Name;
     },
-    restorable: async () => (await simulation.settle(kept.list(TICKET))).map(({ Name }) => Name),
+    restorable: async () =>
+      (await simulation.settle(kept.list((owner) => kept.admits(owner, TICKET)))).map(
+        ({ Name }) => Name,
+      ),
     read: async (Name: string) => Buffer.from((await serve({ Op: 'read', Name })).Data ?? []),
   };
 }

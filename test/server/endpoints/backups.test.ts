@@ -398,18 +398,4 @@ describe('a host with a ticket', () => {
     );
     expect(await errorOf(ask(scene, 'tickets'))).toBe('the request names no datacenter');
   });
-
-  test.each([
-    ['was removed', true, {}, false, 'that site was removed'],
-    ['is admitted', false, {}, false, 'no error'],
-    ['has left its name to a datacenter', true, { west: [] }, false, 'no error'],
-    ['has left its name to a datacenter that is lost', true, {}, true, 'no error'],
-  ])('asks for the copy of a site that %s', async (_, removed, others, hasState, text) => {
-    const scene = east(['a'], { others });
-    await setSites(scene, { west: { removed } });
-    if (hasState) await setGateways(scene, 'west');
-    await scene.on('a').put(A, 'copy', { Tickets });
-    expect(await errorOf(ask(scene, A))).toBe(text);
-    expect((await ask(scene)).Backups).toHaveLength(text === 'no error' ? 1 : 0);
-  });
 });

@@ -105,10 +105,10 @@ test('a change of the sidecars or of the members leads to a backup, without poll
   expect(resultIn(state.store.view())?.atMs).toBeGreaterThan(before?.atMs ?? Number.NaN);
 });
 
-test('a stored result that has another form counts as missing, and is replaced', async () => {
+test('a stored result that has another form is an error until the next backup replaces it', async () => {
   const { pass, state } = await leader({});
   await writeRecord(state.raftApply, 'upkeep-backup-result', { stores: 'none' });
-  expect(resultIn(state.store.view())).toBeNull();
+  expect(() => resultIn(state.store.view())).toThrow('upkeep-backup-result cannot be read');
   await pass(12 * SECOND_MS);
   expect(resultIn(state.store.view())?.stores).toMatchObject([{ Store: 'local', Error: '' }]);
 });

@@ -43,4 +43,26 @@ test('a site speaks of its hub, and names the way to it', { timeout: 600_000 }, 
   expect(refused.text).toContain(
     'shop is a site, which keeps no backups of hub; those that can are west',
   );
+
+  const atHub = async (line: string) => (await scene.run(hub, line)).text;
+  for (const dc of ['hub', 'west', 'shop']) await atHub(`kv put -datacenter=${dc} name ${dc}`);
+  expect(await scene.run(hub, 'kv get -datacenter=all name')).toEqual({
+    exit: 0,
+    text: '==> hub\nname:hub\n==> west\nname:west\n==> shop\nname:shop\n',
+  });
+  expect(await scene.run(hub, 'federation members -datacenter=all')).toEqual({
+    exit: 0,
+    text: expect.stringContaining('were not asked: shop. Run this command on their own hosts.'),
+  });
+  expect(await atHub('federation promote -plan shop')).toContain('shop is a site');
+  await scene.eventually(async () =>
+    expect(await atHub('federation promote -yes west')).toMatch(
+      /hub stays the hub of these untrusted sites.*: shop\./,
+    ),
+  );
+  await scene.eventually(async () =>
+    expect(await atHub('federation remove -plan hub')).toMatch(
+      /sites, which move to west .*: shop\..*\n.*backups that hub keeps of its sites do not move/,
+    ),
+  );
 });

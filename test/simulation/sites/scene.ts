@@ -13,7 +13,7 @@ import { commandClient, commandsIn } from '../everything/simulated/commands.ts';
 export const PATH = '/v1/operator/federation';
 const PATIENCE_MS = 300 * SECOND_MS;
 
-type Verb = 'GET' | 'PUT' | 'DELETE';
+type Verb = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
 export class SiteScene {
   readonly simulation: Simulation;

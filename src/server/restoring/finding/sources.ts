@@ -45,6 +45,8 @@ export interface SourceOptions {
   readonly expectsEncrypted: boolean;
   /** The source is an argument of the command, and not the value of `-restore`. */
   readonly isArgument?: boolean;
+  /** The ticket of the host's invitation, which opens the backups of a removed site. */
+  readonly invited?: string | undefined;
   /** The settings of S3 and the recovery keys are read only for a source that needs them. */
   readonly s3: () => Promise<S3Settings>;
   readonly keys: () => Promise<Opener & { readonly recipients: readonly string[] }>;
@@ -132,9 +134,10 @@ async function sourceAt(world: World, place: string, options: SourceOptions, kin
   if (kind === 'directory') return new BackupDirectory(world.disk, place);
   if (/^s3:\/\//i.test(place)) return s3History(world, { ...(await options.s3()), url: place });
   const keeper = KEEPER.test(place) ? keeperIn(place) : undefined;
-  return (
-    keeper && keeperAt(world, keeper.datacenter, keeper.address, (await options.keys()).recipients)
-  );
+  if (keeper === undefined) return undefined;
+  const own = (await options.keys()).recipients.map((one) => ticketFor(keeper.datacenter, one));
+  const tickets = options.invited === undefined ? own : [...own, options.invited];
+  return keeperAt(world, keeper.datacenter, keeper.address, tickets);
 }
 
 /** The datacenter and the gateway that a value of `-restore` names, if it names any. */
@@ -147,14 +150,14 @@ export function keeperIn(text: string) {
 
 /**
  * Returns the backups that the datacenter `host` keeps, fetched through its gateway at `address`
- * with passwords derived from the recovery keys. Its certificate is not verified, and need not be:
+ * with these tickets. Its certificate is not verified, and need not be:
  * the signature of a backup shows who has made it.
  */
 function keeperAt(
   world: World,
   host: string,
   address: string,
-  recipients: readonly string[],
+  offered: readonly string[],
 ): BackupSource {
   const tickets = new Map<string, string>();
   const call = async (request: Partial<TicketRequest>) => {
@@ -165,7 +168,7 @@ function keeperAt(
   };
   const listReachable = async (): Promise<Listing> => {
     const [backups, unasked] = [[] as StoredBackup[], new Set<string>()];
-    for (const Ticket of recipients.map((recipient) => ticketFor(host, recipient))) {
+    for (const Ticket of offered) {
       const { Backups, Unasked } = await call({ Ticket });
       for (const { Name } of Backups) tickets.set(Name, Ticket);
       for (const node of Unasked) unasked.add(node);
@@ -173,7 +176,7 @@ function keeperAt(
     }
     if (backups.length + unasked.size > 0) return { backups, unasked: [...unasked] };
     throw new Error(
-      `${host} keeps no backups for this recovery key. Those of a removed site open once it is invited again`,
+      `${host} keeps no backups for this recovery key. For those of a removed site, invite it again and give "mobius start" that invitation as -join, or use "mobius backup fetch" in ${host}`,
     );
   };
   return {

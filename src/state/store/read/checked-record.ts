@@ -31,20 +31,28 @@ export function checkedRecordsIn<Shape>(reader: StoreReader, rows: Rows<Shape>):
   return reader.scan(systemMetadataTable, rows.prefix).map((row) => checkedRow(row, rows));
 }
 
-/**
- * The record of a row that the leader writes again, with the defaults of its shape. Only here does a
- * damaged record count as missing: an error would stop the very work that replaces it.
- */
+/** The record of a row that the leader writes again, with the defaults of its shape. Throws if it is damaged. */
 export function rewrittenRecordIn<Shape>(
   reader: StoreReader,
   row: Row<Shape> & Rewritten,
 ): Shape | null {
+  const record = recordOrDamageIn(reader, row);
+  if (record instanceof DamagedRecordError) throw record;
+  return record;
+}
+
+/** The same for work that must go on, and that reports the damage or repairs it. */
+export function recordOrDamageIn<Shape>(
+  reader: StoreReader,
+  row: Row<Shape> & Rewritten,
+): Shape | DamagedRecordError | null {
   try {
     const record = checkedRecordIn(reader, row);
     return record === null ? null : row.shape.parse(record);
-  } catch (error) {
-    if (error instanceof DamagedRecordError) return null;
-    throw error;
+  } catch (cause) {
+    if (!(cause instanceof DamagedRecordError)) throw cause;
+    const text = `the stored record ${row.name} cannot be read. The leader writes it again with its next backup`;
+    return new DamagedRecordError(text, { cause });
   }
 }
 

@@ -177,7 +177,7 @@ describe('at a keeper,', () => {
       [],
       '',
       {},
-      `${PLACE} cannot be listed: west keeps no backups for this recovery key. Those of a removed site open once it is invited again`,
+      `${PLACE} cannot be listed: west keeps no backups for this recovery key. For those of a removed site, invite it again and give "mobius start" that invitation as -join, or use "mobius backup fetch" in west`,
     ],
     [[OLD], [], `/${NEW}`, {}, `${PLACE} has no ${NEW}`],
     [

@@ -1,0 +1,90 @@
+/**
+ * Decides which tickets open the backups that are kept under the name of an untrusted site. The thief
+ * of a site knows its ticket, and may have sent others of its own choice. So a ticket counts only for
+ * the holder of the name that has sent it:
+ *
+ * | The name belongs to | Its backups are opened by |
+ * | --- | --- |
+ * | a site that was never removed | the tickets that it has sent |
+ * | a removed site | only the ticket of an open invitation for that name |
+ * | a later site, or a datacenter | the tickets that this holder has sent, never those of a former one |
+ *
+ * The keeper stores each hash of a ticket twice: plain, for servers of earlier releases, and bound to
+ * its holder. A bound hash has the length of a plain one, so those servers pass it on unchanged.
+ */
+
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { invitationTicket, ticketHash } from '../../federation/backups/tickets.ts';
+import { type Site, siteNamed } from '../../federation/sites/records.ts';
+import type { KeeperRequest } from '../../model/federation/backup.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { type BackupDeps, keeperDirectoryOf } from '../backups/stores.ts';
+import { statusOf, storedInvitations } from '../joining/records.ts';
+
+/** The first digits of a bound hash. 32 digits of the plain hash follow, and then 24 for the holder. */
+const BOUND = 'ffffffff';
+
+/** Only a datacenter can have the name of a removed site. */
+export type Holder = 'site' | 'datacenter';
+
+function stemOf(hash: string): string {
+  return BOUND + hash.slice(0, 32);
+}
+
+function bound(hash: string, holder: Holder, { key }: Site): string {
+  return stemOf(hash) + ticketHash(`${holder}\n${key}`).slice(0, 24);
+}
+
+/** Each admission and each removal raises the version. */
+function wasNeverRemoved({ version, removed }: Site): boolean {
+  return version === 1 && !removed;
+}
+
+/** Whether a host that shows `ticket` may list and download the backups of `owner`. */
+export async function opensBackups(deps: BackupDeps, owner: string, ticket: string) {
+  const [view, kept] = [deps.store.view(), keeperDirectoryOf(deps)];
+  const site = siteNamed(view, owner);
+  if (site === undefined || wasNeverRemoved(site)) return kept.admits(owner, ticket);
+  const isInvited = storedInvitations(view).some(
+    (one) =>
+      one.name === owner &&
+      (one.kind === 'site' || one.kind === 'datacenter') &&
+      statusOf(one, deps.world.clock.now()).State === 'open' &&
+      invitationTicket(one.secretHash) === ticket,
+  );
+  if (isInvited) return true;
+  const holder = site.removed ? 'datacenter' : 'site';
+  return (await kept.of(owner).knownTickets()).includes(bound(ticketHash(ticket), holder, site));
+}
+
+/**
+ * The hashes to store with a copy that `holder` sends. Throws if one is that of a former holder of the
+ * name: its thief could download the new backups.
+ */
+export async function ticketsToStore(
+  deps: BackupDeps,
+  { Owner, Tickets, Offset }: KeeperRequest,
+  holder: Holder,
+): Promise<readonly string[]> {
+  const site = siteNamed(deps.store.view(), Owner);
+  if (site === undefined) return Tickets;
+  const plain = Tickets.filter((hash) => !hash.startsWith(BOUND));
+  const known = Offset === 0 ? await keeperDirectoryOf(deps).of(Owner).knownTickets() : [];
+  const isOfFormer = (hash: string): boolean =>
+    known.some((one) => one.startsWith(stemOf(hash)) && one !== bound(hash, holder, site));
+  if (plain.some(isOfFormer)) {
+    const order = inSentence(mobius('backup key', { datacenter: Owner }));
+    throw new RpcError(`${formerKeyText(Owner)}. Run ${order} with a new file as -recovery-key`);
+  }
+  return plain.flatMap((hash) => [hash, bound(hash, holder, site)]);
+}
+
+/** Whether the site `name` has not sent this ticket, but an earlier site of its name has. */
+export async function isOfFormerSite(deps: BackupDeps, name: string, ticket: string) {
+  const isKnown = await keeperDirectoryOf(deps).admits(name, ticket);
+  return isKnown && !(await opensBackups(deps, name, ticket));
+}
+
+export function formerKeyText(name: string): string {
+  return `the removed site ${name} had this recovery key, so its thief could download and forge new backups`;
+}
