@@ -20,7 +20,7 @@ export const BEFORE_RELEASE = `
   mesh/envoy- mesh/gateway-setups mesh/mesh-across-datacenters mesh/pods mesh/transparent
   mesh/vault-ca
 
-  page/inspector page/page-proxies
+  page/inspector page/page-proxies page/sites
 
   programs/nomad programs/patroni programs/terraform- programs/traefik programs/vault
 

@@ -1,6 +1,7 @@
 /** Hooks that read the API. The type of an answer comes with the target that `api` makes. */
 
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { type Place, placesOfClient } from '../../../../model/federation/place-kinds.ts';
 import { api, type Target, withQuery } from '../../../../wire/http/api.ts';
 import { ApiError, call, messageOf, token } from './client.ts';
 import { settings } from './settings.ts';
@@ -35,6 +36,13 @@ export function useSites(): readonly { readonly Name: string; readonly Hub: stri
   const { value } = useLive(api('GET /v1/operator/federation/sites'));
   // A site lists itself.
   return useMemo(() => (value ?? []).filter(({ Name }) => Name !== settings.datacenter), [value]);
+}
+
+/** The datacenters, and then the untrusted sites. `PLACE_KINDS` says what a view can do with each. */
+export function usePlaces(): readonly Place[] {
+  const [datacenters, sites] = [useDatacenters(), useSites()];
+  const names = sites.map(({ Name }) => Name);
+  return useMemo(() => placesOfClient(datacenters, names), [datacenters, sites]);
 }
 
 export interface Part<Value> extends Live<Value> {

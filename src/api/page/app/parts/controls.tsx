@@ -1,7 +1,12 @@
 /** Buttons, fields and filters. */
 
 import type { ComponentChildren } from 'preact';
-import { useDatacenters, useSites } from '../data/live.ts';
+import {
+  PLACE_KINDS,
+  type Place,
+  placesOfClient,
+} from '../../../../model/federation/place-kinds.ts';
+import { useDatacenters, usePlaces } from '../data/live.ts';
 import { can, type Right, rightText } from '../data/rights.ts';
 import { parameter, setParameters } from '../shell/address.ts';
 import { Icon, type IconName } from './icon.tsx';
@@ -124,21 +129,20 @@ export function ChoiceFilter({ label, name, choices }: ChoiceProps) {
 
 /** Sets the parameter `dc`. It is not drawn while there is nothing to choose. */
 export function DatacenterFilter() {
-  return <Places sites={[]} />;
+  return <Places places={placesOfClient(useDatacenters(), [])} />;
 }
 
 /** The same for a view that can also show one untrusted site. */
 export function PlaceFilter() {
-  return <Places sites={useSites()} />;
+  return <Places places={usePlaces()} />;
 }
 
-function Places({ sites }: { readonly sites: readonly { readonly Name: string }[] }) {
-  const names = useDatacenters();
-  if (names.length + sites.length < 2 && parameter('dc') === '') return null;
-  const choices = [
-    ...names.map((name) => [name, name] as const),
-    ...sites.map(({ Name }) => [Name, `${Name} (site)`] as const),
-  ];
+function Places({ places }: { readonly places: readonly Place[] }) {
+  const choices = places.flatMap(({ name, kind }) => {
+    const { isOperated, way, word } = PLACE_KINDS[kind];
+    return isOperated ? [[name, way === 'federation' ? name : `${name} (${word})`] as const] : [];
+  });
+  if (choices.length < 2 && parameter('dc') === '') return null;
   return (
     <ChoiceFilter label="Datacenter" name="dc" choices={[['', 'All datacenters'], ...choices]} />
   );

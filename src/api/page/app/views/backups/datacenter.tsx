@@ -3,9 +3,10 @@
 import { useState } from 'preact/hooks';
 import { blank } from '../../../../../base/shell/command.ts';
 import { factsOf, newestFirst } from '../../../../../federation/backups/names.ts';
+import { namesOfAble } from '../../../../../model/federation/place-kinds.ts';
 import { api, type ValuesOf } from '../../../../../wire/http/api.ts';
 import { request, send } from '../../data/client.ts';
-import { useDatacenters, useLive, useRead, useSites } from '../../data/live.ts';
+import { useLive, usePlaces, useRead, useSites } from '../../data/live.ts';
 import { useOverview } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
 import { sizeText } from '../../editor/bytes.ts';
@@ -135,9 +136,9 @@ function StoreLine({ dc, store }: { readonly dc: string; readonly store: Store }
 
 function AddKeeper({ dc, status }: StatusProps) {
   const keepers = status.Stores.map(({ Store: store }) => keeperOf(store));
-  const [datacenters, site] = [useDatacenters(), useSites().find(({ Name }) => Name === dc)];
+  const [places, site] = [usePlaces(), useSites().find(({ Name }) => Name === dc)];
   // A site has only the link to its hub.
-  const others = (site ? [site.Hub] : datacenters).filter(
+  const others = (site ? [site.Hub] : namesOfAble(places, 'keepsBackups')).filter(
     (name) => name !== dc && !keepers.includes(name),
   );
   const [chosen, setChosen] = useState(settings.primary);

@@ -1,9 +1,10 @@
 /** Whether each datacenter is backed up, and when; or the backups of one datacenter. */
 
+import { namesOfAble } from '../../../../../model/federation/place-kinds.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { useInAll } from '../../data/all.ts';
 import { matcher, RANK } from '../../data/catalog.ts';
-import { type Part, useInPlaces, useSites } from '../../data/live.ts';
+import { type Part, useDatacenters, useInPlaces, usePlaces } from '../../data/live.ts';
 import { isUnsupported, type Site, useOverview } from '../../data/overview.ts';
 import { counted } from '../../data/words.ts';
 import { TextFilter } from '../../parts/controls.tsx';
@@ -111,7 +112,9 @@ function siteRow(dc: string, part: Part<BackupStatus> | undefined): Row {
 function List() {
   const { parts } = useInAll(STATUS);
   const matches = matcher(parameter('q'));
-  const sites = useSites().map(({ Name }) => Name);
+  const datacenters = useDatacenters();
+  // One request reads all datacenters. Each other place is asked by itself.
+  const sites = namesOfAble(usePlaces(), 'isOperated').filter((dc) => !datacenters.includes(dc));
   const asked = useInPlaces(
     STATUS,
     sites.filter((name) => matches([name])).slice(0, SITES_ASKED_MAX),

@@ -90,7 +90,7 @@ export function ExpelDialog({ machine, onChange, onClose }: ExpelProps) {
   );
 }
 
-function Listed({
+export function Listed({
   title,
   items,
 }: {

@@ -32,6 +32,8 @@ export interface Machine {
   readonly member?: Member;
   readonly invitation?: Invitation;
   readonly site?: Site;
+  /** For a site: the releases that it says its hosts run; absent if it has not said so. */
+  readonly claimedReleases?: readonly string[] | undefined;
 }
 
 export function isNodeRole(role: string): boolean {
@@ -75,6 +77,10 @@ export function siteRow(site: Site): Machine {
   const presence = State === 'online' || State === 'offline' ? State : 'unknown';
   const at = presence === 'offline' ? Since : '';
   return { key: JSON.stringify(['site', name]), name, dc, role: 'site', presence, at, site };
+}
+
+export function releasesOf({ member, claimedReleases = [] }: Machine): readonly string[] {
+  return member?.Release ? [member.Release] : claimedReleases;
 }
 
 export function invitationRows(dc: string, all: readonly Invitation[]): readonly Machine[] {

@@ -5,19 +5,20 @@ import { useMemo, useState } from 'preact/hooks';
 import { api } from '../../../../../wire/http/api.ts';
 import { useInAll } from '../../data/all.ts';
 import { matcher } from '../../data/catalog.ts';
-import { useLive } from '../../data/live.ts';
+import { useInPlaces, useLive } from '../../data/live.ts';
 import { isSilent, useCutDatacenters } from '../../data/overview.ts';
+import { settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';
-import { command } from '../../editor/command.ts';
 import { Button, ChoiceFilter, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
-import { Age, Badge, Command, type Health, Remaining, Status } from '../../parts/marks.tsx';
+import { Age, Badge, type Health, Remaining, Status } from '../../parts/marks.tsx';
 import { Facts, Page } from '../../parts/page.tsx';
 import { Empty, Gaps, NoRows, Notice } from '../../parts/states.tsx';
 import { type Column, Table, TwoLines } from '../../parts/table.tsx';
 import { href, hrefWith, parameter, setParameters } from '../../shell/address.ts';
 import { ExpelDialog } from './expel.tsx';
 import { InviteDialog, revoke } from './invite.tsx';
+import { RemoveSiteDialog } from './remove-site.tsx';
 import {
   inOrder,
   invitationRows,
@@ -26,12 +27,16 @@ import {
   type Machine,
   memberRow,
   type Presence,
+  releasesOf,
   rememberedRow,
   siteRow,
 } from './rows.ts';
 
 const MEMBERS = api('GET /v1/operator/federation/members');
 const INVITATIONS = api('GET /v1/operator/federation/invitations');
+const OVERVIEW = api('GET /v1/overview');
+/** Each site is asked by itself for its release, so only this many of those that the filter shows. */
+const SITES_ASKED_MAX = 30;
 const STATES = [
   ['', 'Members and invited'],
   ['online', 'Online'],
@@ -56,10 +61,27 @@ function hasState({ presence }: Machine, state: string): boolean {
   return presence === state;
 }
 
-function useMachines() {
+/** By site, the releases that it claims. */
+function useSiteReleases(names: readonly string[]) {
+  const parts = useInPlaces(OVERVIEW, names.slice(0, SITES_ASKED_MAX));
+  return useMemo(() => {
+    const claims = parts.map(({ dc, value }) => {
+      const own = value?.Sites?.find(({ Name }) => Name === dc);
+      return [dc, own?.Releases?.map(({ Release }) => Release)] as const;
+    });
+    return new Map(claims);
+  }, [parts]);
+}
+
+function useMachines(matches: ReturnType<typeof matcher>) {
   const members = useInAll(MEMBERS);
   const invitations = useInAll(INVITATIONS);
   const sites = useLive(api('GET /v1/operator/federation/sites'));
+  const claims = useSiteReleases(
+    (sites.value ?? []).flatMap(({ Name, Hub, State }) =>
+      State === 'online' && matches([Name, Hub]) ? Name : [],
+    ),
+  );
   const cut = useCutDatacenters(members.parts);
   const all = useMemo(() => {
     const listed = members.parts.flatMap((part) => {
@@ -72,11 +94,12 @@ function useMachines() {
     return inOrder([
       ...listed,
       ...invited,
-      ...(sites.value ?? []).map((site) =>
-        siteRow(sites.error ? { ...site, State: 'unknown' } : site),
-      ),
+      ...(sites.value ?? []).map((site) => ({
+        ...siteRow(sites.error ? { ...site, State: 'unknown' } : site),
+        claimedReleases: claims.get(site.Name),
+      })),
     ]);
-  }, [members.parts, invitations.parts, sites, JSON.stringify(cut)]);
+  }, [members.parts, invitations.parts, sites, claims, JSON.stringify(cut)]);
   // A datacenter that lists its members, but not its invitations, has a gap too.
   const parts = members.parts.map((part) => {
     const other = invitations.parts.find(({ dc }) => dc === part.dc);
@@ -91,17 +114,19 @@ function useMachines() {
 
 export function View() {
   const [only, text = '', state = '', release] = ['dc', 'q', 'state', 'release'].map(parameter);
-  const { all, parts: allParts, reload } = useMachines();
+  const matches = matcher(text);
+  const { all, parts: allParts, reload } = useMachines(matches);
   const [expelled, setExpelled] = useState<Machine>();
   const parts = allParts.filter(({ dc }) => !only || dc === only);
   const silent = parts.filter(isSilent).map(({ dc }) => dc);
-  const releases = [...new Set(all.flatMap(({ member }) => member?.Release || []))].sort();
-  const matches = matcher(text);
+  const choices = [...new Set(all.flatMap(releasesOf))].sort();
+  // What a site claims marks no other machine as behind.
+  const releases = [...new Set(all.flatMap(({ member }) => member?.Release || []))];
   const rows = all.filter(
     (row) =>
       (!only || row.dc === only) &&
       hasState(row, state) &&
-      (!release || row.member?.Release === release) &&
+      (!release || releasesOf(row).includes(release)) &&
       matches([row.name, row.dc, row.member?.Address ?? '']),
   );
   const action = (row: Machine) => <Action row={row} onExpel={setExpelled} onRevoked={reload} />;
@@ -131,13 +156,13 @@ export function View() {
           <TextFilter label="Filter by name or address" />
           <DatacenterFilter />
           <ChoiceFilter label="State" name="state" choices={STATES} />
-          {(releases.length > 1 || release) && (
+          {(choices.length > 1 || release) && (
             <ChoiceFilter
               label="Release"
               name="release"
               choices={[
-                ['', counted(releases.length, 'release')],
-                ...releases.map((one) => [one, one] as const),
+                ['', counted(choices.length, 'release')],
+                ...choices.map((one) => [one, one] as const),
               ]}
             />
           )}
@@ -159,7 +184,10 @@ export function View() {
         }
       />
       {chosen && <Details row={chosen} releases={releases} action={action(chosen)} />}
-      {expelled && (
+      {expelled?.site && (
+        <RemoveSiteDialog name={expelled.name} onClose={() => setExpelled(undefined)} />
+      )}
+      {expelled && !expelled.site && (
         <ExpelDialog machine={expelled} onChange={reload} onClose={() => setExpelled(undefined)} />
       )}
       {parameter('invite') !== '' && (
@@ -214,7 +242,7 @@ function columnsOf(
         </TwoLines>
       ),
     },
-    { title: '', width: '66px', align: 'end', cell: action },
+    { title: '', width: '76px', align: 'end', cell: action },
   ];
 }
 
@@ -223,9 +251,19 @@ interface RowProps {
   readonly releases: readonly string[];
 }
 
-function Release({ row: { member, presence, site }, releases }: RowProps) {
-  if (site || presence === 'invited' || presence === 'expelled') return null;
-  if (!member?.Release) {
+function Release({ row, releases }: RowProps) {
+  const { presence, site } = row;
+  if (presence === 'invited' || presence === 'expelled') return null;
+  const own = releasesOf(row);
+  if (own.length === 0 && site) {
+    const why = `Only the first ${SITES_ASKED_MAX} sites that are online and match the filter are asked, and only with "write" for operator and acl.`;
+    return (
+      <span class="muted" title={why}>
+        not known
+      </span>
+    );
+  }
+  if (own.length === 0) {
     return (
       <span class="muted" title="Consul and the first release of mobius do not announce a release.">
         {presence === 'online' ? 'not announced' : 'not known'}
@@ -234,8 +272,8 @@ function Release({ row: { member, presence, site }, releases }: RowProps) {
   }
   return (
     <>
-      {isBehind(member.Release, releases) && <strong class="warning">behind: </strong>}
-      {member.Release}
+      {own.some((one) => isBehind(one, releases)) && <strong class="warning">behind: </strong>}
+      {own.join(', ')}
     </>
   );
 }
@@ -280,13 +318,24 @@ function LastSeen({ row: { presence, at } }: Pick<RowProps, 'row'>) {
 
 interface ActionProps {
   readonly row: Machine;
+  /** Opens the plan for expelling a node, or for removing a site. */
   readonly onExpel: (row: Machine) => void;
   readonly onRevoked: () => void;
 }
 
 function Action({ row, onExpel, onRevoked }: ActionProps) {
   const { invitation, presence, dc, name } = row;
-  if (presence === 'expelled' || row.site) return null;
+  // Only the hub's federation can remove a site, and a site lists itself.
+  const isRemovable = name !== settings.datacenter;
+  if (presence === 'expelled' || (row.site && !isRemovable)) return null;
+  if (row.site) {
+    const needs = { resource: 'operator', access: 'write' } as const;
+    return (
+      <Button kind="quiet" needs={needs} label={`Remove ${name}`} onClick={() => onExpel(row)}>
+        Remove
+      </Button>
+    );
+  }
   const needs = { resource: 'operator', access: 'write', dc } as const;
   return invitation ? (
     <Button
@@ -323,7 +372,7 @@ function Details({ row, releases, action }: RowProps & { readonly action: Compon
           [invitation ? 'Invited by' : site ? 'Hub' : 'Datacenter']: dc,
           Role: role,
           [invitation ? 'State' : 'Last seen']: <LastSeen row={row} />,
-          Release: isInCatalog && <Release row={row} releases={releases} />,
+          Release: (isInCatalog || site) && <Release row={row} releases={releases} />,
           Address: member?.Address && <code>{member.Address}</code>,
           'Member for': member?.State === 'member' && member.Since && <Age at={member.Since} />,
           Key: member?.Key ? <code>{member.Key}</code> : member && 'not recorded',
@@ -336,12 +385,6 @@ function Details({ row, releases, action }: RowProps & { readonly action: Compon
           {text}
         </Notice>
       ))}
-      {site && (
-        <div class="field">
-          <span class="muted">To remove this site</span>
-          <Command text={command('federation remove', {}, name)} />
-        </div>
-      )}
     </Dialog>
   );
 }
