@@ -1,6 +1,6 @@
 /**
  * Each operation is drawn for each kind of place. This table lists the pairs that do not apply, with the
- * reason. Where an operator could try one all the same, the command must refuse it and name the place.
+ * reason, and the command that must refuse it and name the place. `pairs.test.ts` plays all pairs.
  */
 
 import type { OperationName } from './operations/all.ts';
@@ -15,24 +15,42 @@ export const KINDS = [
 ] as const satisfies readonly Datacenter['kind'][];
 type Kind = Datacenter['kind'];
 
+type Asking = (place: string, primary: string) => Line;
+
 interface Exception {
   readonly reason: string;
   /** The command at the primary that would ask for it. */
-  readonly line?: (place: string, primary: string) => Line;
+  readonly line: Asking | 'no command refuses it';
 }
 
 const OWN_FEDERATION = 'it is a federation of its own';
-const outside = (line: NonNullable<Exception['line']>) => ({
+const outside = (line: Asking) => ({
   site: { reason: OWN_FEDERATION, line },
   peer: { reason: OWN_FEDERATION, line },
 });
-const NO_KEEPER = { peer: { reason: 'a peer has no keeper in this federation' } };
-const NO_HUB = {
-  reason: 'the primary must accept connections here, since sites and spokes dial it',
+const NO_HUB = 'the primary must accept connections, since sites and spokes dial it';
+const promote: Asking = (place) => ['federation promote', '-yes', place];
+const inviteAsSite: Asking = (place) => ['federation invite', '-untrusted', place];
+const setAddress: Asking = (place) => ['federation set-address', place, 'moved.example:8443'];
+
+const NO_KEEPER: { readonly peer: Exception } = {
+  peer: {
+    reason: 'a peer has no keeper in this federation',
+    line: (place) => ['backup fetch', place],
+  },
 };
-const NO_ADDRESS = { reason: 'it only dials out, so it has no address that others know' };
-const NO_SITE = { reason: 'a stolen server of this kind is expelled, and the secrets are rotated' };
-const NO_PEERING = { reason: 'it joins with an invitation' };
+const NO_ADDRESS = {
+  reason: 'it only dials out, so it has no address that others know',
+  line: setAddress,
+};
+const NO_SITE = {
+  reason: 'a stolen server of this kind is expelled, and the secrets are rotated',
+  line: inviteAsSite,
+};
+const NO_PEERING: Exception = {
+  reason: 'it joins with an invitation; as in Consul, a peer may have the name of a datacenter',
+  line: 'no command refuses it',
+};
 
 const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   admit: outside((place) => ['federation admit', place]),
@@ -44,13 +62,23 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   expel: {},
   expose: {},
   goBack: {},
-  joinDatacenter: { peer: { reason: 'a peer comes with the operation peer' } },
+  joinDatacenter: { peer: { reason: 'a peer comes with the operation peer', line: inviteAsSite } },
   joinNode: {},
   loseMajority: {},
-  peer: { hub: NO_PEERING, spoke: NO_PEERING, site: NO_PEERING },
-  promote: { spoke: NO_HUB, ...outside((place) => ['federation promote', '-yes', place]) },
+  peer: {
+    hub: NO_PEERING,
+    spoke: NO_PEERING,
+    site: {
+      reason: 'its link is its peering',
+      line: (place) => ['peering generate-token', `-name=${place}`],
+    },
+  },
+  promote: { spoke: { reason: NO_HUB, line: promote }, ...outside(promote) },
   promoteByForce: {
-    spoke: NO_HUB,
+    spoke: {
+      reason: `${NO_HUB}. A forced move only warns of that, since it may be the last way out`,
+      line: 'no command refuses it',
+    },
     ...outside((place) => ['federation promote', '-yes', '-force', place]),
   },
   remove: {
@@ -66,7 +94,7 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   setAddress: {
     spoke: NO_ADDRESS,
     site: NO_ADDRESS,
-    peer: { reason: 'a peer learns new addresses over its peering' },
+    peer: { reason: 'a peer learns new addresses over its peering', line: setAddress },
   },
   share: {
     peer: {
@@ -87,11 +115,11 @@ export async function checkRefusals(scene: Scene): Promise<void> {
   const wrong: string[] = [];
   for (const { name, kind } of scene.datacenters) {
     for (const { [kind]: exception } of Object.values(EXCEPTIONS)) {
-      const line = exception?.line?.(name, scene.primary.name);
-      if (line === undefined) continue;
+      if (typeof exception?.line !== 'function') continue;
+      const line = exception.line(name, scene.primary.name);
       const { exit, stdout, stderr } = await run(scene, nodeAt(scene, scene.primary), line);
       const said = `"mobius ${line.join(' ')}" exits with ${exit}: ${stdout}${stderr}`;
-      if (exit === 0 || !stderr.includes(name)) wrong.push(`${said} (${exception?.reason})`);
+      if (exit === 0 || !stderr.includes(name)) wrong.push(`${said} (${exception.reason})`);
     }
   }
   demand(wrong.length === 0, `these commands must refuse by name:\n${wrong.join('\n')}`);

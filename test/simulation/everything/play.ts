@@ -96,16 +96,17 @@ async function operate(scene: Scene, act: number): Promise<void> {
   }
 }
 
+export function placesOf({ datacenters }: Scene, kind: Places['kind']): Places {
+  return { kind, all: datacenters.filter((one) => one.kind === kind) };
+}
+
 /** Carries out the first of the operations that applies. */
-async function carryOut(
+export async function carryOut(
   scene: Scene,
   operations: readonly (readonly [string, Operation, Places['kind']])[],
 ): Promise<void> {
   for (const [name, operation, kind] of operations) {
-    const planned = operation(scene, {
-      kind,
-      all: scene.datacenters.filter((one) => one.kind === kind),
-    });
+    const planned = operation(scene, placesOf(scene, kind));
     if (planned === undefined) continue;
     scene.say(`The operator ${planned.text}.`);
     scene.played.push(name);

@@ -5,6 +5,7 @@
 
 import { expect, test } from 'vitest';
 import { covering, type Intention } from '../../../src/api/page/app/views/intentions/rules.ts';
+import { DAY_MS } from '../../../src/base/time.ts';
 import { parseCaller } from '../../../src/model/intention/caller.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -63,6 +64,15 @@ function ways(scene: SiteScene, { caller, service, at }: Call) {
   ] as const;
 }
 
+/** Another federation, which the hub knows as `acme`. */
+async function peerOf(scene: SiteScene): Promise<InvitedHost> {
+  const acme = scene.host('acme-1', 'gateway');
+  await acme.found('acme', DAY_MS);
+  const { PeeringToken } = await scene.own(acme, 'POST', '/v1/peering/token', { PeerName: 'hub' });
+  await scene.json(scene.hub, 'POST', '/v1/peering/establish', { PeerName: 'acme', PeeringToken });
+  return acme;
+}
+
 test('the check, the page and a call agree for callers of every kind of place', LONG, async () => {
   const scene = await SiteScene.of(1);
   const { hub } = scene;
@@ -76,11 +86,21 @@ test('the check, the page and a call agree for callers of every kind of place', 
   await scene.own(shop, 'PUT', '/v1/agent/expose/printer', { Port: 631, Allow: ['office@plant'] });
   const printer = { As: 'office', Service: 'printer', Datacenter: 'shop' };
   await scene.own(plant, 'PUT', '/v1/agent/reach/1631', printer);
+  const acme = await peerOf(scene);
+  await scene.serve(hub, 6379);
+  const cache = { As: 'till', Service: 'cache', Datacenter: 'hub' };
+  await scene.json(hub, 'PUT', '/v1/agent/expose/cache', {
+    Port: 6379,
+    Allow: ['till@acme', 'till'],
+  });
+  for (const from of [acme, hub]) await scene.own(from, 'PUT', '/v1/agent/reach/16379', cache);
   const calls: readonly Call[] = [
     { caller: 'till@shop', service: 'stock', from: shop, port: 15_432, at: hub },
     { caller: 'till', service: 'stock', from: west, port: 15_432, at: hub },
     { caller: 'office@hub', service: 'printer', from: hub, port: 1631, at: shop },
     { caller: 'office@plant', service: 'printer', from: plant, port: 1631, at: shop },
+    { caller: 'till@acme', service: 'cache', from: acme, port: 16_379, at: hub },
+    { caller: 'till', service: 'cache', from: hub, port: 16_379, at: hub },
   ];
   for (const [at, call] of calls.entries()) {
     await expectVerdict(scene, call, 'allow', 'expose');

@@ -34,10 +34,9 @@ async function bringBack(scene: Scene, site: Datacenter): Promise<void> {
   const startAgain = async () => {
     await insist(scene, hub, ['federation remove', '-yes', name]);
     const { stdout } = await insist(scene, hub, ['federation invite', '-untrusted', name]);
-    printed = await setUp(scene, node, [
-      ...(await flagsFor(scene, node)),
-      `-join=${stdout.trim()}`,
-    ]);
+    const flags = await flagsFor(scene, node);
+    await refusesOldTicket(scene, node, loot.recoveryKey);
+    printed = await setUp(scene, node, [...flags, `-join=${stdout.trim()}`]);
     site.token = await operatorToken(scene, node);
     scene.losses.push({ datacenter: site, fromMs, untilMs: scene.stage.nowMs() });
   };
@@ -45,6 +44,7 @@ async function bringBack(scene: Scene, site: Datacenter): Promise<void> {
   await checkWrites(scene, site);
   demand(printed.includes('need a new recovery key'), `the restore has said only:\n${printed}`);
   await sendCopies(scene, site, hub);
+  await refusesOldTicket(scene, node, loot.recoveryKey);
   await refusesOldSnapshot(scene, node, loot.snapshot);
   scene.claims.set(`stolen ${first.host.name}`, {
     text: `no secret of ${first.host.name} works`,
@@ -59,6 +59,8 @@ async function lootOf(scene: Scene, site: Datacenter, { host, dataDir }: Node) {
   const read = async (path: string) => String(await host.files.read(path)).trim();
   return {
     snapshot: (await host.files.read(file)) ?? Buffer.alloc(0),
+    // The thief has only its public half, but that makes the same ticket.
+    recoveryKey: site.copies?.recoveryKey ?? Buffer.alloc(0),
     tokens: [site.token, await read(`${dataDir}/management.token`)],
     ports: scene.routes
       .filter(({ from, to }) => from.datacenter === site && to.datacenter !== site)
@@ -76,6 +78,20 @@ async function useOf(scene: Scene, site: Datacenter, loot: Awaited<ReturnType<ty
     if ((await host.call(port)) !== '') return `${host.name} calls through its port ${port}`;
   }
   return undefined;
+}
+
+/** Asks the hub for the backups as a host without a certificate does, and without the invitation. */
+async function refusesOldTicket(scene: Scene, node: Node, recoveryKey: Buffer): Promise<void> {
+  const [file, hub] = [`${node.host.home}/stolen.key`, scene.primary];
+  await scene.until('The refusal of the ticket of the stolen site', async () => {
+    await node.host.files.write(file, recoveryKey).catch(() => {});
+    const source = `${hub.name}@${nodeAt(scene, hub).wanAddress}`;
+    const line = ['backup verify', `-recovery-key=${file}`, source] as const;
+    const { exit, stdout, stderr } = await attempt(scene, node, line);
+    demand(exit !== 0, 'the ticket of the stolen site has opened a backup');
+    const said = stdout + stderr;
+    return said.includes('keeps no backups for this recovery key') ? undefined : said;
+  });
 }
 
 async function refusesOldSnapshot(scene: Scene, node: Node, snapshot: Buffer): Promise<void> {

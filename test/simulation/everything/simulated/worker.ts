@@ -1,6 +1,7 @@
 /** A process that plays the seeds which it is sent in the simulator, and reports each. */
 
 import { HOUR_MS } from '../../../../src/base/time.ts';
+import { type Pair, playPair } from '../pairs.ts';
 import { play } from '../play.ts';
 import type { Played } from '../report.ts';
 import { Scene, Violation } from '../scene.ts';
@@ -10,6 +11,8 @@ import { SimulatedStage } from './stage.ts';
 
 export interface Order {
   readonly seed: number;
+  /** Plays only this operation for this kind of place. */
+  readonly pair?: Pair;
   readonly withLogs: boolean;
 }
 
@@ -25,14 +28,15 @@ let uncaught = (_: unknown): void => {};
 process.on('unhandledRejection', (error) => uncaught(error));
 process.on('uncaughtException', (error) => uncaught(error));
 
-async function resultOf({ seed, withLogs }: Order): Promise<Result> {
+async function resultOf({ seed, pair, withLogs }: Order): Promise<Result> {
   const began = process.cpuUsage();
   makeRepeatable(seed);
   parseOnce();
   const stage = new SimulatedStage(seed);
   const scene = new Scene(stage, seed);
   uncaught = (error) => scene.beside(Promise.reject(error));
-  const violation = await stage.simulation.settle(play(scene), 2 * HOUR_MS).then(
+  const playing = pair === undefined ? play(scene) : playPair(scene, pair);
+  const violation = await stage.simulation.settle(playing, 2 * HOUR_MS).then(
     () => undefined,
     (error: Error) => (error instanceof Violation ? error.message : (error.stack ?? `${error}`)),
   );
