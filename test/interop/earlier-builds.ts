@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** The commits of the releases. The first has no `start`, and only the last has backups and spokes. */
-export const RELEASES = ['449ac89', '58d3023a', '18dcdde0'] as const;
+/** The commits of the releases. The first has no `start`, the third adds backups and spokes, and the last sites. */
+export const RELEASES = ['449ac89', '58d3023a', '18dcdde0', 'dff5078a'] as const;
 
 /** Returns the path of the program, which is built below `folder`. */
 export function buildRelease(commit: string, folder: string): string {

@@ -1,11 +1,12 @@
 // What each earlier release has stored or issued opens whole: data directories, snapshots, backups and
-// invitations. A federation of the last one, with spokes and keepers, is upgraded host by host under
-// calls, and goes back in the same way.
+// invitations. A federation with spokes and keepers is upgraded host by host under calls, and goes back
+// in the same way. A hub and its untrusted sites are upgraded under calls in either order.
 
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { newIdentity, recipientOf } from '../../../src/wire/age.ts';
 import { buildRelease, RELEASES } from '../earlier-builds.ts';
 import {
   BUNDLE,
@@ -22,8 +23,14 @@ const QUICK = { autopilot: { server_stabilization_time: '2s' }, retry_interval: 
 const [STOCK_PORT, REACH_PORT] = [15_442, 15_443];
 
 const builds = temporaryFolder();
-const programs = new Map(RELEASES.map((commit) => [commit, buildRelease(commit, builds.path)]));
+const programs = new Map<string, string>();
 afterAll(builds.remove);
+
+function programOf(commit: (typeof RELEASES)[number]): string {
+  const program = programs.get(commit) ?? buildRelease(commit, builds.path);
+  programs.set(commit, program);
+  return program;
+}
 
 let hosts: Hosts;
 beforeEach(() => {
@@ -67,9 +74,10 @@ class Node {
     const running = this.host.launch([process.execPath, program, ...line.trim().split(' ')]);
     this.#running = running;
     await until(`${line} on ${this.name}`, READY_MS, () => {
-      const log = running.lines.join('\n');
-      if (running.child.exitCode !== null) throw new Error(`${this.name} has ended:\n${log}`);
-      return isReady(log);
+      if (running.child.exitCode !== null) throw new Error(`${this.name} has ended`);
+      return isReady(running.lines.join('\n'));
+    }).catch((cause: unknown) => {
+      throw new Error(`${cause}:\n${running.lines.join('\n')}`, { cause });
     });
   }
 
@@ -117,7 +125,7 @@ const READS = [
 ];
 
 test.for(RELEASES)('the data directory and the snapshots of %s', async (commit) => {
-  const earlier = programs.get(commit) ?? '';
+  const earlier = programOf(commit);
   const [node, bare] = [new Node('n1', 1), new Node('n2', 2)];
   const settings = {
     ...{ server: true, bootstrap_expect: 1, node_name: 'n1', data_dir: 'data' },
@@ -165,7 +173,7 @@ test.for(RELEASES)('the data directory and the snapshots of %s', async (commit) 
 });
 
 test.for(RELEASES.slice(1))('the directories and invitations of start of %s', async (commit) => {
-  const earlier = programs.get(commit) ?? '';
+  const earlier = programOf(commit);
   const [east, west, north] = [
     new Node('east-1', 1),
     new Node('west-1', 2),
@@ -195,8 +203,36 @@ test.for(RELEASES.slice(1))('the directories and invitations of start of %s', as
   }
 });
 
+test.for(RELEASES.slice(2))('the encrypted backups of %s', async (commit) => {
+  const earlier = programOf(commit);
+  const [lost, heir] = [new Node('east-1', 1), new Node('east-2', 2)];
+  const directory = join(heir.host.folder, 'copies');
+  const identity = await newIdentity();
+  mkdirSync(directory);
+  writeFileSync(join(heir.host.folder, 'recovery.key'), identity);
+  const settings = { backup: { directory, recipients: [await recipientOf(identity)] } };
+  writeFileSync(join(lost.host.folder, 'backup.json'), JSON.stringify(settings));
+  await lost.start(earlier, `-config-file=backup.json -datacenter=east ${lost.gateway}`);
+  for (const node of [lost, heir]) node.token = lost.host.managementToken();
+  await lost.call('PUT /v1/kv/made', commit);
+  await lost.run(earlier, 'intention create', '-deny till stock');
+  expect(await lost.run(earlier, 'backup now')).toMatch(/directory +saved and verified/);
+  await lost.stop('SIGKILL');
+
+  const newest = readdirSync(directory)
+    .filter((name) => name.endsWith('.age'))
+    .sort()
+    .at(-1);
+  await heir.start(BUNDLE, `-restore=${directory}/${newest} -force ${heir.gateway}`);
+  expect(await heir.json('GET /v1/kv/made?raw')).toBe(commit);
+  expect(await heir.json('GET /v1/connect/intentions')).toMatchObject([{ Action: 'deny' }]);
+  expect(await heir.run(BUNDLE, 'backup now', `-token=${heir.token}`)).toContain(
+    'saved and verified',
+  );
+});
+
 test('a federation with spokes and keepers is upgraded under calls, and goes back', async () => {
-  const earlier = programs.get('18dcdde0') ?? '';
+  const earlier = programOf('18dcdde0');
   const [hub, second, third] = [new Node('hub-1', 1), new Node('hub-2', 2), new Node('hub-3', 3)];
   const [shop, plant, heir] = [
     new Node('shop-1', 4),
@@ -293,3 +329,109 @@ test('a federation with spokes and keepers is upgraded under calls, and goes bac
   await untilReaches(hub.address, 'shop', token);
   expect(await hub.json('GET /v1/kv/made?raw&dc=shop')).toBe('by the earlier release');
 });
+
+async function answerAt(port: number): Promise<string> {
+  const options = { signal: AbortSignal.timeout(READY_MS), headers: { Connection: 'close' } };
+  return fetch(`http://127.0.0.1:${port}`, options)
+    .then((one) => one.text())
+    .catch(String);
+}
+
+test.for(['hub', 'sites'])(
+  'a hub and its sites are upgraded under calls, the %s first',
+  async (first) => {
+    const earlier = programOf('dff5078a');
+    const [hub, shop, plant] = [
+      new Node('hub-1', 1),
+      new Node('shop-1', 2),
+      new Node('plant-1', 3),
+    ];
+    await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
+    hub.token = hub.host.managementToken();
+    for (const [site, name] of [
+      [shop, 'shop'],
+      [plant, 'plant'],
+    ] as const) {
+      const invitation = await hub.run(earlier, 'federation invite', `-untrusted ${name}`);
+      await site.start(earlier, `-join=${invitation} ${site.place}`);
+      site.token = site.host.managementToken();
+      await untilReaches(hub.address, name, hub.token);
+    }
+    const stock = createServer((_, answer) => answer.end('pears')).listen(STOCK_PORT, '127.0.0.1');
+    onTestFinished(() => void stock.close());
+    await hub.run(earlier, 'expose', `-allow=till@shop -allow=till@plant stock ${STOCK_PORT}`);
+    await plant.run(earlier, 'expose', `-allow=office@hub printer ${STOCK_PORT}`);
+    const routes = [
+      { from: shop, to: hub, words: '-as=till stock.hub', port: REACH_PORT },
+      { from: plant, to: hub, words: '-as=till stock.hub', port: REACH_PORT + 1 },
+      { from: hub, to: plant, words: '-as=office printer.plant', port: REACH_PORT + 2 },
+    ];
+    const denied = { from: shop, words: '-as=stranger stock.hub', port: REACH_PORT + 3 };
+    for (const { from, words, port } of [...routes, denied])
+      await from.run(earlier, 'reach', `${words} ${port}`);
+    await hub.call('PUT /v1/kv/prices/first', '1');
+    await hub.run(earlier, 'kv share', 'prices/ shop plant');
+    await hub.run(earlier, 'backup to', '-datacenter=shop -recovery-key=shop.key hub');
+    const untilWhole = async (): Promise<void> => {
+      for (const { port } of routes)
+        await until(`a call of ${port}`, READY_MS, async () => (await answerAt(port)) === 'pears');
+    };
+    await untilWhole();
+
+    // Whatever does not need the host that is being restarted must go on without a failure.
+    const calls = { isOver: false, away: undefined as Node | undefined, made: 0 };
+    const [written, wrong] = [[] as string[], [] as string[]];
+    const check = async (what: string, needs: readonly Node[], works: () => Promise<boolean>) => {
+      const awayAtFirst = calls.away;
+      const hasWorked = await works();
+      if (needs.some((node) => node === awayAtFirst || node === calls.away)) return;
+      calls.made += 1;
+      if (!hasWorked) wrong.push(`${what} has failed while ${calls.away?.name} was restarted`);
+    };
+    const round = async (key: string): Promise<void> => {
+      await Promise.all([
+        ...routes.map(({ from, to, port }) =>
+          check(`a call of ${port}`, [from, to], async () => (await answerAt(port)) === 'pears'),
+        ),
+        ...[shop, plant].map((site) =>
+          check(`a read at ${site.name}`, [site], () => site.answers('GET /v1/kv/prices/first')),
+        ),
+        check('the refusal of a call', [], async () => (await answerAt(denied.port)) !== 'pears'),
+        check('a write', [hub], async () => {
+          const isWritten = await hub.answers(`PUT /v1/kv/${key}`, /true/);
+          if (isWritten) written.push(key);
+          return isWritten;
+        }),
+      ]);
+    };
+    let current = Promise.resolve();
+    const calling = (async () => {
+      for (let count = 0; !calls.isOver; await pause(200)) {
+        current = round(`prices/${count++}`);
+        await current;
+      }
+    })();
+    onTestFinished(() => void Object.assign(calls, { isOver: true }));
+    for (const node of first === 'hub' ? [hub, shop, plant] : [shop, plant, hub]) {
+      calls.away = node;
+      await node.start(BUNDLE);
+      await untilWhole();
+      await current;
+      calls.away = undefined;
+      // The copies that either release has sent or stored open with the ticket of the recovery key.
+      const source = `-recovery-key=shop.key hub@${hub.address}:8443`;
+      expect(await hub.run(BUNDLE, 'backup verify', source)).toContain('The backup was loaded');
+      expect(await shop.run(BUNDLE, 'backup now')).toMatch(/datacenter:hub +saved and verified/);
+    }
+    calls.isOver = true;
+    await calling;
+    figure(`${wrong.length} of ${calls.made} calls failed; ${written.length} writes`);
+    expect(wrong).toEqual([]);
+    for (const site of [shop, plant]) {
+      await until(`all shared keys at ${site.name}`, READY_MS, async () => {
+        const keys = await site.json<string[]>('GET /v1/kv/prices/?keys');
+        return written.every((key) => keys.includes(key));
+      });
+    }
+  },
+);
