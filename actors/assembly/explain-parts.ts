@@ -1,6 +1,6 @@
 /** Gives the explanation of a federation what it reads from the parts of a server. */
 
-import { sentRemedy } from '../../src/base/shell/remedy.ts';
+import { type Remedy, sentRemedy } from '../../src/base/shell/remedy.ts';
 import {
   gatewayObservation,
   ownCertificate,
@@ -75,14 +75,20 @@ export function explainMethods(
         LagMs: lagMs,
         Error: lastError,
       })),
-      Conflicts: conflicts().map(({ kind, cause, remedy }) => ({
-        ID: kind,
+      Conflicts: conflicts().map(({ id, cause, remedy }) => ({
+        ID: id.slice('primary.'.length),
         Cause: cause,
-        ...sentRemedy(remedy),
+        ...sentRemedy(withoutFullStop(remedy)),
       })),
     }),
     isServerOf: (facts, datacenter) => tls.isServerOf(facts, datacenter),
   });
+}
+
+/** The server that asks ends the sentence itself. */
+function withoutFullStop(remedy: Remedy): Remedy {
+  const last = remedy.at(-1);
+  return typeof last === 'string' ? [...remedy.slice(0, -1), last.replace(/\.$/, '')] : remedy;
 }
 
 /** The methods by which `mobius debug` collects the flight recordings of servers. */

@@ -32,7 +32,6 @@ import { createReplicatorActor, type ReplicatorDeps, whenReplaceable } from './r
 export interface ConfigReplicatorDeps extends ReplicatorDeps {
   readonly rpc: RpcCaller;
   readonly raftApply: RaftApply;
-  readonly datacenter: string;
   /** The members of the LAN pool; absent: this server is alone. */
   lanMembers?(): Iterable<Member>;
 }

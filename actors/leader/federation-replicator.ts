@@ -36,7 +36,6 @@ export interface FederationReplicatorDeps extends ReplicatorDeps {
   readonly raftApply: RaftApply;
   /** Whether all servers support federation states. */
   readonly supported: () => boolean;
-  readonly datacenter: string;
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { advice } from '../../src/base/shell/remedy.ts';
+import { fault, identityOf } from '../../src/federation/problems/found.ts';
 import {
   logConflictChanges,
   type PrimaryConflict,
@@ -45,8 +45,8 @@ export function foreignAuthoritiesDuty(deps: ForeignAuthoritiesDeps): ChildSpec 
         deps.silent().map((name) => conflictWith(deps, name, signal)),
       );
       const found = asked.filter((conflict) => conflict !== null);
-      const lasting = found.filter(({ cause }) =>
-        suspected.some((before) => before.cause === cause),
+      const lasting = found.filter((one) =>
+        suspected.some((before) => identityOf(before) === identityOf(one)),
       );
       logConflictChanges(deps.log, reported, lasting);
       deps.publish(lasting);
@@ -67,12 +67,6 @@ async function conflictWith(
   const ours = caRoots(store.view()).result;
   if (!theirs?.ActiveRootID || ours.length === 0) return null;
   if (ours.some(({ ID }) => ID === theirs.ActiveRootID)) return null;
-  return {
-    kind: 'two-primaries',
-    datacenter,
-    cause:
-      `${datacenter} has a CA root for ${theirs.TrustDomain} that ${own} does not have: ` +
-      'it is a primary too, or replicates from another one',
-    remedy: advice`Set primary_datacenter = "${own}" on its servers, or make ${own} its secondary`,
-  };
+  const ends = { datacenter: own, source: datacenter };
+  return fault('primary.two-primaries', { ...ends, seen: 'root', trustDomain: theirs.TrustDomain });
 }

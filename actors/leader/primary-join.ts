@@ -5,6 +5,7 @@ import { primaryJoinMachine } from '../../machines/leader/primary-join.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { storedCharter } from '../../src/federation/charter/charter.ts';
+import { fault } from '../../src/federation/problems/found.ts';
 import {
   type AclKind,
   aclDifference,
@@ -18,9 +19,10 @@ import {
 } from '../../src/federation/replication/config-entries.ts';
 import {
   ConflictLog,
-  conflictText,
   identityConflict,
+  refusalOfPrimary,
 } from '../../src/federation/replication/conflict.ts';
+import { stopText } from '../../src/federation/replication/copies.ts';
 import {
   hasCopiedEntries,
   secondarySince,
@@ -36,7 +38,6 @@ import { hasOwnRoot } from '../../src/server/ca/authority.ts';
 import {
   hasJoined,
   type Loss,
-  lossText,
   recordJoined,
   whenRecorded,
 } from '../../src/state/fsm/primary-join.ts';
@@ -54,6 +55,9 @@ import { type ReplicatorDeps, requireToken } from './replicator.ts';
 /** Time between questions to a primary that is refused. */
 const PROBE_PAUSE_MS = 3000;
 const HELD = receiversOf('primary-join', 'replication.released');
+
+/** The losses that a message names; the command lists all of them. */
+const LOSSES_NAMED_MAX = 10;
 
 export interface PrimaryJoinDeps extends ReplicatorDeps {
   readonly datacenter: string;
@@ -104,18 +108,31 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
       reportConflict: () => {
         const conflict = identityConflict(deps.store.view(), deps);
         conflicts.report(conflict === null ? [] : [conflict]);
-        if (conflict === null) {
+        const refusal = refusalOfPrimary(deps.store.view(), deps);
+        if (refusal === null) {
           release('identity');
           return;
         }
-        state?.held('identity', conflictText(conflict));
-        copies.stopped({ reason: 'identity', text: conflictText(conflict) });
+        const stop = {
+          reason: 'identity',
+          fault: fault('copy.stopped.identity', refusal),
+        } as const;
+        state?.held('identity', stopText(stop));
+        copies.stopped(stop);
       },
       announceLosses: (_, { losses: own }) => {
-        const text = lossText(primary, own);
+        const named = own.slice(0, LOSSES_NAMED_MAX).map(({ kind, name }) => `${kind} ${name}`);
+        const fields = {
+          datacenter: deps.datacenter,
+          source: primary,
+          losses: named,
+          total: own.length,
+        };
+        const stop = { reason: 'consent', fault: fault('copy.stopped.consent', fields) } as const;
+        const text = stopText(stop);
         publishLosses(own);
         state?.held('consent', text);
-        copies.stopped({ reason: 'consent', text });
+        copies.stopped(stop);
         log.warn(text);
       },
       announceJoined: () => {

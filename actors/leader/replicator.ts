@@ -8,9 +8,10 @@ import {
   type ReplicatorInput,
   replicatorMachine,
 } from '../../machines/leader/replicator.ts';
+import { fault } from '../../src/federation/problems/found.ts';
 import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import { EpochTracker } from '../../src/federation/replication/checked-calls.ts';
-import type { Copies, CopyKind } from '../../src/federation/replication/copies.ts';
+import { type Copies, type CopyKind, stopText } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { hasJoined, whenRecorded } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
@@ -31,6 +32,7 @@ export interface ReplicatorDeps {
   readonly random: Random;
   readonly store: StoreSource;
   readonly copies: Copies;
+  readonly datacenter: string;
   readonly primaryDatacenter: string;
   /** Replication token; empty without ACLs. */
   readonly token: () => string;
@@ -139,10 +141,6 @@ export async function whenReplaceable(deps: ReplicatorDeps, signal: AbortSignal)
   await whenRecorded(deps, (reader) => hasJoined(reader, deps.primaryDatacenter), signal);
 }
 
-const NO_TOKEN =
-  'acl.tokens.replication is not set. Set it in the configuration, or with ' +
-  '"mobius acl set-agent-token replication TOKEN"';
-
 /** Holds an attempt until a message makes the chart replace it with a new one. */
 export function untilRestarted(): Promise<never> {
   return new Promise(() => {});
@@ -152,11 +150,16 @@ export function untilRestarted(): Promise<never> {
  * Holds the attempt if there is no replication token. With ACLs, the primary answers a request
  * without a token with an empty list, and all records here would be deleted.
  */
-export async function requireToken({ acls, token, copies }: ReplicatorDeps): Promise<void> {
+export async function requireToken(deps: ReplicatorDeps): Promise<void> {
+  const { acls, token, copies, datacenter, primaryDatacenter: source } = deps;
   if (acls === undefined) return;
   if (token() === '') {
-    acls.state.failed(NO_TOKEN);
-    copies.stopped({ reason: 'token', text: NO_TOKEN });
+    const stop = {
+      reason: 'token',
+      fault: fault('copy.stopped.token', { datacenter, source }),
+    } as const;
+    acls.state.failed(stopText(stop));
+    copies.stopped(stop);
     await untilRestarted();
   }
   copies.released('token');

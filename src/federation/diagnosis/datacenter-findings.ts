@@ -12,6 +12,7 @@ import type {
 import type { Fault } from '../problems/found.ts';
 import { fault } from '../problems/found.ts';
 import { isKubernetesNode } from '../problems/remedies.ts';
+import { sentence } from '../problems/words.ts';
 import { type Finding, failed, note, ok, skipped } from './findings.ts';
 import { troubleFault } from './path-faults.ts';
 import { isAnswered } from './path-findings.ts';
@@ -161,11 +162,12 @@ export function tokenFindings({
 
 export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] {
   const { Datacenter: datacenter, Primary } = Self;
-  const conflicts = (Copying?.Conflicts ?? []).map(({ ID, Cause: account, Remedy, RemedyParts }) =>
+  const conflicts = (Copying?.Conflicts ?? []).map(({ ID, Cause, Remedy, RemedyParts }) =>
     failed('agreement', {
-      // The leader may run a later release, which knows further kinds of conflicts.
-      ...fault('primary.two-primaries', { datacenter, source: Primary, account }),
+      // The leader has worded it, and may run a later release that knows further kinds of conflicts.
+      ...fault('primary.two-primaries', { datacenter, source: Primary }),
       id: `primary.${ID}`,
+      cause: sentence(Cause),
       remedy: advice`${receivedRemedy(Remedy, RemedyParts)}.`,
     }),
   );

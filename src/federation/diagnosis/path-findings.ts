@@ -12,13 +12,14 @@ import type { PathProbe, Survey } from '../../model/federation/federation-explai
 import { type ConnectResult, decodeNotes, type GatewayNote } from '../../wire/wanfed/inquiry.ts';
 import { TlsError, type TlsFailure } from '../../world/errors.ts';
 import { reportOfSurvey } from '../paths/view.ts';
+import type { Rank } from '../problems/consequences.ts';
 import { HOPS, type Hop } from '../problems/declaration.ts';
 import { type Fault, fault as faultOf } from '../problems/found.ts';
 import { explainRemedy } from '../problems/remedies.ts';
 import { certificateText, trustFault } from './certificate-findings.ts';
 import { faultOfDial } from './fault.ts';
 import type { Dialed } from './fault.types.ts';
-import { type Failure, type Finding, failed, note, ok, type Rank } from './findings.ts';
+import { type Failure, type Finding, failed, note, ok } from './findings.ts';
 import { addressesOf, connectFault, traceFault, troubleFault } from './path-faults.ts';
 import { LARGE_BYTES } from './probe.ts';
 import { isUnanswered, type Trace } from './trace.ts';

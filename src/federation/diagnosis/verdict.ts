@@ -27,7 +27,7 @@ import {
   tokenFindings,
   unknownDatacenterFindings,
 } from './datacenter-findings.ts';
-import { type Failure, type Finding, failed, ok, RANKS, skipped } from './findings.ts';
+import { type Failure, type Finding, failed, ok, skipped } from './findings.ts';
 import { isAnswered, pathFindings } from './path-findings.ts';
 import { fitted, type Setup } from './start-remedies.ts';
 
@@ -96,9 +96,7 @@ export function verdictOf(observations: Observations): Explanation {
       return { ...one, direction, kind, site, fields, health: 'critical' };
     }),
   );
-  const [first] = withoutConsequences(failures).toSorted(
-    (a, b) => RANKS.indexOf(a.rank) - RANKS.indexOf(b.rank),
-  );
+  const [first] = withoutConsequences(failures);
   if (first === undefined) return Explanation.of({ from, to, healthy: true, hops });
   const other = both.find((direction) => direction !== first.direction);
   const cause = [first.fault.cause, ...circumstances(first, first.direction, other)].join(' ');

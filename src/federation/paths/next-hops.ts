@@ -9,6 +9,8 @@ import { areApart, mayConnect } from '../../model/federation/shape.ts';
 import { datacenterOf } from '../../wire/tunnel/gateway-id.ts';
 import { PATH_GATEWAYS_MAX } from '../../wire/tunnel/limits.ts';
 import type { PathReport } from '../../wire/tunnel/messages.ts';
+import { found } from '../problems/found.ts';
+import type { GivenFor } from '../problems/table.ts';
 import type { OpenTunnel } from './open-tunnels.ts';
 import { type GatewayEndpoint, isRelay, mayBeRelayed, type Topology } from './topology.ts';
 
@@ -123,14 +125,19 @@ export function optionsOf(
   const far = heard.find(({ relays }) => relays.length > 0 && mayBeRelayed(topology, from, to));
   const direct = near === undefined ? null : typeof near.via === 'string' ? 'direct' : 'tunnel';
   const relays = far?.relays ?? null;
-  const found =
+  const problem =
     direct !== null
       ? undefined
       : (directProblem(around, to) ?? (far ? undefined : relayProblem(around, to)));
-  return { isApart: false, direct, relays, ...(found ?? NO_PROBLEM) };
+  return { isApart: false, direct, relays, ...(problem ?? NO_PROBLEM) };
 }
 
 type Problem = Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay'>;
+
+/** `datacenter` is the one in which the path has failed. */
+function lost(fields: GivenFor<'way.none'>): Problem {
+  return { problem: found('way.none', fields).cause.slice(0, 1024), problemAt: fields.datacenter };
+}
 
 /** Explains why there is no direct connection to `to`; `undefined` if none is expected to exist. */
 function directProblem(around: Surroundings, to: string): Problem | undefined {
@@ -144,16 +151,15 @@ function directProblem(around: Surroundings, to: string): Problem | undefined {
     .find(({ endpoint }) => endpoint.takesTunnels || !site?.dialsOut);
   if (first !== undefined) {
     const { endpoint, error } = first;
-    const what = error === '' ? 'is still connecting to' : 'cannot connect to';
-    const problem = `${from} ${what} ${to} at ${endpoint.text}${error && `: ${error}`}.`;
-    return { problem: problem.slice(0, 1024), problemAt: to };
+    const why = error === '' ? 'connecting' : 'failed';
+    return lost({ datacenter: to, from, to, why, address: endpoint.text, error });
   }
   const [refused] = site?.dialsOut ? [] : (site?.refused?.values() ?? []);
   if (refused !== undefined) {
-    return { problem: `${from} does not dial ${to}: ${refused}.`.slice(0, 1024), problemAt: to };
+    return lost({ datacenter: to, from, to, why: 'refused', error: refused });
   }
   if (sites.get(from)?.endpoints.length === 0) return undefined;
-  return { problem: `${to} is offline: it has not connected to ${from}.`, problemAt: to };
+  return lost({ datacenter: to, from, to, why: 'offline' });
 }
 
 /** Why no relay leads to the datacenter. */
@@ -164,14 +170,14 @@ function relayProblem(around: Surroundings, to: string): Problem {
     (name) => name !== from && name !== to && isRelay(topology, name),
   );
   if (relays.length === 0 || !mayBeRelayed(topology, from, to)) {
-    return { problem: `${from} and ${to} need a relay, and the shape has none.`, problemAt: from };
+    return lost({ datacenter: from, from, to, why: 'no-relay' });
   }
   const reached = relays.filter((name) => around.tunnelsTo(name).some(({ isSilent }) => !isSilent));
   if (reached.length > 0) {
-    const names = reached.sort().slice(0, 5).join(' or ');
-    const problem = `${from} reaches ${names}, but there the way to ${to} ends.`;
-    return { problem, problemAt: to, endsAtRelay: true };
+    const names = reached.sort().slice(0, 5);
+    const problem = lost({ datacenter: to, from, to, why: 'beyond-relay', relays: names });
+    return { ...problem, endsAtRelay: true };
   }
   const [first] = relays.sort().flatMap((name) => directProblem(around, name) ?? []);
-  return first ?? { problem: `${from} has no tunnel to a relay.`, problemAt: from };
+  return first ?? lost({ datacenter: from, from, to, why: 'no-tunnel' });
 }

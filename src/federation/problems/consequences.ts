@@ -23,7 +23,41 @@ export interface Symptom {
   readonly ends: readonly string[];
 }
 
+/**
+ * Where a walk of `federation explain` can meet a fault. One kind may be met at several: an expired
+ * certificate is read on a server, or fails a handshake on the path. A fault explains those of all later
+ * ranks. What is plainly wrong in settings comes before what fails on the path, and that before what
+ * merely follows from other faults.
+ */
+const RANKS = [
+  'settings',
+  'certificate',
+  'same-name',
+  'refusal',
+  'trust',
+  'gossip-key',
+  'agreement',
+  'leader',
+  'token',
+  /** This server does not reach the local gateways, which work for another one. */
+  'cut-off',
+  'path',
+  'large-packet',
+  /** A gateway may lack its token, and so its routes, because the primary cannot be reached. */
+  'gateway',
+  /** Gateways, members and copies stay unknown as long as anything above is broken. */
+  'unknown-route',
+  'membership',
+  'copy',
+  /** One of several gateways or servers. */
+  'partial',
+] as const;
+
+export type Rank = (typeof RANKS)[number];
+
 export interface Weighed extends Candidate {
+  /** Set if a walk has met it. */
+  readonly rank?: Rank;
   readonly symptom?: Symptom;
   /** An accepted warning is not shown, so nothing may be dropped for it. */
   readonly isAccepted?: boolean;
@@ -111,5 +145,11 @@ export function withoutConsequences<One extends Weighed>(problems: readonly One[
     verdicts.set(one, !isExplained);
     return !isExplained;
   };
-  return problems.filter((one) => one.isClaim || stays(one));
+  return ofFirstRank(problems.filter((one) => one.isClaim || stays(one)));
+}
+
+/** The rules of the table come first, since they know more about two faults than their ranks do. */
+function ofFirstRank<One extends Weighed>(causes: readonly One[]): readonly One[] {
+  const first = RANKS.find((rank) => causes.some((one) => one.rank === rank));
+  return causes.filter(({ rank }) => rank === undefined || rank === first);
 }

@@ -14,6 +14,7 @@ import { GATEWAY_PROBLEMS } from './kinds/gateways.ts';
 import { HOST_PROBLEMS } from './kinds/hosts.ts';
 import { PATH_PROBLEMS } from './kinds/paths.ts';
 import { PEER_PROBLEMS } from './kinds/peers.ts';
+import { PRIMARY_PROBLEMS } from './kinds/primary.ts';
 import { REPORT_PROBLEMS } from './kinds/reports.ts';
 import { SERVER_PROBLEMS } from './kinds/servers.ts';
 import { SITE_PROBLEMS } from './kinds/sites.ts';
@@ -32,6 +33,7 @@ export const PROBLEM_GROUPS = {
   'Paths between datacenters': PATH_PROBLEMS,
   'Certificates and TLS': CERTIFICATE_PROBLEMS,
   'Settings, tokens and replication': AGREEMENT_PROBLEMS,
+  'The primary': PRIMARY_PROBLEMS,
 } satisfies Readonly<Record<string, Readonly<Record<string, AnyDeclaration>>>>;
 
 type Table = typeof REPORT_PROBLEMS &
@@ -45,7 +47,8 @@ type Table = typeof REPORT_PROBLEMS &
   typeof GATEWAY_PROBLEMS &
   typeof PATH_PROBLEMS &
   typeof CERTIFICATE_PROBLEMS &
-  typeof AGREEMENT_PROBLEMS;
+  typeof AGREEMENT_PROBLEMS &
+  typeof PRIMARY_PROBLEMS;
 
 /** A kind is for programs: it stays the same between releases, and contains no name. */
 export type Kind = keyof Table;

@@ -3,12 +3,12 @@
  * tags of the others it learns of a second primary, and a primary learns that it is refused.
  */
 
-import { advice } from '../../base/shell/remedy.ts';
 import type { Tags } from '../../model/cluster/consul-tags.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn, generationOf } from '../charter/charter.ts';
-import { type PrimaryConflict, restoreRemedy } from './conflict.ts';
+import { fault } from '../problems/found.ts';
+import type { PrimaryConflict } from './conflict.ts';
 import { type DatacenterNames, followedOf, knownPrimary, lineageIn } from './identity.ts';
 
 /** The name; `<short cluster ID>/<generation>`; `<why>/<epoch>` of what a secondary has refused. */
@@ -105,7 +105,7 @@ export function announcedConflicts(
   const found = new Map<string, PrimaryConflict>();
   for (const tags of remoteTags(view, names.datacenter)) {
     const conflict = otherName(tags, reader, names) ?? refusal(tags, reader, names);
-    if (conflict !== null) found.set(conflict.datacenter, conflict);
+    if (conflict !== null) found.set(tags['dc'] ?? '', conflict);
   }
   return [...found.values()];
 }
@@ -123,17 +123,18 @@ function otherName(
   const [moved = 0] = (tags[CHARTER] ?? '').split('/').map(Number);
   const wasPrimary = charter.Moves.some(({ From }) => From === theirs);
   if (moved > generationOf(charter) || (moved < generationOf(charter) && wasPrimary)) return null;
-  const cause =
-    own === ours && datacenter === theirs
-      ? `${own} and ${datacenter} both call themselves primary: neither replicates from the other`
-      : `${datacenter} has ${theirs} as its primary, but ${own} has ${ours}`;
   const [clusterId, generation = '0'] = (tags[IDENTITY] ?? '').split('/');
   const known = knownPrimary(reader, names);
   const isSame = clusterId === short(known?.clusterId) && clusterId !== '';
   const lead = isSame ? Number(generation) - (known?.generation ?? 0) : 0;
-  const later = lead > 0 || lead < 0 ? `; ${lead > 0 ? theirs : ours} was made primary last` : '';
-  const remedy = advice`Set the same primary_datacenter on all servers of both, and restart them${later}`;
-  return { kind: 'two-primaries', datacenter, cause, remedy };
+  const later = lead > 0 ? theirs : lead < 0 ? ours : '';
+  return fault('primary.two-primaries', {
+    datacenter: own,
+    source: datacenter,
+    theirs,
+    ours,
+    later,
+  });
 }
 
 function refusal(tags: Tags, reader: StoreReader, names: DatacenterNames): PrimaryConflict | null {
@@ -143,18 +144,12 @@ function refusal(tags: Tags, reader: StoreReader, names: DatacenterNames): Prima
   if (refused === undefined || own !== primaryDatacenter || lineage === null) return null;
   const [why, epoch] = refused.split('/');
   if (epoch !== lineage.epoch && !lineage.earlier.some(([earlier]) => earlier === epoch)) {
-    return {
-      kind: 'two-primaries',
-      datacenter,
-      cause: `${datacenter} gets answers from another cluster that is also called ${own}, and refuses them`,
-      remedy: advice`Stop the other servers that have datacenter = "${own}"`,
-    };
+    return fault('primary.two-primaries', {
+      datacenter: own,
+      source: datacenter,
+      seen: 'namesake',
+    });
   }
   const kind = why === 'rolled-back' ? why : 'other-cluster';
-  const how =
-    kind === 'rolled-back'
-      ? 'lacks writes that it has replicated'
-      : 'is not the cluster that it has replicated';
-  const cause = `${datacenter} replicates nothing, because this ${own} ${how}`;
-  return { kind, datacenter, cause, remedy: restoreRemedy(own, datacenter) };
+  return fault(`primary.${kind}`, { datacenter: own, source: datacenter, isPrimary: true });
 }

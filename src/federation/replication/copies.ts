@@ -4,6 +4,8 @@
  */
 
 import type { Clock } from '../../world/world.ts';
+import type { Fault } from '../problems/found.ts';
+import { conflictText } from './conflict.ts';
 
 export type CopyKind =
   | 'federation states'
@@ -21,8 +23,13 @@ export type StopReason = 'identity' | 'consent' | 'token';
 
 export interface Stop {
   readonly reason: StopReason;
-  /** Cause and remedy. */
-  readonly text: string;
+  /** A problem of the kind `copy.stopped.REASON`. */
+  readonly fault: Fault;
+}
+
+/** Cause and remedy in one text, for the log and for health checks. The cause of `consent` names its command. */
+export function stopText({ reason, fault }: Stop): string {
+  return reason === 'consent' ? fault.cause.replace(/\.$/, '') : conflictText(fault);
 }
 
 export interface CopyStatus {
@@ -39,6 +46,8 @@ export interface CopyStatus {
   readonly lastError: string;
   /** `null` unless the copy is stopped. */
   readonly stoppedBy: StopReason | null;
+  /** The problem that stops it; absent unless it is stopped. */
+  readonly stop?: Fault;
 }
 
 interface Progress {
@@ -78,8 +87,9 @@ export class Copies {
         lastSuccessMs,
         lagMs: Math.round(nowMs - sinceMs),
         index,
-        lastError: stop?.text ?? error,
+        lastError: stop ? stopText(stop) : error,
         stoppedBy: stop?.reason ?? null,
+        ...(stop && { stop: stop.fault }),
       };
     });
   }

@@ -3,7 +3,6 @@
  * certificates. `federation status`, the health checks and the metrics are all made from it.
  */
 
-import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
@@ -203,20 +202,17 @@ function copyFinding(sources: StatusSources, copy: Copy, link: Link | undefined)
   const ends = { datacenter: from, source: to };
   return finding(
     health,
-    stopped && copy.stoppedBy !== null
-      ? faultOf(`copy.stopped.${copy.stoppedBy}`, { ...ends, account: lastError })
-      : faultOf('copy.failing', { ...ends, kinds: [kind], error: lastError }),
+    copy.stop ?? faultOf('copy.failing', { ...ends, kinds: [kind], error: lastError }),
   );
 }
 
 function disagreements(sources: StatusSources): readonly Finding[] {
   const { datacenter } = sources;
-  const conflicts = sources.conflicts().map(({ kind, datacenter: source, cause, remedy }) =>
-    finding(kind !== 'two-primaries' || sources.needsOnePrimary ? 'critical' : 'warning', {
-      ...faultOf(`primary.${kind}`, { datacenter, source, account: cause }),
-      remedy: advice`${remedy}.`,
-    }),
-  );
+  const isGrave = ({ id }: PrimaryConflict): boolean =>
+    id !== 'primary.two-primaries' || sources.needsOnePrimary;
+  const conflicts = sources
+    .conflicts()
+    .map((one) => finding(isGrave(one) ? 'critical' : 'warning', one));
   const ids = sources.ownIds();
   const strangers = sources
     .servers('wan')

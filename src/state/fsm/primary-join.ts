@@ -5,7 +5,6 @@
  * store.
  */
 
-import { inSentence, mobius } from '../../base/shell/command.ts';
 import { ROWS } from '../rows/table.ts';
 import { type BlockingDeps, blockingQuery } from '../store/blocking-query.ts';
 import { joinedPrimary, systemMetadata } from '../store/read/small-tables.ts';
@@ -47,18 +46,4 @@ export async function recordJoined(
   primary: string,
 ): Promise<void> {
   await writeText(raftApply, ROWS.joined, primary);
-}
-
-/** Maximum number of names in a message; the command lists all of them. */
-const NAMED_MAX = 10;
-
-/** One sentence that includes the remedy. */
-export function lossText(primary: string, losses: readonly Loss[]): string {
-  const named = losses.slice(0, NAMED_MAX).map(({ kind, name }) => `${kind} ${name}`);
-  const more = losses.length - named.length;
-  const all = more > 0 ? [...named, `and ${more} more`] : named;
-  return (
-    `joining ${primary} would delete what this datacenter has of its own: ${all.join(', ')}. ` +
-    `Nothing is replicated before ${inSentence(mobius('operator join-primary', {}, primary))} agrees`
-  );
 }

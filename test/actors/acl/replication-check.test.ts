@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { FULL_SYNC_MS } from '../../../machines/agent/local-services.ts';
+import { fault } from '../../../src/federation/problems/found.ts';
 import {
   ACL_REPLICATION_CHECK_ID,
   replicationHealth,
@@ -16,6 +17,8 @@ import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { answerOf } from '../../support/acl/acl-agent.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../../support/acl/acl-datacenters.ts';
 import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
+
+const ENDS = { datacenter: 'dc2', source: 'dc1' };
 
 async function registerServer(at: AclDatacenter, Node: string): Promise<void> {
   const Service = NodeService.of({ ID: 'consul', Service: 'consul' });
@@ -96,6 +99,7 @@ describe('the check of ACL replication', () => {
     secondary.lead();
     await simulation.run(40_000);
     expect(output()).toContain('Last error: acl.tokens.replication is not set');
+    expect(secondary.copies.view().map(({ stop }) => stop?.id)).toContain('copy.stopped.token');
   });
 });
 
@@ -111,12 +115,16 @@ it('sums up the copies of ACL objects, and no others', async () => {
   await simulation.run(60_000);
   expect(text()).toBe('Up to date with dc1: policies');
 
-  copies.stopped({ reason: 'token', text: 'no token' });
+  copies.stopped({ reason: 'token', fault: fault('copy.stopped.token', ENDS) });
   expect(text()).toBeUndefined();
   await simulation.run(30_000);
-  expect(text()).toMatch(/^Behind dc1 since \S+: policies\. Last error: no token$/);
-  copies.stopped({ reason: 'identity', text: 'another primary' });
-  expect(text()).toBe('Stopped: another primary');
+  expect(text()).toMatch(
+    /^Behind dc1 since \S+: policies\. Last error: acl\.tokens\.replication is not set\. Set it /,
+  );
+  copies.stopped({ reason: 'identity', fault: fault('copy.stopped.identity', ENDS) });
+  expect(text()).toMatch(
+    /^Stopped: dc1 has no cluster ID, .*"mobius operator join-primary dc1" there$/,
+  );
 });
 
 it('stays while the agent compares its node with the catalog, and ends with the ACLs', async () => {

@@ -62,6 +62,27 @@ it('names the refusal of a join, though the other side cannot be asked', () => {
   expect(id).toBe('datacenter.name-taken');
 });
 
+describe('of the faults that a walk meets, one is the cause', () => {
+  const Self = { ...WEST, Node: 'w1' };
+  const walk = (more: Partial<Survey>) =>
+    Survey.of({ Self, To: 'east', Datacenters: ['east', 'west'], ...more });
+  const east = { ...WEST, Datacenter: 'east', Primary: 'north' };
+  const unasked = { unasked: 'unsupported' } as const;
+
+  it.each([
+    ['datacenter.unknown', { survey: walk({ Datacenters: ['north', 'south', 'west'] }) }, unasked],
+    ['server.cut-off', { survey: walk({}), connectedServer: 'w2' }, unasked],
+    ['call.no-way-back', { survey: walk({ CallBack: 'refused' }) }, unasked],
+    [
+      'agreement.primary',
+      { survey: walk({}), connectedServer: 'w2' },
+      { survey: walk({ Self: east, To: 'west' }) },
+    ],
+  ])('%s', (id, forward, backward) => {
+    expect(verdictOf({ from: 'west', to: 'east', forward, backward }).id).toBe(id);
+  });
+});
+
 describe('a server that renews its certificate by itself', () => {
   const Certificate = SeenCertificate.of({ Names: ['west-1.server.west.consul'], ValidToMs: 1 });
   const self = { ...WEST, Renews: true, NowMs: 2, Certificate };

@@ -8,8 +8,8 @@ import { refusalText } from '../../../src/cli/first-steps.ts';
 import { trustFault } from '../../../src/federation/diagnosis/certificate-findings.ts';
 import { unknownDatacenterFindings } from '../../../src/federation/diagnosis/datacenter-findings.ts';
 import { lostServersFault } from '../../../src/federation/links/faults.ts';
+import { found as foundProblem } from '../../../src/federation/problems/found.ts';
 import { explainRemedy, removalRemedy } from '../../../src/federation/problems/remedies.ts';
-import { restoreRemedy } from '../../../src/federation/replication/conflict.ts';
 import { certificateStatus } from '../../../src/federation/status/certificates.ts';
 import { withSafeRemedies } from '../../../src/federation/status/earlier-reports.ts';
 import { gatewayStatuses } from '../../../src/federation/status/gateways.ts';
@@ -27,7 +27,6 @@ import {
   GatewayStatus,
   ServerReport,
 } from '../../../src/model/federation/federation-status.ts';
-import { lossText } from '../../../src/state/fsm/primary-join.ts';
 import { decode, encode, str, struct } from '../../../src/wire/msgpack/schema.ts';
 import { FolderInUseError } from '../../../src/world/node/folder-lock.ts';
 import { HOSTILE_NAMES, pasted } from '../../support/agents/shell.ts';
@@ -81,7 +80,8 @@ const REMEDIES: Readonly<Record<string, (name: string) => Remedy | undefined>> =
   },
   'a link': (name) => explainRemedy({ from: name, to: name }),
   'lost servers': (to) => lostServersFault({ from: 'east', to }, []).remedy,
-  'a primary without its data': (name) => restoreRemedy(name, name),
+  'a primary without its data': (name) =>
+    foundProblem('primary.other-cluster', { datacenter: name, source: name }).remedy,
   'a removed datacenter': removalRemedy,
 };
 
@@ -108,7 +108,10 @@ it('errors give a shell the names in their commands', () => {
     const inUse = refusalText(new FolderInUseError('', 7), { program: 'mobius', folder: name });
     return [
       inUse.split('beside it: ')[1] ?? '',
-      /before "(.*)" agrees$/.exec(lossText(name, []))?.[1] ?? '',
+      /before "(.*)" agrees\.$/.exec(
+        foundProblem('copy.stopped.consent', { datacenter: 'west', source: name, losses: [] })
+          .cause,
+      )?.[1] ?? '',
     ];
   });
   const { calls, files } = pasted(lines);

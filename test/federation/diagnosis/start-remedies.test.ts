@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { remedyText } from '../../../src/base/shell/remedy.ts';
 import { fittingRemedy, type Setup } from '../../../src/federation/diagnosis/start-remedies.ts';
 import { spareWarnings } from '../../../src/federation/status/spares.ts';
-import { AutopilotState } from '../../../src/model/cluster/operator.ts';
+import { AutopilotServerState, AutopilotState } from '../../../src/model/cluster/operator.ts';
 import {
   GatewayObservation,
   ServerProfile,
@@ -75,4 +75,21 @@ it.each([
   });
   const expected = remedy === undefined ? [] : [expect.stringMatching(remedy)];
   expect(found.map((one) => remedyText(one.remedy))).toEqual(expected);
+  for (const { kind } of found) expect(kind).toBe('spare.gateway');
+});
+
+it.each([
+  ['a spoke', 1, { isFederated: true }, ['spare.server']],
+  ['a hub of sites', 1, { isHub: true }, ['spare.server']],
+  // It is made to run on one host, and its hub reports it at once if it fails.
+  ['a site', 1, {}, []],
+  ['a site', 2, {}, ['spare.server']],
+])('%s with %i servers', (_, count, place, kinds) => {
+  const alive = ['w1', 'w2'].slice(0, count);
+  const Servers = Object.fromEntries(alive.map((name) => [name, AutopilotServerState.zero()]));
+  const found = spareWarnings({
+    ...{ setup: setup([], started('w1')), isFederated: false, alive, ...place },
+    autopilot: AutopilotState.of({ FailureTolerance: 0, Servers }),
+  });
+  expect(found.map(({ kind }) => kind)).toEqual(kinds);
 });

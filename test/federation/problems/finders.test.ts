@@ -13,14 +13,18 @@ import {
 import type { Link } from '../../../src/federation/links/view.ts';
 import { claimName } from '../../../src/federation/name-claim.ts';
 import { type HealthSources, judgedCalls } from '../../../src/federation/overview/call-health.ts';
+import { nodeProblem } from '../../../src/federation/overview/nodes.ts';
 import { peerRows } from '../../../src/federation/overview/peers.ts';
 import { namedProblem } from '../../../src/federation/overview/problems.ts';
 import { limited } from '../../../src/federation/overview/site-report.ts';
 import { detourWarnings, NO_PATHS, pathFault } from '../../../src/federation/paths/view.ts';
-import { found } from '../../../src/federation/problems/found.ts';
+import { fault as faultOf, found } from '../../../src/federation/problems/found.ts';
+import { announcedConflicts } from '../../../src/federation/replication/announcement.ts';
+import { Copies } from '../../../src/federation/replication/copies.ts';
 import { certificateStatus } from '../../../src/federation/status/certificates.ts';
 import { RefusedClaims } from '../../../src/federation/status/claims.ts';
-import { federationStatus } from '../../../src/federation/status/compose.ts';
+import { clockFindings } from '../../../src/federation/status/clocks.ts';
+import { datacenterStatus, federationStatus } from '../../../src/federation/status/compose.ts';
 import { faultStatus } from '../../../src/federation/status/findings.ts';
 import { ProcessLosses } from '../../../src/federation/status/processes.ts';
 import {
@@ -28,6 +32,7 @@ import {
   type StatusSources,
   serverReport,
 } from '../../../src/federation/status/server-report.ts';
+import type { MembersView } from '../../../src/model/cluster/member.ts';
 import type { RpcPool } from '../../../src/rpc/client/pool.ts';
 import { serve } from '../../../src/rpc/method.ts';
 import { STATUS_CLAIM_NAME } from '../../../src/rpc/methods/federation-status.ts';
@@ -47,6 +52,13 @@ const NOTE: GatewayNote = {
   trouble: 'none',
   similar: '',
   attempts: [],
+};
+
+const TO_SERVERS: GatewayNote = {
+  ...NOTE,
+  place: 'target',
+  route: 'to-servers',
+  attempts: [{ tag: 1, result: 'connected' }],
 };
 
 const tls = (failure: TlsFailure) => faultOfDial(new TlsError(failure, 'no'), DIALED);
@@ -73,6 +85,22 @@ it.each([
     'The gateway of west at 10.0.0.9:8443 accepts the connection and closes it',
   ],
   ['server.closes', traced('tls'), 'a server of west, which closes the connection'],
+  ['server.silent', traceFault({ notes: [TO_SERVERS], end: 'silent' }, 'timeout', DIALED), 'west'],
+  ['proxy.silent', traceFault({ notes: [], end: 'silent' }, 'timeout', DIALED), '10.0.0.9:8443'],
+  [
+    'route.unknown-server',
+    traced('closed', { ...NOTE, place: 'target', route: 'unknown' }),
+    'west',
+  ],
+  [
+    'gateway.agent-away',
+    traced('closed', { ...NOTE, place: 'target', route: 'unknown', trouble: 'agent-away' }),
+    'west',
+  ],
+  ['way.apart', pathFault('apart', DIALED, undefined), 'keeps east and west apart'],
+  ['way.none', pathFault('none', DIALED, undefined), 'No tunnel or relay leads from east to west'],
+  ['call.failed', faultOfDial(new Error('odd'), DIALED), 'odd'],
+  ['tls.failed', tls('no-protocol'), 'no'],
   ['way.silent', traced('closed', { ...NOTE, way: 'tunnel' }), 'from east to west is open'],
   [
     'way.beyond-relay',
@@ -189,6 +217,7 @@ it.each([
   'server.catching-up',
   'server.installing-snapshot',
   'server.disk-failing',
+  'server.disk-stalled',
   'server.stopped',
 ])('%s', (ID) => {
   const { Findings } = serverReport(sources({ obstacle: () => ID.slice('server.'.length) }));
@@ -197,25 +226,24 @@ it.each([
   ]);
 });
 
-it.each(['copy.stopped.identity', 'copy.stopped.token', 'copy.stopped.consent'])('%s', (ID) => {
-  const copy = {
-    kind: 'roles',
-    state: 'stopped',
-    lagMs: 0,
-    lastError: 'It waits',
-    stoppedBy: ID.split('.')[2],
-  };
-  const { Copies } = serverReport(sources({ copies: () => [copy] }));
-  expect(Copies).toMatchObject([{ Health: 'critical', Fault: { ID, Cause: 'It waits.' } }]);
+it('a replica that has stopped shows why, with cause and remedy in its last error', () => {
+  const copies = new Copies(new ManualClock());
+  copies.begun('roles');
+  const ends = { datacenter: 'west', source: 'east' };
+  copies.stopped({ reason: 'token', fault: faultOf('copy.stopped.token', ends) });
+  expect(serverReport(sources({ copies: () => copies.view() })).Copies).toMatchObject([
+    { Health: 'critical', Fault: { Cause: 'acl.tokens.replication is not set.' } },
+  ]);
+  expect(copies.view()[0]?.lastError).toMatch(/ not set\. Set it .* replication TOKEN"$/);
 });
 
 it('the findings of a conflict, a new link, a missing report and a certificate', () => {
-  const conflict = {
-    kind: 'two-primaries',
-    datacenter: 'east',
-    cause: 'Both are',
-    remedy: ['Choose'],
-  };
+  const tags = { role: 'consul', dc: 'north', primary: 'north' };
+  const member = { name: 'n1.north', status: 'alive', tags };
+  const wan = { members: new Map([[member.name, member]]) } as unknown as MembersView;
+  const names = { datacenter: 'west', primaryDatacenter: 'east' };
+  const [conflict] = announcedConflicts(wan, new Store().view(), names);
+  expect(conflict?.cause).toBe('north has north as its primary, but west has east.');
   const life = { kind: 'ca', subject: '', fromMs: 0, untilMs: 100 } as const;
   const all = [
     ...serverReport(sources({ conflicts: () => [conflict] })).Findings,
@@ -226,6 +254,18 @@ it('the findings of a conflict, a new link, a missing report and a certificate',
   expect(all.map(({ Fault }) => Fault?.ID)).toEqual([
     ...['primary.two-primaries', 'link.connecting', 'report.missing', 'certificate.expiring'],
   ]);
+});
+
+it('a server that gossip has lost, a clock that differs, and a node that was not seen', () => {
+  const servers = () => [{ shortName: 'w2', datacenter: 'west', status: 'failed' }];
+  const late = { ReportedAt: '2031-01-01T00:00:00Z' };
+  const unseen = { name: 'app', isServer: false, state: 'unseen' } as const;
+  expect([
+    datacenterStatus(sources({ servers, leader: () => 'w1' }), new Map()).Findings.at(-1)?.Fault
+      ?.ID,
+    clockFindings(sources({}), 'east', late)[0]?.Fault?.ID,
+    nodeProblem({ datacenter: 'west', isManaged: true }, unseen, [], '').Problem.Kind,
+  ]).toEqual(['server.lost', 'clock.differs', 'node.unseen']);
 });
 
 it('an explanation for which nobody could be asked', () => {

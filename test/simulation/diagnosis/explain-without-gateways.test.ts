@@ -3,6 +3,7 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Explanation } from '../../../src/model/federation/federation-explain.ts';
+import type { FederationStatus } from '../../../src/model/federation/federation-status.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { WanDatacenter } from '../../support/federation/wan-datacenter.ts';
 import { seeds } from '../../support/seeds.ts';
@@ -33,6 +34,13 @@ describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 600_00
     return found as Explanation;
   }
 
+  /** The kinds of the problems that the replicas of west have in its status. */
+  async function stops(): Promise<readonly (string | undefined)[]> {
+    const { text } = await west.ask('GET', '/v1/federation/status');
+    const { Datacenters }: FederationStatus = JSON.parse(text);
+    return Datacenters.flatMap(({ Copies }) => Copies.map(({ Fault }) => Fault?.ID));
+  }
+
   beforeAll(async () => {
     await west.start();
   });
@@ -48,6 +56,7 @@ describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 600_00
     const { cause, remedy } = await explained('copy.stopped');
     expect(cause).toMatch(/^west has not replicated .*config entries.* from east/);
     expect(remedy).toContain('"mobius operator join-primary" in west');
+    expect(await stops()).toContain('copy.stopped.consent');
     await west.json('PUT', '/v1/operator/primary-join?primary=east');
     const { hops } = await explained('');
     expect(hops.map(({ text }) => text)).toContain(
@@ -72,6 +81,7 @@ describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 600_00
     await east.replaceDisks(old);
     await east.restart();
     expect((await explained('primary.rolled-back')).cause).toMatch(/^east lacks writes that west/);
+    expect(await stops()).toContain('copy.stopped.identity');
     await east.replaceDisks(present);
     await east.restart();
     await explained('');

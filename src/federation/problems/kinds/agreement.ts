@@ -17,12 +17,12 @@ import { sentence } from '../words.ts';
 import { ENDS, ON_PATH } from './paths.ts';
 
 const GATEWAY_SETTING = 'connect.enable_mesh_gateway_wan_federation';
-const OF_AGREEMENT = { ...ON_PATH, hop: 'agreement' } as const;
+export const OF_AGREEMENT = { ...ON_PATH, hop: 'agreement' } as const;
 const OF_GOSSIP = { ...ON_PATH, hop: 'gossip' } as const;
 const OF_TOKEN = { ...ON_PATH, hop: 'token', underStart: fetchedByItself('a new token') } as const;
 /** `source` is the datacenter from which `datacenter` replicates. */
-const OF_COPY = { ...ON_PATH, hop: 'copy', follows: [afterOffline('source')] } as const;
-const COPY = { datacenter: 'name', source: 'name' } as const;
+export const OF_COPY = { ...ON_PATH, hop: 'copy', follows: [afterOffline('source')] } as const;
+export const COPY = { datacenter: 'name', source: 'name' } as const;
 
 const EFFECTS: Readonly<Record<string, (secondary: string, primary: string) => string>> = {
   [REPLICATION_RULES.acl]: () => 'tokens are not replicated',
@@ -49,29 +49,6 @@ function newAgentToken(datacenter: string, node: string): Remedy {
 
 function explainCopy({ datacenter, source }: Record<'datacenter' | 'source', string>): Remedy {
   return explainRemedy({ from: datacenter, to: source });
-}
-
-/** Refusals and the log have the same account and remedy, which `replication/conflict.ts` words. */
-function primaryConflict(means: string) {
-  return problem({
-    ...OF_AGREEMENT,
-    means,
-    fields: { ...COPY, account: 'text' },
-    mutual: ['datacenter', 'source'],
-    cause: ({ account }) => sentence(account),
-    remedy: explainCopy,
-  });
-}
-
-/** The account of a stop is the same for all that is replicated. */
-function stoppedCopy(means: string, remedy = explainCopy) {
-  return problem({
-    ...OF_COPY,
-    means,
-    fields: { ...COPY, account: 'text' },
-    cause: ({ account }) => sentence(account),
-    remedy,
-  });
 }
 
 function sharedKeys(means: string) {
@@ -180,11 +157,6 @@ export const AGREEMENT_PROBLEMS = {
       advice`If ${right} is the primary, set primary_datacenter = "${right}" in ${datacenter}, and restart its servers.`,
     underStart: onlyPromote,
   }),
-  'primary.two-primaries': primaryConflict('datacenters announce different primaries'),
-  'primary.other-cluster': primaryConflict(
-    'the primary has lost its data, or another cluster has its name',
-  ),
-  'primary.rolled-back': primaryConflict('the primary runs on an old copy of its data'),
   'gossip.other-key': problem({
     ...OF_GOSSIP,
     means: 'two datacenters have different gossip keys',
@@ -306,18 +278,6 @@ export const AGREEMENT_PROBLEMS = {
     remedy: ({ datacenter }) =>
       advice`Run ${runAt({ datacenter }, mobius('operator join-primary'))} in ${datacenter}: it shows what is needed to go on.`,
   }),
-  'copy.stopped.identity': stoppedCopy(
-    'replication has stopped, because the primary is not the known one',
-  ),
-  'copy.stopped.token': stoppedCopy('replication has stopped for lack of a valid token'),
-  'copy.stopped.consent': stoppedCopy(
-    'replication would delete data of the secondary, and waits for an operator',
-    ({ datacenter, source }) => {
-      const list = runAt({ datacenter }, mobius('operator join-primary'));
-      const agree = runAt({ datacenter }, mobius('operator join-primary', {}, source));
-      return advice`Run ${list} in ${datacenter} for the whole list. If ${datacenter} can do without all that, run ${agree} there.`;
-    },
-  ),
   'copy.keys.behind': sharedKeys('shared keys do not arrive; critical after a minute'),
   'copy.keys.refused': sharedKeys(
     'a replica cannot take a shared prefix, which overlaps another or is too large',

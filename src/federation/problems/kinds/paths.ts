@@ -226,10 +226,41 @@ export const PATH_PROBLEMS = {
     ...BREAKS_CALLS,
     means: 'no tunnel or relay leads to a datacenter',
     hop: 'route',
-    /** `account` is what the gateways of `from` have reported. */
-    fields: { ...ENDS, account: 'text', endsAtRelay: 'flag' },
+    /**
+     * A gateway gives `why`. The messages of tunnels have room only for a sentence, so a server
+     * gets the result as `account`.
+     */
+    fields: {
+      ...ENDS,
+      why: [
+        'unknown',
+        'connecting',
+        'failed',
+        'refused',
+        'offline',
+        'no-relay',
+        'no-tunnel',
+        'beyond-relay',
+      ],
+      address: 'text?',
+      error: 'text?',
+      relays: 'texts?',
+      account: 'text?',
+      endsAtRelay: 'flag',
+    },
     follows: [BEYOND_RELAY],
-    cause: ({ from, to, account }) => account || `No tunnel or relay leads from ${from} to ${to}.`,
+    cause: ({ from, to, why, address, error, relays, account }) =>
+      ({
+        unknown: account || `No tunnel or relay leads from ${from} to ${to}.`,
+        connecting: `${from} is still connecting to ${to} at ${address}.`,
+        failed: `${from} cannot connect to ${to} at ${address}: ${error}.`,
+        refused: `${from} does not dial ${to}: ${error}.`,
+        offline: `${to} is offline: it has not connected to ${from}.`,
+        'no-relay': `${from} and ${to} need a relay, and the shape has none.`,
+        'no-tunnel': `${from} has no tunnel to a relay.`,
+        // Servers of earlier releases recognise this sentence.
+        'beyond-relay': `${from} reaches ${relays.join(' or ')}, but there the way to ${to} ends.`,
+      })[why],
     remedy({ datacenter, from, to }) {
       if (datacenter === from) {
         return advice`Name one with ${mobius('federation shape', { relays: 'NAME' })}.`;
