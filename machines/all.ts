@@ -11,6 +11,7 @@ import { checkMachine } from './agent/check.ts';
 import { checksMachine } from './agent/checks.ts';
 import { coordinateSenderMachine } from './agent/coordinate-sender.ts';
 import { directoryUpkeepMachine } from './agent/directory-upkeep.ts';
+import { leaderReportMachine } from './agent/leader-report.ts';
 import { listenersMachine } from './agent/listeners.ts';
 import { localServicesMachine } from './agent/local-services.ts';
 import { membershipMachine } from './agent/membership.ts';
@@ -101,6 +102,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   checksMachine,
   checkMachine,
   coordinateSenderMachine,
+  leaderReportMachine,
   bufferedWriterMachine,
   autoConfigMachine,
   autoEncryptMachine,

@@ -58,6 +58,8 @@ export type MessageType = keyof Messages;
  * next one of its type.
  */
 export const STATE_REPORTS: ReadonlySet<string> = new Set([
+  'absences.changed',
+  'closed-ports.changed',
   'contact.changed',
   'coordinates.changed',
   'gateway-snapshot.changed',

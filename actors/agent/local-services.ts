@@ -19,6 +19,7 @@ import {
 import type { CatalogIdentity, RemoteCopy } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { toError } from '../../src/base/errors/text.ts';
+import { reportedAbsences } from '../../src/federation/overview/unregistered.ts';
 import { NodeServiceListRequest } from '../../src/model/catalog/catalog.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
@@ -31,7 +32,6 @@ import { child } from '../assembly/child.ts';
 import type { Bus } from '../bus.ts';
 import { answer, refuse } from '../replies.ts';
 import { tell } from '../tell.ts';
-import { AbsenceReports } from './absence-reports.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
 import type { LocalStore } from './local-store.ts';
@@ -65,19 +65,11 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   const writing = { rpc: given.rpc, tokens, blocked, log };
   const deps = { ...given, rpc: callerWithToken(given.rpc, () => tokens.own()) };
   const upkeep = new LocalUpkeep({ ...deps, datacenter });
-  const reports = new AbsenceReports({
-    rpc: deps.rpc,
-    clock: deps.world.clock,
-    log,
-    datacenter,
-    node: deps.facts.name,
-  });
+  /** What `absence-report` was last told. */
+  let toldAbsent: LocalView['absent'] | undefined;
   return localServicesMachine.provide({
     actors: {
-      upkeep: fromCallback(() => () => {
-        upkeep.stop();
-        reports.stop();
-      }),
+      upkeep: fromCallback(() => () => upkeep.stop()),
     },
     actions: {
       readRemote: ({ self }) => {
@@ -113,7 +105,11 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
       },
       publish: ({ self, context }, { view }) => {
         upkeep.reconcile(view, self);
-        reports.follow(view);
+        if (view.absent !== toldAbsent) {
+          toldAbsent = view.absent;
+          const items = reportedAbsences(view.absent.values());
+          deps.post.send('absence-report', { type: 'absences.changed', items });
+        }
         deps.remember(context);
         deps.post.send('local-view', { type: 'local-view.changed', view });
         deps.post.send('checks', { type: 'local-view.changed', view });

@@ -20,6 +20,7 @@ import { coordinateParts } from '../agent/coordinate-sender.ts';
 import { createAgentActor } from '../agent/coordinator.ts';
 import { handOver } from '../agent/hand-over.ts';
 import { jobRunner } from '../agent/job-runner.ts';
+import { leaderReportSpecs } from '../agent/leader-report.ts';
 import { leavePools } from '../agent/leave.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
 import { isRestartOrdered } from '../agent/restart-order.ts';
@@ -119,6 +120,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     server: server?.children ?? [],
     pools: [...(server?.wan ?? []), lan.transport, lan.pool],
     local: [
+      ...leaderReportSpecs(base, caller),
       ...local.children,
       ...coordinateParts(base, caller),
       ...managedParts(base, rpc, server?.store),

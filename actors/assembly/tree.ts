@@ -7,7 +7,7 @@
  *     ├ supervisor.state        servers: fsm, then raft; both restart together
  *     ├ supervisor.server       servers: port, routing, bootstrap, leadership, gateways
  *     ├ supervisor.pools        gossip, after its transports
- *     ├ supervisor.local        services, checks and coordinates, sent to the servers
+ *     ├ supervisor.local        services, checks, reports and coordinates, sent to the servers
  *     ├ supervisor.listeners        listeners: HTTP, DNS, gRPC; watches and metrics
  *     └ supervisor.joiners      joins the pools, and joins again after a loss
  *

@@ -13,8 +13,8 @@ import type { LocalView } from '../../src/agent/local/definitions.ts';
 import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { Publish } from '../../src/base/views.ts';
+import { closedPortOf } from '../../src/federation/overview/closed-ports.ts';
 import { fetchHostToken } from '../../src/mesh/own/access.ts';
-import { PortReporter } from '../../src/mesh/own/port-reports.ts';
 import {
   type RegisteredSidecar,
   reachSettings,
@@ -70,7 +70,8 @@ class SidecarPool {
   /** By `keyOf`. */
   readonly #running = new Map<string, Running>();
   readonly #calls = new OpenCalls();
-  readonly #ports: PortReporter;
+  /** Whether `port-report` was last told of any port. */
+  #hasClosedPorts = false;
   /** The keys that the runner was last told, as JSON. An agent without sidecars tells it nothing. */
   #told = '[]';
 
@@ -78,11 +79,6 @@ class SidecarPool {
     this.#base = base;
     this.#api = api;
     this.#publish = base.own('sidecars');
-    this.#ports = new PortReporter(
-      () => api.context,
-      () => base.tokens.secret('agent'),
-      base.log.child('sidecar'),
-    );
     this.#warn = limitedWarnings(base.log.child('sidecar'), base.world.clock);
   }
 
@@ -107,6 +103,7 @@ class SidecarPool {
 
   close(): void {
     this.#running.clear();
+    this.#reportPorts();
     this.forgetProcess();
     if (this.#told !== '[]') this.#tellRunner();
   }
@@ -156,9 +153,12 @@ class SidecarPool {
       const { sidecar, state } = running;
       if (state === 'listening') running.openAtMs = nowMs;
       const isClosed = sidecar.Kind === 'reach' && nowMs - running.openAtMs >= OPENING_MS;
-      return isClosed ? { ...sidecar, State: state } : [];
+      return isClosed ? closedPortOf({ ...sidecar, State: state }) : [];
     });
-    this.#ports.report(closed);
+    if (closed.length === 0 && !this.#hasClosedPorts) return;
+    this.#hasClosedPorts = closed.length > 0;
+    const post = this.#base.bus.postFor('own-sidecars');
+    post.send('port-report', { type: 'closed-ports.changed', items: closed });
   }
 
   #keys(): string {

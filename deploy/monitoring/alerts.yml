@@ -138,6 +138,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.peer }} has no healthy instance of {{ $labels.service }} for {{ $labels.dc }}'
+      # Fires although nobody is calling. `calls.unchecked` means only that another datacenter has not answered.
+      - alert: CallBlocked
+        expr: |
+          max without (problem) (consul_service_call_ready{problem!="calls.unchecked"}) == 0
+          or ignoring (alertname, severity) mobius:alerts:held_for_leader{alertname="CallBlocked"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A call from {{ $labels.source }} to {{ $labels.destination }} would fail in {{ $labels.dc }}; run "mobius status"'
       # A new caller's counter begins with its first refusals, so `increase` does not see them. A counter is
       # new if the last five minutes have a scrape of calls without it, and no earlier scrape had it.
       - alert: CallsRefused

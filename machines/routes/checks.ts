@@ -1,6 +1,7 @@
 /** Messages between the pool of checks and the actor that stores their results. */
 
 import type { CheckResult } from '../../src/agent/local/state.ts';
+import type { ClosedPort, Unregistered } from '../../src/model/federation/overview.ts';
 import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 
@@ -11,6 +12,10 @@ export interface ChecksMessages {
   'service.doomed': { readonly id: string };
   /** A client has sent a result for this TTL check. */
   'local-check.fed': { readonly id: string };
+  /** The services and checks of this agent that the catalog lacks. */
+  'absences.changed': { readonly items: readonly Unregistered[] };
+  /** The ports of `reach` on this host that do not listen. */
+  'closed-ports.changed': { readonly items: readonly ClosedPort[] };
 }
 
 export const CHECKS_ROUTES = [
@@ -50,5 +55,17 @@ export const CHECKS_ROUTES = [
     type: 'local-service.register',
     to: 'local-services',
     why: 'a sidecar has a new token in place of a deleted one',
+  },
+  {
+    from: 'local-services',
+    type: 'absences.changed',
+    to: 'absence-report',
+    why: 'the status on every node names what the catalog lacks',
+  },
+  {
+    from: 'own-sidecars',
+    type: 'closed-ports.changed',
+    to: 'port-report',
+    why: 'the status on every node names the ports of reach that do not listen',
   },
 ] as const satisfies readonly RouteShape[];

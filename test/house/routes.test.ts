@@ -16,6 +16,8 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'acl-role-replicator': 'replicator',
   'acl-token-replicator': 'replicator',
   'beside-consul': 'periodic-duty',
+  'absence-report': 'leader-report',
+  'port-report': 'leader-report',
   'member-record': 'record-owner',
   'secrets-record': 'record-owner',
   'charter-record': 'record-owner',

@@ -16,13 +16,7 @@ import {
 } from '../../model/json/config-entry-input.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
 import type { Disk } from '../../world/world.ts';
-import {
-  AGENT_FLAGS,
-  type AgentApi,
-  attempt,
-  DATACENTER_FLAGS,
-  withAgentApi,
-} from '../agent-api.ts';
+import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import {
   ALL_DATACENTERS_FLAGS,
   mapReads,
@@ -136,7 +130,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
           return nothingToRemove(given, refusal);
         }
         terminal.out(`Config entry deleted: ${name}\n`);
-        await warnOfCalls(api, terminal, entry.kind, entry.name);
+        terminal.err(await cutOffWarnings(api, { Kind: entry.kind, Name: entry.name }));
         return judged(before, (found) => ({ changed: found?.current !== undefined }));
       }),
     },
@@ -187,23 +181,10 @@ for the whole mesh and for gateways need mesh = "write".`,
       const warning =
         entry.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, encode(any, entry)));
       if (warning) terminal.err(`Warning: ${warning}.\n`);
-      await warnOfCalls(api, terminal, `${entry.Kind}`, `${entry.Name}`);
+      terminal.err(await cutOffWarnings(api, { Kind: `${entry.Kind}`, Name: `${entry.Name}` }));
       return judged(before, (found) => difference(found?.current, found?.wanted ?? {}));
     }),
   };
-}
-
-/** Warns of the declared calls that an entry which decides on them has cut off. */
-async function warnOfCalls(
-  api: AgentApi,
-  terminal: Terminal,
-  kind: string,
-  name: string,
-): Promise<void> {
-  const isOfAll = kind === 'proxy-defaults' || kind === 'exported-services';
-  if (!isOfAll && kind !== 'service-defaults' && kind !== 'service-intentions') return;
-  const warnings = await cutOffWarnings(api, isOfAll ? '*' : name);
-  if (warnings !== '') terminal.err(warnings);
 }
 
 function deletionIndex(flags: Flags): number | undefined {

@@ -4,6 +4,7 @@ import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { isSocket, placeArgument, placeOf } from '../../model/catalog/own-sidecar.ts';
+import { problemOfCall } from '../../model/federation/declared-calls.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
@@ -298,17 +299,9 @@ async function listExposed(api: AgentApi, flags: Flags): Promise<string> {
 async function listReached(api: AgentApi, flags: Flags): Promise<string> {
   const ports = await sidecarsOf(api, 'reach');
   const calls = ports.length > 0 ? await declaredCalls(api) : [];
-  const problems = ports.map(({ As, Service, Datacenter }) => {
-    // The state of a port is in its own column, and that of another host does not matter here.
-    const own = calls?.find(
-      (one) =>
-        one.Source === As &&
-        one.Service === Service &&
-        one.Place === Datacenter &&
-        one.Problem?.Kind !== 'calls.port',
-    );
-    return own?.Problem ?? undefined;
-  });
+  const problems = ports.map(({ As, Service, Datacenter }) =>
+    problemOfCall(calls ?? [], { Source: As, Service, Place: Datacenter }),
+  );
   const rows = ports.map((one) => [
     ...[placeArgument(one), one.Service, one.Datacenter || '(nearest)', one.As, one.State],
   ]);

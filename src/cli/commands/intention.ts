@@ -4,6 +4,7 @@ import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { ABSENT } from '../../model/absence.ts';
+import { intentionsOf } from '../../model/federation/declared-calls.ts';
 import {
   callerOf,
   callerText,
@@ -197,7 +198,7 @@ removes one, and leaves the decision to one with * or to the default.`,
         }
         terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
         if (intention.Action === 'deny')
-          terminal.err(await cutOffWarnings(api, intention.DestinationName));
+          terminal.err(await cutOffWarnings(api, intentionsOf(intention.DestinationName)));
       }
       return together(changes);
     }),
@@ -452,7 +453,7 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   );
   if (!change.changed) return change;
   terminal.out('Intention deleted.\n');
-  terminal.err(await cutOffWarnings(api, destination ?? '*'));
+  terminal.err(await cutOffWarnings(api, intentionsOf(destination ?? '*')));
   return { ...change, note: STAY_OPEN };
 }
 

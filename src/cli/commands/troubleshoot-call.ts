@@ -2,8 +2,10 @@
 
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
+import { problemOfCall } from '../../model/federation/declared-calls.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
+import { declaredCalls } from '../call-problems.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
@@ -17,6 +19,7 @@ const CALLS = jsonForm('A list with one object for each call.', {
   Datacenter: 'The datacenter that it names; empty for the nearest.',
   Works: 'Whether all hops pass.',
   Hops: 'The hops in their order, each with Hop, OK, Text and Remedy.',
+  Problem: 'What `mobius status` says would stop this call of `reach`; empty if nothing.',
 });
 
 export function troubleshootCallCommand(disk: Disk): Command {
@@ -42,17 +45,23 @@ is 2 if a call fails.`,
     json: CALLS,
     run: asHost(disk, async (api, flags, terminal) => {
       const tried = [];
-      for (const call of await callsOf(api, flags)) {
+      const calls = await callsOf(api, flags);
+      const judged = calls.some((call) => 'Kind' in call) ? await declaredCalls(api) : [];
+      for (const call of calls) {
         const asked = { service: call.Service, as: call.As, in: call.Datacenter };
         const hops = (await api.read('GET /v1/agent/troubleshoot/{service}', asked)) ?? [];
         const failed = hops.find(({ OK }) => !OK);
-        tried.push({ ...call, Works: failed === undefined, Hops: hops });
+        const ends = { Source: call.As, Service: call.Service, Place: call.Datacenter };
+        const { Cause = '' } = problemOfCall(judged ?? [], ends) ?? {};
+        tried.push({ ...call, Works: failed === undefined, Hops: hops, Problem: Cause });
         if (wantsJson(flags)) continue;
         const verdict = failed ? `fails at the ${failed.Hop}` : 'works';
         terminal.out(`The call from ${call.As} to ${targetText(call)} ${verdict}.\n`);
         const rows = hops.map(({ OK, Hop, Text }) => [OK ? '  ok' : '  FAILS', Hop, Text]);
         terminal.out(`${columns(rows)}\n`);
         if (failed !== undefined) terminal.out(`Remedy: ${printable(failed.Remedy)}\n`);
+        if (Cause !== '' && Cause !== failed?.Text)
+          terminal.out(`In the status: ${printable(Cause)}\n`);
       }
       if (wantsJson(flags)) printJson(terminal, CALLS, tried);
       return tried.every(({ Works }) => Works) ? 0 : CALL_FAILS;

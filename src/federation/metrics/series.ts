@@ -9,6 +9,7 @@ import { HEALTH_CRITICAL, HEALTH_WARNING } from '../../model/catalog/health-chec
 import type { ProxyCalls } from '../../model/catalog/traffic.ts';
 import { OF_THE_LEADER } from '../../model/cluster/leader-checks.ts';
 import type { DatacenterMetrics, Series } from '../../model/federation/metrics.ts';
+import type { CallHealth } from '../../model/federation/overview.ts';
 import { isLive } from '../../model/peering/peering.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { serviceDump } from '../../state/store/read/health.ts';
@@ -194,6 +195,21 @@ export function callGroups(all: readonly ProxyCalls[]): readonly Group[] {
     ];
     return { rank: calls.Refused > 0 ? 'refused' : 'calls', series };
   });
+}
+
+/** One series for each declared call. Of several problems, such as closed ports on two hosts, it names the first. */
+export function* declaredGroups(all: readonly CallHealth[]): Steps<readonly Group[]> {
+  const groups = new Map<string, Group>();
+  for (const { Source: source, Service: destination, Place: place, Problem } of all) {
+    yield;
+    const key = JSON.stringify([source, destination, place]);
+    if (groups.get(key)?.rank === 'refused') continue;
+    const labels = { source, destination, place, problem: Problem?.Kind ?? '' };
+    const series = [gauge('service.call_ready', Problem === null, labels)];
+    // A site declares calls too, so they never take the place of a failing local service.
+    groups.set(key, { rank: Problem === null ? 'calls' : 'refused', series });
+  }
+  return [...groups.values()];
 }
 
 /** Series with very long names are dropped too, so that no service can spoil the scrape of the others. */

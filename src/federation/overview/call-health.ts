@@ -1,7 +1,7 @@
 /**
  * Gives each declared call its one health, without waiting for a caller: the port listens, the call is
- * allowed, a path leads there, and an instance is healthy. `status`, `reach`, `troubleshoot call` and
- * the warning after a write all show this result.
+ * allowed, a path leads there, and an instance is healthy. `status`, `reach`, `troubleshoot call`,
+ * the metrics, the page and the warning after a write all show this result.
  */
 
 import type { DeclaredCall } from '../../model/catalog/own-sidecar.ts';
@@ -21,12 +21,13 @@ import type { Steps } from '../../world/turns.ts';
 import type { LinksView } from '../links/view.ts';
 import { fieldOf } from '../problems/declaration.ts';
 import { type Found, found } from '../problems/found.ts';
+import { failingKey } from '../problems/kinds/calls.ts';
 import { firstFew } from '../problems/words.ts';
 import { incomingCalls, refusalOf } from '../sites/calls.ts';
 import { claimedProblems } from '../sites/claims.ts';
 import { hubIn, isLinked } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
-import { type CallSources, denied, failingKey, isDenied } from './calls.ts';
+import { type CallSources, denied, isDenied } from './calls.ts';
 import { addTo } from './checks.ts';
 import type { PortOfNode } from './closed-ports.ts';
 import { hasHealthy, type Presence, type Target } from './instances.ts';
@@ -38,13 +39,16 @@ export interface HealthSources extends CallSources {
   /** Whether the stream with this peering is known to be lost. */
   isLost(peeringId: string): boolean;
   readonly ports: readonly PortOfNode[];
+  /** Set if reports of closed ports were dropped, so that any port may be among them. */
+  readonly lacksPorts?: boolean;
   /** Of a service in another datacenter. The caller notes what was asked for. */
   presence(target: Target): Presence;
   /** Puts those first that had an instance lately, so that the others need not be asked. */
   likelyFirst(targets: readonly Target[]): readonly Target[];
 }
 
-export interface JudgedCall extends Omit<CallHealth, 'Problem'> {
+export interface JudgedCall extends Pick<CallHealth, 'Source' | 'Service' | 'Place'> {
+  readonly PeerDecides?: boolean;
   readonly problem: NamedProblem | undefined;
   /** Set if the problem is in the row of the site that has reported it. */
   readonly isClaimed?: boolean;
@@ -61,7 +65,8 @@ export function* judgedCalls(
 ): Steps<readonly JudgedCall[]> {
   const all = sources.ports.map((port) => closedPort(sources, port));
   for (const call of declared) {
-    const ends = { Source: call.source, Service: call.service, Place: call.place };
+    const PeerDecides = call.isPeer && !isLinked(peeringByName(sources.reader, call.place));
+    const ends = { Source: call.source, Service: call.service, Place: call.place, PeerDecides };
     const problem = problemOf(sources, call);
     const claim = problem === undefined && call.isPeer ? refusalOfSite(sources, call) : undefined;
     all.push({ ...ends, problem: problem ?? claim, isClaimed: claim !== undefined });
@@ -95,7 +100,14 @@ function problemOf(sources: HealthSources, call: DeclaredCall): NamedProblem | u
   if (first?.peer === '' && isDenied(sources, { source, destination: first.service })) {
     return denied(sources, { source, destination: first.service });
   }
-  return keyed(lackOf(sources, call, destinations) ?? refusalOfHub(sources, call));
+  return keyed(
+    lackOf(sources, call, destinations) ?? refusalOfHub(sources, call) ?? unseenPort(sources, call),
+  );
+}
+
+function unseenPort({ datacenter, lacksPorts }: HealthSources, call: DeclaredCall) {
+  const error = 'the report of its port may have been dropped';
+  return lacksPorts ? found('calls.unchecked', { datacenter, ...call, error }) : undefined;
 }
 
 /** Why nothing leads to the place that a call names; `undefined` if something does. */
@@ -250,12 +262,10 @@ function* fromLinks({
     const problem = namedProblem(
       found('calls.protocol', { datacenter, service, protocol, ...from }),
     );
-    all.push({
-      Source: callerText({ Name: '*', Peer: places[0] ?? '' }),
-      Service: service,
-      Place: datacenter,
-      problem,
-    });
+    for (const peer of from.places) {
+      const Source = callerText({ Name: '*', Peer: peer });
+      all.push({ Source, Service: service, Place: datacenter, problem });
+    }
   }
   return all;
 }

@@ -9,6 +9,7 @@ import { decidingIntention, type IntentionPair } from '../../state/store/read/in
 import type { StoreReader } from '../../state/store/view.ts';
 import { timeText } from '../links/faults.ts';
 import { found } from '../problems/found.ts';
+import { failingKey } from '../problems/kinds/calls.ts';
 import { misreadIntentions } from '../sites/misread-callers.ts';
 import { namedProblem } from './problems.ts';
 import type { RefusedPair } from './refusals.ts';
@@ -52,10 +53,6 @@ function misnamed({ reader, datacenter }: CallSources): readonly NamedProblem[] 
 
 export function isDenied({ reader, byDefault }: CallSources, pair: IntentionPair): boolean {
   return (decidingIntention(reader, pair).result?.Action ?? byDefault) === 'deny';
-}
-
-export function failingKey(caller: string, service: string): string {
-  return `calls.failing:${caller}:${service}`;
 }
 
 export function denied(sources: CallSources, pair: IntentionPair, since?: string): NamedProblem {

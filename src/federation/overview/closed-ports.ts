@@ -1,49 +1,27 @@
-/**
- * Remembers on the leader which ports of `reach` do not listen. Only its agent knows that of a port, and
- * repeats it for as long as it is so. Nothing is stored or sent while all ports listen.
- */
+/** The report of the ports of `reach` that do not listen. Only its agent knows that of a port. */
 
 import { shortName } from '../../base/text/short-name.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import { type OwnSidecar, placeOf } from '../../model/catalog/own-sidecar.ts';
 import type { ClosedPort } from '../../model/federation/overview.ts';
-import type { Clock } from '../../world/world.ts';
+import type { ReportRules } from './node-reports.ts';
 
-/** Agents repeat their report every ten seconds. */
-const KEPT_MS = 35 * SECOND_MS;
-/** Of one node. */
-const PORTS_MAX = 32;
-/** Beyond this, the node whose report is the oldest is forgotten. */
-const NODES_MAX = 1_000;
+export const PORT_REPORTS: ReportRules<ClosedPort> = {
+  everyMs: 10 * SECOND_MS,
+  keptMs: 35 * SECOND_MS,
+  nodesMax: 1_000,
+  itemsMax: 32,
+  cut: ({ Source, Service, Place, Port, IsTaken }) => ({
+    ...{ Source: shortName(Source), Service: shortName(Service), Place: shortName(Place) },
+    ...{ Port: shortName(Port), IsTaken },
+  }),
+};
 
 export interface PortOfNode extends ClosedPort {
   readonly node: string;
 }
 
-export class ClosedPorts {
-  readonly #clock: Pick<Clock, 'monotonic'>;
-  /** By node, the oldest report first. */
-  readonly #reports = new Map<string, { atMs: number; ports: readonly PortOfNode[] }>();
-
-  constructor(clock: Pick<Clock, 'monotonic'>) {
-    this.#clock = clock;
-  }
-
-  note(reporter: string, sent: readonly ClosedPort[]): void {
-    const node = shortName(reporter);
-    const ports = sent.slice(0, PORTS_MAX).map(({ Source, Service, Place, Port, IsTaken }) => ({
-      ...{ Source: shortName(Source), Service: shortName(Service), Place: shortName(Place) },
-      ...{ Port: shortName(Port), IsTaken, node },
-    }));
-    this.#reports.delete(node);
-    if (ports.length > 0) this.#reports.set(node, { atMs: this.#clock.monotonic(), ports });
-    const [oldest = node] = this.#reports.keys();
-    if (this.#reports.size > NODES_MAX) this.#reports.delete(oldest);
-  }
-
-  all(): readonly PortOfNode[] {
-    for (const [node, { atMs }] of this.#reports) {
-      if (this.#clock.monotonic() - atMs >= KEPT_MS) this.#reports.delete(node);
-    }
-    return [...this.#reports.values()].flatMap(({ ports }) => ports);
-  }
+export function closedPortOf(sidecar: OwnSidecar): ClosedPort {
+  const { As: Source, Service, Datacenter: Place, State } = sidecar;
+  return { Source, Service, Place, Port: placeOf(sidecar), IsTaken: State === 'port in use' };
 }

@@ -6,7 +6,13 @@
 import { SECOND_MS } from '../../base/time.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
 import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
-import type { BackupElsewhere, NamedProblem, SiteReport } from '../../model/federation/overview.ts';
+import type {
+  BackupElsewhere,
+  ClosedPort,
+  NamedProblem,
+  SiteReport,
+  Unregistered,
+} from '../../model/federation/overview.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
 import { CLAIMED } from '../../model/remedy.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
@@ -25,18 +31,18 @@ import { found as foundProblem } from '../problems/found.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import type { GatheredPart } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
-import { acceptedIn } from './accepted.ts';
+import { acceptedIn, withAcceptedKey } from './accepted.ts';
 import { type HealthSources, type JudgedCall, judgedCalls } from './call-health.ts';
 import { type CallSources, callProblems } from './calls.ts';
 import { type CatalogHealth, catalogHealth } from './catalog.ts';
-import type { ClosedPorts } from './closed-ports.ts';
 import type { Presence, RemoteInstances, Target } from './instances.ts';
+import type { NodeReports } from './node-reports.ts';
 import { onsetsIn } from './onsets.ts';
 import { type PeerStream, peerRows } from './peers.ts';
 import { namedProblem, worstOf } from './problems.ts';
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
-import type { UnregisteredReports } from './unregistered.ts';
+import { unregisteredProblem } from './unregistered.ts';
 
 /** What one datacenter has answered. */
 export interface Reports {
@@ -71,14 +77,16 @@ export interface OverviewViews {
   readonly startedMs: number;
 }
 
+type Reported<Item> = Pick<NodeReports<Item>, 'all' | 'isIncomplete'>;
+
 export interface SiteSources {
   readonly status: StatusSources;
   readonly views: OverviewViews;
   readonly changes: Pick<ChangeLog, 'all' | 'index'>;
   readonly refusals: Pick<RecentRefusals, 'pairs' | 'total'>;
-  readonly unregistered: Pick<UnregisteredReports, 'problems'>;
+  readonly unregistered: Reported<Unregistered>;
   readonly byDefault: IntentionPolicy;
-  readonly ports: Pick<ClosedPorts, 'all'>;
+  readonly ports: Reported<ClosedPort>;
   readonly instances: RemoteInstances;
 }
 
@@ -136,6 +144,7 @@ export class SiteReporter {
     const sources: HealthSources = {
       ...this.#callSources(reader),
       ...{ links: status.links(), siteLinks: views.siteLinks(), ports: ports.all(), presence },
+      lacksPorts: ports.isIncomplete(),
       isLost: (id) => views.peerings().get(id)?.isConnected === false,
       likelyFirst: (targets) => targets.toSorted((a, b) => isLikely(b) - isLikely(a)),
     };
@@ -155,17 +164,33 @@ export class SiteReporter {
       judged.flatMap(({ problem, isClaimed }) => (problem && !isClaimed ? problem : [])),
       status.leading() ? refusals.pairs() : [],
     );
-    const absent = status.leading() ? this.#sources.unregistered.problems(datacenter) : [];
     const Accepted = acceptedIn(reader);
-    const all = [...peers.flatMap((peer) => peer.problems), ...problems, ...calls, ...absent];
+    const accepted = new Set(Accepted.map(({ Key }) => Key));
+    const all = [
+      ...peers.flatMap((peer) => peer.problems),
+      ...problems,
+      ...calls.map((one) => withAcceptedKey(one, accepted)),
+      ...(status.leading() ? this.#ofAgents() : []),
+    ];
     return {
       ...columns,
       Calls: status.leading() ? refusals.total() : null,
       Backup: backupElsewhere(reader),
-      Problems: limited(datacenter, all, new Set(Accepted.map(({ Key }) => Key))),
+      Problems: limited(datacenter, all, accepted),
       Peers: peers.map(({ row }) => row),
       Accepted,
     };
+  }
+
+  /** What agents have reported, other than their ports, and whether reports were lost. */
+  #ofAgents(): readonly NamedProblem[] {
+    const { status, unregistered, ports } = this.#sources;
+    const { datacenter } = status;
+    const absent = unregistered
+      .all()
+      .map((one) => unregisteredProblem({ datacenter, node: one.node }, one));
+    if (!unregistered.isIncomplete() && !ports.isIncomplete()) return absent;
+    return [...absent, unacceptable(namedProblem(foundProblem('report.dropped', { datacenter })))];
   }
 
   *#catalog(reader: StoreReader): Steps<OfCatalog> {
@@ -209,8 +234,12 @@ export function limited(
   const others = open.splice(PROBLEMS_MAX).map(({ Problem }) => Problem);
   const rest = foundProblem('report.more', { datacenter, more: others.length });
   const more = namedProblem(rest, { health: worstOf(others) });
-  const unacceptable = { ...more, Problem: { ...more.Problem, Acceptable: false } };
-  return [...open, unacceptable, ...problems.filter(isQuiet)];
+  return [...open, unacceptable(more), ...problems.filter(isQuiet)];
+}
+
+/** To accept a problem that stands for unseen ones would hide whatever comes to be among them. */
+function unacceptable(one: NamedProblem): NamedProblem {
+  return { ...one, Problem: { ...one.Problem, Acceptable: false } };
 }
 
 /** `null` if it is not known. The warnings of the backups then name the damaged record. */

@@ -8,23 +8,22 @@ import type { Absence } from '../../agent/local/definitions.ts';
 import { detached } from '../../base/text/detached.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import type {
-  NamedProblem,
-  Unregistered,
-  UnregisteredReport,
-} from '../../model/federation/overview.ts';
-import type { Clock } from '../../world/world.ts';
+import type { NamedProblem, Unregistered } from '../../model/federation/overview.ts';
 import { found } from '../problems/found.ts';
 import { ABSENCES } from '../problems/kinds/catalog.ts';
+import type { ReportRules } from './node-reports.ts';
 import { keyOf, namedProblem } from './problems.ts';
 
-export const REPORT_EVERY_MS = 30 * SECOND_MS;
-/** A report outlasts one that is lost. After this time, that of an agent which has ended is gone. */
-const KEPT_MS = 2.5 * REPORT_EVERY_MS;
-/** The services of one node, and the nodes, that are named. The status lists fewer problems anyway. */
-const ITEMS_MAX = 10;
-const NODES_MAX = 100;
 const TEXT_LENGTH_MAX = 1_024;
+
+/** The limits are low, because the status lists fewer problems anyway. */
+export const ABSENCE_REPORTS: ReportRules<Unregistered> = {
+  everyMs: 30 * SECOND_MS,
+  keptMs: 75 * SECOND_MS,
+  nodesMax: 100,
+  itemsMax: 10,
+  cut,
+};
 
 interface Place {
   readonly datacenter: string;
@@ -35,7 +34,7 @@ interface Place {
 export function reportedAbsences(absent: Iterable<Absence>): readonly Unregistered[] {
   const first = new Map<string, Unregistered>();
   for (const { kind, id, service, cause, text } of absent) {
-    if (first.size === ITEMS_MAX) break;
+    if (first.size === ABSENCE_REPORTS.itemsMax) break;
     if (first.has(service)) continue;
     const Text = cause === 'invalid' || cause === 'unanswered' ? text : '';
     first.set(service, cut({ Kind: kind, ID: id, Service: service, Cause: cause, Text }));
@@ -73,39 +72,4 @@ export function unregisteredProblem(
     key: keyOf(one.id, datacenter, `${name}:${node}`),
   });
   return { ...names, Problem: { ...Problem, Subject: name || node } };
-}
-
-/** The latest report of each agent, on the leader. Agents repeat them, so a new leader soon has all. */
-export class UnregisteredReports {
-  readonly #clock: Clock;
-  /** By node, the oldest first. */
-  readonly #reports = new Map<
-    string,
-    { readonly atMs: number; readonly items: readonly Unregistered[] }
-  >();
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  note({ Node, Items }: UnregisteredReport): void {
-    const node = shortName(Node);
-    this.#reports.delete(node);
-    if (Items.length === 0) return;
-    const items = Items.slice(0, ITEMS_MAX).map(cut);
-    this.#reports.set(node, { atMs: this.#clock.monotonic(), items });
-    const [oldest = node] = this.#reports.keys();
-    if (this.#reports.size > NODES_MAX) this.#reports.delete(oldest);
-  }
-
-  problems(datacenter: string): readonly NamedProblem[] {
-    for (const [node, { atMs }] of this.#reports) {
-      if (this.#clock.monotonic() - atMs < KEPT_MS) break;
-      this.#reports.delete(node);
-    }
-    return [...this.#reports.keys()].sort().flatMap((node) => {
-      const items = this.#reports.get(node)?.items ?? [];
-      return items.map((one) => unregisteredProblem({ datacenter, node }, one));
-    });
-  }
 }

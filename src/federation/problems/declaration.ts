@@ -101,6 +101,8 @@ export type Trait =
   | 'service-out'
   /** A declared call of `service` cannot get through. */
   | 'call-blocked'
+  /** What agents have reported is incomplete. */
+  | 'reports-dropped'
   | 'unwritable'
   /** The site or peer in `peer` is not connected. */
   | 'unlinked'
@@ -154,6 +156,8 @@ interface Declared {
   /** The field that names the node or service that it is about. */
   readonly subject?: 'node' | 'service';
   readonly follows: readonly Consequence[];
+  /** The key that an earlier release gave the same trouble, under another kind. Its acceptance still holds. */
+  formerKey?(problem: Pick<Candidate, 'fields'>): string;
   /** Replaces `remedy`, which is for hosts that were set up by hand, in a datacenter of `start`. */
   underStart?(start: StartRemedies): Remedy;
 }

@@ -127,6 +127,8 @@ export const CallHealth = record('CallHealth', {
   Service: str,
   /** The datacenter, site or peer that the port names; empty for the nearest datacenter. */
   Place: str,
+  /** Set if `Place` is a cluster peer, whose intentions are not known here. */
+  PeerDecides: bool,
   /** Why the call would fail; `null` if nothing is known to stop it. */
   Problem: pointer(Problem),
 });

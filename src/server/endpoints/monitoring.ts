@@ -9,6 +9,7 @@ import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import { DATACENTER_SERIES_MAX, packed, seriesMaxAmong } from '../../federation/metrics/scrape.ts';
 import {
   callGroups,
+  declaredGroups,
   type Group,
   gauge,
   healthGroups,
@@ -21,10 +22,12 @@ import { judgedNodes } from '../../federation/overview/nodes.ts';
 import { releasesOf } from '../../federation/overview/releases.ts';
 import type { OverviewViews } from '../../federation/overview/site-report.ts';
 import { namesOf, type StatusSources } from '../../federation/status/server-report.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { MetricsRequest, ScrapedDatacenter } from '../../model/federation/metrics.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { type RpcMethod, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/monitoring.ts';
+import { OPERATOR_CALL_HEALTH } from '../../rpc/methods/overview.ts';
 import { TRAFFIC_BY_PROXY } from '../../rpc/methods/traffic.ts';
 import { nodeDump } from '../../state/store/index.ts';
 import type { LoadMeter } from '../../world/load/meter.ts';
@@ -156,16 +159,22 @@ async function datacenterMetrics(
   const leader = status.leader();
   const askLeader = (limit: AbortSignal) =>
     rpc.call(TRAFFIC_BY_PROXY, { ...request, SeriesMax: seriesMax }, limit);
-  const [servers, health, calls] = await Promise.all([
+  const { Datacenter, Token } = request;
+  const judge = (limit: AbortSignal) =>
+    rpc.call(OPERATOR_CALL_HEALTH, DCSpecificRequest.of({ Datacenter, Token }), limit);
+  const [servers, health, calls, declared] = await Promise.all([
     askServers(asking, method.OPERATOR_SERVER_METRICS, request),
     leader === '' ? [] : inTurns(catalogGroups(asking), clock, signal),
     leader === '' ? { error: 'no leader' } : ask(`leader ${leader}`, SERVER_LIMIT_MS, askLeader),
+    // An earlier release may count calls without judging them, so this question has its own pause.
+    leader === '' ? { error: 'no leader' } : ask(`judge ${leader}`, SERVER_LIMIT_MS, judge),
   ]);
   const own: Group = {
     rank: 'vital',
     series: [
       gauge('datacenter.has_leader', leader !== ''),
       gauge('datacenter.counts_calls', 'reply' in calls),
+      gauge('datacenter.judges_calls', 'reply' in declared),
       ...servers.map(([server, one]) => {
         const reason = 'error' in one ? reasonOf(one.error) : '';
         return gauge('server.reporting', reason === '', { server, reason });
@@ -177,6 +186,7 @@ async function datacenterMetrics(
     ...health,
     ...servers.flatMap(([server, one]) => ('reply' in one ? serverGroups(server, one.reply) : [])),
     ...('reply' in calls ? callGroups(calls.reply) : []),
+    ...('reply' in declared ? await inTurns(declaredGroups(declared.reply), clock, signal) : []),
   ];
   const kept = await inTurns(withinLimit(groups, seriesMax), clock, signal);
   return inTurns(packed(kept), clock, signal);

@@ -14,9 +14,10 @@ import {
   writeAcceptance,
 } from '../../federation/overview/accepted.ts';
 import { type EarlierTokens, ReportFetcher } from '../../federation/overview/asking.ts';
-import { ClosedPorts } from '../../federation/overview/closed-ports.ts';
+import { PORT_REPORTS } from '../../federation/overview/closed-ports.ts';
 import { overviewOf } from '../../federation/overview/compose.ts';
 import { RemoteInstances } from '../../federation/overview/instances.ts';
+import { NodeReports } from '../../federation/overview/node-reports.ts';
 import { packedSite } from '../../federation/overview/packing.ts';
 import type { RecentRefusals } from '../../federation/overview/refusals.ts';
 import {
@@ -27,7 +28,7 @@ import {
   SiteReporter,
 } from '../../federation/overview/site-report.ts';
 import { LinkTrials } from '../../federation/overview/trials.ts';
-import { UnregisteredReports } from '../../federation/overview/unregistered.ts';
+import { ABSENCE_REPORTS } from '../../federation/overview/unregistered.ts';
 import { ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { packed } from '../../federation/status/brief.ts';
 import {
@@ -77,11 +78,9 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
   const { status, overview: views, refusals, changes } = deps;
   if (!status || !views || !refusals || !changes) return [];
   const byDefault = intentionsDefault(deps);
-  const unregistered = new UnregisteredReports(deps.clock);
-  const [ports, instances] = [
-    new ClosedPorts(deps.clock),
-    new RemoteInstances(deps.rpc, deps.clock),
-  ];
+  const unregistered = new NodeReports(deps.clock, ABSENCE_REPORTS);
+  const ports = new NodeReports(deps.clock, PORT_REPORTS);
+  const instances = new RemoteInstances(deps.rpc, deps.clock);
   const reporter = new SiteReporter({
     status,
     views,
@@ -111,8 +110,8 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
     })),
     serve(method.OPERATOR_CALL_HEALTH, async (asked, { signal }) => {
       const calls = await reporter.calls(await askingFor(deps, asked), signal);
-      return calls.map(({ Source, Service, Place, problem }) => ({
-        ...{ Source, Service, Place },
+      return calls.map(({ Source, Service, Place, PeerDecides = false, problem }) => ({
+        ...{ Source, Service, Place, PeerDecides },
         Problem: problem?.Problem ?? null,
       }));
     }),
@@ -140,8 +139,8 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
       );
       return (await Promise.all(stored)).includes(true);
     }),
-    serve(method.OPERATOR_REPORT_UNREGISTERED, (report) => {
-      unregistered.note(report);
+    serve(method.OPERATOR_REPORT_UNREGISTERED, ({ Node, Items }) => {
+      unregistered.note(Node, Items);
       return true;
     }),
     serve(method.OPERATOR_STORE_ACCEPTANCE, (request) => storeAcceptance(deps, request)),

@@ -285,6 +285,7 @@ const OF_ALL_DATACENTERS: readonly MetricEntry[] = [
     '1 if it has a leader; else health and calls are left out',
   ],
   ['datacenter.counts_calls', 'gauge', '', '1 if its leader has reported the calls of sidecars'],
+  ['datacenter.judges_calls', 'gauge', '', '1 if its leader has judged the calls of `reach`'],
   [
     'server.reporting',
     'gauge',
@@ -325,6 +326,12 @@ const OF_ALL_DATACENTERS: readonly MetricEntry[] = [
     'gauge',
     'peer service',
     'Those of them that get no calls, as it has last reported',
+  ],
+  [
+    'service.call_ready',
+    'gauge',
+    'source destination place problem',
+    '1 if nothing is known to stop a call of `reach`; else 0, and the kind of problem that `mobius status` gives it',
   ],
   ['service.calls', 'counter', CALL, 'Connections through a built-in sidecar or gateway'],
   ['service.refusals', 'counter', CALL, 'Connections that it has denied, or could not pass on'],

@@ -110,6 +110,8 @@ describe('the tree of an agent', () => {
           socket-transport.lan
           gossip.lan
         supervisor.local  one-for-one, 5
+          absence-report
+          port-report
           local-view
           checks
           local-services
@@ -145,6 +147,8 @@ describe('the tree of an agent', () => {
           socket-transport.lan
           gossip.lan
         supervisor.local  one-for-one, 5
+          absence-report
+          port-report
           local-view
           checks
           local-services
@@ -257,7 +261,8 @@ describe('the tree of an agent', () => {
       ?.send({ type: 'lan-members.changed', view: null });
     const supervisor = agent.root.actor.getSnapshot().children['supervisor.local'];
     const restarted = (): boolean => {
-      const [, , child] = supervisor.getSnapshot().context.view;
+      const { view } = supervisor.getSnapshot().context;
+      const child = view.find(({ id }: { id: string }) => id === 'local-services');
       return child.restarts === 1 && child.status === 'running';
     };
     await at.simulation.runUntil(restarted, 30_000);

@@ -2,9 +2,16 @@
 
 import { expect, it } from 'vitest';
 import { type Calls, joinedCalls } from '../../../src/api/page/app/data/calls.ts';
-import { arrowsOf, type Known, servicesOf } from '../../../src/api/page/app/views/calls/graph.ts';
+import {
+  arrowsOf,
+  type DeclaredCall,
+  type Known,
+  servicesOf,
+} from '../../../src/api/page/app/views/calls/graph.ts';
 import { layoutOf, NARROW, WIDE } from '../../../src/api/page/app/views/calls/layout.ts';
 import type { Intention } from '../../../src/api/page/app/views/intentions/rules.ts';
+import { problemOf } from '../../../src/federation/overview/problems.ts';
+import { type Found, found } from '../../../src/federation/problems/found.ts';
 import { Calls as CallsRecord, PEER_PLACE } from '../../../src/model/catalog/traffic.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 
@@ -60,6 +67,58 @@ it.each([
 ])('judges %s to %s, case %#', (from, to, facts, wanted) => {
   const [arrow] = arrowsOf([call(from, to)], facts);
   expect(`${arrow?.verdict}: ${arrow?.text}`).toBe(wanted);
+});
+
+const ENDS = { datacenter: 'shop', source: 'till', service: 'stock' };
+
+function declared(one?: Found, more: Partial<DeclaredCall> = {}): DeclaredCall {
+  const Problem = one ? problemOf(one) : null;
+  return {
+    dc: 'shop',
+    Source: 'till',
+    Service: 'stock',
+    Place: '',
+    PeerDecides: false,
+    Problem,
+    ...more,
+  };
+}
+
+it.each([
+  // One of its instances fails, and another takes the call.
+  ['stock@hub', declared(), 'allowed: allowed by till → *'],
+  [
+    'stock@hub',
+    declared(found('calls.port', { ...ENDS, node: 'n', port: ':1', lacks: 'port' })),
+    'failing: till in shop cannot call stock: on n, :1 is in use by another program, which gets the calls',
+  ],
+  [
+    'stock@hub',
+    declared(found('calls.unchecked', { ...ENDS, error: 'late' })),
+    'unknown: It is not known whether till in shop can call stock: late',
+  ],
+  [`stock@${PEER_PLACE}acme`, declared(undefined, { Place: 'acme' }), 'allowed: allowed by acme'],
+  [
+    `stock@${PEER_PLACE}acme`,
+    declared(undefined, { Place: 'acme', PeerDecides: true }),
+    'unknown: acme decides',
+  ],
+])('shows what the servers say of a call of reach to %s, case %#', (to, judged, wanted) => {
+  const arrows = arrowsOf([call('till@shop', to)], known(ALLOWED, 1), [judged]);
+  expect(arrows.map(({ verdict, text }) => `${verdict}: ${text}`)).toEqual([wanted]);
+});
+
+it('draws a call from a site that nobody has made, and a protocol stops those that were', () => {
+  const fields = { datacenter: 'hub', service: 'stock', protocol: 'http', places: ['kiosk'] };
+  const ends = { dc: 'hub', Source: '*@kiosk', Place: 'hub' };
+  const facts = known([{ ...ALLOWED[0], SourceName: '*', SourcePeer: 'kiosk' }]);
+  const arrows = arrowsOf([call(`till@${PEER_PLACE}kiosk`, 'stock@hub')], facts, [
+    declared(found('calls.protocol', fields), ends),
+  ]);
+  expect(arrows.map(({ from, verdict }) => `${from.id} ${verdict}`)).toEqual([
+    ...['*@kiosk failing', 'till@kiosk failing'],
+  ]);
+  expect(servicesOf(arrows, facts).map(({ id }) => id)).toEqual(['*@kiosk', 'stock', 'till@kiosk']);
 });
 
 it('counts a call once, whoever has seen or declared it, and draws one arrow for all shops', () => {

@@ -71,6 +71,26 @@ export function meshTests(lab: PageLab): void {
     expect((await entry('service-intentions/vault')).Sources).toMatchObject([{ Name: '*' }]);
   });
 
+  it('warns when a change cuts a call of reach off, and shows its health among the calls', async () => {
+    await intend('nightly', 'archive', { Action: 'allow' });
+    const Meta = { 'reach-as': 'nightly', 'reach-service': 'archive' };
+    const Service = { Service: 'nightly-sidecar-proxy', Meta };
+    await lab.api('PUT', '/v1/catalog/register', { Node: 'jobs', Address: '192.0.2.1', Service });
+    const page = await lab.open('calls?q=nightly');
+    await page
+      .getByRole('list', { name: 'Calls in trouble' })
+      .getByText('no healthy instance')
+      .waitFor();
+    await visit(page, 'intentions/nightly/archive');
+    await press(page, 'Delete');
+    await confirm(page, 'Delete');
+    const warning = page.getByRole('alert', { name: 'Calls that are cut off' });
+    await warning.getByText('nightly may not call archive').waitFor();
+    expect(await flawsOf(page, 'cut-off')).toEqual([]);
+    await warning.getByRole('button', { name: 'Dismiss' }).click();
+    await lab.api('PUT', '/v1/catalog/deregister', { Node: 'jobs' });
+  });
+
   it('marks the refused line of a config entry, writes it, and shows its replication', async () => {
     const hcl = (seconds: string) =>
       `Kind = "service-resolver"\nName = "stock"\nConnectTimeout = "${seconds}"\nMeta { note = "${MARKUP}" }`;

@@ -74,6 +74,11 @@ const EXAMPLES: Readonly<Record<string, Example>> = {
   ServiceDegraded: instances('service_instances', WEB, 2),
   ProxyDown: instances('service_instances', SIDECAR, 1),
   ImportedServiceDown: instances('imported_instances', IMPORT, 1),
+  CallBlocked: example(
+    OF_LEADER,
+    `service_call_ready{${WEST},source="till",destination="stock",problem="calls.denied"}`,
+    0,
+  ),
   LinkDown: example(OF_DATACENTER, `federation_link_up{${SERVER},datacenter="east"}`, 0, 1),
   GatewayDown: example(OF_SERVER, `federation_gateway_up{${SERVER},node="a"}`, 0, 1),
   SiteOffline: example(OF_SERVER, `federation_site_online{${SERVER},to="shop"}`, 0, 1),

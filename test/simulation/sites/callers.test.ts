@@ -9,6 +9,7 @@ import { DAY_MS } from '../../../src/base/time.ts';
 import { parseCaller } from '../../../src/model/intention/caller.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { cure } from './remedies.ts';
 import { SiteScene } from './scene.ts';
 
 useRepeatableSignatures();
@@ -161,10 +162,6 @@ test('the status names an intention that was stored for a local namesake', LONG,
   );
   const { Problems } = await scene.json(hub, 'GET', '/v1/overview');
   expect(Problems).toContainEqual(expect.objectContaining({ Kind: 'calls.misnamed' }));
-  const remedies = [...(await status()).matchAll(/"mobius (intention [^"]+)"/g)];
-  expect(remedies).toHaveLength(2);
-  for (const [, line = ''] of remedies)
-    expect(await scene.run(hub, line)).toMatchObject({ exit: 0 });
-  await scene.eventually(async () => expect(await status()).not.toContain('has no effect'));
+  await cure(scene, 'calls.misnamed:till@shop:db', { commands: [0, 1] });
   expect((await scene.run(hub, 'intention match db')).text).toBe('till@shop => db (deny)\n');
 });

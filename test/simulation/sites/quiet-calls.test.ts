@@ -5,9 +5,15 @@
 
 import { expect, test } from 'vitest';
 import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { PORT_REPORTS } from '../../../src/federation/overview/closed-ports.ts';
 import type { Overview, Problem } from '../../../src/model/federation/overview.ts';
+import {
+  OPERATOR_CLOSED_PORTS,
+  OPERATOR_STORE_ACCEPTANCE,
+} from '../../../src/rpc/methods/overview.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { cure } from './remedies.ts';
 import { SiteScene } from './scene.ts';
 
 useRepeatableSignatures();
@@ -33,10 +39,19 @@ async function shows(scene: SiteScene, ...keys: readonly string[]): Promise<Prob
   }
 }
 
-/** The command at this position in the remedy, with `port` for its placeholder. */
-function printed(problem: Problem | undefined, at = 0, port = ''): string {
-  const commands = problem?.RemedyParts.filter(({ Program }) => Program === 'mobius') ?? [];
-  return commands[at]?.Args.join(' ').replace('PORT', port) ?? '';
+/** The series of the declared calls in a scrape of the hub. */
+async function scraped({ hub, token }: SiteScene): Promise<readonly string[]> {
+  const { text } = await hub.ask(token, 'GET', '/v1/federation/metrics');
+  return text.match(/(?<=^consul_service_call_ready).*/gm) ?? [];
+}
+
+/** The calls that the answer to a write names as cut off; `undefined` if it has no such header. */
+async function cutOff(scene: SiteScene, verb: 'PUT' | 'DELETE', path: string, body?: object) {
+  const answer = scene.hub.answer(scene.token, verb, path, body && JSON.stringify(body));
+  const { status, headers } = await scene.simulation.settle(answer);
+  expect(status).toBe(200);
+  const header = headers['x-mobius-cut-off-calls'];
+  return header && JSON.parse(`${header}`);
 }
 
 test('calls between a hub and a site', LONG, async () => {
@@ -70,13 +85,20 @@ test('calls between a hub and a site', LONG, async () => {
     /Warning: .*till@shop/,
   );
   await shows(scene, 'calls.failing:till@shop:stock');
+  expect(await scraped(scene)).toEqual([
+    '{dc="hub",source="till@shop",destination="stock",place="hub",problem="calls.failing"} 0',
+    '{dc="hub",source="office",destination="printer",place="shop",problem=""} 1',
+  ]);
   await scene.run(hub, 'expose -allow=till@shop stock 5432');
   await shows(scene);
 
   const defaults = (Protocol: string) => ({ Kind: 'service-defaults', Name: 'stock', Protocol });
-  const write = async (Protocol: string) => {
+  const save = (Protocol: string) => {
     const entry = Buffer.from(JSON.stringify(defaults(Protocol)));
-    await scene.simulation.settle(hub.host.world.disk.writeFileAtomic('/entry.json', entry));
+    return scene.simulation.settle(hub.host.world.disk.writeFileAtomic('/entry.json', entry));
+  };
+  const write = async (Protocol: string) => {
+    await save(Protocol);
     return (await scene.run(hub, 'config write /entry.json')).text;
   };
   expect(await write('http')).toMatch(
@@ -89,17 +111,25 @@ test('calls between a hub and a site', LONG, async () => {
   expect((await atShop('troubleshoot call -as=till stock.hub')).text).toMatch(
     /its protocol there is not tcp/,
   );
+  expect(await cutOff(scene, 'PUT', '/v1/config?check-calls', defaults('grpc'))).toEqual([
+    expect.stringMatching(/^All calls from shop to stock in hub fail: it has the protocol grpc/),
+  ]);
+  const values = { FILE: '/entry.json' };
+  await cure(scene, 'calls.protocol:hub:stock', { first: () => save('tcp'), values });
   expect(await write('tcp')).not.toMatch(/Warning/);
   await shows(scene);
 
   await atShop('expose -remove printer');
-  const gone = await shows(scene, 'calls.no-instance:office:printer@shop');
-  await atShop(printed(gone, 0, '631'));
+  const token = await scene.tokenOf(shop);
+  const atSite = { on: shop, token, values: { PORT: '631' } };
+  await shows(scene, 'calls.no-instance:office:printer@shop');
+  await cure(scene, 'calls.no-instance:office:printer@shop', atSite);
   await shows(scene);
   await scene.reaches(hub, 10_631, shop);
 
   await scene.run(hub, 'federation remove -yes shop');
-  await scene.run(hub, printed(await shows(scene, 'calls.no-way:office:printer@shop')));
+  await shows(scene, 'calls.no-way:office:printer@shop');
+  await cure(scene, 'calls.no-way:office:printer@shop');
   await shows(scene);
 });
 
@@ -118,11 +148,54 @@ test('calls within a federation', LONG, async () => {
   await scene.run(west, 'expose -remove stock');
   const gone = await shows(scene, 'calls.no-instance:till:stock@hub');
   expect((await scene.run(hub, 'reach')).text).toContain(gone?.Cause);
-  await scene.run(west, printed(gone, 0, '5432'));
+  expect((await scene.run(hub, 'troubleshoot call')).text).toContain(
+    `In the status: ${gone?.Cause}`,
+  );
+  expect(await scraped(scene)).toEqual([
+    '{dc="hub",source="till",destination="stock",place="",problem="calls.no-instance"} 0',
+  ]);
+
+  // As a release has stored it that knew only of calls that had failed.
+  const Key = 'calls.failing:till:stock';
+  const stored = { Datacenter: 'hub', Token: scene.token, Key, Accept: true };
+  await simulation.settle(
+    Promise.resolve(hub.agent?.context.rpc.call(OPERATOR_STORE_ACCEPTANCE, stored)),
+  );
+  await shows(scene);
+  const { Accepted }: Overview = await scene.json(hub, 'GET', '/v1/overview');
+  expect(Accepted).toMatchObject([{ Key, Kind: 'calls.no-instance' }]);
+  expect((await scene.run(hub, `status unaccept ${Key}`)).exit).toBe(0);
+
+  await cure(scene, 'calls.no-instance:till:stock@hub', { on: west, values: { PORT: '5432' } });
   await shows(scene);
 
-  await scene.run(hub, 'intention delete till stock');
-  await scene.run(hub, printed(await shows(scene, 'calls.denied:till:stock')));
+  for (const line of [
+    'intention delete till stock',
+    'intention create -replace -deny till stock',
+    'config delete -kind=service-intentions -name=stock',
+  ]) {
+    expect((await scene.run(hub, line)).text, line).toMatch(/Warning: till may not call stock/);
+    await cure(scene, 'calls.denied:till:stock');
+  }
+  const exact = '/v1/connect/intentions/exact?source=till&destination=stock';
+  expect(await cutOff(scene, 'PUT', exact, { Action: 'deny' })).toBeUndefined();
+  expect(await cutOff(scene, 'DELETE', `${exact}&check-calls`)).toEqual([
+    'till may not call stock: no intention allows it.',
+  ]);
+  expect(await cutOff(scene, 'PUT', `${exact}&check-calls`, { Action: 'allow' })).toEqual([]);
+  await shows(scene);
+
+  // False reports push true ones out, and are then taken back.
+  const port = { Source: 'a', Service: 'b', Place: '', Port: ':1', IsTaken: true };
+  for (const Ports of [[port], []]) {
+    const reports = Array.from({ length: PORT_REPORTS.nodesMax + 1 }, (_, at) => {
+      const report = { Datacenter: 'hub', Token: scene.token, Node: `n${at}`, Ports };
+      return hub.agent?.context.rpc.call(OPERATOR_CLOSED_PORTS, report);
+    });
+    await simulation.settle(Promise.all(reports));
+  }
+  expect(await shows(scene, 'report.dropped:hub')).toMatchObject({ Acceptable: false });
+  expect(await scraped(scene)).toEqual([expect.stringMatching(/"calls.unchecked"\} 0$/)]);
   await shows(scene);
 
   await hub.stop();

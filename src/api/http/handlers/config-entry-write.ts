@@ -36,6 +36,7 @@ import {
 import { datacenterOf, tokenOf } from '../options.ts';
 import { ownOrOtherwise } from '../own-methods.ts';
 import type { ConfigDryRun } from '../watch/protocol.ts';
+import { withCutOffCalls } from './cut-off-calls.ts';
 import { casIndex } from './kv.ts';
 
 /** A body of this size can take tens of milliseconds to read. */
@@ -49,7 +50,7 @@ export async function putEntry(http: HttpRequest, context: HttpContext): Promise
     .catch((error: unknown) => {
       throw isRefusedForEnvoy(request.Entry, textOf(error)) ? badRequest(textOf(error)) : error;
     });
-  return jsonAnswer(applied ? 'true' : 'false');
+  return withCutOffCalls(http, context, request.Entry, jsonAnswer(applied ? 'true' : 'false'));
 }
 
 /** Consul stores the values that Envoy refuses, so no client expects a 500 for them. */
@@ -73,7 +74,8 @@ export async function deleteEntry(
     return jsonAnswer('false');
   }
   const { Deleted } = await context.rpc.call(method.CONFIG_ENTRY_DELETE, request, http.signal);
-  return jsonAnswer(cas === null ? '{}' : String(Deleted ?? true));
+  const answer = jsonAnswer(cas === null ? '{}' : String(Deleted ?? true));
+  return withCutOffCalls(http, context, { Kind, Name }, answer);
 }
 
 export async function dryRun(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {

@@ -18,6 +18,7 @@ import { CAS, DC, LIST_FILTER, READ } from '../parameters.ts';
 import { TRUE } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
 import { deleteEntry, dryRun, putEntry } from './config-entry-write.ts';
+import { CHECK_CALLS } from './cut-off-calls.ts';
 
 const WRITE = { ...DC, ...CAS };
 
@@ -27,7 +28,7 @@ export const CONFIG_ROUTES = routesOf(
   {
     'PUT /v1/config': {
       says: 'Writes a config entry, given as JSON or HCL.',
-      parameters: WRITE,
+      parameters: { ...WRITE, ...CHECK_CALLS },
       rpc: method.CONFIG_ENTRY_APPLY,
       body: any,
       reply: TRUE,
@@ -58,7 +59,7 @@ export const CONFIG_ROUTES = routesOf(
     },
     'DELETE /v1/config/{kind}/{name}': {
       says: 'Deletes a config entry.',
-      parameters: WRITE,
+      parameters: { ...WRITE, ...CHECK_CALLS },
       rpc: method.CONFIG_ENTRY_DELETE,
       reply: [anyObject, TRUE],
       handler: one,

@@ -1,6 +1,7 @@
 /** `/v1/connect/intentions…`: which services may connect to each other. */
 
 import { deletePeerIntention, entriesAt } from '../../../federation/sites/peer-callers.ts';
+import { intentionsOf } from '../../../model/federation/declared-calls.ts';
 import { parseCaller } from '../../../model/intention/caller.ts';
 import {
   Intention,
@@ -27,6 +28,7 @@ import { read, TRUE } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
 import { withErrorHeaders } from '../serve.ts';
 import { decodedText, prefixedBody } from './body.ts';
+import { CHECK_CALLS, withCutOffCalls } from './cut-off-calls.ts';
 import {
   exactAmong,
   isPeerCallAllowed,
@@ -44,7 +46,7 @@ const matchesJson = longMap(list(intentionJson, 'null'));
 const createdJson = object({ ID: str });
 const decisionJson = object({ Allowed: bool });
 
-const WRITE = { parameters: DC, rpc: method.INTENTION_APPLY, reply: TRUE };
+const WRITE = { parameters: { ...DC, ...CHECK_CALLS }, rpc: method.INTENTION_APPLY, reply: TRUE };
 const PAIR = {
   ...DC,
   source: text('The service that connects; `NAME@PEER` for one in an untrusted site or a peer.'),
@@ -98,14 +100,14 @@ export const INTENTION_ROUTES = routesOf(
     'PUT /v1/connect/intentions/exact': {
       ...WRITE,
       says: 'Writes the intention between two services.',
-      parameters: PAIR,
+      parameters: { ...PAIR, ...CHECK_CALLS },
       body: intentionInput,
       handler: exact,
     },
     'DELETE /v1/connect/intentions/exact': {
       ...WRITE,
       says: 'Deletes the intention between two services.',
-      parameters: PAIR,
+      parameters: { ...PAIR, ...CHECK_CALLS },
       handler: exact,
     },
     'GET /v1/connect/intentions/{id}': {
@@ -132,8 +134,19 @@ export const INTENTION_ROUTES = routesOf(
 );
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const ID = await write(http, context, 'create', await legacyBody(http, unreadable));
-  return jsonAnswer(createdJson.text({ ID }));
+  const desired = await legacyBody(http, unreadable);
+  const ID = await write(http, context, 'create', desired);
+  return afterWrite(http, context, desired, createdJson.text({ ID }));
+}
+
+/** A request that names only an ID may have changed the calls to any service. */
+function afterWrite(
+  http: HttpRequest,
+  context: HttpContext,
+  { DestinationName = '*' }: Partial<Intention>,
+  json = 'true',
+): Promise<HttpAnswer> {
+  return withCutOffCalls(http, context, intentionsOf(DestinationName), jsonAnswer(json));
 }
 
 /** Only this operation answers an unreadable body with a server error (500). */
@@ -169,11 +182,12 @@ function fieldsOf(body: InputOf<typeof intentionInput>): Partial<Intention> {
 async function byId(http: HttpRequest, context: HttpContext, ID: string): Promise<HttpAnswer> {
   if (http.method === 'PUT') {
     const desired = { ...(await legacyBody(http, prefixedBadRequest)), ID };
-    return jsonAnswer(createdJson.text({ ID: await write(http, context, 'update', desired) }));
+    const json = createdJson.text({ ID: await write(http, context, 'update', desired) });
+    return afterWrite(http, context, desired, json);
   }
   if (http.method === 'DELETE') {
     await write(http, context, 'delete', { ID });
-    return jsonAnswer('true');
+    return afterWrite(http, context, {});
   }
   const violation = uuidKeyViolation(ID);
   if (violation !== null) {
@@ -198,13 +212,13 @@ async function exact(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
     const isDone = call && (await deletePeerIntention(entries, call.destination, call.caller));
     // Earlier releases have stored `till@shop` as the name of a local service.
     if (!isDone) await write(http, context, 'delete', names);
-    return jsonAnswer('true');
+    return afterWrite(http, context, names);
   }
   const body = fieldsOf(await prefixedBody(http, intentionInput));
   await (call
     ? writePeerIntention(http, context, call, body)
     : write(http, context, 'upsert', { ...body, ...names, ID: '' }));
-  return jsonAnswer('true');
+  return afterWrite(http, context, names);
 }
 
 function oneOfPeer(http: HttpRequest, context: HttpContext, call: PeerCall) {

@@ -3,7 +3,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { isAnonymous, isKnownCaller } from '../../../acl/known-caller.ts';
 import { textOf } from '../../../base/errors/text.ts';
-import { sameValue } from '../../../base/same-value.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
   holdsWithin,
@@ -41,7 +40,7 @@ import {
   Reach,
 } from '../../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../../model/catalog/service-rules.ts';
-import type { CallHealth } from '../../../model/federation/overview.ts';
+import { type CallEnds, problemOfCall } from '../../../model/federation/declared-calls.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
 import { allowedCallers, intentionFor } from '../../../model/intention/enforced.ts';
 import { ipFamily, isLoopback } from '../../../model/ip.ts';
@@ -439,12 +438,12 @@ async function troubleshoot(
 async function refusalOf(
   { rpc, agent }: HttpContext,
   { token: Token }: SidecarCaller,
-  call: Omit<CallHealth, 'Problem'>,
+  call: CallEnds,
 ): Promise<CallHop | undefined> {
   const request = DCSpecificRequest.of({ Datacenter: agent.own.datacenter, Token });
   // Without an answer, as from an earlier release, the hop that has failed is all that is known.
   const all = await rpc.call(OPERATOR_CALL_HEALTH, request).catch(() => []);
-  const { Problem } = all.find(({ Problem: _, ...one }) => sameValue(one, call)) ?? {};
+  const Problem = problemOfCall(all, call);
   if (!Problem || !(Problem.Kind === 'calls.refused' || Problem.Fields?.[CLAIMED]))
     return undefined;
   const { Cause: Text, Remedy, RemedyParts } = Problem;

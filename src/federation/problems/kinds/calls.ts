@@ -58,6 +58,15 @@ const AFTER_OUTAGE: readonly Consequence[] = [
   { of: 'leaderless', when: (call, cause) => isAtTarget(call, cause) || inSamePlace(call, cause) },
 ];
 
+export function failingKey(caller: string, service: string): string {
+  return `calls.failing:${caller}:${service}`;
+}
+
+/** Earlier releases knew of such a problem only when a call had failed. */
+function asFailing(call: Pick<Candidate, 'fields'>): string {
+  return failingKey(fieldOf(call, 'source'), fieldOf(call, 'service'));
+}
+
 export const CALL_PROBLEMS = {
   'calls.port': problem({
     ...DECLARED,
@@ -76,6 +85,7 @@ export const CALL_PROBLEMS = {
   'calls.no-instance': problem({
     ...DECLARED,
     means: 'a port of `reach` leads to a service that has no healthy instance with a sidecar',
+    formerKey: asFailing,
     follows: [
       {
         of: 'service-out',
@@ -97,6 +107,7 @@ export const CALL_PROBLEMS = {
     means:
       'a port of `reach` leads to a datacenter, site or peer that is offline, is kept apart or does not exist',
     fields: { ...DECLARED.fields, why: ['offline', 'apart', 'unknown'] },
+    formerKey: asFailing,
     follows: AFTER_OUTAGE,
     cause: (one) =>
       ({
@@ -118,7 +129,11 @@ export const CALL_PROBLEMS = {
     health: 'unknown',
     traits: ['of-workloads'],
     fields: { ...DECLARED.fields, error: 'text' },
-    follows: [...AFTER_OUTAGE, { of: 'breaks-calls', when: () => true }],
+    follows: [
+      ...AFTER_OUTAGE,
+      { of: 'breaks-calls', when: () => true },
+      { of: 'reports-dropped', when: inSamePlace },
+    ],
     cause: ({ datacenter, source, service, error }) =>
       sentence(`It is not known whether ${source} in ${datacenter} can call ${service}: ${error}`),
     remedy: () =>
@@ -128,6 +143,7 @@ export const CALL_PROBLEMS = {
     ...DECLARED,
     means: 'at a site: its hub says that it would refuse a call that a port of `reach` is for',
     fields: { ...DECLARED.fields, why: ['intention', 'protocol'] },
+    formerKey: asFailing,
     follows: [],
     cause: (one) =>
       `${callOf(one)}: ${one.why === 'intention' ? 'no intention there allows it' : 'its protocol there is not tcp, which sites need'}.`,

@@ -117,6 +117,17 @@ export const REPORT_PROBLEMS = {
       `${datacenter} has ${counted(more, 'more problem')} of nodes, services and calls, which are not listed.`,
     remedy: () => advice`Mend the listed ones first. ${mobius('ui')} shows all nodes and services.`,
   }),
+  'report.dropped': problem({
+    ...OF_REPORT,
+    means:
+      'the leader has dropped reports: more than 1,000 nodes have closed ports of `reach`, one has more than 32, or more than 100 have services that the catalog lacks',
+    traits: ['of-workloads', 'reports-dropped'],
+    fields: { datacenter: 'name' },
+    cause: ({ datacenter }) =>
+      `The leader of ${datacenter} gets more reports of closed ports and unregistered services than it keeps, so some are not listed.`,
+    remedy: () =>
+      advice`Mend the listed ones first. If they name nodes that do not exist, replace the token that may write those nodes.`,
+  }),
   'explain.not-asked': problem({
     ...OF_REPORT,
     means: '`federation explain` can ask neither of the two datacenters',

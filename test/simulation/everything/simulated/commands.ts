@@ -12,6 +12,7 @@ import { kvCommands } from '../../../../src/cli/commands/kv.ts';
 import { kvShareCommands } from '../../../../src/cli/commands/kv-share.ts';
 import { peeringCommands } from '../../../../src/cli/commands/peering.ts';
 import { permitCommand } from '../../../../src/cli/commands/permit.ts';
+import { serviceCommands } from '../../../../src/cli/commands/services.ts';
 import { snapshotCommands } from '../../../../src/cli/commands/snapshot.ts';
 import { statusCommands } from '../../../../src/cli/commands/status.ts';
 import { troubleshootCommands } from '../../../../src/cli/commands/troubleshoot.ts';
@@ -26,6 +27,7 @@ export function commandsIn(world: World): readonly Command[] {
     ...[configEntryCommands, exposeCommands, intentionCommands].flatMap((of) => of(disk)),
     ...[joinPrimaryCommands, kvCommands, peeringCommands].flatMap((of) => of(disk)),
     ...[snapshotCommands, statusCommands].flatMap((of) => of(disk)),
+    ...serviceCommands(world, 'host'),
     permitCommand(disk),
   ];
 }

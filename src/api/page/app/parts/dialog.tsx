@@ -4,6 +4,7 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button } from './controls.tsx';
+import { CutOffWarning } from './cut-off.tsx';
 import { Icon } from './icon.tsx';
 import { Command } from './marks.tsx';
 import { Failure } from './states.tsx';
@@ -176,6 +177,7 @@ export function Overlays() {
     <>
       {proposed.value && <ChangeDialog key={proposed.value.change} {...proposed.value} />}
       <div class="toasts" role="status">
+        <CutOffWarning />
         {note && (
           <div class="toast">
             <Icon name="check" />

@@ -8,6 +8,7 @@ import { useAttempt } from '../../editor/use-attempt.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog, toast } from '../../parts/dialog.tsx';
 import { Command, type Health } from '../../parts/marks.tsx';
+import { Remedy } from '../../parts/remedy.tsx';
 import { Failure, Notice } from '../../parts/states.tsx';
 import { href, setParameters } from '../../shell/address.ts';
 import { writeEntryCommand } from '../config/commands.ts';
@@ -17,6 +18,9 @@ import { entryWith, type IntentionsEntry, intentionText } from '../intentions/ru
 import { KIND, versionIn, writeIntention } from '../intentions/store.ts';
 import { CallTable } from '../services/calls.tsx';
 import type { Arrow, Verdict } from './graph.ts';
+
+/** Fifty shops may each have a problem with the same call. The first screen has all. */
+const PROBLEMS_SHOWN = 3;
 
 export const TONES: Readonly<Record<Verdict, Health>> = {
   denied: 'critical',
@@ -69,7 +73,7 @@ function useAllowing(arrow: Arrow) {
 }
 
 export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
-  const { from, to, verdict, text, rows } = arrow;
+  const { from, to, verdict, text, rows, problems } = arrow;
   const { attempt, isRead, error, before, after, line } = useAllowing(arrow);
   const isOffered = isAllowable(arrow);
   const [caller = settings.datacenter] = rows.map((row) => row.SourceDatacenter);
@@ -112,6 +116,13 @@ export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
           .
         </p>
       </Notice>
+      {!isOffered &&
+        problems.slice(0, PROBLEMS_SHOWN).map(({ Cause, Remedy: remedy, RemedyParts }) => (
+          <div class="advice" key={Cause}>
+            {Cause !== `${text}.` && <p>{Cause}</p>}
+            <Remedy text={remedy} parts={RemedyParts} />
+          </div>
+        ))}
       {isOffered && isRead && (
         <div class="field">
           <span class="muted">This intention allows it, in all datacenters</span>

@@ -1,15 +1,22 @@
 /**
  * Joins the calls of all datacenters to one graph. An arrow stands for all calls from one service to
  * another, wherever the two run: intentions name no datacenter, and fifty shops have one arrow.
+ *
+ * The servers judge the calls of `reach`, and their result is shown as it is. The page itself judges only
+ * the other calls, such as the upstreams of an Envoy.
  */
 
-import { callerText } from '../../../../../model/intention/caller.ts';
+import { callerText, parseCaller } from '../../../../../model/intention/caller.ts';
+import type { ReplyOf } from '../../../../../wire/http/api.ts';
 import { type Calls, peerOf, placedElsewhere } from '../../data/calls.ts';
 import { healthOfSummary, type RANK, type ServiceSummary } from '../../data/catalog.ts';
 import { byText } from '../../data/words.ts';
 import { type Action, covering, type Intention, sourceText } from '../intentions/rules.ts';
 
 type Health = keyof typeof RANK;
+
+/** The health of a call of `reach`, as the datacenter `dc` has judged it. */
+export type DeclaredCall = ReplyOf<'GET /v1/overview/calls'>[number] & { readonly dc: string };
 
 export interface End {
   readonly id: string;
@@ -19,7 +26,8 @@ export interface End {
 }
 
 /**
- * `failing`: the destination has a failing instance, or none. `partly`: it depends on the request.
+ * `failing`: the call has a problem, or its destination a failing instance or none.
+ * `partly`: it depends on the request.
  * `unknown`: the intentions or the destination could not be read, or a peer decides.
  */
 export type Verdict = 'denied' | 'failing' | 'unknown' | 'partly' | 'allowed';
@@ -32,6 +40,8 @@ export interface Arrow {
   readonly verdict: Verdict;
   /** The verdict in a few words, with its cause. */
   readonly text: string;
+  /** What `mobius status` says of these calls, each cause once. */
+  readonly problems: readonly NonNullable<DeclaredCall['Problem']>[];
   /** One for each pair of datacenters. */
   readonly rows: readonly Calls[];
   /** `undefined` if no proxy counts these calls. */
@@ -84,15 +94,40 @@ function decide(from: End, to: End, known: Known): Pick<Arrow, 'verdict' | 'text
     : { verdict: 'denied', text: `denied ${by}` };
 }
 
+/** All that is known of the calls from one service to another. */
+interface Group {
+  readonly from: End;
+  readonly to: End;
+  readonly rows: Calls[];
+  readonly declared: DeclaredCall[];
+}
+
+/** A call to the nearest datacenter is counted under the one that has taken it. */
+function isOfRow({ dc, Place }: DeclaredCall, row: Calls): boolean {
+  return dc === row.SourceDatacenter && ['', row.DestinationDatacenter].includes(Place);
+}
+
 function judge(
-  from: End,
-  to: End,
-  rows: readonly Calls[],
+  { from, to, rows, declared }: Group,
+  problems: Arrow['problems'],
   known: Known,
 ): Pick<Arrow, 'verdict' | 'text'> {
   const decision = decide(from, to, known);
-  if (decision.verdict === 'denied' || to.peer !== '') return decision;
-  const places = [...new Set(rows.map((row) => row.DestinationDatacenter))];
+  if (decision.verdict === 'denied') return decision;
+  const problem = problems.find(({ Health }) => Health !== 'unknown') ?? problems[0];
+  if (problem !== undefined) {
+    const verdict = problem.Health === 'unknown' ? 'unknown' : 'failing';
+    return { verdict, text: problem.Cause.replace(/\.$/, '') };
+  }
+  if (to.peer !== '') {
+    const isKnown = declared.some(({ PeerDecides }) => !PeerDecides);
+    return isKnown ? { verdict: 'allowed', text: `allowed by ${to.peer}` } : decision;
+  }
+  const isPlaced = placedElsewhere(rows);
+  const unjudged = rows.filter(
+    (row) => !isPlaced(row) && !declared.some((one) => isOfRow(one, row)),
+  );
+  const places = [...new Set(unjudged.map((row) => row.DestinationDatacenter))];
   const where = (health: Health | 'absent') =>
     places.filter((place) => healthIn(to.name, place, known) === health);
   const texts = { critical: 'fails', absent: 'has no instance', unknown: 'is not known' } as const;
@@ -106,32 +141,49 @@ function judge(
   return decision;
 }
 
-/** The worst first. */
-export function arrowsOf(calls: readonly Calls[], known: Known): readonly Arrow[] {
-  const groups = new Map<string, { from: End; to: End; rows: Calls[] }>();
+function groupsOf(calls: readonly Calls[], declared: readonly DeclaredCall[], known: Known) {
+  const groups = new Map<string, Group>();
+  const groupOf = (from: End, to: End): Group => {
+    const id = JSON.stringify([from.id, to.id]);
+    const group = groups.get(id) ?? { from, to, rows: [], declared: [] };
+    groups.set(id, group);
+    return group;
+  };
   for (const row of calls) {
     if (row.Source === '' || row.Destination === '') continue;
     const from = endOf(row.Source, row.SourceDatacenter, known);
-    const to = endOf(row.Destination, row.DestinationDatacenter, known);
-    const id = JSON.stringify([from.id, to.id]);
-    const group = groups.get(id) ?? { from, to, rows: [] };
-    group.rows.push(row);
-    groups.set(id, group);
+    groupOf(from, endOf(row.Destination, row.DestinationDatacenter, known)).rows.push(row);
   }
+  for (const call of declared) {
+    const { Name: name, Peer: peer } = parseCaller(call.Source);
+    const to = endOf(call.Service, call.Place === call.dc ? '' : call.Place, known);
+    groupOf({ id: call.Source, name, peer }, to).declared.push(call);
+  }
+  // What stops all callers in a site, such as a protocol that its link does not carry, stops each.
+  for (const { from, to, declared: own } of groups.values()) {
+    const ofAll = JSON.stringify([callerText({ Name: '*', Peer: from.peer }), to.id]);
+    if (from.name !== '*') own.push(...(groups.get(ofAll)?.declared ?? []));
+  }
+  return groups;
+}
+
+/** The worst first. */
+export function arrowsOf(
+  calls: readonly Calls[],
+  known: Known,
+  declared: readonly DeclaredCall[] = [],
+): readonly Arrow[] {
   const rank = ({ verdict }: Arrow): number => VERDICTS.indexOf(verdict);
-  return Array.from(groups, ([id, { from, to, rows }]): Arrow => {
+  return Array.from(groupsOf(calls, declared, known), ([id, group]): Arrow => {
+    const { from, to, rows } = group;
     const counted = rows.filter(({ SeenBy }) => SeenBy !== 'catalog');
     const sum = (field: 'Connections' | 'Refused') =>
       counted.reduce((total, row) => total + row[field], 0);
-    const isPlaced = placedElsewhere(rows);
+    const found = group.declared.flatMap(({ Problem }) => Problem ?? []);
+    const problems = [...new Map(found.map((one) => [one.Cause, one])).values()];
     return {
-      ...{ id, from, to, rows },
-      ...judge(
-        from,
-        to,
-        rows.filter((row) => !isPlaced(row)),
-        known,
-      ),
+      ...{ id, from, to, rows, problems },
+      ...judge(group, problems, known),
       connections: counted.length > 0 ? sum('Connections') : undefined,
       refused: sum('Refused'),
     };
@@ -152,6 +204,8 @@ export function servicesOf(arrows: readonly Arrow[], known: Known): readonly Ser
     found.set(end.id, one);
   };
   for (const { from, to, rows } of arrows) {
+    add(from, '');
+    add(to, '');
     for (const row of rows) {
       add(from, row.SourceDatacenter);
       add(to, row.DestinationDatacenter);

@@ -77,6 +77,7 @@ function useKnown() {
 export function View() {
   const [only = '', text = ''] = ['dc', 'q'].map(parameter);
   const { parts } = useInAll(api('GET /v1/internal/ui/traffic'), READ_MS);
+  const { parts: judged } = useInAll(api('GET /v1/overview/calls'), READ_MS);
   const { known, intentions } = useKnown();
   const calls = useMemo(() => joinedCalls(parts.flatMap(({ value }) => value ?? [])), [parts]);
   const arrows = useMemo(() => {
@@ -84,8 +85,13 @@ export function View() {
     const here = calls.filter(
       (row) => !only || [row.SourceDatacenter, row.DestinationDatacenter].includes(only),
     );
-    return arrowsOf(here, known).filter(({ from, to }) => matches([from.id, to.id]));
-  }, [calls, known, only, text]);
+    const declared = judged
+      .flatMap(({ dc, value, error }) =>
+        (error ? [] : (value ?? [])).map((one) => ({ dc, ...one })),
+      )
+      .filter(({ dc, Place }) => !only || [dc, Place].includes(only));
+    return arrowsOf(here, known, declared).filter(({ from, to }) => matches([from.id, to.id]));
+  }, [calls, judged, known, only, text]);
   const drawn = arrows.filter(({ from, to }) => from.id !== to.id).slice(0, DRAWN_MAX);
   const chosen = arrows.find(({ id }) => id === parameter('call'));
   const isLoading = intentions.value === undefined && intentions.error === undefined;

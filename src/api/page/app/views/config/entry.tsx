@@ -2,6 +2,7 @@
 
 import { merged } from '../../../../../base/text/difference.ts';
 import { messageOf } from '../../data/client.ts';
+import { checkCalls } from '../../data/cut-off.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { Code, CodeEditor, Difference } from '../../editor/code.tsx';
@@ -50,6 +51,7 @@ async function write(
   const stored = versionOf(await readEntry(entry.Kind, nameOf(entry)));
   if (written) {
     toast(`Saved ${entry.Kind}/${nameOf(entry)}`);
+    void checkCalls({ Kind: entry.Kind, Name: nameOf(entry) });
     shown(entry);
   }
   return { written, stored };
@@ -142,6 +144,7 @@ function proposeDeletion(entry: ConfigEntry): void {
     async run() {
       if (!(await deleteEntry(entry)))
         throw new Error('Another client has changed this entry. Cancel to see it.');
+      void checkCalls({ Kind: entry.Kind, Name: nameOf(entry) });
       go(href(['config']));
     },
   });

@@ -3,8 +3,10 @@
  * of another source of that entry is no conflict: the write is repeated on top of it.
  */
 
+import { intentionsOf } from '../../../../../model/federation/declared-calls.ts';
 import { callerOf, isSameCaller } from '../../../../../model/intention/caller.ts';
 import { ApiError, messageOf, send } from '../../data/client.ts';
+import { checkCalls } from '../../data/cut-off.ts';
 import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
 import { deleteEntry, readEntry, tryEntry, writeEntry } from '../config/store.ts';
 import {
@@ -50,6 +52,7 @@ export async function writeIntention({
     const stored = versionIn(entry, sourceText(draft));
     if (!isSame(base, stored)) return { written: false, stored };
     if (await writeEntry(JSON.stringify(entryWith(entry, draft, draft)), stored.index)) {
+      void checkCalls(intentionsOf(draft.DestinationName));
       return { written: true, stored: versionIn(await entryOf(draft), sourceText(draft)) };
     }
   }
@@ -63,7 +66,10 @@ export async function deleteIntention(shown: Intention): Promise<void> {
     if (entry === null || !isSame(stored, { content: shown, index: 0 })) {
       throw new Error('Another client has changed this intention. Cancel to see it.');
     }
-    if (await removeFrom(entry, shown)) return;
+    if (await removeFrom(entry, shown)) {
+      void checkCalls(intentionsOf(shown.DestinationName));
+      return;
+    }
   }
   throw new Error(BUSY);
 }

@@ -1,0 +1,32 @@
+/** Warns of the calls that a change has just cut off. The warning stays until it is closed or mended. */
+
+import { cutOffCalls } from '../data/cut-off.ts';
+import { Button } from './controls.tsx';
+import { Icon } from './icon.tsx';
+import { Remedy } from './remedy.tsx';
+
+function close(): void {
+  cutOffCalls.value = undefined;
+}
+
+export function CutOffWarning() {
+  if (cutOffCalls.value === undefined) return null;
+  const { shown, rest } = cutOffCalls.value;
+  return (
+    <div class="toast cut-off" role="alert" aria-label="Calls that are cut off">
+      <Icon name="warning" />
+      <div>
+        {shown.map(({ Cause, Remedy: text, RemedyParts }) => (
+          <div key={Cause}>
+            <p>{Cause}</p>
+            <div class="advice muted">
+              <Remedy text={text} parts={RemedyParts} />
+            </div>
+          </div>
+        ))}
+        {rest && <p>{rest}</p>}
+      </div>
+      <Button onClick={close}>Dismiss</Button>
+    </div>
+  );
+}
