@@ -40,6 +40,7 @@ export default defineConfig({
       ...MEASURING.setupFiles,
       './test/support/property-seed.ts',
       './test/support/no-warnings.ts',
+      './test/support/problem-tests/check.ts',
       ...(process.env['MOBIUS_RECORDINGS'] ? ['./test/support/recording/failing-tests.ts'] : []),
     ],
     // These limits only end what hangs: a busy machine may need ten times as long as an idle one.

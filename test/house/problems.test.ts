@@ -1,28 +1,83 @@
-/** Goal: no kind of problem is declared that no test ever produces. */
+/**
+ * Goal: each kind of problem is produced by a test, and where its remedy is a command that changes
+ * something, a test runs that command. `support/problem-tests/table.ts` names these tests or gives a
+ * reason, and `check.ts` beside it fails a test that does not do what the table says.
+ */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { mobius, type ShellCommand } from '../../src/base/shell/command.ts';
+import type { AnyDeclaration, Fields } from '../../src/federation/problems/declaration.ts';
+import { worded } from '../../src/federation/problems/found.ts';
 import { PROBLEMS } from '../../src/federation/problems/table.ts';
+import {
+  CURED_IN,
+  kindsOf,
+  NOT_CURED,
+  NOT_PRODUCED,
+  PRODUCED_IN,
+  ROWS_OF,
+} from '../support/problem-tests/table.ts';
 
-/** The kinds that no test names, each with the reason. */
-const UNTESTED: Readonly<Record<string, string>> = {
-  'site.not-hub':
-    'Only the HTTP handler of "federation explain" words it, for a question that has no answer.',
-  'peering.inactive':
-    'Only the HTTP handler of "federation explain" words it, from the state of a peering.',
-};
+/** The commands that only show something, and so cannot end a problem. */
+const SHOWING = [
+  ...['status', 'federation status', 'federation explain', 'federation sites', 'troubleshoot'],
+  ...['members', 'info', 'monitor', 'ui', 'catalog health', 'config read', 'kv shares'],
+  ...['operator autopilot state', 'peering list', 'peering read'],
+];
 
-/** All words in the tests that have the form of a kind, and begin a text or a key. */
-const named = new Set(
-  readdirSync('test', { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts') && !path.endsWith('house/problems.test.ts'))
-    .flatMap(
-      (path) =>
-        readFileSync(`test/${path}`, 'utf8').match(/(?<=['"`])[a-z]+\.[a-z.-]+(?=['"`:])/g) ?? [],
-    ),
-);
+/** Fields for each combination of the choices, flags and optional fields of a kind. */
+function variantsOf({ fields }: AnyDeclaration): readonly Fields[] {
+  return Object.entries(fields).reduce<readonly Fields[]>(
+    (all, [name, type]) => {
+      const isOptional = typeof type === 'string' && /^(flag|count)$|\?$/.test(type);
+      const given = type === 'count' ? '2' : name;
+      const values =
+        typeof type === 'string'
+          ? [[given], ...(isOptional ? [[]] : [])]
+          : type.map((one) => [one]);
+      return all.flatMap((others) => values.map((value) => ({ ...others, [name]: value })));
+    },
+    [{}],
+  );
+}
 
-it('a test expects each kind of problem, or a reason says why none does', () => {
-  const untested = [...PROBLEMS.keys()].filter((kind) => !named.has(kind));
-  expect(untested.sort()).toEqual(Object.keys(UNTESTED).sort());
+function isChange(part: string | ShellCommand): boolean {
+  if (typeof part === 'string' || part.program !== 'mobius') return false;
+  return !SHOWING.some((words) => `${part.args.join(' ')} `.startsWith(`${words} `));
+}
+
+function hasChangingCommand(kind: string, declared: AnyDeclaration): boolean {
+  const restart = () => [mobius('start')];
+  const underStart = declared.underStart?.({
+    ...{ datacenter: 'west', address: 'a:1', peer: 'east', onlyDialsOut: false },
+    ...{ restart, publish: restart, startGateway: restart, addGateway: restart },
+    ...{ firstGateway: restart, restorePolicies: restart },
+  });
+  const changes = (fields: Fields): boolean => worded(kind, declared, fields).remedy.some(isChange);
+  return underStart?.some(isChange) === true || variantsOf(declared).some(changes);
+}
+
+const kindsIn = (...tables: readonly Readonly<Record<string, string>>[]) =>
+  tables.flatMap((table) => Object.values(table).flatMap(kindsOf)).sort();
+
+it('each kind of problem has one test that produces it, or a reason', () => {
+  expect(kindsIn(PRODUCED_IN, NOT_PRODUCED)).toEqual([...PROBLEMS.keys()].sort());
+});
+
+it('the test that produces a problem also expects it', () => {
+  const unnamed = Object.entries(PRODUCED_IN).flatMap(([file, kinds]) => {
+    const text = readFileSync(`test/${ROWS_OF[file] ?? file}`, 'utf8');
+    const named = new Set(text.match(/(?<=['"`^])[a-z]+\.[a-z.-]+(?=['"`:])/g));
+    return kindsOf(kinds)
+      .filter((kind) => !named.has(kind))
+      .map((kind) => `${file}: ${kind}`);
+  });
+  expect(unnamed).toEqual([]);
+});
+
+it('each remedy that changes something has a test that runs it, or a reason', () => {
+  const changing = [...PROBLEMS].filter(([kind, declared]) => hasChangingCommand(kind, declared));
+  expect(kindsIn(CURED_IN, NOT_CURED)).toEqual(changing.map(([kind]) => kind).sort());
+  expect(Object.keys(CURED_IN).filter((file) => !existsSync(`test/${file}`))).toEqual([]);
 });

@@ -3,11 +3,16 @@
 import { expect, it } from 'vitest';
 import { removedText } from '../../../src/federation/charter/refusal.ts';
 import { faultOfDial } from '../../../src/federation/diagnosis/fault.ts';
-import { connectFault, traceFault } from '../../../src/federation/diagnosis/path-faults.ts';
+import {
+  connectFault,
+  noGatewayFault,
+  traceFault,
+} from '../../../src/federation/diagnosis/path-faults.ts';
 import { verdictOf } from '../../../src/federation/diagnosis/verdict.ts';
 import {
   lostServersFault,
   noServersFault,
+  notJoinedFault,
   sameNameFault,
 } from '../../../src/federation/links/faults.ts';
 import type { Link } from '../../../src/federation/links/view.ts';
@@ -96,6 +101,16 @@ it.each([
     'gateway.agent-away',
     traced('closed', { ...NOTE, place: 'target', route: 'unknown', trouble: 'agent-away' }),
     'west',
+  ],
+  ['gateway.none', noGatewayFault(DIALED), 'east'],
+  ['gossip.not-joined', notJoinedFault(DIALED), 'none of its servers is in the WAN pool of east'],
+  [
+    'route.unknown-datacenter',
+    traceFault({ notes: [{ ...NOTE, route: 'unknown' }], end: 'closed' }, 'closed', {
+      ...DIALED,
+      local: [DIALED.via],
+    }),
+    'The gateway of east knows no gateway of west',
   ],
   ['way.apart', pathFault('apart', DIALED, undefined), 'keeps east and west apart'],
   ['way.none', pathFault('none', DIALED, undefined), 'No tunnel or relay leads from east to west'],
