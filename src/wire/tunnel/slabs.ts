@@ -19,7 +19,7 @@ interface FreeSlabs {
 }
 
 /** All connections of a thread share them. The reference is weak, so an idle gateway gives them back. */
-let free: WeakRef<FreeSlabs> | undefined;
+let freeSlabs: WeakRef<FreeSlabs> | undefined;
 
 const stepsFor = (bytes: number): number => Math.ceil((bytes - SPARE_BYTES) / STEP_BYTES);
 
@@ -27,7 +27,7 @@ const stepsFor = (bytes: number): number => Math.ceil((bytes - SPARE_BYTES) / ST
 export function takeMemory(bytes: number): Buffer {
   const steps = stepsFor(bytes);
   if (bytes < STEP_BYTES || steps > STEPS_MAX) return Buffer.allocUnsafeSlow(bytes);
-  const slabs = free?.deref();
+  const slabs = freeSlabs?.deref();
   const slab = slabs?.bySteps[steps]?.pop();
   if (slabs === undefined || slab === undefined) {
     return Buffer.allocUnsafeSlow(steps * STEP_BYTES + SPARE_BYTES).subarray(0, bytes);
@@ -40,10 +40,10 @@ export function takeMemory(bytes: number): Buffer {
 export function releaseMemory({ buffer: slab }: Buffer): void {
   const steps = stepsFor(slab.byteLength);
   if (slab.byteLength < STEP_BYTES || steps > STEPS_MAX) return;
-  let slabs = free?.deref();
+  let slabs = freeSlabs?.deref();
   if (slabs === undefined) {
     slabs = { bySteps: Array.from({ length: STEPS_MAX + 1 }, () => []), bytes: 0 };
-    free = new WeakRef(slabs);
+    freeSlabs = new WeakRef(slabs);
   }
   if (slabs.bytes + slab.byteLength > FREE_BYTES_MAX) return;
   slabs.bySteps[steps]?.push(slab);
