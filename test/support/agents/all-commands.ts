@@ -55,7 +55,7 @@ export function allCommands(world: World): readonly Command[] {
     output: 'pipe',
     ownCommand: ['mobius'],
   } as const;
-  return [
+  const all = [
     ...commandsIn(world),
     ...[aclCommands, loginCommands, catalogCommands, clusterCommands].flatMap((of) => of(disk)),
     ...[connectCaCommands, operatorCommands, structureCommandsOf].flatMap((of) => of(disk)),
@@ -77,6 +77,8 @@ export function allCommands(world: World): readonly Command[] {
     uiCommand(disk, noBrowser),
     validateCommand(world, host.hostname),
   ];
+  // The simulations may have added some of these modules to their own list.
+  return [...new Map(all.map((command) => [nameOf(command), command])).values()];
 }
 
 export function nameOf({ path }: Command): string {
