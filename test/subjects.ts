@@ -132,7 +132,7 @@ const TABLE = {
     also: `simulation/catalog/definitions`,
   },
   commands: {
-    paths: `cli/ vectors/cli/ replay/commands`,
+    paths: `cli/ vectors/cli/ replay/commands simulation/commands/`,
     also: `simulation/processes/start interop/federation/three-lines`,
   },
   rights: {

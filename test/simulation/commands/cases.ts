@@ -1,0 +1,153 @@
+/** What `twice.test.ts` needs to know about the commands whose examples do not run as they are. */
+
+import { generateKeyPairSync } from 'node:crypto';
+
+interface Case {
+  /** Whole command lines that run first. `$ID` in `lines` is the first ID that the last one prints. */
+  readonly before?: readonly string[];
+  /** In place of its examples. */
+  readonly lines?: readonly string[];
+  /** `Changed` of the two runs, where that is not true and false. */
+  readonly says?: readonly [boolean | null, boolean | null];
+  /** It creates something whose name must be new. */
+  readonly refusesAgain?: true;
+  /** It takes a part of the federation away, and runs after the others, in this order. */
+  readonly last?: number;
+}
+
+/** The commands that the simulator cannot run, or not twice, each with the reason. */
+export const ELSEWHERE: Readonly<Record<string, string>> = {
+  'acl bootstrap': '"start" has done it, and it works once',
+  'connect redirect-traffic': 'it runs iptables',
+  debug: 'it reads for minutes',
+  exec: 'it runs programs',
+  'federation set-address': 'it needs two datacenters that have lost each other',
+  keyring: 'the slow gossip of these hosts can miss its time limit',
+  leave: 'it stops the agent',
+  login: 'it needs a provider of identities',
+
+  monitor: 'it reads until it is interrupted',
+  'operator join-primary': 'it needs a secondary with data of its own',
+
+  'operator raft transfer-leader': 'it needs a second server',
+  'operator restart': 'it needs a supervisor that starts the process again',
+  'peering establish': 'it needs another cluster',
+  reload: 'it needs configuration files',
+  'service install': 'it needs systemd',
+  'service uninstall': 'it needs systemd',
+  'snapshot restore': 'the client of these hosts does not stream',
+  'troubleshoot call': 'it opens connections, with the token of the host',
+  'troubleshoot proxy': 'it asks an Envoy',
+  'troubleshoot upstreams': 'it asks an Envoy',
+};
+
+const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+
+export const FILES: Readonly<Record<string, string>> = {
+  '/data/.bashrc': '',
+  '/data/jwt.json': JSON.stringify({
+    JWTValidationPubKeys: [publicKey.export({ type: 'spki', format: 'pem' })],
+  }),
+  '/data/api.hcl': 'Kind = "service-defaults"\nName = "api"\nProtocol = "tcp"\n',
+  '/data/web.hcl': 'Kind = "service-defaults"\nName = "web"\nProtocol = "http"\n',
+  '/data/intentions.json':
+    '{"Kind":"service-intentions","Name":"books","Sources":[{"Name":"web","Action":"allow"}]}',
+  '/data/ca.json': '{"Provider":"consul","Config":{"LeafCertTTL":"48h"}}',
+  '/data/keys.json': '[{"key":"a","value":"MQ=="},{"key":"b","flags":7,"value":"Mg=="}]',
+};
+
+const method = (name: string): string => `-name=${name} -type=jwt -config=@/data/jwt.json`;
+const policy = (name: string): string => `acl policy create -name=${name} -rules='operator="read"'`;
+const rule = (name: string): readonly string[] => [
+  `acl auth-method create ${method(name)}`,
+  `acl binding-rule create -method=${name} -bind-name=web`,
+];
+const TOKEN = 'acl token create -service-identity=web';
+
+export const CASES: Readonly<Record<string, Case>> = {
+  'acl auth-method create': { lines: [method('ci')] },
+  'acl auth-method update': { before: rule('changed'), lines: ['-name=changed -description=new'] },
+  'acl auth-method delete': { before: rule('deleted'), lines: ['-name=deleted'] },
+  'acl binding-rule create': { before: rule('bound'), lines: ['-method=bound -bind-name=db'] },
+  'acl binding-rule update': { before: rule('rebound'), lines: ['-id=$ID -bind-name=api'] },
+  'acl binding-rule delete': { before: rule('unbound'), lines: ['-id=$ID'] },
+  'acl policy create': { lines: ['-name=readers'], refusesAgain: true },
+  'acl policy update': { before: [policy('changed')], lines: ['-name=changed -description=new'] },
+  'acl policy delete': { before: [policy('one'), policy('two')], lines: ['-name=one', '-id=$ID'] },
+  'acl role create': { lines: ['-name=web -service-identity=web'], refusesAgain: true },
+  'acl role update': {
+    before: ['acl role create -name=changed -service-identity=web'],
+    lines: ['-id=$ID -service-identity=db'],
+  },
+  'acl role delete': {
+    before: ['acl role create -name=deleted -service-identity=web'],
+    lines: ['-name=deleted'],
+  },
+  'acl set-agent-token': { lines: ['dns none'], says: [null, null] },
+  'acl token create': { lines: ['-service-identity=web'] },
+  'acl token clone': { before: [TOKEN], lines: ['-accessor-id=$ID'] },
+  'acl token update': { before: [TOKEN], lines: ['-accessor-id=$ID -append-service-identity=db'] },
+  'acl token delete': { before: [TOKEN], lines: ['-accessor-id=$ID'] },
+  'backup key': { lines: ['-recovery-key=/data/recovery.key'] },
+  'backup to': {
+    before: ['backup key -recovery-key=/data/recovery.key'],
+    lines: ['west', '-stop west'],
+  },
+  'catalog health': { lines: ['api'] },
+  completion: { lines: ['-install', '-uninstall'] },
+  'config write': { lines: ['/data/web.hcl', '/data/intentions.json'] },
+  'config read': { lines: ['-kind=service-defaults -name=api'] },
+  'config list': { lines: ['-kind=service-defaults'] },
+  'config delete': { before: ['config write /data/web.hcl'] },
+  'connect ca set-config': { lines: ['-config-file=/data/ca.json'] },
+  'connect expose': { lines: ['-ingress-gateway=edge -service=db -port=8080'] },
+  'federation admit': { lines: ['west'], last: 5 },
+  'federation expel': { lines: ['-yes app-1'], last: 1 },
+  'federation explain': { lines: ['hub west'] },
+  'federation invite': { lines: ['north', '-untrusted kiosk', '-client app-2'] },
+  'federation promote': { lines: ['-yes west', '-yes hub'], last: 3 },
+  'federation remove': { lines: ['-yes shop', '-yes west'], last: 4 },
+  'federation revoke': { before: ['federation invite -json plant'], lines: ['$ID'] },
+  'federation rotate': { lines: ['-yes -gossip-key'] },
+  'federation shape': { lines: ['-relays=hub', '-relay-rate=10MB', '-reset'] },
+  'force-leave': { lines: ['-if-exists none'], says: [false, false] },
+  'history erase': { lines: ['-yes -key=a'] },
+  'history exclude': { lines: ['-yes vault/', '-stop vault/'] },
+  'history undo': { before: ['kv put undone 1'], lines: ['-key=undone -at=1ms -force -yes'] },
+  'intention check': { lines: ['web api'] },
+  'intention get': { lines: ['web api'] },
+  'intention match': { lines: ['api'] },
+  'intention create': {
+    lines: ['-replace web mail', '-replace -deny web mail', '-replace till@shop mail'],
+  },
+  'intention delete': {
+    before: ['intention create web db', 'intention create till@shop db'],
+    lines: ['web db', 'till@shop db'],
+  },
+  join: { lines: ['10.1.0.11'] },
+  'kv put': { lines: ['shop/price 12', '-flags=7 shop/price 12', 'shop/empty'] },
+  'kv delete': { before: ['kv put shop/price 12', 'kv put shop/milk/price 1'] },
+  'kv import': { lines: ['@/data/keys.json'] },
+  'kv share': { lines: ['prices/ shop', "prices/ 'shop-*' west"] },
+  'kv unshare': { lines: ['prices/ shop', 'prices/'] },
+  logout: {
+    lines: ['-if-exists -token=5ec2e700-0000-4000-8000-000000000000'],
+    says: [false, false],
+  },
+  'operator raft remove-peer': { lines: ['-if-exists -id=none'], says: [false, false] },
+  machines: { lines: [''] },
+  // After -disable, its list is empty.
+  maint: { lines: ['-enable'] },
+  'peering delete': { before: ['peering generate-token -name=gone'], lines: ['-name=gone'] },
+  'peering read': { lines: ['-name=none'] },
+  permit: { lines: ['-allow=till app-1 store', '-allow=web app-1 store', '-remove app-1 store'] },
+  reach: { lines: ['-as=till stock 15432', '-as=till stock.west 15432', '-remove 15432'] },
+  rtt: { lines: ['west-1'] },
+  'services register': { lines: ['-name=web -port=8080', '-name=web -port=8081'] },
+  'services deregister': { before: ['services register -name=web'], lines: ['-id=web'] },
+
+  'status accept': { lines: ['spare.server:hub'] },
+  'status unaccept': { lines: ['spare.server:hub'] },
+  'tls ca create': { refusesAgain: true },
+  'tls cert renew': { lines: ['east-server-consul-0.pem'] },
+};
