@@ -85,7 +85,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
       path: ['members'],
       does: 'reads',
       synonyms: ['hosts', 'nodes', 'servers'],
-      twin: { name: 'federation members', which: 'lists the recorded and the expelled nodes' },
+      twin: { name: 'federation members', which: 'also lists the expelled nodes' },
       synopsis: 'Lists the members of the LAN or WAN pool',
       group: 'Federation',
       examples: ['', '-wan'],

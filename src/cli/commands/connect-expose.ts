@@ -45,7 +45,7 @@ export function connectExposeCommand(disk: Disk): Command {
   return {
     path: ['connect', 'expose'],
     does: 'sets',
-    twin: { name: 'expose', which: 'makes a port of this host a service of the mesh' },
+    twin: { name: 'expose', which: 'puts a port of this host into the mesh' },
     synopsis: 'Makes a service reachable through an ingress gateway',
     examples: ['-ingress-gateway=edge -service=web -port=8080'],
     parameters: '',

@@ -73,7 +73,7 @@ export function exposeCommands(disk: Disk): readonly Command[] {
       does: ADDS_REMOVES_OR_LISTS,
       everyday: { typed: 'NAME PORT', to: 'Offer a port of this host as a service' },
       synonyms: ['publish', 'offer'],
-      twin: { name: 'connect expose', which: 'opens a service to callers outside the mesh' },
+      twin: { name: 'connect expose', which: 'adds a service to an ingress gateway' },
       synopsis: 'Makes a port of this host a service that others can reach',
       group: 'Calls',
       explanation: `

@@ -29,7 +29,7 @@ function saveCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'save'],
     does: 'reads secrets',
-    groupTwin: { name: 'backup', which: 'manages the backups that servers make by themselves' },
+    groupTwin: { name: 'backup', which: 'manages the automatic backups' },
     json: 'writes files',
     synopsis: 'Saves the state of a datacenter to a file',
     group: 'Data',

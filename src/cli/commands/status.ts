@@ -41,7 +41,7 @@ export function statusCommands(disk: Disk): readonly Command[] {
       does: 'reads',
       everyday: { to: 'See whether all is well, and what to do if not' },
       synonyms: ['health', 'check', 'doctor', 'problems', 'warnings'],
-      twin: { name: 'federation status', which: 'shows each link, gateway and certificate' },
+      twin: { name: 'federation status', which: 'shows each link and gateway' },
       synopsis: 'Shows whether everything is well, and what to do if not',
       group: 'Diagnose',
       explanation: `
