@@ -1,8 +1,10 @@
 /**
  * Finds intentions whose source is a local service named like `till@shop`, although `shop` is a site
  * or a peer and no such service exists. They have no effect on the caller that their author meant.
+ * It also refuses new intentions that name a service of another place in a way that has no effect.
  */
 
+import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import { type Caller, callerOf, callerText, parseCaller } from '../../model/intention/caller.ts';
 import { RpcError } from '../../rpc/method.ts';
 import {
@@ -10,6 +12,7 @@ import {
   exactIntention,
   matchingIntentions,
   SERVICE_INTENTIONS,
+  serviceIntentions,
 } from '../../state/store/index.ts';
 import { nameKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
@@ -24,8 +27,41 @@ function meantCaller(reader: StoreReader, { Name, Peer }: Caller): Caller | unde
   const meant = parseCaller(Name);
   if (Peer !== '' || meant.Peer === '') return undefined;
   const isPlace = outsideKind(reader, meant.Peer) !== undefined;
-  const isService = reader.lookup(servicesTable.by.name, nameKey(Name)).length > 0;
-  return isPlace && !isService ? meant : undefined;
+  return isPlace && !isService(reader, Name) ? meant : undefined;
+}
+
+function isService(reader: StoreReader, name: string): boolean {
+  return reader.lookup(servicesTable.by.name, nameKey(name)).length > 0;
+}
+
+/** `stock.shop`, as `reach` names a service of another place. */
+const DOTTED = /^(?<Name>[^.@/]+)\.(?<Peer>[\w-]+)$/;
+
+/** As `meantCaller`, for that spelling. Consul's users have dots in names, so a peer does not count. */
+function meantByDot(reader: StoreReader, { Name: text, Peer: given }: Caller): Caller | undefined {
+  const { Name, Peer } = DOTTED.exec(text)?.groups ?? {};
+  if (given !== '' || Name === undefined || Peer === undefined) return undefined;
+  const meant = { Name, Peer: Peer.toLowerCase() };
+  const kind = outsideKind(reader, meant.Peer);
+  const isLinked = kind !== undefined && PLACE_KINDS[kind].way === 'link';
+  return isLinked && !isService(reader, text) ? meant : undefined;
+}
+
+function meantService(reader: StoreReader, named: Caller): Caller | undefined {
+  return meantCaller(reader, named) ?? meantByDot(reader, named);
+}
+
+/**
+ * Throws an `RpcError` for a destination such as `printer.shop`, unless it has intentions already.
+ * Only the place of a service decides who may call it, so a denial here would stop nobody.
+ */
+export function refuseForeignDestination(reader: StoreReader, destination: string): void {
+  const meant = meantService(reader, { Name: destination, Peer: '' });
+  if (!meant || serviceIntentions(reader, destination).result) return;
+  throw new RpcError(
+    `Bad request: no local service is named ${JSON.stringify(destination)}, and only the intentions in ${meant.Peer} decide who may call its ${meant.Name}. ` +
+      `Use the destination ${JSON.stringify(meant.Name)} there, with a caller such as CALLER@PLACE; a hub reaches its site with -datacenter`,
+  );
 }
 
 /** The stored intentions of that kind, each with the caller that it was meant for. */
@@ -51,8 +87,9 @@ export function refuseMisreadCallers(
   destination: string,
   sources: readonly Caller[],
 ): void {
+  refuseForeignDestination(reader, destination);
   for (const source of sources) {
-    const meant = meantCaller(reader, source);
+    const meant = meantService(reader, source);
     if (!meant || exactIntention(reader, { source: source.Name, destination }).result) continue;
     throw new RpcError(
       `Bad request: no local service is named ${JSON.stringify(source.Name)}, so this intention would have no effect on ${callerText(meant)}. ` +

@@ -148,7 +148,8 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   const Entry = withStoredStatus(prepared, stored);
   requireFeature(deps, featureOfEntry(Entry));
   requirePeersKnown(deps, Entry);
-  refuseMisreadCallers(deps.store.view(), Entry.Name, callersOf(Entry));
+  if (Entry.Kind === SERVICE_INTENTIONS)
+    refuseMisreadCallers(deps.store.view(), Entry.Name, callersOf(Entry));
   requireJwtProviders(deps, jwtProvidersOf(Entry));
   const violation = isShapeEntry(Entry) ? shapeViolation(Entry, deps.datacenter) : undefined;
   if (violation !== undefined) throw new RpcError(`Bad request: invalid shape: ${violation}`);

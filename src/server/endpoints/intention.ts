@@ -3,6 +3,7 @@
  * only then use the intentions from config entries.
  */
 
+import { refuseForeignDestination } from '../../federation/sites/misread-callers.ts';
 import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
@@ -83,6 +84,7 @@ export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[]
       }
       const pair = { source: Check.SourceName, destination: Check.DestinationName };
       await readable(deps, request);
+      refuseForeignDestination(deps.store.view(), pair.destination);
       const { result } = decidingIntention(deps.store.view(), pair);
       return { Allowed: allowsConnections(result, intentionsDefault(deps)) };
     }),

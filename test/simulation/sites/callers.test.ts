@@ -135,6 +135,11 @@ test("a name that could mean a site's caller is never taken for a local one", LO
   const said = async (line: string) => (await scene.run(hub, `intention ${line}`)).text;
   expect(await said('create -deny till@hub db')).toContain('leave out @hub');
   expect(await said('check till@hub db')).toContain('leave out @hub');
+  expect(await said('create -datacenter=shop -deny till@shop db')).toContain('leave out @shop');
+  expect(await said('create -deny till.shop db')).toContain('no effect on till@shop');
+  for (const line of ['create -deny till db.shop', 'create till db@shop', 'check till db.shop'])
+    expect(await said(line)).toContain('only the intentions in shop decide who may call its db');
+  expect(await said('create till.eu db.eu')).toBe('Created: till.eu => db.eu (allow)\n');
   expect(await said('match -source till@shop')).toContain('cannot be matched by source');
   expect(await said('create -deny till@shpo db')).toContain('does not export db to shpo');
   expect(await said('create till@shpo db')).toContain('add -replace');

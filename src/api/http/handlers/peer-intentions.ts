@@ -77,6 +77,7 @@ async function intentionsTo(http: HttpRequest, context: HttpContext, call: PeerC
   const all = (await rpc.call(INTENTION_MATCH, request, http.signal)).Matches?.[0] ?? [];
   // A peer may have the name of a datacenter, and so may the hub of the site that `?dc=` names.
   if (all.some(({ SourcePeer }) => SourcePeer.toLowerCase() === Peer)) return all;
+  if (Peer === request.Datacenter.toLowerCase()) throw callerInDatacenter(Peer);
   const datacenters = await rpc.call(CATALOG_LIST_DATACENTERS, DCSpecificRequest.zero());
   if (datacenters?.includes(Peer) && datacenters.includes(request.Datacenter)) {
     throw callerInDatacenter(Peer);
