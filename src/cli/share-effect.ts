@@ -117,16 +117,9 @@ function emptied({ before, after, prefix }: ShareChange): readonly string[] {
   return waiting(was).filter((place) => !still.has(place));
 }
 
-/** Names the places that get no more keys under the prefix, and all that still get some. */
-export function unshareEffect(change: ShareChange): string {
-  const { before, after, prefix, to } = change;
-  const { share, replicas } = named(before, change);
-  const left = overlapping(after, prefix).filter(({ Replicas }) => Replicas.length > 0);
-  const places = replicas.map(({ Replica }) => Replica);
-  const kept = places.filter((place) => delivering(after, prefix, place).length > 0);
-  const ended = places.filter((place) => !kept.includes(place));
-  const subject = `${printable(prefix)} (${keysText(share?.Keys ?? 0)})`;
-  const whom = namesText(to.length > 0 ? to : (share?.To ?? []));
+/** Lists the shares that give keys under the prefix away, without a last line break; empty if none does. */
+export function sharesLeft(shares: readonly KeyShareStatus[], prefix: string): string {
+  const left = overlapping(shares, prefix).filter(({ Replicas }) => Replicas.length > 0);
   const rows = left.map(({ Prefix, Keys, Replicas }) => {
     const names = (hasTaken: boolean) =>
       namesText(
@@ -136,6 +129,19 @@ export function unshareEffect(change: ShareChange): string {
     const parts = [going && `with ${going}`, waiting && `not yet taken by ${waiting}`];
     return `  ${printable(Prefix)} (${keysText(Keys)}) ${parts.filter(Boolean).join('; ')}`;
   });
+  if (rows.length === 0) return '';
+  return [`These shares still give keys under ${printable(prefix)} away:`, ...rows].join('\n');
+}
+
+/** Names the places that get no more keys under the prefix, and all that still get some. */
+export function unshareEffect(change: ShareChange): string {
+  const { before, after, prefix, to } = change;
+  const { share, replicas } = named(before, change);
+  const places = replicas.map(({ Replica }) => Replica);
+  const kept = places.filter((place) => delivering(after, prefix, place).length > 0);
+  const ended = places.filter((place) => !kept.includes(place));
+  const subject = `${printable(prefix)} (${keysText(share?.Keys ?? 0)})`;
+  const whom = namesText(to.length > 0 ? to : (share?.To ?? []));
   return [
     places.length === 0 &&
       `The share of ${subject} with ${whom} has ended. It covered no datacenter.`,
@@ -143,8 +149,7 @@ export function unshareEffect(change: ShareChange): string {
       `${subject} is no longer shared with ${namesText(ended)}. The keys stay there, and become writable.`,
     kept.length > 0 &&
       `The share of ${printable(prefix)} with ${whom} has ended, but keys under it are still replicated in ${namesText(kept)}.`,
-    rows.length > 0 && `These shares still give keys under ${printable(prefix)} away:`,
-    ...rows,
+    sharesLeft(after, prefix),
   ]
     .flatMap((line) => (line ? `${line}\n` : []))
     .join('');

@@ -1,5 +1,6 @@
 /** `kv share|shares|unshare`: keeps a prefix of keys replicated in other datacenters. */
 
+import { textOf } from '../../base/errors/text.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
@@ -11,7 +12,7 @@ import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { CHANGED, IF_EXISTS, said, UNCHANGED } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Change, type Command, type Terminal, UsageError } from '../command.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { agrees } from '../federation-change/session.ts';
 import { firstUnreadable, warnIfHidden } from '../hidden-lists.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
@@ -20,6 +21,7 @@ import {
   mayStartWider,
   type ShareChange,
   shareEffect,
+  sharesLeft,
   unshareEffect,
 } from '../share-effect.ts';
 
@@ -236,7 +238,11 @@ If a source is lost for good, run this with -source in each of its replicas.`,
       const ended = argumentsOf(flags);
       return withAgentApi(disk, async (api) => {
         const kept = flags.bool(IF_EXISTS.name) ? await stillShared(api, ended, source) : ended;
-        if (kept === undefined) return UNCHANGED;
+        if (kept === undefined) {
+          const left = source ? '' : sharesLeft((await list(api, NOT_ENDED)).Shared, ended.prefix);
+          if (left !== '') terminal.err(`${left}\n`);
+          return UNCHANGED;
+        }
         terminal.out(await (source === '' ? unshare(api, kept) : giveUp(api, source)));
         return CHANGED;
       })(flags, terminal);
@@ -269,7 +275,11 @@ async function unshare(api: AgentApi, { prefix, to }: ReturnType<typeof argument
   const { Shared: before } = await list(api, NOT_ENDED);
   await attempt(NOT_ENDED, () =>
     api.send('DELETE /v1/operator/kv-shares', { prefix, to: to.join() }),
-  );
+  ).catch((cause: unknown) => {
+    // "Does not share" alone would read as if nobody got these keys.
+    const left = sharesLeft(before, prefix);
+    throw left === '' ? cause : new CommandError(`${textOf(cause)}\n${left}`, { cause });
+  });
   const { Shared: after } = await list(
     api,
     'The share has ended, but who still gets the keys is not known',

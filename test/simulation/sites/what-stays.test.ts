@@ -48,5 +48,10 @@ test('kv unshare names the shares by which the keys are still replicated', LONG,
   expect(await run('kv unshare prices/')).toMatch(
     /away:\n {2}prices\/cost\/milk\/ \(0 keys\) with shop\n$/,
   );
+  // No share has this very prefix any more, and yet keys under it still go to the site.
+  for (const line of ['kv unshare prices/', 'kv unshare -if-exists prices/']) {
+    const { text } = await scene.run(hub, line);
+    expect(text).toContain('away:\n  prices/cost/milk/ (0 keys) with shop\n');
+  }
   expect(await run('kv unshare prices/cost/milk/ shop')).toContain('is no longer shared with shop');
 });
