@@ -16,6 +16,7 @@ import { claimName } from '../../src/federation/name-claim.ts';
 import { apartRefusal } from '../../src/federation/paths/stored.ts';
 import type { Fault } from '../../src/federation/problems/found.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
+import { siteNamed } from '../../src/federation/sites/records.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
@@ -129,6 +130,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     dialer: rpc.dialer,
     clock: base.world.clock,
     router: () => rpc.router.view(),
+    isSite: (name) => siteNamed(raft.store.view(), name.toLowerCase())?.removed === false,
     ...(rpc.leaving && { leaving: rpc.leaving }),
     local: {
       consensus: raft.consensus,

@@ -29,7 +29,7 @@ import type { Clock } from '../world/world.ts';
 import { callOnce, exchangeSnapshot } from './client/one-shot.ts';
 import type { Dialer } from './dialer.ts';
 import type { Declared } from './effect.ts';
-import { NO_LEADER, NO_SERVERS } from './errors.ts';
+import { NO_LEADER, NO_SERVERS, NOT_FOR_SITES } from './errors.ts';
 import type { Guard } from './guard.ts';
 import { OwnCall, type Recording, RpcError, type RpcOrigin } from './method.ts';
 import { STATUS_LEADER } from './methods/status.ts';
@@ -95,6 +95,8 @@ export interface SnapshotDeps {
   readonly clock: Clock;
   /** Changes a request before it is sent to a remote datacenter. */
   readonly leaving?: (request: SnapshotRequest) => SnapshotRequest;
+  /** Whether an untrusted site has this name. Its snapshots do not travel through its link. */
+  readonly isSite?: (name: string) => boolean;
   /** Absent on client agents, which forward to a server. */
   readonly local?: LocalSnapshots;
 }
@@ -111,6 +113,11 @@ export function createSnapshots(deps: SnapshotDeps): SnapshotCaller {
         return forward(deps, await serverFor(deps, view, request), request, archive);
       }
       if (datacenter !== view.datacenter) {
+        if (deps.isSite?.(datacenter)) {
+          throw new RpcError(
+            `a snapshot request ${NOT_FOR_SITES}: run this on a host of ${datacenter}`,
+          );
+        }
         const leaving = deps.leaving?.(request) ?? request;
         return forward(deps, serverOf(view, datacenter), leaving, archive);
       }

@@ -13,6 +13,7 @@ import {
 } from '../../federation/members/records.ts';
 import type { RestoredTables } from '../../federation/members/restoring.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
+import { hubIn } from '../../federation/sites/records.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { RestoreChange, type RestorePlan } from '../../model/federation/restore-plan.ts';
 import type { Table } from '../../state/store/table.ts';
@@ -46,7 +47,7 @@ interface Side<Row> {
 }
 
 export function* restorePlan(given: Comparison): Steps<RestorePlan> {
-  const { datacenter, scope, primary } = given;
+  const { datacenter, scope } = given;
   const changes = [...(scope === 'all' ? yield* ownChanges(given) : []), ...(yield* shared(given))];
   const shares = scope === 'all' ? sharesAfterRestore(given.present, given.snapshot) : undefined;
   return {
@@ -59,11 +60,19 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
       ...(scope === 'copies'
         ? ['The snapshot is of a secondary, so only what that had replicated is restored.']
         : []),
-      datacenter === primary
-        ? 'Secondary datacenters go back to these config entries and ACLs too.'
-        : `Config entries, policies, roles and global tokens are then replicated from ${primary} again.`,
+      ...replicationLines(given),
     ],
   };
+}
+
+function replicationLines({ datacenter, primary, present }: Comparison): readonly string[] {
+  // An untrusted site is its own primary, and has no secondaries.
+  if (hubIn(present) !== null) return [];
+  return [
+    datacenter === primary
+      ? 'Secondary datacenters go back to these config entries and ACLs too.'
+      : `Config entries, policies, roles and global tokens are then replicated from ${primary} again.`,
+  ];
 }
 
 function foreignLines({ datacenter, snapshot }: Comparison): readonly string[] {

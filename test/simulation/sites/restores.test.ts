@@ -78,6 +78,12 @@ test('snapshot restore keeps the identity of a site and of its hub, or refuses',
   );
   expect(await goBack(scene, shop, ofHub)).toMatchObject(refused('is of another datacenter'));
   expect(await goBack(scene, hub, own)).toMatchObject(refused('end all calls with the site shop'));
+  expect(await goBack(scene, hub, own, '?dc=shop')).toMatchObject(
+    refused('run this on a host of shop'),
+  );
+  const plan = await goBack(scene, shop, own, '/plan');
+  expect(plan.status).toBe(200);
+  expect(plan.text).not.toContain('Secondary datacenters');
   expect(await goBack(scene, shop, own)).toMatchObject({ status: 200 });
   expect(await goBack(scene, hub, ofHub)).toMatchObject({ status: 200 });
   await scene.reaches(shop, 15_432, hub);
