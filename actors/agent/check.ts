@@ -13,6 +13,7 @@ import {
   outputLimit,
 } from '../../src/agent/local/definitions.ts';
 import type { CheckResult } from '../../src/agent/local/state.ts';
+import { takenPortOutput } from '../../src/model/catalog/check-words.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { TimerId } from '../../src/world/world.ts';
 import { tell } from '../tell.ts';
@@ -25,6 +26,8 @@ export interface CheckPoolDeps extends ProbeWorld {
   /** For aliases of other nodes. */
   readonly rpc: RpcCaller;
   readonly datacenter: string;
+  /** Whether this service is a sidecar of the agent that waits for its port. */
+  readonly lacksPort?: (serviceId: string) => boolean;
   /** The actor that the checks' machines are children of. */
   readonly parent: AnyActorRef;
   /** Called with each result that counts. */
@@ -156,8 +159,17 @@ export class CheckPool {
     check.stopping ??= new AbortController();
     const { signal } = check.stopping;
     const outputMax = outputLimit(local.definition, this.#deps.settings);
-    void probe(this.#deps, run, outputMax, signal).then((result) => {
-      if (!signal.aborted) actor.send({ type: 'probe.finished', result });
+    void probe(this.#deps, run, outputMax, signal).then((found) => {
+      if (signal.aborted) return;
+      // What has answered at the port of a sidecar that cannot listen is another program.
+      const isStranger =
+        run.kind === 'tcp' &&
+        found.status === 'passing' &&
+        this.#deps.lacksPort?.(local.definition.serviceId);
+      const result = isStranger
+        ? ({ status: 'critical', output: takenPortOutput(run.address) } as const)
+        : found;
+      actor.send({ type: 'probe.finished', result });
     });
   }
 

@@ -9,7 +9,8 @@ import { CheckPool, type CheckPoolDeps } from './check.ts';
 
 const REPORT_TIMEOUT_MS = 10_000;
 
-export interface ChecksDeps extends Pick<CheckPoolDeps, 'world' | 'tls' | 'rpc' | 'datacenter'> {
+export interface ChecksDeps
+  extends Pick<CheckPoolDeps, 'world' | 'tls' | 'rpc' | 'datacenter' | 'lacksPort'> {
   readonly settings: CheckSettings;
   readonly post: Post<'checks'>;
 }

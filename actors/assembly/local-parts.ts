@@ -95,6 +95,7 @@ export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<Local
   const checks = createChecksActor({
     ...{ world, settings, tls: probeTls(base) },
     ...{ rpc: asking.rpc, datacenter: plan.datacenter, post: bus.postFor('checks') },
+    lacksPort: (id) => base.views.sidecars.get(id) === 'port in use',
   });
   return {
     services,

@@ -164,6 +164,12 @@ function hasInstance(reader: StoreReader, service: string): boolean {
   return hasHealthy(serviceInstances(reader, { service, connect: true }).result);
 }
 
+/** What a peer exports as the sidecar is its gateway, which stays healthy when the service fails. */
+function hasImported(imports: StoreReader, service: string): boolean {
+  const own = [...serviceInstances(imports, { service, connect: false }).result];
+  return hasInstance(imports, service) && (own.length === 0 || hasHealthy(own));
+}
+
 function lackOf(
   sources: HealthSources,
   call: DeclaredCall,
@@ -174,7 +180,9 @@ function lackOf(
   const isServed = all
     .filter(isNear)
     .some(({ service, peer }) =>
-      hasInstance(peer === '' ? reader : catalogReader(reader, peer), service),
+      peer === ''
+        ? hasInstance(reader, service)
+        : hasImported(catalogReader(reader, peer), service),
     );
   if (isServed) return undefined;
   const isReached = ({ datacenter: name }: Destination): boolean =>

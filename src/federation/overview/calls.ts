@@ -5,6 +5,7 @@ import { PEER_PLACE } from '../../model/catalog/traffic.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
 import { callerText } from '../../model/intention/caller.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
+import { allowsConnections } from '../../model/intention/enforced.ts';
 import { decidingIntention, type IntentionPair } from '../../state/store/read/intentions.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { timeText } from '../links/faults.ts';
@@ -51,17 +52,20 @@ function misnamed({ reader, datacenter }: CallSources): readonly NamedProblem[] 
   });
 }
 
+/** As a built-in sidecar decides. The catalog does not say whether a sidecar is an Envoy. */
 export function isDenied({ reader, byDefault }: CallSources, pair: IntentionPair): boolean {
-  return (decidingIntention(reader, pair).result?.Action ?? byDefault) === 'deny';
+  return !allowsConnections(decidingIntention(reader, pair).result, byDefault);
 }
 
 export function denied(sources: CallSources, pair: IntentionPair, since?: string): NamedProblem {
   const { source, destination } = pair;
   const intention = decidingIntention(sources.reader, pair).result;
   const by = intention ? [intention.SourceName, intention.DestinationName] : [];
+  const isPerRequest = (intention?.Permissions ?? []).length > 0;
   // Without the datacenter: those of the caller and of the service both report this one cause.
-  const key = `calls.denied:${source}:${destination}`;
-  const one = found('calls.denied', { source, service: destination, by });
+  // Whoever has an Envoy accepts the warning about requests, and must still learn of a plain denial.
+  const key = `calls.denied:${source}:${destination}${isPerRequest ? ':requests' : ''}`;
+  const one = found('calls.denied', { source, service: destination, by, isPerRequest });
   return namedProblem(one, { site: sources.datacenter, key, since });
 }
 

@@ -18,6 +18,13 @@ const READ_CHARACTERS_MAX = 4096;
 const PORT = /^Port (\d+) accepts connections$/;
 const ALIAS = /^Connect Sidecar Aliasing (.+)$/;
 
+const TAKEN = 'Another program has the port of the sidecar';
+
+/** The output of the check of a sidecar that cannot listen, although something answers at its address. */
+export function takenPortOutput(address: string): string {
+  return `${TAKEN}, ${address}`;
+}
+
 /** One line, which ends as the check's output does. */
 export function troubleOf(check: FailingCheck): string {
   const Name = shortName(check.Name);
@@ -28,7 +35,8 @@ export function troubleOf(check: FailingCheck): string {
   if (port !== undefined) return `Port ${port} takes no connections: ${said}`;
   const [, aliased] = ALIAS.exec(Name) ?? [];
   if (aliased !== undefined) return `The service ${aliased} behind this sidecar is not healthy`;
-  if (Name === 'Connect Sidecar Listening') return 'The sidecar does not listen';
+  if (Name === 'Connect Sidecar Listening')
+    return said.startsWith(TAKEN) ? said : 'The sidecar does not listen';
   return said === '' ? Name : `${Name}: ${said}`;
 }
 

@@ -61,7 +61,7 @@ test('calls between a hub and a site', LONG, async () => {
   shop.settings.set('backup.enabled', true);
   await scene.site('shop', shop);
   const atShop = async (line: string) => scene.run(shop, line, await scene.tokenOf(shop));
-  await scene.serve(hub, 5432);
+  const stock = await scene.serve(hub, 5432);
   await scene.connectBothWays(shop, 'shop', 10_631);
   await scene.simulation.run(MINUTE_MS);
   await shows(scene);
@@ -117,6 +117,17 @@ test('calls between a hub and a site', LONG, async () => {
   const values = { FILE: '/entry.json' };
   await cure(scene, 'calls.protocol:hub:stock', { first: () => save('tcp'), values });
   expect(await write('tcp')).not.toMatch(/Warning/);
+  await shows(scene);
+
+  // The link and its gateways stay healthy when the service behind them stops.
+  await scene.simulation.settle(stock.close());
+  await shows(scene, 'service.failing:hub:stock');
+  await scene.eventually(async () =>
+    expect((await atShop('reach')).text).toMatch(
+      /hub exports no healthy instance.*\n.*"mobius reach -remove stock\.hub"/,
+    ),
+  );
+  await scene.serve(hub, 5432);
   await shows(scene);
 
   await atShop('expose -remove printer');
@@ -185,6 +196,16 @@ test('calls within a federation', LONG, async () => {
   expect(await cutOff(scene, 'PUT', `${exact}&check-calls`, { Action: 'allow' })).toEqual([]);
   await shows(scene);
 
+  await scene.json(hub, 'PUT', '/v1/config', {
+    ...{ Kind: 'service-defaults', Name: 'stock', Protocol: 'http' },
+  });
+  const Permissions = [{ Action: 'allow', HTTP: { PathPrefix: '/' } }];
+  expect(await cutOff(scene, 'PUT', `${exact}&check-calls`, { Permissions })).toEqual([
+    expect.stringMatching(/^till cannot call stock through a built-in sidecar/),
+  ]);
+  await cure(scene, 'calls.denied:till:stock:requests');
+  await shows(scene);
+
   // False reports push true ones out, and are then taken back.
   const port = { Source: 'a', Service: 'b', Place: '', Port: ':1', IsTaken: true };
   for (const Ports of [[port], []]) {
@@ -204,6 +225,25 @@ test('calls within a federation', LONG, async () => {
   await simulation.run(MINUTE_MS);
   await shows(scene, 'calls.port:hub:hub-1:127.0.0.1:15432');
   await simulation.settle(other.close());
+  await shows(scene);
+  await scene.reaches(hub, 15_432, west);
+
+  const [{ SidecarPort: sidecarPort }] = JSON.parse(
+    (await scene.run(west, 'expose -format=json')).text,
+  );
+  await west.stop();
+  await scene.serve(west, 5432);
+  const stranger = await simulation.settle(
+    west.host.world.network.listenTcp({ address: '0.0.0.0', port: sidecarPort }, (stream) =>
+      stream.destroy(),
+    ),
+  );
+  await west.start();
+  await simulation.run(MINUTE_MS);
+  expect((await shows(scene, 'service.failing:west:stock'))?.Cause).toMatch(
+    /Another program has the port of the sidecar/,
+  );
+  await simulation.settle(stranger.close());
   await shows(scene);
   await scene.reaches(hub, 15_432, west);
 

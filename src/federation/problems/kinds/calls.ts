@@ -97,9 +97,11 @@ export const CALL_PROBLEMS = {
       one.isPeer
         ? `${callOf(one)}: ${one.place} exports no healthy instance of it to ${one.datacenter}.`
         : `${callOf(one)}: it has no healthy instance with a sidecar${one.place === '' ? ' in any datacenter' : ''}.`,
-    remedy({ datacenter, source, service, isPeer }) {
+    remedy({ datacenter, source, service, place, isPeer }) {
       const allow = isPeer ? `${source}@${datacenter}` : source;
-      return advice`Run ${mobius('expose', { allow }, service, blank('PORT'))} on the host of ${service}. If nobody needs the call any more, run ${mobius('reach', { remove: true }, service)} on the host of ${source}.`;
+      // The name alone would also close the ports that lead to its namesakes in other places.
+      const port = place === '' ? blank('REACH_PORT') : `${service}.${place}`;
+      return advice`If ${source} should call it, start ${service}, or run ${mobius('expose', { allow }, service, blank('PORT'))} on its host. If nobody needs the call any more, run ${mobius('reach', { remove: true }, port)} on the host of ${source}.`;
     },
   }),
   'calls.no-way': problem({
@@ -172,13 +174,18 @@ export const CALL_PROBLEMS = {
     means:
       'intentions deny a call that a port of `reach` is for, or that was tried in the last five minutes',
     /** `by` has the source and the destination of the intention that denies it, if there is one. */
-    fields: { source: 'service', service: 'service', by: 'texts?' },
+    fields: { source: 'service', service: 'service', by: 'texts?', isPerRequest: 'flag' },
     follows: [],
-    cause: ({ source, service, by }) =>
-      `${source} may not call ${service}: ${by.length > 0 ? `the intention ${by.join(' => ')} denies it` : 'no intention allows it'}.`,
-    remedy({ source, service, by }) {
+    cause: ({ source, service, by, isPerRequest }) =>
+      isPerRequest
+        ? `${source} cannot call ${service} through a built-in sidecar: the intention ${by.join(' => ')} decides on single requests, which only an Envoy can do.`
+        : `${source} may not call ${service}: ${by.length > 0 ? `the intention ${by.join(' => ')} denies it` : 'no intention allows it'}.`,
+    remedy({ source, service, by, isPerRequest }) {
       const replace = by[0] === source && by[1] === service;
-      return advice`If it should, run ${mobius('intention create', { replace }, source, service)} with the management token.`;
+      const create = mobius('intention create', { replace }, source, service);
+      return isPerRequest
+        ? advice`If it may make every request, run ${create} with the management token. If the sidecars of ${service} are Envoys, accept this warning.`
+        : advice`If it should, run ${create} with the management token.`;
     },
   }),
   'calls.misnamed': problem({
