@@ -95,10 +95,12 @@ it('rejects a prefix that is used for something else', async () => {
 });
 
 it('ends the program when the lock is lost, or the user interrupts it', async () => {
-  const lost = run(`lock -verbose lock/d "echo on > ${file('on')}; exec sleep 60"`);
+  const program = `"echo on > ${file('on')}; exec sleep 60"`;
+  const lost = run(`lock -verbose -child-exit-code lock/d ${program}`);
   await until(() => disk.exists('on'));
   await run('kv delete lock/d/.lock');
   expect((await lost).stdout).toContain('Lock lost, killing child');
+  expect(await lost).toMatchObject({ exit: 2, stderr: expect.stringContaining('lock was lost') });
   const interrupts: (() => void)[] = [];
   const stopped = run(`lock -verbose lock/e "echo on > ${file('on2')}; exec sleep 60"`, interrupts);
   await until(() => disk.exists('on2'));

@@ -48,7 +48,7 @@ Locks are shared with "consul lock".
 
 If the lock is lost, the program and all that it has started get SIGTERM, and
 SIGKILL five seconds later.
-With -child-exit-code, the command exits with 2 if the program fails.
+With -child-exit-code, the command exits with 2 then, or if the program fails.
 
 To elect a leader, run the same command on several hosts of a datacenter: one
 runs the program, and another takes over when it ends. For the prefix
@@ -187,7 +187,7 @@ interface Surroundings {
   readonly terminal: Terminal;
 }
 
-/** Waits for the program to end; resolves to whether it failed. Stops it if the lock is lost. */
+/** Waits for the program to end; resolves to whether it failed, or was stopped for a lost lock. */
 async function follow(
   child: ChildProgram,
   claim: Claim,
@@ -210,6 +210,7 @@ async function follow(
       return first.failed;
     }
     say(first.why === 'lost' ? 'Lock lost, killing child' : 'Shutdown triggered, killing child');
+    if (first.why === 'lost') terminal.err('The lock was lost, so the program is stopped.\n');
     say(`Terminating child pid ${child.pid}`);
     await child.signal('SIGTERM');
     const allEnded = ended.then(async (end) => {
@@ -224,7 +225,7 @@ async function follow(
       await child.signal('SIGKILL');
       await ended;
     } else say('Child terminated');
-    return false;
+    return first.why === 'lost';
   } finally {
     over.abort();
     child.release();
