@@ -113,6 +113,7 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
     deleting(disk, 'Auth method', {
       path: ['acl', 'auth-method', 'delete'],
       list: '/v1/acl/auth-methods',
+      isReplicated: false,
       synopsis: 'Deletes an auth method with its binding rules and tokens',
       examples: ['-name=ci'],
       flags: [NAME],

@@ -104,6 +104,7 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
     deleting(disk, 'Binding rule', {
       path: ['acl', 'binding-rule', 'delete'],
       list: RULES.list,
+      isReplicated: false,
       synopsis: 'Deletes a binding rule; existing tokens keep their rights',
       examples: ['-id=5f0e2a9c'],
       flags: [ID],

@@ -9,7 +9,7 @@ import {
   readInDatacenters,
   reportUnanswered,
 } from '../../all-datacenters.ts';
-import { difference, nothingToRemove } from '../../changes.ts';
+import { difference, IF_EXISTS, nothingToRemove } from '../../changes.ts';
 import type { Change, Command, PlainCommand, Terminal } from '../../command.ts';
 import { judged, look, partOf, removeLookedAt } from '../../look.ts';
 import { formOf } from './json-forms.ts';
@@ -23,6 +23,7 @@ import {
   type Shape,
   writeRow,
 } from './objects.ts';
+import { atPrimary } from './primary.ts';
 
 interface Spec<Result>
   extends Pick<Command, 'path' | 'synopsis' | 'explanation' | 'examples' | 'synonyms'> {
@@ -114,28 +115,44 @@ export function listing(
   };
 }
 
+interface DeleteSpec extends Spec<string> {
+  /** The path of the list in the API. */
+  readonly list: string;
+  /** Whether secondary datacenters hold replicas of these objects. */
+  readonly isReplicated: boolean;
+}
+
 /** A command that deletes the object whose ID or name `run` finds. `kind` begins a sentence. */
 export function deleting(
   disk: Disk,
   kind: string,
-  { flags = [], run, list, ...described }: Spec<string> & { readonly list: string },
+  { flags = [], run, list, isReplicated, ...described }: DeleteSpec,
 ): Command {
+  const find = async (api: AgentApi, given: Flags, terminal: Terminal) => {
+    try {
+      const key = await run(api, given, terminal);
+      const path = `/v1/acl/${described.path[1]}/${encodeURIComponent(key)}`;
+      const before = await lookAtObject(api, path, list, key);
+      return { api, key, path, before, isAbsent: 'found' in before && before.found === undefined };
+    } catch (error) {
+      if (!(error instanceof Error && error.cause instanceof NoSuchObjectError)) throw error;
+      return { error, isAbsent: true };
+    }
+  };
   return {
     ...described,
     does: 'removes',
     parameters: '',
     flags: [...ACL_FLAGS, ...flags],
-    run: withAgentApi(disk, async (api, given, terminal) => {
-      let key: string;
-      try {
-        key = await run(api, given, terminal);
-      } catch (error) {
-        if (!(error instanceof Error && error.cause instanceof NoSuchObjectError)) throw error;
-        return nothingToRemove(given, error);
-      }
+    run: withAgentApi(disk, async (asked, given, terminal) => {
+      const here = await find(asked, given, terminal);
+      const isInDoubt = here.isAbsent && isReplicated && given.bool(IF_EXISTS.name);
+      const primary = isInDoubt ? await atPrimary(asked) : undefined;
+      const found = primary ? await find(primary, given, terminal) : here;
+      if (found.error) return nothingToRemove(given, found.error);
+      const { api, key, path, before } = found;
       const named = JSON.stringify(key);
-      const path = `/v1/acl/${described.path[1]}/${encodeURIComponent(key)}`;
-      return removeLookedAt(given, await lookAtObject(api, path, list, key), async () => {
+      return removeLookedAt(given, before, async () => {
         await attempt(`Error deleting ${kind.toLowerCase()} ${named}`, () => api.delete(path));
         terminal.out(`${kind} ${named} deleted successfully\n`);
       });

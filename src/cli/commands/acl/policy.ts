@@ -90,6 +90,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
     deleting(disk, 'Policy', {
       path: ['acl', 'policy', 'delete'],
       list: POLICIES.list,
+      isReplicated: true,
       synopsis: 'Deletes a policy; tokens and roles lose it',
       examples: ['-name=deploy'],
       flags: NAMED,

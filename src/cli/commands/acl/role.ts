@@ -71,6 +71,7 @@ export function roleCommands(disk: Disk): readonly Command[] {
     deleting(disk, 'Role', {
       path: ['acl', 'role', 'delete'],
       list: ROLES.list,
+      isReplicated: true,
       synopsis: 'Deletes a role; tokens lose it',
       examples: ['-name=developers'],
       flags: NAMED,

@@ -173,6 +173,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     deleting(disk, 'Token', {
       path: ['acl', 'token', 'delete'],
       list: TOKENS.list,
+      isReplicated: true,
       synopsis: 'Deletes a token, which stops working at once',
       examples: ['-accessor-id=3c7a10d2'],
       flags: NAMED,
