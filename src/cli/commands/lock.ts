@@ -47,7 +47,7 @@ Waits for the lock at a key prefix, runs the program, and releases the lock.
 Locks are shared with "consul lock".
 
 If the lock is lost, the program and all that it has started get SIGTERM, and
-SIGKILL five seconds later.
+SIGKILL five seconds later. Only a daemon that calls setsid may escape.
 With -child-exit-code, the command exits with 2 then, or if the program fails.
 
 To elect a leader, run the same command on several hosts of a datacenter: one

@@ -15,7 +15,7 @@ import {
 import { atOnce } from '../../world/turns.ts';
 import { earlierKeys } from '../problems/earlier.ts';
 import { found } from '../problems/found.ts';
-import { counted } from '../problems/words.ts';
+import { counted, listed } from '../problems/words.ts';
 import { federationStatus } from '../status/compose.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Gathered, GatheredPart } from '../status/gather.ts';
@@ -241,11 +241,11 @@ function healthOf({ Name, PeerOf, State }: Site, problems: readonly Problem[]): 
 function summaryOf(problems: readonly Problem[], sites: readonly Site[]): string {
   const count = (kind: string) => sites.filter((one) => one.Kind === kind).length;
   const apart = sites.filter(({ State }) => State === 'apart').length;
-  const places = [
+  const places = listed([
     count('hub') > 0 ? 'this site' : counted(count('datacenter') - apart, 'datacenter'),
     ...(count('hub') > 0 ? ['the link to its hub'] : []),
     ...['peer', 'site'].flatMap((kind) => (count(kind) === 0 ? [] : [counted(count(kind), kind)])),
-  ].join(' and ');
+  ]);
   const unasked = apart === 0 ? '' : ` The shape keeps ${apart} more apart, which cannot be asked.`;
   if (problems.length === 0) return `Everything is well in ${places}.${unasked}`;
   const of = (health: string) => problems.filter(({ Health }) => Health === health).length;
