@@ -33,8 +33,9 @@ export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMeth
         ClusterID: followed?.clusterId ?? '',
         Generation: followed?.generation ?? 0,
         CopiedIndex: followed?.index ?? 0,
-        Cause: conflict?.cause ?? '',
-        Remedy: remedyText(conflict?.remedy ?? []),
+        // Both fields end without a full stop, which the command of every release adds.
+        Cause: conflict?.cause.replace(/\.$/, '') ?? '',
+        Remedy: remedyText(conflict?.remedy ?? []).replace(/\.$/, ''),
       };
     }),
 

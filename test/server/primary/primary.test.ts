@@ -125,7 +125,8 @@ describe('a primary that has lost its disk', () => {
     expect(await replicationCheck(west)).toBe('warning');
     expect(await west.json('GET', JOIN)).toMatchObject({
       Joined: false,
-      Cause: expect.stringContaining('it has lost its data'),
+      Cause: expect.stringMatching(/it has lost its data.* replicates nothing$/),
+      Remedy: expect.stringMatching(/ there$/),
       Losses: expect.arrayContaining([{ Kind: 'policy', Name: 'keys' }]),
     });
 
