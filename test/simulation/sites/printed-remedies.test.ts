@@ -29,6 +29,7 @@ beforeAll(async () => {
   west = scene.host('west-1', 'gateway');
   west.settings.set('backup.keeper_max_mb', 64);
   await scene.add(west, 'kind=datacenter&name=west');
+  await scene.eventually(() => scene.json(hub, 'GET', '/v1/catalog/nodes?dc=west'));
 });
 
 const node = (name: string) => scene.add(scene.host(name, 'none'), `kind=client&name=${name}`);
