@@ -16,7 +16,6 @@ import {
   RESUMABLE,
 } from './resumable-frames.ts';
 import type { TunnelSession } from './session.ts';
-import { releaseMemory } from './slabs.ts';
 import { type StreamCarrier, TunnelStream } from './stream.ts';
 
 /** The memory of a kept frame besides its data. Both ends count with it. */
@@ -228,11 +227,6 @@ export class ResumableConnection implements StreamCarrier {
     this.#account.kept(delta);
   }
 
-  /** Gives up the first kept frames. Their memory can be used at once, since a carrier copies. */
-  #release(count: number): void {
-    for (const frame of this.#kept.splice(0, count)) releaseMemory(frame);
-  }
-
   #sendAck(): void {
     this.#unacknowledgedWeight = 0;
     this.#write(encodeFrame(RESUMABLE.ack, this.#received));
@@ -274,7 +268,6 @@ export class ResumableConnection implements StreamCarrier {
     [this.session, this.#carrier, this.#phase] = [session, carrier, phase];
     this.#isCarrierFull = false;
     stream.lendChunks?.();
-    stream.copyWrites?.();
     stream.listen({
       data: (chunk) => {
         reader.feed(chunk);
@@ -321,7 +314,7 @@ export class ResumableConnection implements StreamCarrier {
       dropped += 1;
       this.#weigh(-FRAME_WEIGHT - bytes);
     }
-    this.#release(dropped);
+    this.#kept.splice(0, dropped);
     const [first] = this.#kept;
     if (left < 0 || (left > 0 && first === undefined)) {
       this.#fail('a position that it cannot have');
@@ -372,8 +365,7 @@ export class ResumableConnection implements StreamCarrier {
     if (this.#phase === 'over') return;
     if (how === 'complete' && this.#unacknowledgedWeight > 0) this.#sendAck();
     const carrier = this.#carrier;
-    [this.#phase, this.#carrier] = ['over', undefined];
-    this.#release(this.#kept.length);
+    [this.#phase, this.#carrier, this.#kept] = ['over', undefined, []];
     carrier?.reader.stop();
     if (how === 'complete') carrier?.stream.end();
     else carrier?.stream.destroy();

@@ -9,8 +9,6 @@
  * `grant` and `end` as one. These are sent again after an outage. An `ack` has a position as its number.
  */
 
-import { takeMemory } from './slabs.ts';
-
 export const RESUMABLE = { data: 0, grant: 1, end: 2, ack: 3 } as const;
 
 export const ID_BYTES = 12;
@@ -43,9 +41,9 @@ export function decodePreface(bytes: Buffer): Preface {
   };
 }
 
-/** The frame has the memory of `takeMemory`, and overwrites all of it. */
+/** The frame has memory of its own: one from Node's pool would keep 8 KiB for as long as it is kept. */
 export function encodeFrame(type: number, number: number, data?: Uint8Array): Buffer {
-  const frame = takeMemory(HEAD_BYTES + (data?.length ?? 0));
+  const frame = Buffer.allocUnsafeSlow(HEAD_BYTES + (data?.length ?? 0));
   frame[0] = type;
   frame.writeUIntBE(number, 1, NUMBER_BYTES);
   if (data !== undefined) frame.set(data, HEAD_BYTES);
