@@ -13,7 +13,7 @@ import type { HostAddress, World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { AgentBase } from '../assembly/foundation.ts';
 
-/** Node is not told of changes of addresses, so the interfaces are read at this interval. */
+/** The interval at which the network interfaces are polled. Node.js has no event for a new address. */
 const LOOK_MS = 4 * SECOND_MS;
 
 /** Empty for a node on loopback, and for one that only knows the address of a NAT. */

@@ -65,7 +65,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   const writing = { rpc: given.rpc, tokens, blocked, log };
   const deps = { ...given, rpc: callerWithToken(given.rpc, () => tokens.own()) };
   const upkeep = new LocalUpkeep({ ...deps, datacenter });
-  /** What `absence-report` was last told. */
+  /** The last value that was sent to the actor `absence-report`. */
   let toldAbsent: LocalView['absent'] | undefined;
   return localServicesMachine.provide({
     actors: {

@@ -70,7 +70,7 @@ class SidecarPool {
   /** By `keyOf`. */
   readonly #running = new Map<string, Running>();
   readonly #calls = new OpenCalls();
-  /** Whether `port-report` was last told of any port. */
+  /** Whether the last message to the actor `port-report` listed a closed port. */
   #hasClosedPorts = false;
   /** The keys that the runner was last told, as JSON. An agent without sidecars tells it nothing. */
   #told = '[]';

@@ -57,7 +57,7 @@ interface Change<Request, Reply> extends Naming<Request, Reply> {
   instead?(request: Request): EffectKind | undefined;
   /** Why nothing was changed, for a method that says so in its reply. */
   failure?(request: Request, reply: Reply): string | undefined;
-  /** For a login: the token that it has made. Its audit line names that token, whoever has asked. */
+  /** The token that a login has created. The audit line names it in place of the request's token. */
   loggedInAs?(reply: Reply): ACLToken;
   /** As for a read. Only for what keeps a lease, a measurement or a copy current. */
   readonly isRoutine?: true;

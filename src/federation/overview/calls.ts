@@ -63,7 +63,7 @@ export function denied(sources: CallSources, pair: IntentionPair, since?: string
   const by = intention ? [intention.SourceName, intention.DestinationName] : [];
   const isPerRequest = (intention?.Permissions ?? []).length > 0;
   // Without the datacenter: those of the caller and of the service both report this one cause.
-  // Whoever has an Envoy accepts the warning about requests, and must still learn of a plain denial.
+  // The two cases have separate keys, so accepting the one for an Envoy does not hide a plain denial.
   const key = `calls.denied:${source}:${destination}${isPerRequest ? ':requests' : ''}`;
   const one = found('calls.denied', { source, service: destination, by, isPerRequest });
   return namedProblem(one, { site: sources.datacenter, key, since });

@@ -51,8 +51,8 @@ export class NodeReports<Item> {
   }
 
   /**
-   * Whether something was dropped for a limit that would still be kept. Whoever may write many node
-   * names can push true reports out, and then take back the false ones.
+   * Whether the limit has evicted a report that would not have expired yet. A token for many node
+   * names can evict true reports with false ones, and then withdraw the false ones.
    */
   isIncomplete(): boolean {
     return this.#clock.monotonic() - this.#droppedAtMs < this.#rules.keptMs;

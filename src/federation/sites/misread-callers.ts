@@ -53,7 +53,7 @@ function meantService(reader: StoreReader, named: Caller): Caller | undefined {
 
 /**
  * Throws an `RpcError` for a destination such as `printer.shop`, unless it has intentions already.
- * Only the place of a service decides who may call it, so a denial here would stop nobody.
+ * Intentions apply only where their destination runs, so one that is stored here would have no effect.
  */
 export function refuseForeignDestination(reader: StoreReader, destination: string): void {
   const meant = meantService(reader, { Name: destination, Peer: '' });

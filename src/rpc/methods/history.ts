@@ -69,7 +69,7 @@ function targetOf({ Index, Part, AtMs }: UndoRequest): string {
   return `-at=${new Date(AtMs).toJSON()}`;
 }
 
-/** It names its object, so only those see it who may read that. */
+/** The history's line for an undo. Only tokens that may read the undone object see it. */
 function undoCommand(request: UndoRequest): Command {
   const { word = '', ...about } = objectOf(request);
   const words = [word, targetOf(request), request.Force && '-force'];
