@@ -64,7 +64,7 @@ export interface PrimaryParts {
   /** Disagreements about the primary, as this server knows them. */
   readonly conflicts: () => readonly PrimaryConflict[];
   readonly methods: readonly ServedMethod[];
-  /** Those of the present role. */
+  /** The duties of the datacenter's present role. */
   readonly duties: () => readonly ChildSpec[];
   /** For servers with a WAN pool. */
   readonly children: readonly ChildSpec[];

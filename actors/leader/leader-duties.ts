@@ -42,7 +42,7 @@ export interface LeaderDutiesDeps {
   readonly gatewayOpened?: ((signal: AbortSignal) => Promise<void>) | undefined;
   readonly sessionTimers: Pick<SessionTimers, 'startAll' | 'stopAll'>;
   readonly sessions: () => readonly Session[];
-  /** Those of the datacenter's present role, in order of start; stopped in reverse. */
+  /** The duties of the datacenter's present role, in order of start; stopped in reverse. */
   readonly duties: () => readonly ChildSpec[];
 }
 

@@ -42,7 +42,7 @@ export interface ChildProcessDeps extends ChildDeps {
   /** Returns `undefined` if no inspector runs. */
   readonly inspect: () => Inspect | undefined;
   readonly capture?: Capture | undefined;
-  /** Those of the agent's own process; `undefined` if they are not known. */
+  /** The memory limits of the agent's own process; `undefined` if they are not known. */
   readonly memoryLimits: MemoryLimits | undefined;
   readonly memoryUse?: ProcessMemory['use'] | undefined;
   readonly warnings: Pick<Warnings, 'derive'>;

@@ -21,7 +21,7 @@ export type ReloadEvent = Message<
 >;
 
 export interface ReloadInput {
-  /** Those that run in this agent, in order. */
+  /** The receivers that run in this agent, in order. */
   readonly receivers: readonly ReloadReceiver[];
 }
 

@@ -38,7 +38,7 @@ export function repeatQueries(work: Work): void {
   }
 }
 
-/** Those of the `asked` members that have not answered the query. */
+/** The `asked` members that have not answered the query. */
 export function silentMembers({ responses }: RunningQuery, asked: Iterable<string>): string[] {
   const answered = new Set(responses.map(({ from }) => from));
   return [...asked].filter((name) => !answered.has(name));

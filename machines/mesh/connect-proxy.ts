@@ -27,7 +27,7 @@ interface IdentityRead {
 
 interface ListenersSet {
   readonly type: 'listeners.set';
-  /** Those that the listeners follow now. */
+  /** The settings that the listeners follow now. */
   readonly settings: ProxySettings;
   readonly opened: OpenedListeners;
 }

@@ -1,6 +1,6 @@
 /**
- * The only writer of a record that endpoints and the leader's duties share. A server runs four of
- * them: `member-record`, `secrets-record`, `charter-record` and `ca-record`.
+ * The only writer of a record that endpoints and the leader's duties share. A server runs one for
+ * each: `member-record`, `secrets-record`, `charter-record`, `ca-record` and `share-record`.
  *
  * Most changes read the store, decide, and then write several raft entries. Two of them at once could
  * both redeem one invitation, or overwrite each other. So requests wait in a queue, and each is

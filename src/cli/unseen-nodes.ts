@@ -24,7 +24,7 @@ export async function unseenMembers(
     .map(({ Node }) => Node.toLowerCase());
 }
 
-/** Those of these nodes of `datacenter` that are unseen, as far as that can be found out. */
+/** The given nodes of `datacenter` that are unseen, as far as that can be found out. */
 export async function unseenAmong(
   api: AgentApi,
   datacenter: string,

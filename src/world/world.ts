@@ -358,7 +358,7 @@ export interface World {
   readonly proxies?: ProxyVariables;
   /** The environment variables whose names begin with `VAULT_`. */
   readonly vaultVariables?: Readonly<Record<string, string | undefined>>;
-  /** Those that begin with `AWS_`. */
+  /** The environment variables that begin with `AWS_`. */
   readonly awsVariables?: Readonly<Record<string, string | undefined>>;
   /** The value of `HOME`; absent or empty if the user has none. */
   readonly homeDirectory?: string;

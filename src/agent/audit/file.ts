@@ -27,7 +27,7 @@ export class AuditFile implements Destination {
   readonly #deps: FileDeps;
   /** Where a write began that may have been left half done. */
   #failedAt: number | undefined;
-  /** Those of the file and of its directory when they were last seen, by path. */
+  /** The permissions of the file and of its directory when they were last seen, by path. */
   readonly #permissions = new Map<string, Permissions>();
 
   constructor(deps: FileDeps) {

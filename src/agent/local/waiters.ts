@@ -64,7 +64,7 @@ export function checkChanges(before: LocalState, after: LocalState, id: string):
 
 export interface Settled<Reply> {
   readonly state: LocalState;
-  /** Those that the next write decides. */
+  /** The waiters that the next write decides. */
   readonly waiters: readonly Waiter<Reply>[];
   readonly accepted: readonly Reply[];
   readonly refused: readonly { readonly reply: Reply; readonly error: Error }[];

@@ -81,7 +81,7 @@ function unserved(isRead: boolean): Done {
   return { kind, Op: '', Name: '' };
 }
 
-/** Those that the operation has, unless they are withheld. Any other may be a token. */
+/** The parameters that the operation declares, unless they are withheld. Any other may be a token. */
 function shownParameters(query: Query, operation: PlacedOperation | undefined): string {
   const { parameters = {} } = operation ?? {};
   const isShown = (name: string): boolean =>

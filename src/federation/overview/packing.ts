@@ -1,4 +1,7 @@
-/** Compresses the report of a datacenter for the WAN. Its field names are most of a healthy one. */
+/**
+ * Compresses the report of a datacenter for the WAN. A healthy report consists mostly of field names,
+ * so it compresses well.
+ */
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { SiteReport } from '../../model/federation/overview.ts';

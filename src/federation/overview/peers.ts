@@ -32,7 +32,7 @@ export interface PeerSources {
   readonly reader: StoreReader;
   /** By the ID of the peering; empty on a follower. */
   readonly streams: ReadonlyMap<string, PeerStream>;
-  /** Those of the leader, among them what is wrong with each site; empty on a follower. */
+  /** The leader's warnings, among them what is wrong with each site; empty on a follower. */
   readonly warnings: readonly Warning[];
   /** With what each site has reported; empty on a follower. */
   readonly links: SiteLinksView;

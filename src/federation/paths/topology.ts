@@ -168,7 +168,7 @@ export function endpointsToDial(topology: Topology): readonly GatewayEndpoint[] 
   return [...remote, ...siblings];
 }
 
-/** Those of a datacenter's published addresses that may be dialed. */
+/** The published addresses of a datacenter that may be dialed. */
 export function openAddresses(
   { sites }: Topology,
   to: string,

@@ -17,9 +17,9 @@ export interface KnownTrust {
   readonly material: Required<ListenerMaterial>;
   /** The other datacenters that were removed from the federation. */
   readonly removed: readonly string[];
-  /** Those in the store, and those that the node has only in its own record so far. */
+  /** The expulsions in the store, and those that the node has only in its own record so far. */
   readonly expulsions: readonly Expulsion[];
-  /** Those in the store alone. */
+  /** The expulsions in the store alone. */
   readonly storedExpulsions: readonly Expulsion[];
   /** The CA certificates of the service mesh, if that CA signs for client agents. */
   readonly ofMesh: readonly string[];

@@ -14,7 +14,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 
 export interface PrimaryIdentity {
   readonly name: string;
-  /** That of the mesh's CA, if there is one. Empty if the primary does not report any. */
+  /** The cluster ID of the mesh's CA, if there is one. Empty if the primary does not report any. */
   readonly clusterId: string;
   /** Grows at each change of primary. 0 for Consul and earlier versions, which have none. */
   readonly generation: number;

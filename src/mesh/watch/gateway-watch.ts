@@ -41,7 +41,7 @@ export interface MeshReads {
   readonly peers?: Follow<NonNullable<GatewaySnapshot['peerTargets']>>;
 }
 
-/** Those of an Envoy, which needs all instances before the first connection. */
+/** The reads for an Envoy, which needs all instances before the first connection. */
 export interface ServiceReads extends MeshReads {
   readonly proxyDefaults: Follow<GatewaySnapshot['proxyDefaults']>;
   /** The instances that accept mesh traffic for a service. */

@@ -12,7 +12,7 @@
 
 import { hostUseOf } from './host-access.ts';
 
-/** That of `acl.tokens.initial_management`, from which the first management token is made. */
+/** The purpose of the first management token, which is made from `acl.tokens.initial_management`. */
 export const MANAGEMENT_PURPOSE = 'Master Token';
 
 const PREFIX = 'purpose:';

@@ -64,7 +64,7 @@ export const OwnSidecar = record('OwnSidecar', {
   IsPeer: optional(bool),
   /** Where `Port` is; empty for 127.0.0.1. For a unix socket it is the path, and `Port` is 0. */
   Host: str,
-  /** That of the exposed service, or that which leads to the reached one. */
+  /** The port of the exposed service, or the local port that leads to the reached service. */
   Port: u64,
   /** For `expose`: where the sidecar takes calls. */
   SidecarPort: u64,

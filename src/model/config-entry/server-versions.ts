@@ -53,7 +53,7 @@ export const GET_OR_EMPTY: MeshFeature = {
   since: 14,
   byVersionOnly: true,
 };
-/** Those of terminating gateways came with a patch of 1.11. */
+/** The virtual addresses of terminating gateways came with a patch of 1.11. */
 export const ASSIGNED_ADDRESSES: MeshFeature = {
   name: 'virtual addresses',
   since: 12,

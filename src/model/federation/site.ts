@@ -73,7 +73,7 @@ export const HubNews = struct(
   {
     /** The hub first, and then the datacenters that could replace it. */
     Places: list(HubPlace),
-    /** Those of the wanted sites that want this one too. `Key` changes if one is invited again. */
+    /** The wanted sites that want this one too. `Key` changes if one is invited again. */
     Partners: list(struct({ Name: str, Key: str })),
     /** Set until the site has sent its `Details` on this link. */
     WantsDetails: bool,
@@ -89,7 +89,7 @@ export const SiteCall = struct({
   Site: str,
   Method: str,
   Body: bytes,
-  /** Those of the request, so that the servers on the way wait as long as for any blocking query. */
+  /** The request's index and wait, so that the servers on the way treat it as a blocking query. */
   MinQueryIndex: u64,
   MaxQueryTime: u64,
   ...WriteRequest.fields,

@@ -91,7 +91,7 @@ export const Intention = keepingLater(
       SourceType: shortText,
       Action: optional(shortText),
       Permissions: optional(listOf(IntentionPermission, FEW), { filter: false }),
-      /** That of the entry: it applies to all sources. */
+      /** The JWT requirement of the whole entry, which applies to all sources. */
       JWT,
       DefaultAddr: field(shortText, { internal: true }),
       DefaultPort: field(i64, { internal: true }),

@@ -21,7 +21,7 @@ export function providersIn({ JWT }: Requiring): readonly string[] {
   return (JWT?.Providers ?? []).map(({ Name }) => Name);
 }
 
-/** Those of an intention and of its permissions. */
+/** The JWT providers that an intention and its permissions name. */
 export function providersOfIntention(
   intention: Requiring & { readonly Permissions: readonly IntentionPermission[] | null },
 ): readonly string[] {

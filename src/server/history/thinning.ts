@@ -28,7 +28,7 @@ export const Usage = z.object({
 });
 export type Usage = Readonly<z.infer<typeof Usage>>;
 
-/** That of a damaged file, which is never rewritten. */
+/** The usage of a damaged file, which is never rewritten. */
 export const NO_USAGE: Usage = { largeBytes: 0, writers: [] };
 
 /** The values to remove: the large ones, or all of one writer. */

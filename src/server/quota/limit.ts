@@ -38,7 +38,7 @@ export type QuotaLevel = 'roomy' | 'filling' | 'full';
 /** What the actor `store-quota` publishes. */
 export interface QuotaView {
   readonly level: QuotaLevel;
-  /** That of all voters on the leader, and its own on a follower. */
+  /** The quota in force: on the leader the lowest of all voters, on a follower its own. */
   readonly limit: GroupLimit;
   /** The last measurement; `machines/server/store-quota.ts` explains both fields. */
   readonly percent: number;

@@ -123,7 +123,7 @@ export async function forgetSecrets(draft: Draft, site: string): Promise<readonl
   return notes;
 }
 
-/** Those that an operator has established. The peerings over the link have no secret. */
+/** The peerings that an operator has established. The peerings over the link have no secret. */
 function ownPeerings({ store }: Draft) {
   return peerings(store.view()).result.filter((one) => !isLinked(one) && one.DeletedAt === null);
 }

@@ -29,7 +29,7 @@ export interface RemovalSources {
   readonly found: FoundBackup;
   /** Looks for the newest readable backup beside `found`. */
   readonly later: () => Promise<LaterSearch>;
-  /** Those of the other datacenters, which `draft` has taken already. */
+  /** The answers of the other datacenters, which `draft` has taken already. */
   readonly answers: readonly PresentFederation[];
   readonly order: RestoreOrder;
 }

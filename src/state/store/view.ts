@@ -21,7 +21,7 @@ export interface StoreReader {
   range<Row>(table: LongTable<Row>, prefix: string): RowRange<Row>;
   /** All rows found by `key` in a lookup, in order of primary keys. */
   lookup<Row>(index: TableIndex<Row>, key: string): Row[];
-  /** Those of them whose primary key starts with `prefix`, read lazily. */
+  /** The rows of `lookup` whose primary key starts with `prefix`, read lazily. */
   lookupUnder<Row>(index: TableIndex<Row>, key: string, prefix: string): Iterable<Row>;
   /**
    * All rows of a table or lookup whose keys in it start with `prefix`, in order of these keys.

@@ -17,7 +17,7 @@ export const INTERVAL_MS = 10_000;
  */
 const SERIES_MAX = 4096;
 
-/** Those of Consul's summaries. */
+/** The quantiles of Consul's summaries. */
 export const QUANTILES = [0.5, 0.9, 0.99] as const;
 
 export type Labels = Readonly<Record<string, string>>;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { endianness, networkInterfaces } from 'node:os';
 import type { HostAddress } from '../world.ts';
 
-/** Those of interfaces without carrier come last. */
+/** The addresses of this host. Those of interfaces without carrier come last. */
 export function interfaces(): HostAddress[] {
   const running = Object.entries(networkInterfaces()).flatMap(([name, addresses]) =>
     (addresses ?? []).map(({ address, internal, cidr }) => {

@@ -16,7 +16,7 @@ const CORNER = 7;
 export interface Marks {
   /** IDs of boxes and arrows. */
   readonly active: ReadonlySet<string>;
-  /** Those of the active boxes that are red. */
+  /** The active boxes that are red. */
   readonly trouble?: ReadonlySet<string>;
   readonly chosen: string;
 }

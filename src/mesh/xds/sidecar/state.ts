@@ -18,7 +18,7 @@ export interface SidecarState {
   readonly trustDomain: string;
   readonly proxy: SidecarProxy;
   readonly certificate: MeshCertificate;
-  /** Those that the service is exported to. */
+  /** The peers that the service is exported to, with their roots. */
   readonly peers?: readonly PeerRoots[];
   /** All that match the service, in any order. */
   readonly intentions: readonly ProvidedIntention[];

@@ -32,7 +32,7 @@ export interface TerminatingState {
   /** The datacenters whose callers are refused, whatever the intentions say. */
   readonly apart?: readonly ApartRule[];
   readonly mesh: MeshEntry | undefined;
-  /** Those that have instances or addresses, and of which everything is known. */
+  /** The services that have instances or addresses, and of which everything is known. */
   readonly services: readonly ExternalService[];
 }
 
@@ -59,7 +59,7 @@ export interface Destination {
   readonly address?: Address;
 }
 
-/** Those that Envoy accepts, sorted by name. */
+/** The destinations that Envoy accepts, sorted by name. */
 export function destinationsOf(state: TerminatingState): Sorted<Destination> {
   const { datacenter, trustDomain } = state;
   const all = state.services.flatMap((service): Destination[] => {

@@ -40,7 +40,7 @@ interface AnswerProps {
   readonly source: string;
   readonly destination: string;
   readonly dc: string;
-  /** Those of `dc`. */
+  /** The intentions of `dc`. */
   readonly intentions: readonly Intention[];
 }
 

@@ -7,7 +7,7 @@ type Shares = ReplyOf<'GET /v1/operator/kv-shares'>['Shared'];
 /** The states in which a replica has not taken a prefix. */
 const NOT_TAKEN = ['own-keys', 'refused'];
 
-/** Those of `sites` that get this key, or any key of this folder. */
+/** The `sites` that get this key, or any key of this folder. */
 export function sitesGetting(
   shares: Shares,
   sites: ReadonlySet<string>,

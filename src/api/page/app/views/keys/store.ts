@@ -58,7 +58,7 @@ function reading(Verb: 'get' | 'get-tree', keys: readonly string[]): string {
   return JSON.stringify(keys.map((Key) => ({ KV: { Verb, Key } })));
 }
 
-/** Those of the keys that exist, however many others their folders have. */
+/** Reads the `keys` that exist, however many other keys their folders have. */
 export async function readKeys(dc: string, keys: readonly string[]): Promise<readonly Pair[]> {
   const found: Pair[] = [];
   for (let at = 0; at < keys.length; at += OPERATIONS_MAX) {
