@@ -22,7 +22,6 @@ const OTHER_NAMES = [
   'default_filter_chain',
   'grpc_use_tls',
   'local_service_address',
-  'mobius_0.1.0_amd64.deb',
   'private_key',
   'proxy_pass',
   'raw_exec',
