@@ -317,7 +317,7 @@ export class BlockReader implements Position {
   /** The size of its old and its new value. */
   valueBytes(): number {
     this.#skipToVersions();
-    return (this.#version()?.Bytes?.length ?? 0) + (this.#version()?.Bytes?.length ?? 0);
+    return this.#skipVersion() + this.#skipVersion();
   }
 
   /** Overwrites the versions up to an index, and says whether there was one. Call `reseal` at the end. */
@@ -368,6 +368,15 @@ export class BlockReader implements Position {
   #raw(): Buffer {
     const from = this.#field();
     return this.#bytes.subarray(from, this.#at);
+  }
+
+  /** Returns the size of its value; 0 if that is withheld. */
+  #skipVersion(): number {
+    const first = this.#bytes[this.#at++] ?? 0;
+    if (first === 0) return 0;
+    this.#at += first & HAS_FLAGS ? 14 : 6;
+    const from = this.#field();
+    return (first & ~HAS_FLAGS) === PRESENT ? this.#at - from : 0;
   }
 
   #version(): Version | null {

@@ -20,7 +20,7 @@ const SegmentRecord = z.object({
   indexMax: z.number(),
   /** `ranMs` when it was last written to. */
   writtenAtMs: z._default(z.number(), 0),
-  /** Absent until the history is full, and again when the file has grown. */
+  /** Absent in a file that was begun in a roomy history, until that is full. */
   usage: z.optional(Usage),
 });
 export const IndexRecord = z.object({

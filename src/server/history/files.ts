@@ -146,13 +146,11 @@ export class HistoryFiles {
     );
     const number = open?.number ?? this.#next;
     const about = { lane: first.lane, number, bytes, log, writtenAtMs: this.#ranMs };
-    const segment = { ...about, oldest, newest, indexMin, indexMax };
+    const chunks = taken.map((block) => block.bytes);
+    const segment = { ...about, oldest, newest, indexMin, indexMax, ...this.#usage(open, chunks) };
     const file = await this.#disk.open(this.#pathOf(segment), 'create');
     try {
-      await file.write(
-        open?.bytes ?? 0,
-        taken.map((block) => block.bytes),
-      );
+      await file.write(open?.bytes ?? 0, chunks);
       await file.sync();
     } finally {
       await file.close();
@@ -295,6 +293,16 @@ export class HistoryFiles {
     const { oldest, newest } = joinedExtent(segment, block);
     const isYoung = newest.TimeMs - oldest.TimeMs < this.#limits.ageMaxMs * FILE_AGE_SHARE;
     return segment.log === log && segment.bytes < this.#fileBytes && isYoung;
+  }
+
+  /**
+   * A full history must know the usage of each file. Counting it now spares reading the file back,
+   * but it is wasted on a history that never fills. So the count begins when half the room is taken.
+   */
+  #usage(open: Segment | undefined, added: readonly Buffer[]): Pick<Segment, 'usage'> {
+    const isCounted =
+      open === undefined ? this.bytes > this.bytesMax / 2 : open.usage !== undefined;
+    return isCounted ? { usage: usageOf(added, open?.usage) } : {};
   }
 
   /** Records behind a damaged block could not be read. */

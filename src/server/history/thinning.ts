@@ -28,7 +28,7 @@ export const Usage = z.object({
 });
 export type Usage = Readonly<z.infer<typeof Usage>>;
 
-/** The usage of a damaged file, which is never rewritten. */
+/** The usage of an empty file, and of a damaged one, which is never rewritten. */
 export const NO_USAGE: Usage = { largeBytes: 0, writers: [] };
 
 /** The values to remove: the large ones, or all of one writer. */
@@ -48,9 +48,10 @@ function writerOf(record: BlockReader): number {
   return crc32(Token || From || By);
 }
 
-export function usageOf(blocks: readonly Buffer[]): Usage {
-  let largeBytes = 0;
-  const writers = new Map<number, number>();
+/** `before` is the usage of the file that these blocks are added to. */
+export function usageOf(blocks: readonly Buffer[], before = NO_USAGE): Usage {
+  let { largeBytes } = before;
+  const writers = new Map(before.writers);
   for (const block of blocks) {
     let [place, writer] = [-1, 0];
     for (const record = new BlockReader(block); record.next(); ) {

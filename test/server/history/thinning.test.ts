@@ -1,7 +1,9 @@
 /** A full history gives up the values that crowd it before it gives up any line. */
 
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Author } from '../../../src/model/history/change.ts';
+import { blocksIn } from '../../../src/server/history/blocks.ts';
+import { usageOf } from '../../../src/server/history/thinning.ts';
 import { systemError } from '../../../src/world/errors.ts';
 import { blockOf, DEPLOY, KIB, MIB, T0, textIn, version } from './builders.ts';
 import { failing, started, type TestServer } from './server.ts';
@@ -64,6 +66,19 @@ it('the only writer keeps its small values for as long as its lines', async () =
   const server = await started({ bytesMax: BYTES_MAX });
   await write(server, DEPLOY, 400, 4 * KIB);
   expect(new Set(await valuesOf(server, DEPLOY))).toEqual(new Set([4 * KIB]));
+});
+
+it('a history that stays full does not read back what it writes', async () => {
+  const server = await started({ bytesMax: BYTES_MAX });
+  await write(server, DEPLOY, 400, 4 * KIB);
+  const readFile = vi.spyOn(server.disk, 'readFile');
+  await write(server, DEPLOY, 400, 4 * KIB);
+  expect(readFile).not.toHaveBeenCalled();
+  const { files } = server.history;
+  for (const file of files.index.segments) {
+    expect(file.usage).toEqual(usageOf(blocksIn(await files.read(file)).blocks));
+  }
+  expect(readFile).toHaveBeenCalled();
 });
 
 it('a crash before the commit leaves the files as they were', async () => {
