@@ -9,9 +9,11 @@ export type Base64Outcome =
 
 /** Decodes text of the standard alphabet; the error text is that of Go's library. */
 export function decodeGoBase64(text: string): Base64Outcome {
-  const at = corruptAt(text);
+  const bytes = Buffer.from(text, 'base64');
+  // Node skips what is not base64. Encoding the bytes again shows faster than a search that it has not.
+  const at = bytes.toString('base64') === text ? null : corruptAt(text);
   if (at !== null) return { ok: false, error: `illegal base64 data at input byte ${at}` };
-  return { ok: true, bytes: Buffer.from(text, 'base64') };
+  return { ok: true, bytes };
 }
 
 /** The offset at which Go's decoder reports an error; `null` when the text is valid. */

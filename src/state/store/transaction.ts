@@ -235,7 +235,7 @@ export class Transaction extends TreeReader<RowTree<unknown>> {
 }
 
 const NO_KEYS: readonly string[] = [];
-/** Comparing so many rows with each other takes less time than hashing their keys. */
+/** Comparing so many rows with each other takes less time than sorting their keys. */
 const FEW_ROWS_MAX = 8;
 
 /** Whether a row is written twice. In a long list, equal keys of two tables count as that too. */
@@ -246,7 +246,7 @@ function hasRepeats(rows: readonly RowChange[]): boolean {
       rows.findIndex((row) => row.key === key && row.table.slot === table.slot);
     return rows.some((row, at) => firstOf(row) < at);
   }
-  const keys = new Set<string>();
-  for (const { key } of rows) keys.add(key);
-  return keys.size < rows.length;
+  // A set would take several times as long, because V8 enters each new key into its table of strings.
+  const keys = rows.map(({ key }) => key).sort();
+  return keys.some((key, at) => at > 0 && key === keys[at - 1]);
 }

@@ -84,7 +84,7 @@ export interface DiskThreadListener {
 export class DiskThread {
   readonly #order = new Int32Array(new SharedArrayBuffer(16));
   readonly #position = new Float64Array(new SharedArrayBuffer(8));
-  readonly #bytes = new Uint8Array(new SharedArrayBuffer(SHARED_BYTES));
+  readonly #bytes = Buffer.from(new SharedArrayBuffer(SHARED_BYTES));
   readonly #port;
   readonly #listener: DiskThreadListener;
   #job: DiskJob | undefined;
@@ -166,9 +166,10 @@ export class DiskThread {
   #share(chunks: readonly Uint8Array[]): number {
     let length = 0;
     for (const chunk of chunks) {
-      const room = SHARED_BYTES - length;
-      this.#bytes.set(chunk.length > room ? chunk.subarray(0, room) : chunk, length);
-      length += Math.min(chunk.length, room);
+      const end = Math.min(length + chunk.length, SHARED_BYTES);
+      // Into shared memory, `set` copies byte by byte unless both places are aligned. `fill` does not.
+      if (end > length) this.#bytes.fill(chunk, length, end);
+      length = end;
     }
     return length;
   }

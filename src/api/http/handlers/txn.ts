@@ -102,7 +102,7 @@ async function operations(http: HttpRequest, context: HttpContext): Promise<read
     throw new HttpError(413, `Transaction contains too many operations (${count})`);
   }
   for (const { KV } of ops) refuseLargeValue(KV, kvValueBytesMax);
-  return ops.filter((op) => Object.values(op).some((kind) => kind !== null));
+  return ops.filter(({ KV, Node, Service, Check }) => (KV ?? Node ?? Service ?? Check) !== null);
 }
 
 function decoded(text: string, { agent }: HttpContext): readonly TxnOp[] {

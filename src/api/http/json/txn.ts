@@ -17,7 +17,7 @@ import {
   TxnCheckOp,
   type TxnKVOp,
   TxnNodeOp,
-  TxnOp,
+  type TxnOp,
   TxnReadResponse,
   TxnResponse,
 } from '../../../model/kv/txn.ts';
@@ -74,7 +74,9 @@ export const txnInput = list(
       },
       { name: 'TxnOp', unknown: 'refuse' },
     ),
-    (op) => TxnOp.of(op),
+    ({ KV, Node, Service, Check }): TxnOp => {
+      return { KV, Node, Service, Check, Session: null, Intention: null };
+    },
   ),
   'api.TxnOps',
 );
