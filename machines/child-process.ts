@@ -36,7 +36,7 @@ export interface ChildProcessInput {
   readonly pingMs: number;
   /** Limit of its resident memory, which includes buffers outside the heap. */
   readonly memoryBytesMax: number;
-  /** It is ended after so many pings in a row without work; `null`: never. */
+  /** The child is ended after so many pings in a row without work; `null`: never. */
   readonly unusedPingsMax: number | null;
   /** How long it may take to close its connections when the agent stops. */
   readonly stopLimitMs: number;

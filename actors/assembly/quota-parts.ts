@@ -93,7 +93,10 @@ export function quotaParts(base: Foundation, raft: Raft): QuotaParts {
   };
 }
 
-/** It follows the number of child processes in the container, and is the same object until it changes. */
+/**
+ * The quota of this server. It follows the number of child processes in the container, and is the
+ * same object until it changes.
+ */
 function ownLimitOf(memory: Foundation['memory'], configuredBytes: () => number): () => StoreLimit {
   let last: { children: number; bytes: number; limit: StoreLimit } | undefined;
   return () => {

@@ -12,7 +12,7 @@ import type { World } from '../../src/world/world.ts';
 import { type KindName, limitsOf } from './kinds.ts';
 
 export interface EarlyStart {
-  /** Its first child of that kind is the one that was started early. */
+  /** A world whose first child of that kind is the one that was started early. */
   readonly world: World;
   /** Kills the process, unless the tree has taken it over. */
   discard(): void;

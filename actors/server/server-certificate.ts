@@ -21,7 +21,10 @@ import { followStore } from '../federation/store-watch.ts';
 /** A secondary has the roots a moment before its intermediate, which is not worth a warning. */
 const QUIET_FAILURES = 2;
 
-/** It signs for `ports.grpc_tls` without a certificate, and from the first token for a peer on. */
+/**
+ * The actor that signs the server's own certificate: for a `ports.grpc_tls` that has none, and from
+ * the first token for a peer on.
+ */
 export function serverCertificateSpecs(
   base: Foundation,
   { store, raftApply }: Pick<AuthorityDeps, 'store' | 'raftApply'>,

@@ -41,7 +41,7 @@ export type AgentEvent =
 export type AgentEnding =
   | { readonly kind: 'stopped' }
   | { readonly kind: 'left' }
-  /** Its service manager will start it again, so even a client agent stays a member. */
+  /** The agent's service manager will start it again, so even a client agent stays a member. */
   | { readonly kind: 'restarting' }
   /** The same process starts it again at a new address. */
   | { readonly kind: 'moving'; readonly move: AddressMove }

@@ -111,7 +111,7 @@ const refuse = {
   params: ({ context }: Args) => ({ reply: context.request?.reply, error: context.error }),
 } as const;
 
-/** Its sender tries again after a pause. */
+/** Refuses a request while another is in progress. Its sender tries again after a pause. */
 const refuseBusy = {
   type: 'settle',
   params: ({ event }: { readonly event: AutoConfigEvent }) => ({

@@ -53,7 +53,7 @@ export type CheckEvent =
   | { readonly type: 'timer.fired' }
   | { readonly type: 'probe.finished'; readonly result: ProbeResult }
   | { readonly type: 'ttl.renewed' }
-  /** Its service is about to listen. */
+  /** The check's service is about to listen. */
   | { readonly type: 'check.hurried' }
   | { readonly type: 'sweep.due'; readonly nowMs: number };
 

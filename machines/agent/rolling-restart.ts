@@ -29,7 +29,7 @@ export interface Look {
 export type RollingRestartEvent =
   | { readonly type: 'look.succeeded'; readonly look: Look }
   | { readonly type: 'look.failed'; readonly error: string }
-  /** It may succeed when it is repeated. */
+  /** The order has failed, and may succeed when it is repeated. */
   | { readonly type: 'order.failed'; readonly error: string }
   | { readonly type: 'order.refused'; readonly error: string };
 

@@ -5,7 +5,7 @@ import type { Fault } from '../../src/federation/problems/found.ts';
 
 /** What gossip reports of the remote datacenter. */
 export interface RemoteGossip {
-  /** Its servers in the WAN pool, alive or not. */
+  /** The number of the datacenter's servers in the WAN pool, alive or not. */
   readonly servers: number;
   /** Node names of those that have failed. */
   readonly lost: readonly string[];

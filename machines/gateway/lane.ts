@@ -18,7 +18,7 @@ const ASK_MS = 5 * SECOND_MS;
 export type LaneEvent =
   | { readonly type: 'lane.wanted' }
   | { readonly type: 'lane.heard' }
-  /** Its dial has failed, or its connection is silent or closed. */
+  /** The lane's dial has failed, or its connection is silent or closed. */
   | { readonly type: 'lane.lost' }
   | { readonly type: 'lane.idle' }
   | { readonly type: 'tunnel.admitted' }

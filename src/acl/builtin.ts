@@ -63,7 +63,7 @@ ${readBlock('session')}`,
   }),
 );
 
-/** They can be renamed, but neither deleted nor given other rules. */
+/** The built-in policies can be renamed, but neither deleted nor given other rules. */
 export const BUILTIN_POLICIES: readonly ACLPolicy[] = [GLOBAL_MANAGEMENT, GLOBAL_READ_ONLY];
 
 function hashed(policy: ACLPolicy): ACLPolicy {

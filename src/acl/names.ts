@@ -7,7 +7,7 @@ const AUTH_METHOD_NAME_MAX = 128;
 
 const PLAIN = /^[\w-]+$/;
 
-/** It may contain one slash. */
+/** The name of a policy may contain one slash. */
 export function isPolicyName(name: string): boolean {
   return name.length <= POLICY_NAME_MAX && /^[\w-]+(\/[\w-]*)?$/.test(name);
 }

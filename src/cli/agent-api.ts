@@ -235,7 +235,7 @@ interface Seen {
   failure: boolean;
   /** Nothing listened at the address. */
   isAbsent: boolean;
-  /** It was forbidden because of its token. */
+  /** The request was forbidden because of its token. */
   lacksToken: boolean;
   denyByDefault: boolean;
 }

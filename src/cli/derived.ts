@@ -28,7 +28,10 @@ export function jsonFormsOf(command: Command): readonly JsonForm[] {
   return typeof command.json === 'string' ? [] : [command.json].flat();
 }
 
-/** Its own flags and the derived ones. A command with further formats declares `-format` itself. */
+/**
+ * The command's own flags and the derived ones. A command with further formats declares `-format`
+ * itself.
+ */
 export function allFlagsOf(command: Command): readonly FlagSpec[] {
   const derived = [
     ...(jsonFormsOf(command).length > 0 ? [FORMAT, SHORT_JSON] : []),

@@ -16,10 +16,10 @@ import { STATUS_READ_POSITION } from './methods/status.ts';
 import type { NeedsSettings } from './needs.ts';
 import type { RpcServerEntry } from './router-view.ts';
 
-/** Their replies may be long, and are generated only while they are sent. */
+/** The methods whose replies may be long, and are generated only while they are sent. */
 const LISTS: ReadonlySet<string> = new Set(['KVS.List', 'KVS.ListKeys']);
 
-/** Their replies depend on nothing but the store, and they may be run twice. */
+/** The methods whose replies depend on nothing but the store, and which may be run twice. */
 const METHODS: ReadonlySet<string> = new Set([
   'Catalog.NodeServiceList',
   'Catalog.NodeServices',

@@ -90,7 +90,7 @@ export class FlightRecorder implements Recordings {
   #soon: TimerId | undefined;
   #beat: TimerId | undefined;
 
-  /** It captures at once, but leaves the disk alone until `start`. */
+  /** The recorder captures at once, but leaves the disk alone until `start`. */
   constructor(options: FlightRecorderOptions) {
     const { world, directory, bytesMax, declarations, origin, routine } = options;
     this.#options = options;

@@ -61,7 +61,7 @@ export interface CacheRequest {
   readonly timeoutMs: number;
   /** Whether a blocking query keeps the entry fresh. */
   readonly refresh: 'blocking' | 'none';
-  /** It is cached while there are fewer entries. Absent: `CACHE_ENTRIES_MAX`. */
+  /** The answer is cached while the cache has fewer entries than this. Absent: `CACHE_ENTRIES_MAX`. */
   readonly entriesMax?: number;
   readonly signal: AbortSignal;
 }

@@ -81,7 +81,10 @@ function tell({ output, world }: StartSurroundings, { terminal, flags }: StartOr
   terminal.out(isJson ? `${JSON.stringify(line)}\n` : `${printable(text)}.\n`);
 }
 
-/** It listens where the agent's inspector will, so an open page goes on when the agent starts. */
+/**
+ * Opens the inspector of a restore. It listens where the agent's inspector will, so an open page
+ * goes on when the agent starts.
+ */
 async function openInspector(surroundings: StartSurroundings, order: StartOrder) {
   const { world, hostname: name, pid } = surroundings;
   const at = inspectAddress(order.flags, 'agent');

@@ -2,7 +2,7 @@
 
 import { type Command, GROUPS } from '../command.ts';
 
-/** Its lines fit 80 columns. */
+/** The text of `--help`, in lines of at most 80 columns. */
 export function overview(program: string, commands: readonly Command[]): string {
   const groups = byGroup(commands);
   const everyday = groups

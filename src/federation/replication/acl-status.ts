@@ -24,7 +24,7 @@ export class AclReplicationState {
     this.#clock = clock;
   }
 
-  /** It is current only on the leader of a secondary datacenter. */
+  /** The status of ACL replication. It is current only on the leader of a secondary datacenter. */
   get status(): ACLReplicationStatus {
     const hold = this.#holds.get('identity') ?? this.#holds.get('consent');
     if (hold === undefined) return this.#status;

@@ -7,7 +7,7 @@
 import { type Found, found } from '../problems/found.ts';
 import type { GivenFor, Kind } from '../problems/table.ts';
 
-/** Its fields have no value that changes by the second, because a health check shows it. */
+/** A warning of the status. No field may change by the second, because a health check shows it. */
 export interface Warning extends Omit<Found, 'id'> {
   /** Its kind in the table of problems. It labels a metric. */
   readonly kind: string;

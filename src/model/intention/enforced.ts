@@ -12,7 +12,10 @@ import { providersIn } from './jwt.ts';
 
 const DENY_ALL: IntentionPermission = { Action: 'deny', HTTP: null, JWT: null };
 
-/** Those whose sources are in `peer`, or in this mesh: the same name is another service in each. */
+/**
+ * The intentions whose sources are in `peer`, or in this mesh: the same name is another service in
+ * each.
+ */
 export function enforcedIntentions(
   intentions: readonly Intention[],
   peer = '',

@@ -18,7 +18,7 @@ export function maySign(csr: string, may: Authorizer): boolean {
   return may.allows(identity.kind === 'service' ? 'service:write' : 'node:write', identity.name);
 }
 
-/** Whose certificate a request is for, for the audit stream. */
+/** The identity for which a certificate is requested, as the audit stream names it. */
 export function identityNamedIn(csr: string): string {
   const identity = requestedIdentity(csr);
   if (identity === null) return 'a certificate without an identity';

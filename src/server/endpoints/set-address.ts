@@ -60,7 +60,10 @@ export function setAddressEndpoints(deps: WriteDeps & Needs<'status'>): readonly
   ];
 }
 
-/** It has the names of a known gateway, so that tokens which may see that one see it too. */
+/**
+ * A gateway at the given address. It has the names of a known gateway, so that tokens which may see
+ * that one see it too.
+ */
 function gatewayAt(
   Datacenter: string,
   address: string,

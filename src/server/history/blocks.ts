@@ -342,7 +342,7 @@ export class BlockReader implements Position {
     return this.#starts[this.#place] as number;
   }
 
-  /** They follow the name, the author if the record has one, and six texts. */
+  /** The versions follow the name, the author if the record has one, and six texts. */
   #skipToVersions(): void {
     this.#at = this.#start + RECORD_HEAD_BYTES;
     for (let left = this.authorPlace === this.#start ? 8 : 7; left > 0; left--) this.#field();

@@ -31,7 +31,7 @@ import { type Correction, listedSpan, listedTime } from './write-times.ts';
 
 /** The lanes with events and commands, which no span covers. */
 const NOTE_LANES: readonly string[] = ['settings', 'events'];
-/** Their removed records decide how far back the history reaches. */
+/** The families whose removed records decide how far back the history reaches. */
 const LASTING_LANES: readonly string[] = ['keys', 'settings'];
 
 /** The server that has the history. */

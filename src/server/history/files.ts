@@ -68,7 +68,7 @@ export class HistoryFiles {
     this.#limits = limits;
   }
 
-  /** It is replaced, never changed. */
+  /** The present index, which is replaced and never changed. */
   get index(): Index {
     return this.#index;
   }

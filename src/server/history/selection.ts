@@ -20,7 +20,7 @@ import { erasedThrough, type Rule, unlessErased } from './rules.ts';
 import { type Reader, seesChange, seesKey, shownAuthor } from './visible.ts';
 import { type Correction, listedTime } from './write-times.ts';
 
-/** They come and go all day, and are listed only when they are asked for. */
+/** The kinds of changes that come and go all day, and are listed only when they are asked for. */
 const ROUTINE: ReadonlySet<string> = new Set(['lock', 'session', 'login']);
 /** More changes of one kind by one write are folded into one line. */
 const UNFOLDED_MAX = 10;

@@ -93,7 +93,7 @@ export const ROWS = {
     onSnapshotRestore: 'present-or-own',
     forgottenOn: 'new-site',
   }),
-  /** They have only the hash of their secret, and may have been used since a backup. */
+  /** Invitations have only the hash of their secret, and may have been used since a backup. */
   invitations: rows('invitation-', member.StoredInvitation, {
     isSecret: false,
     triggersBackup: false,

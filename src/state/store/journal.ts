@@ -21,7 +21,10 @@ export const JOURNAL_BYTES_MAX = 2 * 1024 * 1024;
 const ENTRY_BYTES = 160;
 const KEY_BYTES = 32;
 
-/** Their keys begin with the node, those of imports with the peer and then the node. */
+/**
+ * The tables whose keys begin with the node. Those of imports begin with the peer, and then the
+ * node.
+ */
 const LOCAL = [nodesTable, servicesTable, checksTable];
 const IMPORTED = [importedNodesTable, importedServicesTable, importedChecksTable];
 
@@ -44,7 +47,7 @@ export class Journal {
     this.#since = since;
   }
 
-  /** It has all changes after the view with this number. */
+  /** The journal has all changes after the view with this number. */
   get since(): number {
     return this.#since;
   }

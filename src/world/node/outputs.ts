@@ -84,7 +84,10 @@ function standardPipe(stream: Standard): OutputPipe {
   };
 }
 
-/** It stays open while its reader is away, so that the next reader gets what the last has left in it. */
+/**
+ * A named pipe as an output. It stays open while its reader is away, so that the next reader gets
+ * what the last has left in it.
+ */
 class NamedPipe implements OutputPipe {
   readonly #path: string;
   #handle: FileHandle | undefined;

@@ -294,7 +294,7 @@ function inTurn(host: OwnSidecars, work: () => Promise<void>): Promise<void> {
   return done;
 }
 
-/** Its check would pass for another program at the port. */
+/** Finds a free port for a sidecar, whose check would also pass for another program at that port. */
 async function freeSidecarPort({ local }: HttpContext, host: OwnSidecars, exposed: number) {
   const used = new Set(Array.from(local.view().services.values(), ({ service }) => service.Port));
   const { min, max } = host.ports ?? { min: 1, max: 0 };

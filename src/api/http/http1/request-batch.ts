@@ -9,7 +9,10 @@ export const BATCH_MAX = 32;
 /** Further requests wait for the next turn, so that a crowd of clients does not delay raft and gossip. */
 export const BATCHES_PER_TURN = 3;
 
-/** They also wait once requests have taken this long, as lists do, and code that is not compiled yet. */
+/**
+ * Further requests also wait for the next turn once the others have taken this long, as lists do,
+ * and code that is not compiled yet.
+ */
 export const BUSY_MS_MAX = 10;
 
 export interface BatchedConnection {

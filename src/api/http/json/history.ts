@@ -16,7 +16,10 @@ import { configEntryJson } from './config-entry.ts';
 
 const ACTIONS: ReadonlySet<string> = new Set(['created', 'changed', 'deleted']);
 const UNDONE_KINDS: ReadonlySet<string> = new Set(['key', 'lock', 'config', 'intention']);
-/** They differ between any two versions, and would be a part of each difference. */
+/**
+ * The raft indexes of a value. They differ between any two versions, and would be a part of each
+ * difference.
+ */
 const INDEXES = /,"CreateIndex":\d+,"ModifyIndex":\d+(?=[,}])/;
 /** The longest sentence that is shown whole. Earlier releases have stored names in full. */
 const SENTENCE_LENGTH_MAX = 4096;

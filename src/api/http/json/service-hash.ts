@@ -65,7 +65,10 @@ function ofField(codec: Codec<unknown>, value: unknown): bigint {
   }
 }
 
-/** It computes in two halves, because a `bigint` for each byte would take a second for a large service. */
+/**
+ * Computes the hash in two halves, because a `bigint` for each byte would take a second for a large
+ * service.
+ */
 function ofBytes(bytes: Uint8Array): bigint {
   let [high, low] = [OFFSET_HIGH, OFFSET_LOW];
   for (let at = 0; at < bytes.length; at += 1) {

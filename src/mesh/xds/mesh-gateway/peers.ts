@@ -161,7 +161,10 @@ function ending(
   ];
 }
 
-/** Its clusters are named `exported~…`. A peer's call does not fail over to another peer. */
+/**
+ * The chain as peers get it, with clusters that are named `exported~…`. A peer's call does not fail
+ * over to another peer.
+ */
 function exported(chain: CompiledDiscoveryChain): CompiledDiscoveryChain {
   const nodes = Object.entries(chain.Nodes ?? {}).map(([name, node]) => {
     if (!node.Resolver?.Failover) return [name, node];

@@ -3,7 +3,10 @@
  * while issuers also send lists, numbers and booleans.
  */
 
-/** Their text is a list with spaces between its items (RFC 8693, 4.2; `scp` is Microsoft's name). */
+/**
+ * The claims whose text is a list with spaces between its items (RFC 8693, 4.2; `scp` is
+ * Microsoft's name).
+ */
 const SCOPES = ['scope', 'scp'];
 
 /** Envoy's matchers for a value, of which one must match. */
