@@ -68,6 +68,7 @@ import { recordExchangeMachine } from './leader/record-exchange.ts';
 import { replicatorMachine } from './leader/replicator.ts';
 import { rotationMachine } from './leader/rotation.ts';
 import { secretsUpkeepMachine } from './leader/secrets-upkeep.ts';
+import { tokenExpiryMachine } from './leader/token-expiry.ts';
 import { tombstoneGcMachine } from './leader/tombstone-gc.ts';
 import { vaultTokenMachine } from './leader/vault-token.ts';
 import { connectProxyMachine } from './mesh/connect-proxy.ts';
@@ -133,6 +134,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   rotationMachine,
   federationChecksMachine,
   periodicDutyMachine,
+  tokenExpiryMachine,
   tombstoneGcMachine,
   backupsMachine,
   backupMachine,

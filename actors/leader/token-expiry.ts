@@ -3,8 +3,8 @@
  * expiration time itself.
  */
 
-import { fromPromise } from 'xstate';
-import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
+import { fromCallback, fromPromise } from 'xstate';
+import { type TokenExpiryEvent, tokenExpiryMachine } from '../../machines/leader/token-expiry.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { HIDDEN_SECRET } from '../../src/acl/builtin.ts';
 import { isExpired } from '../../src/acl/expiry.ts';
@@ -13,12 +13,12 @@ import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { expiringTokens, tokenBySecret } from '../../src/state/store/read/acl.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
+import type { StoreReader } from '../../src/state/store/view.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { followStore } from '../federation/store-watch.ts';
 
-/** Consul's interval. */
-const LOOK_INTERVAL_MS = 1_000;
 /** Maximum number of tokens that one command removes. */
 const BATCH_MAX = 4096;
 
@@ -33,27 +33,45 @@ export interface TokenExpiryDeps {
 
 /** A duty of the leader. */
 export function tokenExpiryDuty(deps: TokenExpiryDeps): ChildSpec {
-  const logic = periodicDutyMachine.provide({
-    actors: { run: fromPromise(() => removeExpired(deps)) },
+  const logic = tokenExpiryMachine.provide({
+    actors: {
+      remove: fromPromise(() => removeExpired(deps)),
+      watch: fromCallback(({ sendBack }) =>
+        followStore(
+          deps.store,
+          (reader) => expiringIn(reader, deps),
+          ({ expiring, open }) => {
+            if (expiring.length + open.length === 0) return;
+            sendBack({ type: 'token.expiring' } satisfies TokenExpiryEvent);
+          },
+        ),
+      ),
+    },
     actions: {
       announceFailure: (_, { error }) =>
         deps.log.error('failed to remove expired tokens, will retry', { error }),
     },
   });
-  return child('token-expiry', logic, { input: { intervalMs: LOOK_INTERVAL_MS } });
+  return child('token-expiry', logic);
 }
 
-async function removeExpired({ clock, log, raftApply, scopes, store }: TokenExpiryDeps) {
-  const view = store.view();
-  const expired = scopes
-    .flatMap((scope) => expiringTokens(view, scope))
-    .filter((token) => isExpired(token, clock));
+function expiringIn(reader: StoreReader, { scopes }: TokenExpiryDeps) {
   // Old versions of Consul could replicate a token with this text in place of its secret. Every
   // client could then use it.
-  const open = tokenBySecret(view, HIDDEN_SECRET).result ?? [];
-  const removed = expired.concat(open);
-  if (removed.length === 0) return;
+  const open = tokenBySecret(reader, HIDDEN_SECRET).result;
+  return {
+    expiring: scopes.flatMap((scope) => expiringTokens(reader, scope)),
+    open: open ? [open] : [],
+  };
+}
+
+async function removeExpired(deps: TokenExpiryDeps): Promise<boolean> {
+  const { clock, log, raftApply, store } = deps;
+  const { expiring, open } = expiringIn(store.view(), deps);
+  const removed = expiring.filter((token) => isExpired(token, clock)).concat(open);
+  if (removed.length === 0) return expiring.length > 0;
   const TokenIDs = removed.slice(0, BATCH_MAX).map(({ AccessorID }) => AccessorID);
   await raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
   log.info('removed expired tokens', { tokens: TokenIDs.length });
+  return true;
 }

@@ -1,6 +1,6 @@
 /** Goal: a new leader finds or creates the first ACL objects, and removes expired tokens. */
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
 import { leaderBarrier } from '../../../actors/leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../../../actors/leader/token-expiry.ts';
@@ -63,29 +63,59 @@ describe('the barrier of a new leader', () => {
   });
 });
 
-test('a leader removes expired tokens within a second, and one without its secret at once', async () => {
+function withExpiry() {
   const { simulation, world, log, fsm, raftApply, secrets } = setUp();
+  const { clock } = world;
   const token = (SecretID: string, lastsMs: number | null, Local = false) =>
     ACLToken.of({
       SecretID,
       AccessorID: SecretID,
       Local,
-      ExpirationTime: lastsMs === null ? null : goTimeFromUnixMs(world.clock.now() + lastsMs),
+      ExpirationTime: lastsMs === null ? null : goTimeFromUnixMs(clock.now() + lastsMs),
     });
-  const Tokens = [token('a', 5_000), token('b', 5_000, true), token('c', 90_000), token('d', null)];
-  Tokens.push(token('<hidden>', null));
-  await raftApply(
-    COMMAND_TYPES.ACLTokenSet,
-    ACLTokenBatchSetRequest,
-    ACLTokenBatchSetRequest.of({ Tokens }),
-  );
-  const { clock } = world;
-  const scopes = ['local', 'global'] as const;
-  const duty = tokenExpiryDuty({ log, clock, store: fsm.store, raftApply, scopes });
-  const actor = createActor(duty.logic, { clock, input: duty.input } as never).start();
+  const store = (...Tokens: ACLToken[]) =>
+    raftApply(
+      COMMAND_TYPES.ACLTokenSet,
+      ACLTokenBatchSetRequest,
+      ACLTokenBatchSetRequest.of({ Tokens }),
+    );
+  const start = () => {
+    const scopes = ['local', 'global'] as const;
+    const duty = tokenExpiryDuty({ log, clock, store: fsm.store, raftApply, scopes });
+    const actor = createActor(duty.logic, { clock, input: duty.input } as never).start();
+    onTestFinished(() => void actor.stop());
+    return actor;
+  };
+  return { simulation, secrets, token, store, start };
+}
+
+test('a leader removes expired tokens within a second, and one without its secret at once', async () => {
+  const { simulation, secrets, token, store, start } = withExpiry();
+  await store(token('a', 5_000), token('b', 5_000, true), token('c', 90_000), token('d', null));
+  await store(token('<hidden>', null));
+  start();
   await simulation.run(4_900);
   expect(secrets()).toEqual(['a', 'b', 'c', 'd']);
   await simulation.run(1_200);
   expect(secrets()).toEqual(['c', 'd']);
-  actor.stop();
+});
+
+test('a leader without expiring tokens does nothing, until the store gets one', async () => {
+  const { simulation, secrets, token, store, start } = withExpiry();
+  const actor = start();
+  // The first of them arrives between the search and the begin of the watch.
+  for (const next of [
+    () => token('a', 5_000),
+    () => token('b', 5_000, true),
+    () => token('<hidden>', null),
+  ]) {
+    await store(next());
+    await simulation.run(6_100);
+    expect(secrets()).toEqual([]);
+    await simulation.run(2_000);
+  }
+  const resting = actor.getSnapshot();
+  await store(token('lasting', null));
+  await simulation.run(60_000);
+  expect(actor.getSnapshot()).toBe(resting);
 });
