@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Worker } from 'node:worker_threads';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { nodeDisk } from '../../src/world/node/disk.ts';
 import { startThreadDisk } from '../../src/world/node/disk-threads.ts';
@@ -44,6 +45,26 @@ it("writes while all threads of Node's pool are held", LIMIT, async () => {
 it('a write does not wait for a long call of its own disk', LIMIT, async () => {
   hold(disk, 1);
   await writes('beside-snapshot');
+});
+
+it('a further thread ends when it is not needed, and its files stay open', LIMIT, async () => {
+  const own = startThreadDisk(10);
+  await own.exists(folder);
+  const ended: unknown[] = [];
+  const note = (worker: Worker) => worker.once('exit', () => ended.push(worker));
+  process.on('worker', note);
+  onTestFinished(() => void process.off('worker', note));
+  for (const round of [1, 2]) {
+    const held = own.open(pipe, 'read');
+    const file = await own.open(join(folder, `of-spare-${round}`), 'exclusive');
+    const writer = openSync(pipe, 'r+');
+    await (await held).close();
+    closeSync(writer);
+    await expect.poll(() => ended.length).toBeGreaterThanOrEqual(round);
+    await file.writeDurably(0, [Buffer.from('entry')]);
+    expect(await file.size()).toBe(5);
+    await file.close();
+  }
 });
 
 it('writes and reads more than the shared memory holds', LIMIT, async () => {

@@ -86,6 +86,7 @@ export class DiskThread {
   readonly #position = new Float64Array(new SharedArrayBuffer(8));
   readonly #bytes = Buffer.from(new SharedArrayBuffer(SHARED_BYTES));
   readonly #port;
+  readonly #worker: Worker;
   readonly #listener: DiskThreadListener;
   #job: DiskJob | undefined;
   #isOnline = false;
@@ -123,6 +124,7 @@ export class DiskThread {
     port1.on('message', (answer: Answer) => this.#settle(answer));
     port1.unref();
     worker.unref();
+    this.#worker = worker;
   }
 
   get isIdle(): boolean {
@@ -153,6 +155,11 @@ export class DiskThread {
       Atomics.store(this.#order, KIND, NAMED);
     }
     Atomics.notify(this.#order, KIND);
+  }
+
+  /** Only while it is idle. The files that it has opened stay open. */
+  end(): void {
+    void this.#worker.terminate();
   }
 
   /** It must begin before the call does, or it could miss its end. */

@@ -3,7 +3,7 @@
  * that hangs keeps one of them for good. Raft's calls go to threads that nothing else can use.
  *
  * One thread is usually enough. If a call waits behind a long one, such as the sync of a large
- * snapshot, another thread is started and stays.
+ * snapshot, another thread is started. It ends when one has been enough for a while.
  */
 
 import { toError } from '../../base/errors/text.ts';
@@ -21,10 +21,12 @@ import { flushAtExit } from './process-end.ts';
 const THREADS_MAX = 4;
 /** About the time that a thread takes to start. */
 const PATIENCE_MS = 50;
+/** How long further threads stay after the last call that one of them has taken. */
+const SPARE_MS = 30_000;
 
 /** Starts the first thread at once. */
-export function startThreadDisk(): Disk {
-  return diskOver(callsOf(new DiskThreads()));
+export function startThreadDisk(spareMs = SPARE_MS): Disk {
+  return diskOver(callsOf(new DiskThreads(spareMs)));
 }
 
 class DiskThreads {
@@ -32,8 +34,11 @@ class DiskThreads {
   /** Each of raft's few writers and readers waits for its call, so this needs no limit. */
   readonly #waiting: DiskJob[] = [];
   #timer: NodeJS.Timeout | undefined;
+  readonly #spareMs: number;
+  #spareTimer: NodeJS.Timeout | undefined;
 
-  constructor() {
+  constructor(spareMs: number) {
+    this.#spareMs = spareMs;
     this.#start();
     flushAtExit(this);
   }
@@ -53,9 +58,12 @@ class DiskThreads {
   #dispatch(): void {
     if (this.#waiting.length === 0) return;
     if (this.#threads.size === 0) this.#start();
+    let isSpare = false;
     for (const thread of this.#threads) {
       const job = thread.isIdle ? this.#waiting.shift() : undefined;
       if (job !== undefined) thread.begin(job);
+      if (job !== undefined && isSpare) this.#keepSpares();
+      isSpare = true;
     }
     const [first] = this.#waiting;
     if (first === undefined || this.#threads.size >= THREADS_MAX) return;
@@ -67,6 +75,23 @@ class DiskThreads {
     const areAllHeld = [...this.#threads].every((thread) => thread.isInCall);
     if (this.#waiting[0] === job && areAllHeld) this.#start();
     this.#dispatch();
+  }
+
+  #keepSpares(): void {
+    this.#spareTimer ??= setTimeout(() => this.#endSpares(), this.#spareMs).unref();
+    this.#spareTimer.refresh();
+  }
+
+  #endSpares(): void {
+    const threads = [...this.#threads];
+    if (!threads.every((thread) => thread.isIdle)) {
+      this.#keepSpares();
+      return;
+    }
+    for (const spare of threads.slice(1)) {
+      this.#threads.delete(spare);
+      spare.end();
+    }
   }
 
   #start(): void {
