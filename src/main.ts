@@ -48,6 +48,7 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
   const { steadySignals } = await import('./world/node/steady-signals.ts');
   const { processEnd } = await import('./world/node/process-end.ts');
   const { unblockedOutput } = await import('./world/node/standard-outputs.ts');
+  const { returnStartGarbage } = await import('./world/node/start-garbage.ts');
   return {
     world,
     hostname: hostname(),
@@ -60,6 +61,8 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
     printMetrics: (text) => void process.stderr.write(text),
     openLog: (settings) => {
       end = processEnd(world.disk);
+      // Only commands that run for long have a log.
+      void returnStartGarbage();
       return openProcessLog(unblockedOutput(), world.clock, settings);
     },
     abort: () => end.now(1),

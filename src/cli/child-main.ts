@@ -7,6 +7,7 @@ import { createNodeWorld } from '../world/node/node-world.ts';
 import { isSingleExecutable } from '../world/node/own-program.ts';
 import { joinParent } from '../world/node/parent-process.ts';
 import { manyPrograms } from '../world/node/programs.ts';
+import { returnStartGarbage } from '../world/node/start-garbage.ts';
 import { residentBytes } from '../world/resident-memory.ts';
 
 /** A child loads only the modules of its kind. */
@@ -40,6 +41,7 @@ async function serve(kind: string): Promise<void> {
     memoryBytes: residentBytes,
     failed: fail,
   });
+  await returnStartGarbage();
 }
 
 process.on('uncaughtException', fail);

@@ -4,11 +4,11 @@
  * counterparts cost more CPU time than they save.
  */
 
-import { memoryLimits, OTHER_BYTES } from './memory.ts';
+import { collector, memoryLimits, OTHER_BYTES } from './memory.ts';
 
 const IS_NODE_20 = process.versions.node.startsWith('20.');
-/** A later V8 may lack the flag that `sizeHeap` sets, and would print an error each time. */
-const HAS_GROWTH_FLAG = Number.parseInt(process.versions.node, 10) <= 26;
+/** A later V8 may lack the flags for its collector, and would print an error each time. */
+const HAS_COLLECTOR_FLAGS = Number.parseInt(process.versions.node, 10) <= 26;
 
 /**
  * Node ships its own modules compiled, but V8 rejects that code once any flag has changed. Those
@@ -47,6 +47,9 @@ const NEW_SPACE_GROWTH = 11;
  */
 const INTERRUPT_BUDGET = 8_000;
 
+/** The flags for the size of the heap, as they are by default. V8 reads them only to create a heap. */
+const NO_HEAP_SIZES = '--max-old-space-size=0 --max-semi-space-size=0';
+
 /** V8 collects after this many new bytes of buffers in any case. */
 const BUFFER_GROWTH_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -57,9 +60,11 @@ const GROWTH_PERCENT_MIN = 10;
 
 export function tuneForStart(): void {
   memoryLimits();
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  // Node 20 would reject the compiled code of the build in a process that was given a larger heap.
+  if (HAS_COLLECTOR_FLAGS) setFlagsFromString(NO_HEAP_SIZES);
   if (!IS_NODE_20) return;
   for (const name of NODE_MODULES) process.getBuiltinModule(name);
-  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   setFlagsFromString(`--semi-space-growth-factor=${NEW_SPACE_GROWTH}`);
 }
 
@@ -78,7 +83,25 @@ export function tuneForRequests(): void {
   setOptimizer('on');
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   if (IS_NODE_20) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
-  if (HAS_GROWTH_FLAG) afterEachCollection(sizeHeap);
+  if (HAS_COLLECTOR_FLAGS) afterEachCollection(sizeHeap);
+}
+
+/**
+ * Begins a collection that compacts the heap and returns its free pages to the system, as V8 does
+ * by itself after a minute or two of quiet. It marks in small steps and on other threads. A
+ * collection in one piece would stop the process for 0.3 s of CPU time, and for seconds on a busy host.
+ *
+ * After each short collection of young objects, V8 decides whether to begin a full one, and of which
+ * kind. The two flags settle both. They are unset at once, because cached code depends on all flags.
+ */
+export function beginShrinking(): void {
+  if (!HAS_COLLECTOR_FLAGS) return;
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  const collect = collector();
+  setFlagsFromString('--stress-incremental-marking --optimize-for-size');
+  collect({ type: 'minor' });
+  // On Node 20, the second flag has set a size too.
+  setFlagsFromString(`--no-stress-incremental-marking --no-optimize-for-size ${NO_HEAP_SIZES}`);
 }
 
 let growthPercent = 0;

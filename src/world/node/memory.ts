@@ -57,7 +57,7 @@ export function nodeMemory(): ProcessMemory {
     use: containerUse,
     isNearlyExhausted: () => {
       if (!looksExhausted()) return false;
-      collectGarbage();
+      collector()();
       return looksExhausted();
     },
   };
@@ -81,14 +81,17 @@ function textOfFile(path: string): string | undefined {
   }
 }
 
-let collect: (() => void) | undefined;
+type Collect = (options?: { type: 'minor' }) => void;
 
-function collectGarbage(): void {
+let collect: Collect | undefined;
+
+/** V8's function that collects garbage at once. Node offers it only to a new context. */
+export function collector(): Collect {
   if (collect === undefined) {
     const { setFlagsFromString } = process.getBuiltinModule('node:v8');
     setFlagsFromString('--expose-gc');
-    collect = process.getBuiltinModule('node:vm').runInNewContext('gc') as () => void;
+    collect = process.getBuiltinModule('node:vm').runInNewContext('gc') as Collect;
     setFlagsFromString('--no-expose-gc');
   }
-  collect();
+  return collect;
 }

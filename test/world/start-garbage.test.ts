@@ -1,0 +1,54 @@
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+import { returnStartGarbage } from '../../src/world/node/start-garbage.ts';
+
+/** The seconds at which a process that works until `busyUntilMs` begins its collections. */
+async function collections(busyUntilMs: number, heapMib: number): Promise<readonly number[]> {
+  let nowMs = 0;
+  const seconds: number[] = [];
+  await returnStartGarbage({
+    pause: async (ms) => {
+      nowMs += ms;
+    },
+    busyMs: () => Math.min(nowMs, busyUntilMs),
+    heapBytes: () => heapMib * 2 ** 20,
+    beginShrinking: () => void seconds.push(nowMs / 1000),
+  });
+  return seconds;
+}
+
+it('a quiet process collects twice after its start, and then no more', async () => {
+  expect(await collections(1_000, 40)).toEqual([6, 20]);
+});
+
+it('a busy process collects when it has been quiet for a second', async () => {
+  expect(await collections(100_000, 40)).toEqual([101, 115]);
+});
+
+it('a process with much data leaves its heap alone', async () => {
+  expect(await collections(1_000, 500)).toEqual([]);
+});
+
+it('V8 shrinks the heap after the call has returned, and has its usual flags meanwhile', () => {
+  const folder = new URL('../../src/world/node/', import.meta.url);
+  const script = `
+    import v8 from 'node:v8';
+    import { beginShrinking } from '${folder}engine.ts';
+    import { collector } from '${folder}memory.ts';
+    const POLL_MS = 20;
+    const flags = v8.cachedDataVersionTag();
+    const heapBytes = () => v8.getHeapStatistics().total_heap_size;
+    globalThis.garbage = Array.from({ length: 16 }, () => new Array(500_000).fill(0.5));
+    for (const _ of [1, 2]) collector()();
+    globalThis.garbage = undefined;
+    const smallBytes = heapBytes() - 50_000_000;
+    beginShrinking();
+    const found = { sameFlags: v8.cachedDataVersionTag() === flags, atOnce: heapBytes() < smallBytes };
+    while (heapBytes() >= smallBytes) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    console.log(JSON.stringify(found));`;
+  // With its memory reducer, V8 would free the garbage by itself sooner or later.
+  const flags = ['--no-memory-reducer', '--import=tsx', '--input-type=module'];
+  const options = { encoding: 'utf8', timeout: 100_000 } as const;
+  const output = execFileSync(process.execPath, [...flags, '--eval', script], options);
+  expect(JSON.parse(output)).toEqual({ sameFlags: true, atOnce: false });
+});
