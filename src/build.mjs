@@ -179,6 +179,28 @@ const withRealChildren = {
 };
 
 /**
+ * A file `*.lazy.ts` has only lines `import * as name from …` and `export const get = () => name`. In
+ * a build, such a module is loaded by the first call. The sources load it at once: an `import()` takes
+ * real time, which no seed of a simulation determines. `LAZY_MODULES` is for `launcher.ts`.
+ */
+const lazyModules = {
+  name: 'lazy-modules',
+  setup({ onLoad }) {
+    onLoad({ filter: /\.lazy\.ts$/ }, ({ path }) => {
+      const text = readFileSync(path, 'utf8');
+      const imports = [...text.matchAll(/^import \* as (\w+) from ('.+');$/gm)];
+      const getters = [...text.matchAll(/^export const (\w+) = \(\) => (\w+);$/gm)];
+      const lines = getters.map(([, getter, name]) => {
+        const [, , from] = imports.find(([, imported]) => imported === name);
+        return `let ${name}; export const ${getter} = () => ${name} ??= require(${from});
+          if (typeof LAZY_MODULES === 'object') LAZY_MODULES.push(${getter});`;
+      });
+      return { contents: lines.join('\n') };
+    });
+  },
+};
+
+/**
  * One small file for each short command: V8 reads a whole file before it runs any of it, and with
  * the complete bundle that takes half of a short command's time.
  */
@@ -251,6 +273,7 @@ async function buildBundle() {
       // msgpackr would search for a native module at each start; the bundle contains none.
       'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"',
     },
+    plugins: [lazyModules],
     logLevel: 'warning',
   };
   const { CHILD_PROGRAM: _, ...define } = program.define;
@@ -262,9 +285,17 @@ async function buildBundle() {
     outfile: bundle,
     sourcemap: 'linked',
     metafile: true,
-    plugins: [inspectorPage(`./commands/${INSPECTOR_FILE}`), webPage(page), withRealChildren],
+    plugins: [
+      inspectorPage(`./commands/${INSPECTOR_FILE}`),
+      webPage(page),
+      withRealChildren,
+      lazyModules,
+    ],
   });
-  await buildCommands(build, { ...program, plugins: [inspectorPage(`./${INSPECTOR_FILE}`)] });
+  await buildCommands(build, {
+    ...program,
+    plugins: [inspectorPage(`./${INSPECTOR_FILE}`), lazyModules],
+  });
   replace(join(commands, CHILD_FILE), childCode);
   const inspectorModule = `module.exports = ${JSON.stringify(inspector.files)};`;
   replace(join(commands, INSPECTOR_FILE), inAscii(inspectorModule));
@@ -318,4 +349,7 @@ if (!(process.argv.includes('--if-needed') && isFresh())) {
     );
     process.exitCode = 1;
   }
+} else if (!readdirSync(dist).some((name) => name.startsWith(`modules-${process.version}-`))) {
+  // Another version of Node has made the build.
+  cacheCompiledCode(readFileSync(launcher));
 }

@@ -55,6 +55,7 @@ const LISTED = new Set([
   'test/api/inspector/running-agent.test.ts',
   'test/base/shell/commands.test.ts',
   'test/cli/acl.test.ts',
+  'test/cli/bundle.test.ts',
   'test/cli/every-command.test.ts',
   'test/cli/exec.test.ts',
   'test/cli/foreign-text.test.ts',

@@ -1,19 +1,17 @@
 /**
- * Builds the access control of an agent from its settings: how tokens are resolved and which rights
+ * Builds the access control of a server from its settings: how tokens are resolved and which rights
  * they have.
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
-import { DiagnosisTokens, ownDiagnosis } from '../../src/acl/diagnosis-rights.ts';
+import { DiagnosisTokens } from '../../src/acl/diagnosis-rights.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { accessorIn, StoreTokens } from '../../src/acl/store-tokens.ts';
-import type { HttpAcls } from '../../src/api/http/acls.ts';
 import { sharedSecretsIn } from '../../src/federation/secrets/shared-secrets.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { withNewTokens } from '../../src/rpc/tokens/new-tokens.ts';
-import { RemoteTokens } from '../../src/rpc/tokens/remote-tokens.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
 import type { BootstrapReset, ReadDeps, ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
@@ -26,8 +24,7 @@ import { type LeaderBarrier, leaderBarrier } from '../leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../leader/token-expiry.ts';
 import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { timedResolve } from '../server/server-metrics.ts';
-
-type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf' | 'tokenOf'>;
+import type { TokenResolver } from './route-acls.ts';
 
 /** After this wait, a request gets the rights that the store has by then. */
 const CATCH_UP_MS = 7_000;
@@ -168,35 +165,6 @@ function bootstrapReset({ plan: { dataDir }, world: { disk } }: Foundation): Boo
       if (dataDir !== undefined) await disk.remove(path);
     },
   };
-}
-
-/** The token resolver for routes that the agent answers itself; none without ACLs. */
-export function agentAcls(
-  { plan, world, tokens, managed }: Foundation,
-  rpc: RpcCaller,
-  server: TokenResolver | undefined,
-): { readonly acls?: HttpAcls } {
-  const { enabled, defaultPolicy, downPolicy, tokenTtlMs, policyTtlMs, roleTtlMs } = plan.acls;
-  if (!enabled) return {};
-  const decides =
-    server ??
-    new RemoteTokens({
-      rpc,
-      clock: world.clock,
-      datacenter: plan.datacenter,
-      defaultPolicy,
-      downPolicy,
-      tokenTtlMs,
-      policyTtlMs,
-      roleTtlMs,
-    });
-  const diagnoses = (secret: string) => ownDiagnosis(secret, managed?.record.agentToken);
-  const ofThisAgent = (secret: string) => tokens.recovery(secret) ?? diagnoses(secret);
-  const resolve: HttpAcls['resolve'] = (secret) => ofThisAgent(secret) ?? decides.resolve(secret);
-  const accessorOf: HttpAcls['accessorOf'] = (secret) =>
-    ofThisAgent(secret) ? '' : (decides.accessorOf?.(secret) ?? '');
-  const tokenOf = (secret: string) => decides.tokenOf?.(secret) ?? null;
-  return { acls: { resolve, accessorOf, tokenOf, tokens, defaultPolicy } };
 }
 
 /** The barrier for a new leader. In the primary datacenter it also writes the first ACL objects. */

@@ -7,8 +7,8 @@ import type { Finding, Poll, Wait } from '../../machines/agent/membership.ts';
 import { NS_PER_MS, SECOND_MS } from '../../src/base/time.ts';
 import { spkiOf } from '../../src/federation/joining/authority.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { digestOf } from '../../src/federation/members/digest.ts';
 import {
-  digestOf,
   membershipOf,
   mergedExpulsions,
   newExpulsions,
@@ -18,8 +18,8 @@ import { MEMBERSHIP_READ } from '../../src/rpc/methods/membership.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { within } from '../../src/world/within.ts';
+import type { RpcParts } from '../assembly/caller-parts.ts';
 import type { Foundation } from '../assembly/foundation.ts';
-import type { RpcParts } from '../assembly/rpc-parts.ts';
 
 const ANSWER_LIMIT_MS = 3 * SECOND_MS;
 

@@ -19,12 +19,12 @@ import { expulsionsIn, membersIn } from '../../src/federation/members/records.ts
 import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { MEMBERSHIP_ENROL } from '../../src/rpc/methods/membership.ts';
-import { listNodes } from '../../src/state/store/index.ts';
+import { listNodes } from '../../src/state/store/read/catalog.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
+import type { RpcParts } from '../assembly/caller-parts.ts';
 import { child } from '../assembly/child.ts';
 import { type AgentBase, STORE_LIMIT } from '../assembly/foundation.ts';
-import type { RpcParts } from '../assembly/rpc-parts.ts';
 import { pollServers, waitAtServer, waitAtStore } from './membership-reads.ts';
 import { storeNews } from './store-news.ts';
 

@@ -12,7 +12,6 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { limitedCaller } from '../../src/rpc/rate-limit.ts';
 import type { RequestLimit } from '../../src/rpc/server/request-limit.ts';
-import { agentAcls } from '../agent/acls.ts';
 import { addressWatchSpecs } from '../agent/address-watch.ts';
 import { type AgentFactsDeps, createAgentAccess } from '../agent/agent-access.ts';
 import { countedCaller } from '../agent/agent-metrics.ts';
@@ -24,17 +23,17 @@ import { leaderReportSpecs } from '../agent/leader-report.ts';
 import { leavePools } from '../agent/leave.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
 import { isRestartOrdered } from '../agent/restart-order.ts';
-import { serverCertificateSpecs } from '../server/server-certificate.ts';
+import { agentAcls } from '../agent/route-acls.ts';
 import { child } from './child.ts';
 import { agentListeners } from './client-listeners.ts';
 import { clientParts } from './client-parts.ts';
 import type { Foundation } from './foundation.ts';
-import { recordWriterSpecs } from './history-parts.ts';
 import { joinParts } from './join-parts.ts';
 import { localParts } from './local-parts.ts';
 import { managedParts, ownerParts } from './managed-parts.ts';
 import { lanParts } from './pools.ts';
-import { serverParts } from './server-parts.ts';
+import { recordWriterSpecs } from './record-parts.ts';
+import { serverCode } from './server-code.lazy.ts';
 import { namesIn, type TreeParts } from './tree.ts';
 
 /** What the API and signals can do with the whole agent. */
@@ -58,7 +57,7 @@ const MANAGED_LISTENERS = ['directory-upkeep', 'membership', 'secrets-keeper'] a
 
 export async function agentParts(given: Foundation, control: AgentControl): Promise<AgentParts> {
   const { plan, world, metrics, fsm } = given;
-  const server = fsm && (await serverParts(given, fsm));
+  const server = fsm && (await serverCode().serverParts(given, fsm));
   const base = { ...given, raft: () => server?.consensus.view() };
   const { rpc, lanListeners, children } = server ?? clientParts(base);
   const lan = await lanParts(base, [
@@ -126,7 +125,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...managedParts(base, rpc, server?.store),
       ...addressWatchSpecs(base, control.checkMove),
     ],
-    listeners: [...listeners, ...(server ? serverCertificateSpecs(base, server) : [])],
+    listeners: [...listeners, ...(server ? serverCode().serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),
   };
   const actors = namesIn(Object.values(parts).flat());

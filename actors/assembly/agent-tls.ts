@@ -1,7 +1,7 @@
 /** The TLS settings of an agent, from its plan. */
 
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { caRoots } from '../../src/state/store/index.ts';
+import { caRoots } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { TlsConfigurator, type TlsMaterial } from '../../src/wire/tls/configurator.ts';
 

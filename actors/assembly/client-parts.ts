@@ -3,9 +3,9 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { autoConfigSpecs } from '../agent/auto-config.ts';
 import { autoEncryptParts } from '../agent/auto-encrypt.ts';
+import { clientRpcParts, type RpcParts } from './caller-parts.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
-import { clientRpcParts, type RpcParts } from './rpc-parts.ts';
 
 export interface ClientParts {
   readonly rpc: RpcParts;

@@ -31,7 +31,7 @@ import { changeRequester } from '../server/record-owner.ts';
 import { autoConfigSetup } from './auto-config-setup.ts';
 import { caWorld } from './ca-world.ts';
 import type { Foundation } from './foundation.ts';
-import { invitingSetup } from './managed-parts.ts';
+import { invitingSetup } from './inviting-parts.ts';
 
 const FIRE_TIMEOUT_MS = 10_000;
 /** Longer than a query of a pool takes: 16 gossip intervals for each digit of the pool size. */

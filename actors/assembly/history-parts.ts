@@ -1,11 +1,7 @@
-/** The history of changes on a server, and the audit stream on any agent. */
+/** The history of changes on a server, and the recording of the calls that it answers. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { destinationAt } from '../../src/agent/audit/destination.ts';
-import { AuditStream } from '../../src/agent/audit/stream.ts';
-import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { warning } from '../../src/federation/status/warnings.ts';
 import type { Declared } from '../../src/rpc/effect.ts';
 import type { Recording, RpcOrigin, ServedMethod } from '../../src/rpc/method.ts';
 import { SITE_CALL } from '../../src/rpc/methods/sites.ts';
@@ -19,11 +15,9 @@ import { historyDisks, ServerHistory } from '../../src/server/history/history.ts
 import type { HistoryAccess } from '../../src/server/history/read.ts';
 import { effectAtSite } from '../../src/server/history/site-effect.ts';
 import type { Store } from '../../src/state/store/store.ts';
-import { guardedDisk } from '../../src/world/guarded-disk.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import type { World } from '../../src/world/world.ts';
-import { bufferedWriterSpec } from '../agent/buffered-writer.ts';
 import type { HistoryFeed } from '../server/change-log.ts';
 import { createHistoryCopierActor } from '../server/history-copier.ts';
 import { child } from './child.ts';
@@ -51,87 +45,6 @@ export function serverHistory(plan: AgentPlan, world: World, log: Log, store: St
     log: log.child('history'),
     stored: () => store.view(),
   });
-}
-
-/** `undefined` if it is turned off. Rejects if it has no place that can work. */
-export async function auditStream(plan: AgentPlan, world: World, log: Log) {
-  const { enabled, path, reads, fileMebibytesMax, filesMax } = plan.audit;
-  if (!enabled) return undefined;
-  if (path === '' && plan.dataDir === undefined) {
-    throw new Error('audit.enabled needs audit.path, because this agent has no data directory');
-  }
-  const destination = await destinationAt({
-    path: path || `${plan.dataDir}/audit/audit.jsonl`,
-    ...{ filesMax, fileBytesMax: fileMebibytesMax * MEBIBYTE },
-    disk: guardedDisk(world, 'audit.path'),
-    outputs: await world.outputs?.(),
-    clock: world.clock,
-    log: log.child('audit'),
-  });
-  return new AuditStream({
-    ...{ destination, reads, clock: world.clock },
-    node: plan.node.name,
-    datacenter: plan.datacenter,
-  });
-}
-
-/** The actors that write both. They start before, and stop after, everything that adds records. */
-export function recordWriterSpecs(base: Foundation): readonly ChildSpec[] {
-  const { history, audit, world, plan } = base;
-  const specs: ChildSpec[] = [];
-  if (history !== undefined) {
-    const note = (Action: string) => {
-      const Text = `The server ${plan.node.name} has ${Action}.`;
-      history.note({
-        Kind: 'server',
-        Name: plan.node.name,
-        Action: `${Action} ${world.clock.now()}`,
-        Text,
-      });
-    };
-    note('started');
-    specs.push(
-      bufferedWriterSpec('history', world.clock, {
-        open: () => history.load(),
-        write: () => history.write(),
-        hasWork: () => history.hasWork(),
-        watch: (wake) => history.capture.watch(wake),
-        noteStop: () => note('stopped'),
-        report: failureReport(base, 'history.failing', 'The history'),
-      }),
-    );
-  }
-  if (audit !== undefined) {
-    specs.push(
-      bufferedWriterSpec('audit', world.clock, {
-        open: () => audit.open(),
-        write: () => audit.write(),
-        hasWork: () => audit.hasWork(),
-        watch: (wake) => audit.watch(wake),
-        noteStop: () => audit.noteStop(),
-        report: failureReport(base, 'audit.failing', 'The audit stream'),
-      }),
-    );
-  }
-  return specs;
-}
-
-function failureReport(
-  { log, warnings, plan }: Foundation,
-  kind: 'history.failing' | 'audit.failing',
-  subject: string,
-) {
-  const [id = ''] = kind.split('.');
-  return (error: Error | undefined): void => {
-    const what = subject.toLowerCase();
-    if (error === undefined) {
-      log.child(id).info(`${what} is written again`);
-      warnings.set(id, []);
-      return;
-    }
-    log.child(id).warn(`${what} cannot be written, and will have a gap if that lasts`, { error });
-    warnings.set(id, [warning(kind, { node: plan.node.name, error: textOf(error) })]);
-  };
 }
 
 type Tokens = () => Pick<ServerAcls, 'tokenOf'> | null;

@@ -3,13 +3,7 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
-import { keepSetup } from '../../src/server/backups/setup.ts';
-import type { InvitingSetup } from '../../src/server/endpoints/deps.ts';
-import { joinServer } from '../../src/server/joining/conversation.ts';
-import { writeFounding } from '../../src/server/joining/founding.ts';
-import type { JoinDeps } from '../../src/server/joining/host.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import type { ByteStream } from '../../src/world/world.ts';
 import { certificateRenewalSpec } from '../agent/certificate-renewal.ts';
 import { directoryUpkeepSpec } from '../agent/directory-upkeep.ts';
 import { membershipSpec } from '../agent/membership.ts';
@@ -18,9 +12,8 @@ import { ownExpulsionSpec } from '../agent/own-expulsion.ts';
 import { secretsKeeperSpec } from '../agent/secrets-keeper.ts';
 import { tlsMaterialSpec } from '../agent/tls-material.ts';
 import type { Bus } from '../bus.ts';
-import { leaderBarrier } from '../leader/initial-acls.ts';
+import type { RpcParts } from './caller-parts.ts';
 import { type AgentBase, type Foundation, STORE_LIMIT } from './foundation.ts';
-import type { RpcParts } from './rpc-parts.ts';
 import type { AgentViews } from './views.ts';
 
 /** The node as `node-directory` has last published it; until its first write, as it was `opened`. */
@@ -66,26 +59,4 @@ export function managedParts(
     ownExpulsionSpec(base, managed),
     secretsKeeperSpec(base, managed, rpc.router.forwarder),
   ];
-}
-
-export function invitingSetup({ managed, views, tokens }: Foundation): InvitingSetup | undefined {
-  return (
-    managed && {
-      node: managed,
-      gossipKey: () => Buffer.from(views.lanKeys[0] ?? []).toString('base64'),
-      replicationToken: () => tokens.secret('replication'),
-    }
-  );
-}
-
-/** The first leader has its tokens before it answers anything, its own registration included. */
-export function withFounding(deps: JoinDeps, barrier: () => Promise<void>): () => Promise<void> {
-  const { inviting } = deps;
-  if (inviting === undefined) return barrier;
-  const write = () => writeFounding(deps, inviting.node).then(() => keepSetup(deps, inviting));
-  return leaderBarrier({ barrier }, write).barrier;
-}
-
-export function joinService(deps: JoinDeps): ((stream: ByteStream) => Promise<void>) | undefined {
-  return deps.inviting && joinServer(deps);
 }

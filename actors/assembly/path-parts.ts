@@ -4,8 +4,9 @@
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { tunnelRemoval } from '../../src/federation/charter/removed-text.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
-import { removedOthers, tunnelRemoval } from '../../src/federation/members/barred.ts';
+import { removedOthers } from '../../src/federation/members/barred.ts';
 import { expulsionsIn } from '../../src/federation/members/records.ts';
 import { withSpareProxy } from '../../src/federation/paths/far-dial.ts';
 import { registrationWarnings } from '../../src/federation/paths/registrations.ts';

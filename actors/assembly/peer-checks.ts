@@ -8,7 +8,7 @@ import {
   memberWithKey,
   mergedExpulsions,
 } from '../../src/federation/members/records.ts';
-import { caRoots } from '../../src/state/store/index.ts';
+import { caRoots } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';

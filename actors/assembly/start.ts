@@ -16,14 +16,10 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
-import { ownHost } from '../../src/federation/paths/own-host.ts';
 import { Warnings } from '../../src/federation/status/warnings.ts';
 import { RUN_BYTES } from '../../src/model/cluster/release.ts';
 import { isLoopback } from '../../src/model/ip.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
-import { fitCheck } from '../../src/server/quota/fit.ts';
-import { Fsm } from '../../src/state/fsm/fsm.ts';
-import { Store } from '../../src/state/store/store.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
 import { boundNetwork } from '../../src/world/bound-network.ts';
 import { clusterNetwork } from '../../src/world/cluster-network.ts';
@@ -42,18 +38,18 @@ import { awaitFirstCertificate } from '../agent/auto-encrypt.ts';
 import { shortageReport } from '../agent/descriptor-shortage.ts';
 import { ownTokens } from '../agent/own-tokens.ts';
 import { type Bus, createBus } from '../bus.ts';
-import { type OwnGatewayDeps, ownGatewaySpec } from '../gateway/own-gateway.ts';
+import type { OwnGatewayDeps } from '../gateway/own-gateway.ts';
 import type { Inspector } from '../inspector.ts';
 import { childProcessSpec } from '../processes/child-process.ts';
 import { programsInChild } from '../processes/programs.ts';
-import { refuseLogOfConsul } from '../raft/foreign-log.ts';
 import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { agentParts, fetchRules } from './agent-parts.ts';
 import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
-import { auditStream, serverHistory } from './history-parts.ts';
 import { accuserStore, latestNode } from './managed-parts.ts';
 import { checkedNetwork, peerCheck } from './peer-checks.ts';
+import { auditStream } from './record-parts.ts';
+import { serverCode } from './server-code.lazy.ts';
 import { agentTree, namesIn } from './tree.ts';
 import { INITIAL_VIEWS } from './views.ts';
 
@@ -159,7 +155,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   if (client && host && fsm) {
     // The gateway is told to stop first, and its process ends last, so it drains meanwhile.
     agent.unshift(childProcessSpec('gateway', around));
-    listeners.push(ownGatewaySpec(base, { host, client, store: fsm.store }));
+    listeners.push(serverCode().ownGatewaySpec(base, { host, client, store: fsm.store }));
   }
   const tree = agentTree({ ...parts, agent, listeners }, base);
   for (const id of namesIn(tree.children)) housed.add(id);
@@ -220,9 +216,10 @@ async function layFoundation({
   move,
   bus,
 }: Beginning): Promise<Foundation> {
+  const server = plan.role === 'server' ? serverCode() : undefined;
   // Before anything in the directory is changed, so that Consul can go on with it.
-  if (plan.role === 'server' && plan.dataDir !== undefined) {
-    await refuseLogOfConsul(world.disk, `${plan.dataDir}/raft`);
+  if (server && plan.dataDir !== undefined) {
+    await server.refuseLogOfConsul(world.disk, `${plan.dataDir}/raft`);
   }
   const nodeId = await nodeIdOf(
     {
@@ -232,12 +229,8 @@ async function layFoundation({
     world.disk,
     world.random,
   );
-  const memory = plan.role === 'server' && world.memory ? await world.memory() : undefined;
-  const requireFit = memory && fitCheck(memory, world.clock);
-  const store = plan.role === 'server' ? new Store() : undefined;
-  const history = store && serverHistory(plan, world, log, store);
-  const fsm =
-    store && new Fsm({ log: log.child('fsm'), store, requireFit, observer: history?.capture });
+  const memory = server && world.memory ? await world.memory() : undefined;
+  const { fsm, history } = server?.serverState({ plan, world, log, memory }) ?? {};
   const tls = createAgentTls(plan, material, fsm?.store);
   if (sent !== undefined) tls.give(materialIn(sent));
   const { views, own } = createViews(INITIAL_VIEWS);
@@ -257,7 +250,7 @@ async function layFoundation({
   const host =
     managed &&
     fsm &&
-    ownHost({
+    server?.ownHost({
       world,
       node: managed,
       storeAccuser: accuserStore(bus),

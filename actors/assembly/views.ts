@@ -17,7 +17,7 @@ import type { CoordinatesView, MembersView } from '../../src/model/cluster/membe
 import type { AutopilotState } from '../../src/model/cluster/operator.ts';
 import type { PeeringsView } from '../../src/server/peering/view.ts';
 import { NO_QUOTA, type QuotaView, type ServerLimit } from '../../src/server/quota/limit.ts';
-import { NO_SHARING, type SharingView } from '../../src/server/shares/view.ts';
+import type { SharingView } from '../../src/server/shares/view.ts';
 import type { TlsIdentity } from '../../src/world/world.ts';
 
 export interface AgentViews {
@@ -109,7 +109,7 @@ export const INITIAL_VIEWS: AgentViews = {
   expulsionWaitsFor: '',
   rotationWaitsFor: '',
   peerings: new Map(),
-  sharedKeys: NO_SHARING,
+  sharedKeys: { sources: new Map(), unreached: new Map() },
   siteLinks: new Map(),
   serverIdentity: undefined,
   foreignConflicts: [],

@@ -13,7 +13,7 @@ import { STAMPED_ROOTS } from '../rpc/methods/copied.ts';
 import { STATUS_CLAIM_NAME } from '../rpc/methods/federation-status.ts';
 import { STATUS_PEERS } from '../rpc/methods/status.ts';
 import { pause } from '../world/pause.ts';
-import { WAS_REMOVED } from './charter/refusal.ts';
+import { WAS_REMOVED } from './charter/removed-text.ts';
 import { anyServerEntry } from './join-addresses.ts';
 import { sameNameFault } from './links/faults.ts';
 import type { Fault } from './problems/found.ts';

@@ -3,8 +3,9 @@
  * the text and the expression, which a backtracking engine does not guarantee.
  */
 
-import { RE2JS, RE2JSSyntaxException } from 're2js';
+import type { RE2JS } from 're2js';
 import { expandedSize } from './pattern-size.ts';
+import { re2 } from './re2.lazy.ts';
 
 /** Most characters of an expression; longer ones are refused. */
 const EXPRESSION_MAX = 1_024;
@@ -57,9 +58,9 @@ export function patternOrNull(expression: string): Pattern | null {
 
 function compiledOf(expression: string): RE2JS {
   try {
-    return RE2JS.compile(expression);
+    return re2().RE2JS.compile(expression);
   } catch (cause) {
-    if (!(cause instanceof RE2JSSyntaxException)) throw cause;
+    if (!(cause instanceof re2().RE2JSSyntaxException)) throw cause;
     throw new PatternError(cause.message, { cause });
   }
 }

@@ -19,8 +19,8 @@ import type { Consensus, StoredSnapshot } from '../state/consensus.ts';
 import { type ArchiveMeta, checkRestorable } from '../state/fsm/archive/meta.ts';
 import { packArchive } from '../state/fsm/archive/pack.ts';
 import { readArchive } from '../state/fsm/archive/read.ts';
-import { checkState, restoreState } from '../state/fsm/restore.ts';
-import { rewriteState, type StateEdit } from '../state/fsm/rewrite.ts';
+import { restoreCode, rewriteCode } from '../state/fsm/restore.lazy.ts';
+import type { StateEdit } from '../state/fsm/rewrite.ts';
 import type { StoreSize } from '../state/store/size.ts';
 import type { StoreReader } from '../state/store/view.ts';
 import { encodePeers } from '../wire/raft/configuration.ts';
@@ -262,7 +262,7 @@ async function restore(
   try {
     const meta = await readArchive(archive, (piece) => state.append(piece));
     checkRestorable(meta, state.size);
-    const shared = await checkState(paced(state.chunks(), clock), admit);
+    const shared = await restoreCode().checkState(paced(state.chunks(), clock), admit);
     const replaceBy = async (by: SpooledState): Promise<void> => {
       await consensus.restore({ index: meta.Index, size: by.size, chunks: by.chunks() });
       await consensus.barrier();
@@ -271,7 +271,7 @@ async function restore(
       if (edit === undefined) return replaceBy(state);
       const edited = await spool.create();
       try {
-        const pieces = rewriteState(paced(state.chunks(), clock), edit);
+        const pieces = rewriteCode().rewriteState(paced(state.chunks(), clock), edit);
         for await (const piece of pieces) await edited.append(piece);
         await replaceBy(edited);
       } finally {
@@ -294,7 +294,10 @@ async function plan(
   const state = await local.spool.create();
   try {
     checkRestorable(await readArchive(archive, (piece) => state.append(piece)), state.size);
-    const { store, lastIndex } = await restoreState(paced(state.chunks(), clock), local.admit);
+    const { store, lastIndex } = await restoreCode().restoreState(
+      paced(state.chunks(), clock),
+      local.admit,
+    );
     store.publish(lastIndex);
     const text = jsonOf(RestorePlan).text(await local.planning(store.view(), caller));
     const answer = (async function* () {

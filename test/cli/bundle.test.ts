@@ -1,12 +1,14 @@
 // From its second start on the program runs from cached compiled code, in which Node 20 does not
 // support import(): modules that are loaded later must be part of the bundle, or loaded by require.
 
-import { execFileSync } from 'node:child_process';
-import { copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { tokenExpiryMachine } from '../../machines/leader/token-expiry.ts';
 import { temporaryFolder } from '../interop/program.ts';
 import { buildProgram } from '../replay/agents.ts';
+import { COMPILED_CODE_SPY, startedCompiled } from '../support/compiled-code.ts';
 
 beforeAll(buildProgram);
 
@@ -16,7 +18,14 @@ it('the built program loads nothing by import()', () => {
   expect(program).toContain('require("node:http2")');
 });
 
-it('the build has compiled code that V8 accepts, and other words add no file of their own', () => {
+it('the built program loads the modules of a server, and other lazy ones, by a call', () => {
+  const program = readFileSync(new URL('../../dist/mobius.cjs', import.meta.url), 'latin1');
+  const loads = program.match(/.{4}\binit_server_code\(\)/g);
+  expect(loads).toEqual(['??=(init_server_code()']);
+});
+
+/** A copy of the build, with a cache for this version of Node. */
+function installed() {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
   const dist = new URL('../../dist/', import.meta.url);
@@ -25,18 +34,43 @@ it('the build has compiled code that V8 accepts, and other words add no file of 
   for (const name of readdirSync(dist).filter(isBuilt)) {
     copyFileSync(new URL(name, dist), join(folder.path, name));
   }
-  // A file that V8 rejects would be replaced.
-  const files = () =>
-    readdirSync(folder.path).map((name) => [name, statSync(join(folder.path, name)).ino]);
-  const run = (...words: readonly string[]) =>
-    execFileSync(process.execPath, [join(folder.path, 'main.js'), ...words], { stdio: 'pipe' });
-  expect(files()).toContainEqual([expect.stringMatching(/^modules-/), expect.any(Number)]);
+  const spy = join(folder.path, 'spy.cjs');
+  writeFileSync(spy, COMPILED_CODE_SPY);
+  const caches = () => readdirSync(folder.path).filter((name) => name.includes('.cache'));
+  const startsCompiled = (line: string, NODE_OPTIONS = ''): boolean => {
+    const args = ['--require', spy, join(folder.path, 'main.js'), ...line.split(' ')];
+    const options = { encoding: 'utf8', env: { NODE_OPTIONS } } as const;
+    return startedCompiled(spawnSync(process.execPath, args, options).stdout);
+  };
+  expect(caches()).toContainEqual(expect.stringMatching(/^modules-/));
   // The build may be that of another version of Node.
-  if (!String(files()).includes(process.version)) run('start', '-help');
-  const before = files();
-  run('--help');
-  expect(files()).toEqual(before);
-}, 60_000);
+  if (!String(caches()).includes(process.version)) startsCompiled('start -help');
+  return { path: folder.path, caches, startsCompiled };
+}
+
+it('a first start has compiled code, also with a larger heap, and no word adds a file', () => {
+  const { caches, startsCompiled } = installed();
+  const before = caches();
+  for (const line of ['agent -help', '--help', 'mistyped']) expect(startsCompiled(line)).toBe(true);
+  expect(startsCompiled('start -help', '--max-old-space-size=3000')).toBe(true);
+  expect(caches()).toEqual(before);
+});
+
+it('with another version of Node than that of the build, `start -help` compiles for all', () => {
+  const { path, caches, startsCompiled } = installed();
+  const own = caches().find((name) => name.includes(process.version)) ?? '';
+  renameSync(join(path, own), join(path, own.replace(process.version, 'v1.0.0')));
+  const before = caches();
+  // A command that loads no agent must not leave its file in place of the shared one.
+  expect(startsCompiled('connect proxy -help')).toBe(false);
+  expect(startsCompiled('connect envoy -help')).toBe(true);
+  expect(startsCompiled('start -help')).toBe(false);
+  expect(startsCompiled('agent -help')).toBe(true);
+  expect(caches().sort()).toEqual([...before, own, own.replace('modules', 'other')].sort());
+  // V8 stores the texts of the functions that it has compiled, such as the charts of a server.
+  const { description = '?' } = tokenExpiryMachine.root;
+  expect(readFileSync(join(path, own), 'latin1').includes(description)).toBe(true);
+});
 
 /** The build replaces each module of another command by one that runs the whole program. */
 it('the small file of a command has all modules with commands of its first word', () => {

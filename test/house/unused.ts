@@ -40,6 +40,13 @@ function usedNames(sources: readonly Source[]): ReadonlySet<string> {
   for (const source of sources) {
     for (const { target, names } of importsOf(source)) {
       if (stars.has(target)) for (const name of takenBy(source, names)) use(target, name);
+      // A file `*.lazy.ts` hands on whole modules, whose names are taken from the result of a call.
+      const lazy = target.endsWith('.lazy.ts')
+        ? sources.find(({ path }) => path === target)
+        : undefined;
+      for (const behind of lazy ? importsOf(lazy) : []) {
+        for (const [, name = ''] of source.text.matchAll(/\.(\w+)/g)) use(behind.target, name);
+      }
     }
   }
   return used;

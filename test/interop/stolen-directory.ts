@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { DAY_MS } from '../../src/base/time.ts';
 import { signAgent } from '../../src/federation/joining/authority.ts';
-import { passesOf } from '../../src/federation/members/passes.ts';
+import { passesOf } from '../../src/federation/members/pass-uris.ts';
 import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import { createSeededRandom } from '../../src/world/simulated/random.ts';
 import type { TlsIdentity } from '../../src/world/world.ts';

@@ -27,7 +27,7 @@ import { mendOrRefuse } from '../federated/damage.ts';
 import { raftRefusal } from '../federated/damage-remedy.ts';
 import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
 import type { StartOrder } from '../federated/prepare.ts';
-import { restoreIfAsked } from '../federated/restore.ts';
+import { restoreIfAsked } from '../federated/restore-flags.ts';
 import { startFederated } from '../federated/start.ts';
 import { apiOf, otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';

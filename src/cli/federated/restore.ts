@@ -16,11 +16,9 @@ import { hubIn } from '../../federation/sites/records.ts';
 import { isPlain } from '../../server/restoring/contents.ts';
 import { datacenterIn, type RestoreOrder } from '../../server/restoring/datacenter.ts';
 import type { Draft } from '../../server/restoring/draft.ts';
-import { restoreMarks } from '../../server/restoring/marks.ts';
 import { RestoreRefusal } from '../../server/restoring/refusal.ts';
 import type { RestoreRisk } from '../../server/restoring/unconfirmed.ts';
 import { silentLog } from '../../world/log/log.ts';
-import type { Disk } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { originText, timeAndAge } from '../backup-origin.ts';
 import { backupAt } from '../backup-source.ts';
@@ -34,15 +32,14 @@ import { checkedOptions, invitationOf, placeOf, type StartOrder } from './prepar
 /** The level of a JSON log line. The log is not open yet, but lines in a pipe must have its form. */
 const PINO_INFO = 30;
 
-/**
- * Without `-restore`, it only refuses a directory whose restore was interrupted. With `-inspect`, it
- * resolves with what the inspector has recorded, so that the agent's inspector shows it too.
- */
-export async function restoreIfAsked(surroundings: StartSurroundings, order: StartOrder) {
+/** With `-inspect`, it resolves with what the inspector has recorded, for the agent's inspector. */
+export async function restoreFrom(
+  source: string,
+  surroundings: StartSurroundings,
+  order: StartOrder,
+) {
   const { disk } = surroundings.world;
   const { flags, folder } = order;
-  const source = flags.string('restore');
-  if (source === undefined) return refuseWithoutSource(disk, order).then(() => undefined);
   if (source === '' || flags.bool('print-config')) {
     throw new CommandError('-restore needs a backup, and cannot be used with -print-config.');
   }
@@ -63,16 +60,6 @@ export async function restoreIfAsked(surroundings: StartSurroundings, order: Sta
     await giveBack();
     if (!existed && (await disk.list(folder)).length === 0) await disk.remove(folder);
   }
-}
-
-async function refuseWithoutSource(disk: Disk, { flags, folder }: StartOrder): Promise<void> {
-  const stray = ['recovery-key', 'force', 'signer', 'unsigned', 'removed-sites'].find((name) =>
-    flags.has(name),
-  );
-  if (stray !== undefined) throw new CommandError(`-${stray} requires -restore.`);
-  // The agent reports a directory that cannot be used.
-  if (!(await disk.exists(restoreMarks(folder).begun).catch(() => false))) return;
-  throw new CommandError(`The restore into ${folder} was interrupted: repeat it with -restore.`);
 }
 
 function tell({ output, world }: StartSurroundings, { terminal, flags }: StartOrder, text: string) {

@@ -25,7 +25,7 @@ import {
   refuseOtherNode,
   type StartOrder,
 } from '../federated/prepare.ts';
-import { restoreIfAsked } from '../federated/restore.ts';
+import { restoreIfAsked } from '../federated/restore-flags.ts';
 import { storedByFlags } from './flags.ts';
 import type { Remembered } from './remembered.ts';
 import { runProgram } from './systemd.ts';

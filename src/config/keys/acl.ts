@@ -17,6 +17,7 @@ import {
 } from './description.ts';
 
 const ACLS = 'actors/agent/acls.ts';
+const ROUTE_ACLS = 'actors/agent/route-acls.ts';
 const TOKENS = 'actors/agent/own-tokens.ts';
 const RECOVERY = 'gives `agent:write` and `node:read` on this agent, also with all servers gone';
 const FIXED = 'the program sets it itself, as in Consul';
@@ -35,7 +36,7 @@ export const ACL_KEYS = {
   }),
   'acl.down_policy': choice(
     'extend-cache',
-    atStart(ACLS, 'what tokens may do on client agents while no server can be asked'),
+    atStart(ROUTE_ACLS, 'what tokens may do on client agents while no server can be asked'),
     {
       values: ['allow', 'deny', 'extend-cache', 'async-cache'],
       refusal: (value) => `invalid ACL down policy ${JSON.stringify(value)}`,
@@ -43,21 +44,25 @@ export const ACL_KEYS = {
       debug: 'ACLDownPolicy',
     },
   ),
-  'acl.token_ttl': duration('30s', atStart(ACLS, 'how long client agents cache a token'), {
+  'acl.token_ttl': duration('30s', atStart(ROUTE_ACLS, 'how long client agents cache a token'), {
     plan: 'acls.tokenTtlMs',
     debug: 'ACLTokenTTL',
     defaultIf: 'zero',
   }),
-  'acl.policy_ttl': duration('30s', atStart(ACLS, 'how long client agents cache a policy'), {
+  'acl.policy_ttl': duration('30s', atStart(ROUTE_ACLS, 'how long client agents cache a policy'), {
     plan: 'acls.policyTtlMs',
     debug: 'ACLPolicyTTL',
     defaultIf: 'zero',
   }),
-  'acl.role_ttl': duration('30s', atStart(ACLS, 'how long client agents cache a role; 0: 30 s'), {
-    plan: 'acls.roleTtlMs',
-    debug: 'ACLRoleTTL',
-    defaultIf: 'zero',
-  }),
+  'acl.role_ttl': duration(
+    '30s',
+    atStart(ROUTE_ACLS, 'how long client agents cache a role; 0: 30 s'),
+    {
+      plan: 'acls.roleTtlMs',
+      debug: 'ACLRoleTTL',
+      defaultIf: 'zero',
+    },
+  ),
   'acl.disabled_ttl': duration('2m', lacks(FIXED, '2m', '120s'), { debug: 'ACLDisabledTTL' }),
   'acl.enable_token_replication': bool(
     false,

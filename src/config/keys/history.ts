@@ -4,6 +4,7 @@ import { atStart, bool, duration, int, text } from './description.ts';
 import { positive } from './rules.ts';
 
 const PARTS = 'actors/assembly/history-parts.ts';
+const AUDIT = 'actors/assembly/record-parts.ts';
 
 export const HISTORY_KEYS = {
   'history.enabled': bool(true, atStart(PARTS, 'a server records the history of changes'), {
@@ -28,7 +29,7 @@ export const HISTORY_KEYS = {
   'audit.enabled': bool(
     false,
     atStart(
-      PARTS,
+      AUDIT,
       'the agent writes a JSON line for each write, read of secrets, login and refused request',
     ),
     { plan: 'audit.enabled' },
@@ -36,21 +37,21 @@ export const HISTORY_KEYS = {
   'audit.path': text(
     '',
     atStart(
-      PARTS,
+      AUDIT,
       'file, named pipe or `/dev/stdout` for the audit stream; else `audit/audit.jsonl` in the data directory',
     ),
     { plan: 'audit.path' },
   ),
-  'audit.reads': bool(false, atStart(PARTS, 'the audit stream also has a line for each read'), {
+  'audit.reads': bool(false, atStart(AUDIT, 'the audit stream also has a line for each read'), {
     plan: 'audit.reads',
   }),
-  'audit.rotate_mb': int(64, atStart(PARTS, 'MiB at which the audit stream begins a new file'), {
+  'audit.rotate_mb': int(64, atStart(AUDIT, 'MiB at which the audit stream begins a new file'), {
     plan: 'audit.fileMebibytesMax',
     rule: positive('audit.rotate_mb'),
   }),
   'audit.rotate_max_files': int(
     4,
-    atStart(PARTS, 'earlier files of the audit stream that are kept'),
+    atStart(AUDIT, 'earlier files of the audit stream that are kept'),
     {
       plan: 'audit.filesMax',
       rule: positive('audit.rotate_max_files'),

@@ -21,6 +21,7 @@ import { networks, positive, storeLimit } from './rules.ts';
 
 const PARTS = 'actors/assembly/agent-parts.ts';
 const LISTENER = 'actors/agent/http-listener.ts';
+const CALLS = 'actors/assembly/caller-parts.ts';
 const RPC = 'actors/assembly/rpc-parts.ts';
 const PORT = 'actors/assembly/server-parts.ts';
 const NO_GRAPHS = 'the web page draws no graphs of metrics';
@@ -147,10 +148,14 @@ export const HTTP_KEYS = {
     plan: 'limits.rpcMaxBurst',
     debug: 'RPCMaxBurst',
   }),
-  'performance.rpc_hold_timeout': duration('7s', atStart(RPC, 'how long calls wait for a leader'), {
-    plan: 'limits.rpcHoldTimeoutMs',
-    debug: 'RPCHoldTimeout',
-  }),
+  'performance.rpc_hold_timeout': duration(
+    '7s',
+    atStart(CALLS, 'how long calls wait for a leader'),
+    {
+      plan: 'limits.rpcHoldTimeoutMs',
+      debug: 'RPCHoldTimeout',
+    },
+  ),
   server_allowed_cidrs: list(atStart(PORT, 'networks that may use the server port; mobius only'), {
     plan: 'limits.serverAllowedCidrs',
     rule: networks,

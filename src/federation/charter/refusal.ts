@@ -3,17 +3,10 @@
  * peer is recognised by the datacenter's name in its certificate.
  */
 
-import { remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { TlsHandshake } from '../../world/world.ts';
-import { removalRemedy } from '../problems/remedies.ts';
 import { charterIn } from './charter.ts';
-
-export const WAS_REMOVED = 'was removed from the federation';
-
-export function removedText(name: string): string {
-  return `${name} ${WAS_REMOVED}. ${remedyText(removalRemedy(name))}`;
-}
+import { removedText } from './removed-text.ts';
 
 export interface RefusalDeps {
   readonly datacenter: string;

@@ -8,7 +8,6 @@ import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
-import { removedText } from '../charter/refusal.ts';
 import { expulsionsIn, membershipIndex } from './records.ts';
 
 const NO_SEAL = { PublicKey: '', Authorities: [], Servers: [] };
@@ -32,13 +31,4 @@ export function barredIn(reader: StoreReader, own: string) {
   };
   const charterIndex = systemMetadata(reader, ROWS.charter.name).result?.ModifyIndex ?? 0;
   return { index: Math.max(membershipIndex(reader, ''), charterIndex), result: { Barred: barred } };
-}
-
-/**
- * Returns the reason to refuse a tunnel from `datacenter` if that was removed from the federation,
- * and otherwise `undefined`.
- */
-export function tunnelRemoval(removed: readonly string[], datacenter: string): string | undefined {
-  const name = removed.find((one) => one.toLowerCase() === datacenter.toLowerCase());
-  return name && removedText(name);
 }

@@ -12,8 +12,8 @@ import { X509Certificate } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { DOMAIN } from '../joining/authority.ts';
-import { hasPass } from './passes.ts';
-import { digestOf } from './records.ts';
+import { digestOf } from './digest.ts';
+import { hasPass } from './pass-uris.ts';
 
 const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 // Linear: it is anchored, and has one repetition.

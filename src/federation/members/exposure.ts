@@ -12,7 +12,8 @@ import type { StoreReader } from '../../state/store/view.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
 import { spkiIn } from './check.ts';
-import { digestOf, expulsionsIn } from './records.ts';
+import { digestOf } from './digest.ts';
+import { expulsionsIn } from './records.ts';
 
 /**
  * Digests of the public keys of those certificate authorities for agents whose private keys are in

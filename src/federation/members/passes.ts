@@ -7,18 +7,16 @@
  * the expulsion alone, also if the member has joined since.
  */
 
-import { sign, verify, X509Certificate } from 'node:crypto';
-import type { Seal } from '../../model/federation/membership.ts';
+import { sign } from 'node:crypto';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { createKey, parseSigningKey, readPublicKey } from '../../wire/tls/pki/keys.ts';
+import { createKey, parseSigningKey } from '../../wire/tls/pki/keys.ts';
 import type { Random } from '../../world/world.ts';
 import type { WriteCommand } from '../replication/identity.ts';
-import { digestOf } from './records.ts';
-
-const PASS_PREFIX = 'mobius://pass/';
+import { digestOf } from './digest.ts';
+import { prefixOf } from './pass-uris.ts';
 
 /**
  * Creates and stores a seal: a key pair that an expelled server does not know, with which the keys
@@ -53,27 +51,4 @@ export function passesFor(reader: StoreReader, spki: Uint8Array): readonly strin
     const signature = sign('sha256', spki, parseSigningKey(keyPem).key);
     return prefixOf(publicKey) + signature.toString('base64url');
   });
-}
-
-/**
- * Returns the passes in a certificate: the URIs with signatures which show that no expelled server
- * has forged it. A renewal copies them into the next certificate of the same key.
- */
-export function passesOf(certificate: string | X509Certificate): readonly string[] {
-  const read = typeof certificate === 'string' ? new X509Certificate(certificate) : certificate;
-  return (read.subjectAltName?.split(', ') ?? [])
-    .filter((name) => name.startsWith(`URI:${PASS_PREFIX}`))
-    .map((name) => name.slice('URI:'.length));
-}
-
-export function hasPass(certificate: X509Certificate, spki: Uint8Array, seal: Seal): boolean {
-  const prefix = prefixOf(seal.PublicKey);
-  const pass = passesOf(certificate).find((name) => name.startsWith(prefix));
-  if (pass === undefined) return false;
-  const key = readPublicKey(Buffer.from(seal.PublicKey, 'base64'));
-  return verify('sha256', spki, key, Buffer.from(pass.slice(prefix.length), 'base64url'));
-}
-
-function prefixOf(publicKey: string): string {
-  return `${PASS_PREFIX}${digestOf(publicKey).slice(0, 8)}/`;
 }

@@ -6,7 +6,6 @@
  * reading them.
  */
 
-import { createHash } from 'node:crypto';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
@@ -14,6 +13,7 @@ import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checke
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { WriteCommand } from '../replication/identity.ts';
+import { digestOf } from './digest.ts';
 
 export interface MemberNode {
   readonly name: string;
@@ -21,11 +21,6 @@ export interface MemberNode {
   /** SubjectPublicKeyInfo of the node's key, base64. The key never changes. */
   readonly spki: string;
   readonly sinceMs: number;
-}
-
-/** A short hash that identifies a key or a secret without revealing it. */
-export function digestOf(value: Uint8Array | string): string {
-  return createHash('sha256').update(value).digest('hex').slice(0, 32);
 }
 
 export function keyOf({ spki }: Pick<MemberNode, 'spki'>): string {

@@ -25,9 +25,9 @@ import { isNewer, isSameMove } from '../charter/order.ts';
 import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { isSuperseded } from '../secrets/managed-tokens.ts';
 import { sharedSecretsIn } from '../secrets/shared-secrets.ts';
+import { digestOf } from './digest.ts';
 import { holderOf, invitedDatacenters } from './holders.ts';
 import {
-  digestOf,
   expulsionsIn,
   keptTokensIn,
   keyOf,

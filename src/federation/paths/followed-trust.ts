@@ -14,8 +14,8 @@ import { AgentHttp } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { pauseUnless } from '../../world/pause.ts';
+import { tunnelRemoval } from '../charter/removed-text.ts';
 import type { AgentClientOptions } from '../gateway/agent-client.ts';
-import { tunnelRemoval } from '../members/barred.ts';
 import { certificateRefusal } from '../members/check.ts';
 import type { TunnelTrust } from './tunnel.ts';
 

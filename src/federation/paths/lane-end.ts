@@ -8,7 +8,7 @@ import { LANE_ALPN } from '../../wire/tunnel/messages.ts';
 import type { ResumableStreams } from '../../wire/tunnel/resumable.ts';
 import type { Lane, LaneListener, Worker, Workers } from '../../world/worker-types.ts';
 import type { ByteStream, Clock, Network } from '../../world/world.ts';
-import { digestOf } from '../members/records.ts';
+import { digestOf } from '../members/digest.ts';
 import type { GatewayEndpoint } from './topology.ts';
 import { CONNECT_MS, holderOf, type Tunnel, type TunnelOwner, tlsOptions } from './tunnel.ts';
 

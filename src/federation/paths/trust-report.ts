@@ -8,7 +8,7 @@ import type { Expulsion } from '../../model/federation/membership.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import type { HostReport } from '../../wire/tunnel/messages.ts';
 import type { Clock } from '../../world/world.ts';
-import { tunnelRemoval } from '../members/barred.ts';
+import { tunnelRemoval } from '../charter/removed-text.ts';
 import { peerRefusal } from '../members/check.ts';
 import type { TunnelTrust } from './tunnel.ts';
 

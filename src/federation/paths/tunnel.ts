@@ -17,7 +17,7 @@ import { TUNNEL_ALPN, type TunnelMessage } from '../../wire/tunnel/messages.ts';
 import { encodeMessage, type StreamUse, TunnelSession } from '../../wire/tunnel/session.ts';
 import type { ByteStream, Clock, TimerId, TlsHandshake, World } from '../../world/world.ts';
 import { spkiIn } from '../members/check.ts';
-import { digestOf } from '../members/records.ts';
+import { digestOf } from '../members/digest.ts';
 import type { OwnHost } from './own-host.ts';
 import type { GatewayEndpoint } from './topology.ts';
 

@@ -48,14 +48,6 @@ interface Ends {
 }
 
 /**
- * Whether a call has failed because the federation's rules forbid traffic between the two
- * datacenters.
- */
-export function isApartError(errorText: string): boolean {
-  return /The shape of the federation keeps \S+ and \S+ apart/.test(errorText);
-}
-
-/**
  * Turns the outcome with which a gateway has answered a probe of `federation explain` into a fault
  * with a remedy; `undefined` if the path works. The outcome names no datacenters, so those come
  * from `report`, the path as `from` knows it.

@@ -12,7 +12,7 @@ import type { Log } from '../../world/log/log.ts';
 import type { TlsIdentity } from '../../world/world.ts';
 import { signAgent } from '../joining/authority.ts';
 import type { ManagedNode, NodeRecord } from '../joining/node-folder.ts';
-import { passesOf } from '../members/passes.ts';
+import { passesOf } from '../members/pass-uris.ts';
 import type { Delivery, KeptSecrets } from './delivery.ts';
 import { isManaged } from './managed-tokens.ts';
 import { merged } from './shared-secrets.ts';

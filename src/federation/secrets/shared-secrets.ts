@@ -16,7 +16,7 @@ import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { digestOf } from '../members/records.ts';
+import { digestOf } from '../members/digest.ts';
 import type { WriteCommand } from '../replication/identity.ts';
 
 export type SharedSecrets = RecordOf<typeof ROWS.sharedSecrets>;

@@ -13,7 +13,7 @@ import {
   parseInstancesByDatacenter,
 } from '../../federation/gateway/answers.ts';
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
-import { isApartError } from '../../federation/paths/view.ts';
+import { isApartError } from '../../federation/paths/apart-error.ts';
 import {
   CompiledDiscoveryChain,
   type DiscoveryTarget,

@@ -3,8 +3,8 @@
  * that mobius uses.
  */
 
-import { RE2JS, RE2JSSyntaxException } from 're2js';
 import { expandedSize } from '../pattern-size.ts';
+import { re2 } from '../re2.lazy.ts';
 import { shown, type Violation } from './values.ts';
 
 const CHARACTERS_MAX = 32_768;
@@ -59,10 +59,10 @@ function instructionsOf(element: string): number {
 
 function syntaxFault(expression: string): string | null {
   try {
-    RE2JS.compile(expression);
+    re2().RE2JS.compile(expression);
     return null;
   } catch (error) {
-    if (error instanceof RE2JSSyntaxException) return error.getDescription();
+    if (error instanceof re2().RE2JSSyntaxException) return error.getDescription();
     throw error;
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { charterIn } from '../../federation/charter/charter.ts';
-import { removedText } from '../../federation/charter/refusal.ts';
+import { removedText } from '../../federation/charter/removed-text.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import { FederationStateRequest } from '../../model/federation/federation-state.ts';
 import { FEDERATION_STATES_DISABLED } from '../../rpc/errors.ts';

@@ -6,14 +6,9 @@
 import { X509Certificate } from 'node:crypto';
 import { barredIn } from '../../federation/members/barred.ts';
 import { expelledText, spkiIn } from '../../federation/members/check.ts';
+import { digestOf } from '../../federation/members/digest.ts';
 import { expellingIn } from '../../federation/members/expelling.ts';
-import {
-  digestOf,
-  expulsionsIn,
-  keyOf,
-  membershipOf,
-  membersIn,
-} from '../../federation/members/records.ts';
+import { expulsionsIn, keyOf, membershipOf, membersIn } from '../../federation/members/records.ts';
 import { serverOfMember } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import { releaseOf } from '../../model/cluster/release.ts';

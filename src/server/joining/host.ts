@@ -4,12 +4,9 @@
  */
 
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
-import { joinHostPort } from '../../base/text/host-port.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
 import { CONFLICTS } from '../../federation/joining/options.ts';
-import { serverOfMember } from '../../model/cluster/consul-tags.ts';
-import type { Member } from '../../model/cluster/member.ts';
 import type { InvitationKind } from '../../model/federation/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
@@ -70,20 +67,6 @@ export function primaryGateways(host: Host): readonly string[] {
   const atJoin =
     stored.length === 0 && primary === node.record.primary ? node.record.primaryGateways : [];
   return [...new Set([...own, ...stored, ...atJoin])].filter((address) => address !== '');
-}
-
-/** Addresses of the living servers among `members`. */
-export function serverAddresses(
-  members: Iterable<Member>,
-  port: 'server' | 'gossip',
-): readonly string[] {
-  return [...members]
-    .flatMap((member) => {
-      const server = member.status === 'alive' ? serverOfMember(member) : null;
-      if (server === null) return [];
-      return joinHostPort(server.address, port === 'server' ? server.port : member.port);
-    })
-    .sort();
 }
 
 /** Why a host cannot join under this name now; `undefined` if it can. */

@@ -17,6 +17,7 @@ import {
   NO_SUCH_INVITATION,
   optionsViolation,
 } from '../../federation/joining/options.ts';
+import { serverAddresses } from '../../federation/joining/server-addresses.ts';
 import type {
   InvitationKind,
   InvitationStatus,
@@ -26,7 +27,7 @@ import type {
 import { isForNode } from '../../model/federation/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
 import type { JoinDeps } from './host.ts';
-import { type Host, obstacle, primaryGateways, serverAddresses } from './host.ts';
+import { type Host, obstacle, primaryGateways } from './host.ts';
 import { hashOf, judged, makerOf } from './maker.ts';
 import {
   deleteInvitation,

@@ -9,7 +9,7 @@ import { ACL_NOT_FOUND } from '../../acl/errors.ts';
 import { expires } from '../../acl/expiry.ts';
 import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
-import { removedText } from '../../federation/charter/refusal.ts';
+import { removedText } from '../../federation/charter/removed-text.ts';
 import { datacenterOfToken } from '../../federation/joining/access.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { ACLTokenGetRequest } from '../../model/acl/rpc.ts';

@@ -18,8 +18,10 @@ import {
   spkiOf,
 } from '../../federation/joining/authority.ts';
 import { JoinRefusal, nameViolation } from '../../federation/joining/invitation.ts';
+import { serverAddresses } from '../../federation/joining/server-addresses.ts';
+import { digestOf } from '../../federation/members/digest.ts';
 import { passesFor } from '../../federation/members/passes.ts';
-import { digestOf, expulsionsIn, writeMember } from '../../federation/members/records.ts';
+import { expulsionsIn, writeMember } from '../../federation/members/records.ts';
 import { ACLPolicyBatchDeleteRequest, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
 import { hostUseOf } from '../../model/acl/host-access.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
@@ -41,7 +43,7 @@ import type { ChangesSecrets } from '../secrets/changes.ts';
 import { hasJoined } from '../sites/membership.ts';
 import { allTokens, writeDatacenterAccess, writeNodeToken } from './access-writes.ts';
 import type { JoinDeps } from './host.ts';
-import { type Host, obstacle, primaryGateways, primaryOf, serverAddresses } from './host.ts';
+import { type Host, obstacle, primaryGateways, primaryOf } from './host.ts';
 import { hashOf, judged } from './maker.ts';
 import {
   type InvitationRecord,

@@ -5,10 +5,11 @@
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { carriesServers, GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
+import { digestOf } from '../../federation/members/digest.ts';
 import { needsSeal } from '../../federation/members/expelling.ts';
 import { exposures } from '../../federation/members/exposure.ts';
 import { limitRefusal } from '../../federation/members/limits.ts';
-import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import { expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
 import { ABSENT } from '../../model/absence.ts';
 import { serverOfMember } from '../../model/cluster/consul-tags.ts';

@@ -4,7 +4,8 @@
  */
 
 import { expelledText } from '../../federation/members/check.ts';
-import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import { digestOf } from '../../federation/members/digest.ts';
+import { expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
 import { serverOfMember } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import { nodeByName } from '../../state/store/index.ts';

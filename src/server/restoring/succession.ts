@@ -8,9 +8,9 @@ import { expires } from '../../acl/expiry.ts';
 import { ordersIn, writeOrders } from '../../federation/backups/records.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
+import { digestOf } from '../../federation/members/digest.ts';
 import {
   deleteMember,
-  digestOf,
   expulsionsIn,
   keepToken,
   keyOf,

@@ -7,15 +7,10 @@
 import { NS_PER_MS } from '../../base/time.ts';
 import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
 import { signAgent } from '../../federation/joining/authority.ts';
+import { digestOf } from '../../federation/members/digest.ts';
 import { passesFor } from '../../federation/members/passes.ts';
 import { encryptFor } from '../../federation/members/proof.ts';
-import {
-  digestOf,
-  keyOf,
-  type MemberNode,
-  memberIn,
-  membersIn,
-} from '../../federation/members/records.ts';
+import { keyOf, type MemberNode, memberIn, membersIn } from '../../federation/members/records.ts';
 import type { Delivery } from '../../federation/secrets/delivery.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { secretsOfDatacenter, sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';

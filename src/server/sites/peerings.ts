@@ -4,7 +4,7 @@
  * calls use the link, on which the other end has proved its name.
  */
 
-import { digestOf } from '../../federation/members/records.ts';
+import { digestOf } from '../../federation/members/digest.ts';
 import { hubIn, isLinked, LINKED_META, sitesIn } from '../../federation/sites/records.ts';
 import { isLive, PEERING_STATE, Peering } from '../../model/peering/peering.ts';
 import { randomUuid } from '../../model/uuid.ts';

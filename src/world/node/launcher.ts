@@ -41,6 +41,11 @@ const STARTED_MS = 5_000;
 const CHECKSUM_BYTES = 4;
 /** The name of the cache file that all commands share. */
 const MODULES = 'modules';
+/** The name of the file that other commands write while that one is missing. They load no agent. */
+const OTHER_COMMANDS = 'other';
+
+/** The functions that load the modules which few processes need. The bundle adds them (`build.mjs`). */
+const lazyModules: (() => unknown)[] = [];
 
 const word = firstWord();
 prepareProcess(word);
@@ -59,7 +64,10 @@ function startWhole(): void {
   const isAgent = word === 'agent' || word === 'start';
   const owners = [process.getuid?.(), statSync(bundle).uid];
   const ownData = isAgent ? firstIntact(placesOf(word), owners) : undefined;
-  const cachedData = ownData ?? firstIntact(placesOf(MODULES), owners);
+  const cachedData =
+    ownData ??
+    firstIntact(placesOf(MODULES), owners) ??
+    (isAgent ? undefined : firstIntact(placesOf(OTHER_COMMANDS), owners));
   const script = new Script(asFunction(bundle), {
     filename: bundle,
     ...(cachedData && { cachedData }),
@@ -68,19 +76,19 @@ function startWhole(): void {
   const isCompiled = cachedData !== undefined && script.cachedDataRejected !== true;
   if (!isCompiled || (isAgent && ownData === undefined)) {
     keepLater(script, {
-      running: isAgent ? word : MODULES,
-      ended: isCompiled ? undefined : MODULES,
+      running: isAgent ? word : OTHER_COMMANDS,
+      ended: isCompiled ? undefined : isAgent ? MODULES : OTHER_COMMANDS,
     });
   }
   // Runs after the timer of `keepLater`: a cache file is valid only with the flags of the start.
   setTimeout(tuneForRequests, STARTED_MS).unref();
   // Until the actors are built (`main.ts`), or at most until `tuneForRequests`.
   if (isAgent) setOptimizer('off');
-  script.runInThisContext()(module.exports, require, module);
+  script.runInThisContext()(module.exports, require, module, lazyModules);
 }
 
 function asFunction(file: string): string {
-  const bytes = readBetween('(function (exports, require, module) {', file, '\n})');
+  const bytes = readBetween('(function (exports, require, module, LAZY_MODULES) {', file, '\n})');
   // The build emits only ASCII, which is read fastest as latin1.
   const text = bytes.toString('latin1');
   release(bytes);
@@ -163,7 +171,10 @@ function keepLater(script: Script, names: { running: string; ended: string | und
   };
   setTimeout(() => keep(names.running), STARTED_MS).unref();
   process.once('exit', (code) => {
-    if (code === 0) keep(names.ended);
+    if (code !== 0 || isKept || names.ended === undefined) return;
+    // The shared file must serve a server too, whatever this command has needed.
+    if (names.ended === MODULES) for (const load of lazyModules) load();
+    keep(names.ended);
   });
 }
 

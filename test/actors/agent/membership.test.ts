@@ -9,8 +9,8 @@ import {
   waitAtServer,
   waitAtStore,
 } from '../../../actors/agent/membership-reads.ts';
+import type { RpcParts } from '../../../actors/assembly/caller-parts.ts';
 import type { AgentBase } from '../../../actors/assembly/foundation.ts';
-import type { RpcParts } from '../../../actors/assembly/rpc-parts.ts';
 import { type Expulsion, Membership } from '../../../src/model/federation/membership.ts';
 import { readRequest } from '../../../src/wire/tls/pki/request.ts';
 import { certificate, digest, expulsion, key, type Role } from '../../server/members/builders.ts';

@@ -15,6 +15,7 @@ import {
   type MemberCheckInput,
   peerRefusal,
 } from '../../../src/federation/members/check.ts';
+import { hasPass, passesOf } from '../../../src/federation/members/pass-uris.ts';
 import * as passes from '../../../src/federation/members/passes.ts';
 import { decryptWith, encryptFor } from '../../../src/federation/members/proof.ts';
 import { createCa } from '../../../src/wire/tls/pki/certificate.ts';
@@ -154,10 +155,8 @@ describe('seals', () => {
       expect.stringMatching(`^mobius://pass/${digest(PublicKey).slice(0, 8)}/[\\w-]+$`),
     ]);
     const pem = certificate('web', 'client', { passes: ['spiffe://other', ...made] });
-    expect(passes.passesOf(pem)).toEqual(made);
-    expect(passes.hasPass(new X509Certificate(pem), key('web').spki, seal({ PublicKey }))).toBe(
-      true,
-    );
+    expect(passesOf(pem)).toEqual(made);
+    expect(hasPass(new X509Certificate(pem), key('web').spki, seal({ PublicKey }))).toBe(true);
     await passes.deleteSealKey(stored.raftApply, PublicKey);
     expect(passes.sealKeysIn(stored.view)).toEqual([]);
   });

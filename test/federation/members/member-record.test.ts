@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { proofOf } from '../../../src/federation/joining/authority.ts';
-import { passesFor, passesOf, sealKeysIn } from '../../../src/federation/members/passes.ts';
+import { passesOf } from '../../../src/federation/members/pass-uris.ts';
+import { passesFor, sealKeysIn } from '../../../src/federation/members/passes.ts';
 import {
   expulsionsIn,
   keepToken,

@@ -2,8 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 import { remedyText } from '../../../src/base/shell/remedy.ts';
+import { tunnelRemoval } from '../../../src/federation/charter/removed-text.ts';
 import { spkiOf } from '../../../src/federation/joining/authority.ts';
-import { barredIn, tunnelRemoval } from '../../../src/federation/members/barred.ts';
+import { barredIn } from '../../../src/federation/members/barred.ts';
 import * as expelling from '../../../src/federation/members/expelling.ts';
 import * as exposure from '../../../src/federation/members/exposure.ts';
 import { holderOf, invitedDatacenters } from '../../../src/federation/members/holders.ts';

@@ -1,7 +1,7 @@
 /** Goal: each finder reports what it has seen under the right kind. These are the rarer ones. */
 
 import { expect, it } from 'vitest';
-import { removedText } from '../../../src/federation/charter/refusal.ts';
+import { removedText } from '../../../src/federation/charter/removed-text.ts';
 import { faultOfDial } from '../../../src/federation/diagnosis/fault.ts';
 import {
   connectFault,

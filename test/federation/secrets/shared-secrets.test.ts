@@ -2,7 +2,7 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { digestOf } from '../../../src/federation/members/records.ts';
+import { digestOf } from '../../../src/federation/members/digest.ts';
 import {
   merged,
   NO_SHARED_SECRETS,

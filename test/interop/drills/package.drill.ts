@@ -17,6 +17,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Architecture } from '../../../deploy/package/node-binary.ts';
 import { MOBIUS_VERSION } from '../../../src/base/version.ts';
 import { ROOT } from '../../support/bundle.ts';
+import { COMPILED_CODE_SPY } from '../../support/compiled-code.ts';
 import { ManualHosts } from '../manual-hosts.ts';
 import { stepsOf } from '../manual-pages.ts';
 import { ARCHITECTURE, NODE_VERSION, packInto, repackedNodeIn } from '../packaged.ts';
@@ -88,22 +89,25 @@ test('the program of the Debian package runs without Node, and names its commit'
   expect(mobius([], { COMP_LINE: 'mobius feder' })).toBe('federation\n');
 });
 
-test('V8 accepts the compiled code that is packed for a command, and for a server', () => {
+test('V8 accepts the compiled code that is in the executable, the Debian package and the image', () => {
   const spy = join(folder.path, 'spy.cjs');
-  const script = `const vm = require('node:vm');
-    vm.Script = class extends vm.Script {
-      constructor(text, options) {
-        super(text, options);
-        process.stdout.write(options.filename + ' rejected: ' + this.cachedDataRejected + '\\n');
-      }
-    };`;
-  writeFileSync(spy, script);
-  const env = { NODE_OPTIONS: `--require=${spy}` };
-  const first = (...args: string[]) =>
-    String(execFileSync(executable, args, { env })).split('\n')[0];
-  expect(first('version')).toBe('commands/version.cjs rejected: false');
-  for (const word of ['start', 'agent'])
-    expect(first(word, '-h')).toBe('mobius.cjs rejected: false');
+  writeFileSync(spy, COMPILED_CODE_SPY);
+  const root = join(folder.path, 'compiled');
+  const debian = readdirSync(out).find((name) => name.endsWith('.deb')) ?? '';
+  output('dpkg-deb', ['--extract', join(out, debian), root]);
+  // An agent in a large container gives itself such a heap.
+  const env = { NODE_OPTIONS: `--require=${spy} --max-old-space-size=6000` };
+  const image = join(folder.path, 'image');
+  const flags = [`--node=${node}`, `--executable=${executable}`, `--root=${image}`];
+  output('npm', ['run', 'image', '--', ...flags], ROOT);
+  const inImage = join(image, 'system/usr/local/bin/mobius');
+  for (const program of [executable, join(root, 'usr/bin/mobius'), inImage]) {
+    const first = (...args: string[]) =>
+      String(execFileSync(program, args, { env })).split('\n')[0];
+    expect(first('version')).toBe('commands/version.cjs rejected: false');
+    for (const word of ['start', 'agent'])
+      expect(first(word, '-h')).toBe('mobius.cjs rejected: false');
+  }
 });
 
 test('the executable runs a check in a child process, also after its file was removed', async () => {

@@ -1,10 +1,11 @@
 // First steps in an empty folder: install, run the demo, start a node, restart it.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { COMPILED_CODE_SPY, startedCompiled } from '../../support/compiled-code.ts';
 import {
   figure,
   killProgram,
@@ -100,7 +101,8 @@ describe.each(sources)('installed from a %s', (name, make) => {
     expect(readdirSync(modules).filter((entry) => !entry.startsWith('.'))).toEqual(['mobius']);
     const files = readdirSync(join(modules, 'mobius'), { recursive: true }).map(String).sort();
     expect(files).toContain('dist/commands/kv.cjs');
-    expect(files.filter((file) => !file.startsWith('dist/commands/'))).toEqual([
+    expect(files).toContainEqual(expect.stringMatching(/^dist\/modules-.*\.cache$/));
+    expect(files.filter((file) => !/^dist\/(commands\/|modules-.*\.cache$)/.test(file))).toEqual([
       'LICENSE',
       'README.md',
       'dist',
@@ -111,6 +113,17 @@ describe.each(sources)('installed from a %s', (name, make) => {
       'dist/package.json',
       'package.json',
     ]);
+  });
+
+  test('its first start has compiled code, in a read-only place and without a home', () => {
+    const place = join(folder, 'node_modules/mobius');
+    const spy = join(folder, 'spy.cjs');
+    writeFileSync(spy, COMPILED_CODE_SPY);
+    const script =
+      'mount --bind -o ro "$1" "$1" && exec "$2" --require "$3" "$1/dist/main.js" agent -h';
+    const words = ['-rm', 'sh', '-c', script, 'sh', place, process.execPath, spy];
+    const env = { PATH: process.env['PATH'] };
+    expect(startedCompiled(execFileSync('unshare', words, { env, encoding: 'utf8' }))).toBe(true);
   });
 
   test('the demo federates two datacenters', async () => {

@@ -4,13 +4,13 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { DAY_MS, HOUR_MS } from '../../../src/base/time.ts';
 import { readInvitation } from '../../../src/federation/joining/invitation.ts';
+import { serverAddresses } from '../../../src/federation/joining/server-addresses.ts';
 import { type InvitationKind, InviteRequest } from '../../../src/model/federation/invitation.ts';
 import {
   hostOf,
   type JoinDeps,
   obstacle,
   primaryGateways,
-  serverAddresses,
 } from '../../../src/server/joining/host.ts';
 import { invite, revoke } from '../../../src/server/joining/inviting.ts';
 import { judged, makerOf } from '../../../src/server/joining/maker.ts';

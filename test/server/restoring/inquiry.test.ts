@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { writeCharter } from '../../../src/federation/charter/charter.ts';
-import { digestOf, writeExpulsion } from '../../../src/federation/members/records.ts';
+import { digestOf } from '../../../src/federation/members/digest.ts';
+import { writeExpulsion } from '../../../src/federation/members/records.ts';
 import type { GatewayEndpoint } from '../../../src/federation/paths/topology.ts';
 import { dialTunnel, type TunnelOwner } from '../../../src/federation/paths/tunnel.ts';
 import type { PresentFederation } from '../../../src/model/federation/restore.ts';

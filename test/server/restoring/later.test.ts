@@ -5,8 +5,8 @@ import type { Label } from '../../../src/federation/backups/label.ts';
 import { writeCharter } from '../../../src/federation/charter/charter.ts';
 import { NodeFolder, writeNodeRecord } from '../../../src/federation/joining/node-folder.ts';
 import { found as foundNode } from '../../../src/federation/joining/setup.ts';
+import { digestOf } from '../../../src/federation/members/digest.ts';
 import {
-  digestOf,
   expulsionsIn,
   retiredIn,
   writeExpulsion,

@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { charterIn, storedCharter, writeCharter } from '../../../src/federation/charter/charter.ts';
+import { digestOf } from '../../../src/federation/members/digest.ts';
 import {
-  digestOf,
   expulsionsIn,
   retiredIn,
   writeExpulsion,

@@ -9,9 +9,10 @@ import { pinOf } from '../../../src/federation/joining/authority.ts';
 import type { Invitation } from '../../../src/federation/joining/invitation.ts';
 import { ManagedNode, NodeFolder } from '../../../src/federation/joining/node-folder.ts';
 import { found } from '../../../src/federation/joining/setup.ts';
-import { createSealKey, passesOf } from '../../../src/federation/members/passes.ts';
+import { digestOf } from '../../../src/federation/members/digest.ts';
+import { passesOf } from '../../../src/federation/members/pass-uris.ts';
+import { createSealKey } from '../../../src/federation/members/passes.ts';
 import {
-  digestOf,
   expulsionsIn,
   isByRestore,
   keptTokensIn,

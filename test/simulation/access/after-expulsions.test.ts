@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
 import type { StartSurroundings } from '../../../src/cli/agent-process.ts';
 import { startCommand } from '../../../src/cli/commands/start.ts';
-import { restoreIfAsked } from '../../../src/cli/federated/restore.ts';
+import { restoreIfAsked } from '../../../src/cli/federated/restore-flags.ts';
 import { runCommandLine } from '../../../src/cli/run.ts';
 import { BackupDirectory } from '../../../src/federation/backups/directory.ts';
 import type { World } from '../../../src/world/world.ts';

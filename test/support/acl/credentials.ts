@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { DAY_MS } from '../../../src/base/time.ts';
 import { createAuthority, signAgent } from '../../../src/federation/joining/authority.ts';
 import type { NodeFolder } from '../../../src/federation/joining/node-folder.ts';
-import { passesOf } from '../../../src/federation/members/passes.ts';
+import { passesOf } from '../../../src/federation/members/pass-uris.ts';
 import { callOnce } from '../../../src/rpc/client/one-shot.ts';
 import { createDialer } from '../../../src/rpc/dialer.ts';
 import { STATUS_PING } from '../../../src/rpc/methods/status.ts';

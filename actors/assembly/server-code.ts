@@ -1,0 +1,27 @@
+/** All that the assembly of an agent needs on servers only. A client agent loads none of it. */
+
+import { fitCheck } from '../../src/server/quota/fit.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { Store } from '../../src/state/store/store.ts';
+import type { Foundation } from './foundation.ts';
+import { serverHistory } from './history-parts.ts';
+
+export { ownHost } from '../../src/federation/paths/own-host.ts';
+export { ownGatewaySpec } from '../gateway/own-gateway.ts';
+export { refuseLogOfConsul } from '../raft/foreign-log.ts';
+export { serverCertificateSpecs } from '../server/server-certificate.ts';
+export { serverParts } from './server-parts.ts';
+
+/** The state machine with its empty store, and the history that observes it. */
+export function serverState({
+  plan,
+  world,
+  log,
+  memory,
+}: Pick<Foundation, 'plan' | 'world' | 'log' | 'memory'>) {
+  const requireFit = memory && fitCheck(memory, world.clock);
+  const store = new Store();
+  const history = serverHistory(plan, world, log, store);
+  const fsm = new Fsm({ log: log.child('fsm'), store, requireFit, observer: history?.capture });
+  return { fsm, history };
+}
