@@ -3,7 +3,10 @@ import { expect, it } from 'vitest';
 import { returnStartGarbage } from '../../src/world/node/start-garbage.ts';
 
 /** The seconds at which a process that works until `busyUntilMs` begins its collections. */
-async function collections(busyUntilMs: number, heapMib: number): Promise<readonly number[]> {
+async function collections(
+  busyUntilMs: number,
+  heapMib: (seconds: number) => number,
+): Promise<readonly number[]> {
   let nowMs = 0;
   const seconds: number[] = [];
   await returnStartGarbage({
@@ -11,22 +14,24 @@ async function collections(busyUntilMs: number, heapMib: number): Promise<readon
       nowMs += ms;
     },
     busyMs: () => Math.min(nowMs, busyUntilMs),
-    heapBytes: () => heapMib * 2 ** 20,
+    heapBytes: () => heapMib(nowMs / 1000) * 2 ** 20,
     beginShrinking: () => void seconds.push(nowMs / 1000),
   });
   return seconds;
 }
 
-it('a quiet process collects twice after its start, and then no more', async () => {
-  expect(await collections(1_000, 40)).toEqual([6, 20]);
+it('a quiet process collects after its start, and again only while its heap grows', async () => {
+  expect(await collections(1_000, () => 40)).toEqual([6]);
+  expect(await collections(1_000, (seconds) => (seconds < 30 ? 40 : 50))).toEqual([6, 40]);
+  expect(await collections(1_000, (seconds) => 40 + seconds)).toEqual([6, 20, 40, 80]);
 });
 
 it('a busy process collects when it has been quiet for a second', async () => {
-  expect(await collections(100_000, 40)).toEqual([101, 115]);
+  expect(await collections(100_000, () => 40)).toEqual([101]);
 });
 
 it('a process with much data leaves its heap alone', async () => {
-  expect(await collections(1_000, 500)).toEqual([]);
+  expect(await collections(1_000, () => 500)).toEqual([]);
 });
 
 it('V8 shrinks the heap after the call has returned, and has its usual flags meanwhile', () => {

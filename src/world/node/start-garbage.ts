@@ -5,8 +5,12 @@
 
 import { beginShrinking } from './engine.ts';
 
-/** The waits before each collection: until the code is loaded, and then until a leader has set up. */
-const WAITS_MS = [6_000, 14_000];
+/** The waits before each collection. A start goes on while a leader sets up, and datacenters join. */
+const WAITS_MS = [6_000, 14_000, 20_000, 40_000];
+/** By then a collection has ended, and has left the heap at its smallest. */
+const COLLECTED_MS = 3_000;
+/** A heap that has grown by less since the last collection is not worth another. */
+const GROWTH_BYTES_MIN = 3 * 2 ** 20;
 /** How long the process must have been quiet. */
 const QUIET_MS = 1_000;
 /** The share of that time for which it may have worked, or have waited for a core to work on. */
@@ -19,6 +23,7 @@ export interface ShrinkingProcess {
   pause(ms: number): Promise<void>;
   /** For how long the event loop has not been idle since the start. */
   busyMs(): number;
+  /** The memory that the heap takes, with its garbage and its free space. */
   heapBytes(): number;
   beginShrinking(): void;
 }
@@ -26,17 +31,24 @@ export interface ShrinkingProcess {
 const THIS_PROCESS: ShrinkingProcess = {
   pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms).unref()),
   busyMs: () => performance.eventLoopUtilization().active,
-  heapBytes: () => process.getBuiltinModule('node:v8').getHeapStatistics().used_heap_size,
+  heapBytes: () => process.getBuiltinModule('node:v8').getHeapStatistics().total_physical_size,
   beginShrinking,
 };
 
 /** A busy process would need the memory again at once, so each collection waits for a quiet moment. */
 export async function returnStartGarbage(own = THIS_PROCESS): Promise<void> {
+  /** The heap after the last collection; `undefined` while one runs. */
+  let shrunkBytes: number | undefined = 0;
   for (const waitMs of WAITS_MS) {
-    await own.pause(waitMs - QUIET_MS);
+    await own.pause(COLLECTED_MS);
+    shrunkBytes ??= own.heapBytes();
+    await own.pause(waitMs - COLLECTED_MS - QUIET_MS);
     while (await isBusy(own));
-    if (own.heapBytes() > HEAP_BYTES_MAX) return;
+    const bytes = own.heapBytes();
+    if (bytes > HEAP_BYTES_MAX) return;
+    if (bytes < shrunkBytes + GROWTH_BYTES_MIN) continue;
     own.beginShrinking();
+    shrunkBytes = undefined;
   }
 }
 
