@@ -5,6 +5,7 @@
  * paused, and the next carrier begins with all that the other end has not received.
  */
 
+import { giveBack } from '../../base/spare-buffers.ts';
 import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
 import {
@@ -43,9 +44,13 @@ export interface ResumeAccount {
   forget(connection: ResumableConnection): void;
 }
 
-/** The user's end. It ends only when its carrier has sent all, as a stream of a tunnel does. */
+/**
+ * The user's end. It ends only when its carrier has sent all, as a stream of a tunnel does. Only then
+ * does it ask for more bytes, too: behind a full carrier they would have to be copied once more.
+ */
 class UserStream extends TunnelStream {
-  wantsEnd = false;
+  #wantsEnd = false;
+  #owesDrain = false;
   readonly #connection: ResumableConnection;
 
   constructor(connection: ResumableConnection) {
@@ -58,17 +63,27 @@ class UserStream extends TunnelStream {
   }
 
   override write(chunk: Uint8Array): boolean {
-    return !this.wantsEnd && super.write(chunk);
+    if (this.#wantsEnd) return false;
+    const hasRoom = super.write(chunk) && this.#connection.isReady;
+    if (!hasRoom) this.#owesDrain = true;
+    return hasRoom;
   }
 
   override end(): void {
-    this.wantsEnd = true;
+    this.#wantsEnd = true;
     this.#connection.pump();
   }
 
-  endNow(): void {
-    super.end();
+  /** Nothing waits in this stream or in its carrier. */
+  flushed(): void {
+    if (this.#wantsEnd) super.end();
+    else if (this.#owesDrain) {
+      this.#owesDrain = false;
+      super.emptied();
+    }
   }
+
+  protected override emptied(): void {}
 }
 
 /** The tunnel that carries a resumable connection, or has done so last; `undefined` for other streams. */
@@ -91,7 +106,7 @@ export class ResumableConnection implements StreamCarrier {
   #phase: 'waiting' | 'resuming' | 'running' | 'over' = 'waiting';
   #timer: TimerId | undefined;
   /** The frames that are not acknowledged yet. The first begins at `#acknowledged`. */
-  #kept: Buffer[] = [];
+  #kept: Uint8Array[] = [];
   #keptWeight = 0;
   #acknowledged = 0;
   #received = 0;
@@ -152,8 +167,7 @@ export class ResumableConnection implements StreamCarrier {
       this.#hasBytesWaiting = false;
       this.stream.takeTurn(this.#room, (part) => this.#send(RESUMABLE.data, part.length, part));
     }
-    const isFlushed = this.stream.bufferedBytes === 0 && this.#isReady;
-    if (this.stream.wantsEnd && isFlushed) this.stream.endNow();
+    if (this.stream.bufferedBytes === 0 && this.isReady) this.stream.flushed();
   }
 
   // The members below are those of `StreamCarrier`, which the user's stream calls.
@@ -198,12 +212,12 @@ export class ResumableConnection implements StreamCarrier {
 
   // The methods below send.
 
-  get #isReady(): boolean {
+  get isReady(): boolean {
     return this.#phase === 'running' && !this.#isCarrierFull;
   }
 
   get #room(): number {
-    if (!this.#isReady || this.#kept.length >= KEPT_FRAMES_MAX) return 0;
+    if (!this.isReady || this.#kept.length >= KEPT_FRAMES_MAX) return 0;
     const shared = Math.min(KEPT_MAX - this.#keptWeight, this.#account.room);
     return Math.max(0, KEPT_MIN - this.#keptWeight, shared);
   }
@@ -234,7 +248,7 @@ export class ResumableConnection implements StreamCarrier {
 
   /** Acknowledgements must not pile up in a carrier that cannot send. */
   #ackIfDue(): void {
-    if (this.#isReady && this.#unacknowledgedWeight >= ACK_AFTER) this.#sendAck();
+    if (this.isReady && this.#unacknowledgedWeight >= ACK_AFTER) this.#sendAck();
   }
 
   #resume(): void {
@@ -268,6 +282,7 @@ export class ResumableConnection implements StreamCarrier {
     [this.session, this.#carrier, this.#phase] = [session, carrier, phase];
     this.#isCarrierFull = false;
     stream.lendChunks?.();
+    if (stream instanceof TunnelStream) stream.shareWrites();
     stream.listen({
       data: (chunk) => {
         reader.feed(chunk);
@@ -314,7 +329,7 @@ export class ResumableConnection implements StreamCarrier {
       dropped += 1;
       this.#weigh(-FRAME_WEIGHT - bytes);
     }
-    this.#kept.splice(0, dropped);
+    for (const frame of this.#kept.splice(0, dropped)) giveBack(frame);
     const [first] = this.#kept;
     if (left < 0 || (left > 0 && first === undefined)) {
       this.#fail('a position that it cannot have');

@@ -9,6 +9,8 @@
  * `grant` and `end` as one. These are sent again after an outage. An `ack` has a position as its number.
  */
 
+import { borrowCopy } from '../../base/spare-buffers.ts';
+
 export const RESUMABLE = { data: 0, grant: 1, end: 2, ack: 3 } as const;
 
 export const ID_BYTES = 12;
@@ -41,13 +43,14 @@ export function decodePreface(bytes: Buffer): Preface {
   };
 }
 
-/** The frame has memory of its own: one from Node's pool would keep 8 KiB for as long as it is kept. */
-export function encodeFrame(type: number, number: number, data?: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafeSlow(HEAD_BYTES + (data?.length ?? 0));
-  frame[0] = type;
-  frame.writeUIntBE(number, 1, NUMBER_BYTES);
-  if (data !== undefined) frame.set(data, HEAD_BYTES);
-  return frame;
+const NO_DATA = new Uint8Array(0);
+
+/** A large frame is in borrowed memory, which `giveBack` returns. */
+export function encodeFrame(type: number, number: number, data: Uint8Array = NO_DATA): Uint8Array {
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
+  head[0] = type;
+  head.writeUIntBE(number, 1, NUMBER_BYTES);
+  return borrowCopy(data, head);
 }
 
 export interface FrameListener {

@@ -4,6 +4,7 @@
  * stops only its own sender. Bytes are copied only if they must wait.
  */
 
+import { borrowCopy, giveBack, share } from '../../base/spare-buffers.ts';
 import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world/world.ts';
 import { pushJoined } from '../pieces.ts';
@@ -34,6 +35,7 @@ export class TunnelStream implements ByteStream {
   #listener: StreamListener | undefined;
   #paused = true;
   #lends = false;
+  #keep: (bytes: Uint8Array) => Uint8Array = borrowCopy;
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #unsent: Uint8Array[] = [];
@@ -75,9 +77,14 @@ export class TunnelStream implements ByteStream {
 
   /**
    * Does nothing. `ByteStream` has this method to ask a stream to copy written bytes, and this
-   * stream always copies those that it cannot send at once.
+   * stream copies those that it cannot send at once.
    */
   copyWrites(): void {}
+
+  /** From now on, each written chunk is the writer's own copy, which can wait without another. */
+  shareWrites(): void {
+    this.#keep = share;
+  }
 
   unshift(chunk: Uint8Array): void {
     if (chunk.length === 0 || this.#life !== 'open') return;
@@ -104,7 +111,7 @@ export class TunnelStream implements ByteStream {
     const sent = allowed > 0 ? this.#carrier.offer(this, chunk.subarray(0, allowed)) : 0;
     this.#maySend -= sent;
     if (sent === chunk.length) return this.#unsentBytes === 0;
-    this.#unsent.push(new Uint8Array(chunk.subarray(sent)));
+    this.#unsent.push(this.#keep(chunk.subarray(sent)));
     this.#unsentBytes += chunk.length - sent;
     if (this.#maySend > 0) this.#carrier.wait(this);
     return false;
@@ -137,10 +144,16 @@ export class TunnelStream implements ByteStream {
     this.#maySend -= size;
     this.#unsentBytes -= size;
     send(first.subarray(0, size));
+    if (size === first.length) giveBack(first);
     if (this.#unsentBytes > 0) {
       if (this.#maySend > 0) this.#carrier.wait(this);
     } else if (this.#outgoing === 'due') this.#sendEnd();
-    else this.#listener?.drain?.();
+    else this.emptied();
+  }
+
+  /** All bytes that have waited are sent. */
+  protected emptied(): void {
+    this.#listener?.drain?.();
   }
 
   granted(bytes: number): void {
@@ -158,7 +171,7 @@ export class TunnelStream implements ByteStream {
     if (this.#life !== 'open') return;
     this.#mayReceive -= part.length;
     if (this.#paused || this.#heldBytes > 0) {
-      pushJoined(this.#held, new Uint8Array(part));
+      pushJoined(this.#held, this.#lends ? borrowCopy(part) : new Uint8Array(part));
       this.#hold(part.length);
       return;
     }
@@ -196,6 +209,7 @@ export class TunnelStream implements ByteStream {
       const part = this.#held.shift() as Uint8Array;
       this.#hold(-part.length);
       this.#listener?.data(part);
+      giveBack(part);
     }
     if (this.#paused || this.#life !== 'open') return;
     if (this.#incoming !== 'due') {

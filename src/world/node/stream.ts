@@ -2,6 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { toError } from '../../base/errors/text.ts';
+import { borrowCopy, giveBack } from '../../base/spare-buffers.ts';
 import { unmapped } from '../addresses.ts';
 import { endpointText, systemErrorFrom, truncationError } from '../errors.ts';
 import type {
@@ -11,7 +12,6 @@ import type {
   TlsClientOptions,
   TlsHandshake,
 } from '../world.ts';
-import { borrowCopy, giveBack } from './direct/buffers.ts';
 import { GatheredReads } from './direct/gathered-reads.ts';
 import { DirectStream } from './direct/stream.ts';
 import { errorBehindEnd, watchForTruncation } from './false-ends.ts';

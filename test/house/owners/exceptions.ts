@@ -25,6 +25,9 @@ export const SHARED_VALUES: Reasons = {
   createSitePort: 'the same, for the connections of untrusted sites',
   byNumber: 'it is the table behind the handles in events; each entry is written once',
   tables: 'it finds the open questions of each asker, such as a bus; each entry is written once',
+  spareBuffers:
+    'it is an allocator of memory; whoever takes a buffer overwrites it before reading it',
+  userCounts: 'it belongs to the same allocator',
   // Reports in which each writer has entries of its own.
   Warnings: 'each actor sets the warnings under its own name, and only the status reads them',
   Copies: 'each replicator reports the state of its own kind of record, and that wakes nobody',

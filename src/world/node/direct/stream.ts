@@ -5,11 +5,12 @@
 
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { borrowCopy, giveBack } from '../../../base/spare-buffers.ts';
 import { unmapped } from '../../addresses.ts';
 import { codeOf, endpointText, systemErrorFrom } from '../../errors.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
 import { errorBehindEnd } from '../false-ends.ts';
-import { borrowCopy, giveBack, READ_BUFFER } from './buffers.ts';
+import { READ_BUFFER } from './buffers.ts';
 import { bindings, errorOf, type Handle } from './handles.ts';
 
 /** libuv's `UV_EOF`. */
