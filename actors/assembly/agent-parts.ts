@@ -12,6 +12,7 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { limitedCaller } from '../../src/rpc/rate-limit.ts';
 import type { RequestLimit } from '../../src/rpc/server/request-limit.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
 import { addressWatchSpecs } from '../agent/address-watch.ts';
 import { type AgentFactsDeps, createAgentAccess } from '../agent/agent-access.ts';
 import { countedCaller } from '../agent/agent-metrics.ts';
@@ -48,6 +49,8 @@ export interface AgentControl
 export interface AgentParts {
   readonly parts: TreeParts;
   readonly context: HttpContext;
+  /** Only a server has it. */
+  readonly consensus: Consensus | undefined;
 }
 
 /** Actors of every agent that receive the list of the LAN pool's members. */
@@ -130,7 +133,8 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
   };
   const actors = namesIn(Object.values(parts).flat());
   const reload = reloadSpec({ ...base, ...control, actors });
-  return { parts: { ...parts, agent: [...parts.agent, reload] }, context };
+  const consensus = server?.consensus;
+  return { parts: { ...parts, agent: [...parts.agent, reload] }, context, consensus };
 }
 
 /** Settings of the plan for responses of the HTTP API. */

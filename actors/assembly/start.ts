@@ -129,7 +129,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     base.tls.give(await awaitFirstCertificate(base));
   }
   let ending: AgentEnding = { kind: 'stopped' };
-  const { parts, context } = await agentParts(base, {
+  const { parts, context, consensus } = await agentParts(base, {
     onLog: listen,
     leave: () => askToLeave(bus),
     readAgain: request.readAgain,
@@ -152,10 +152,10 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   const agent = [childProcessSpec('programs', around), ...parts.agent];
   const listeners = [...parts.listeners, childProcessSpec('sidecars', around)];
   const [{ host, fsm }, client] = [base, given.gatewayClient];
-  if (client && host && fsm) {
+  if (client && host && fsm && consensus) {
     // The gateway is told to stop first, and its process ends last, so it drains meanwhile.
     agent.unshift(childProcessSpec('gateway', around));
-    listeners.push(serverCode().ownGatewaySpec(base, { host, client, store: fsm.store }));
+    listeners.push(serverCode().ownGatewaySpec(base, { host, client, consensus, store: fsm.store }));
   }
   const tree = agentTree({ ...parts, agent, listeners }, base);
   for (const id of namesIn(tree.children)) housed.add(id);

@@ -26,6 +26,8 @@ export function createAdmissionActor(deps: AdmissionDeps): typeof admissionMachi
   const check = (self: AnyActorRef, datacenter: string | undefined): void => {
     const concerned = tunnelsTo(deps, datacenter);
     for (const tunnel of concerned) tunnel.checkCertificate();
+    const progress = trust.host?.progress?.();
+    if (progress !== undefined) announcements.sendProgress(progress, tunnels.open);
     const now = circumstancesOf(deps, concerned);
     tunnels.post(self, { type: 'tunnels.checked', datacenter, now } as AdmissionEvent);
   };

@@ -10,14 +10,19 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
+import { SECOND_MS } from '../../src/base/time.ts';
 import { removedOthers } from '../../src/federation/members/barred.ts';
 import { expulsionsIn, membersIn } from '../../src/federation/members/records.ts';
 import type { OwnHost } from '../../src/federation/paths/own-host.ts';
+import { progressReader } from '../../src/federation/paths/progress.ts';
 import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { HttpClient } from '../../src/wire/http/client.ts';
+import type { LogProgress } from '../../src/wire/tunnel/messages.ts';
 import { soon } from '../../src/world/microtask.ts';
+import { onBeats } from '../../src/world/beats.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { memberFacts } from '../assembly/peer-checks.ts';
@@ -25,7 +30,11 @@ import { followStore } from '../federation/store-watch.ts';
 import { OpenCalls } from '../processes/api-calls.ts';
 import { answer, refuse } from '../replies.ts';
 
+/** The pause between two looks at a spoke's log. Its gateway passes the result on as often. */
+const PROGRESS_MS = 5 * SECOND_MS;
+
 export interface OwnGatewayDeps {
+  readonly consensus: Consensus;
   readonly host: OwnHost;
   readonly store: StoreSource;
   /** The client for the agent's HTTP API, which sends the gateway's token. */
@@ -33,14 +42,16 @@ export interface OwnGatewayDeps {
 }
 
 export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpec {
-  const { host, store, client } = deps;
+  const { host, store, client, consensus } = deps;
+  const record = base.managed?.record;
+  const progress = record?.dialsOut ? progressReader(consensus, record) : undefined;
   const { clock } = base.world;
   const post = base.bus.postFor('own-gateway');
   const publish = base.own('gateway');
   const calls = new OpenCalls();
   let told: TrustReport | undefined;
   const tell = (settings: GatewaySettings | null, when: 'always' | 'if changed'): void => {
-    const trust = trustIn(store.view(), base, host);
+    const trust = trustIn(store.view(), base, host, progress?.());
     if (settings === null || (when === 'if changed' && sameValue(trust, told))) return;
     told = trust;
     post.send('gateway-runner', {
@@ -54,8 +65,14 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
         const read = (reader: StoreReader) => trustIn(reader, base, host);
         const changed = (): void => soon(() => sendBack({ type: 'store.changed' }));
         const stop = followStore(store, read, changed);
+        const run = (): void => {
+          if (told && 'host' in told && !sameValue(progress?.(), told.host.progress)) changed();
+        };
+        const task = { intervalMs: PROGRESS_MS, run, failed: changed };
+        const stopLooking = progress && onBeats(clock, task, 'next beat');
         return () => {
           stop();
+          stopLooking?.();
           calls.cancelAll();
         };
       }),
@@ -83,7 +100,12 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
 }
 
 /** The gateway uses the agent's certificate, and refuses the same hosts as the server's RPC port. */
-function trustIn(reader: StoreReader, base: Foundation, own: OwnHost): TrustReport {
+function trustIn(
+  reader: StoreReader,
+  base: Foundation,
+  own: OwnHost,
+  progress?: LogProgress,
+): TrustReport {
   const { plan, tls, managed } = base;
   try {
     const members = membersIn(reader);
@@ -93,7 +115,7 @@ function trustIn(reader: StoreReader, base: Foundation, own: OwnHost): TrustRepo
     const clients = members.filter(({ role }) => role === 'client' && expulsions.length > 0);
     const { caPem, identity } = tls.configured();
     if (identity === undefined) throw new Error('the agent has no certificate');
-    const { uptimeMs: _, ...host } = own.report();
+    const { uptimeMs: _, ...host } = { ...own.report(), ...(progress && { progress }) };
     return {
       ...{ material: { caPem, identity }, removed, expulsions, storedExpulsions, ofMesh, host },
       clientKeys: clients.map(({ spki }) => spki),

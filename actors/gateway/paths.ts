@@ -326,7 +326,10 @@ export class Paths implements PathFinder {
         this.#postToAdmission({ type: 'host.accused', endpoint, accuser: holder.key, now });
       },
       message: (tunnel, message) => {
-        if (message.type !== 'lanes') this.#received(tunnels.numberOf(tunnel), message);
+        const from = { tunnel: tunnels.numberOf(tunnel), datacenter: tunnel.datacenter };
+        if (message.type === 'progress')
+          this.#postToAdmission({ type: 'log.grown', progress: message.progress, ...from });
+        else if (message.type !== 'lanes') this.#received(from.tunnel, message);
         else if (tunnel.peer.role === 'gateway') this.#lanes.want(tunnel, message.cores);
       },
       opened: (tunnel, stream, visited, use) => {

@@ -20,12 +20,12 @@ import type {
   Circumstances,
   Remote,
 } from '../../src/federation/paths/admission.types.ts';
-import { copyReports } from '../../src/federation/paths/copies.ts';
+import { copyReports, withProgress } from '../../src/federation/paths/copies.ts';
 import type { GatewayTunnel } from '../../src/federation/paths/open-tunnels.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 import type { Objection } from '../../src/federation/paths/tunnel.ts';
 import { datacenterOf } from '../../src/wire/tunnel/gateway-id.ts';
-import type { CopyReport } from '../../src/wire/tunnel/messages.ts';
+import type { CopyReport, LogProgress } from '../../src/wire/tunnel/messages.ts';
 
 /** The tunnels of a host that was expelled or removed are closed within this time. */
 const REVIEW_MS = 5 * SECOND_MS;
@@ -50,6 +50,7 @@ interface OfTunnel {
 export type AdmissionEvent =
   | { readonly type: 'tunnel.greeted'; readonly applicant: Applicant; readonly now: Circumstances }
   | (OfTunnel & { readonly type: 'tunnel.silent' | 'tunnel.heard' | 'tunnel.closed' })
+  | (OfTunnel & { readonly type: 'log.grown'; readonly progress: LogProgress })
   /** The answer to the action `check`. Without a datacenter, all tunnels were checked. */
   | {
       readonly type: 'tunnels.checked';
@@ -103,7 +104,10 @@ const s = setup({
     admit: (_, _params: { readonly tunnel: number }) => {},
     /** Refuses a new tunnel, or closes an admitted one. */
     refuse: (_, _params: { readonly tunnel: number; readonly objection: Objection }) => {},
-    /** Closes tunnels whose certificate no longer counts, and answers with `tunnels.checked`. */
+    /**
+     * Closes tunnels whose certificate no longer counts, sends the progress of a spoke's log through
+     * the others, and answers with `tunnels.checked`.
+     */
     check: (_, _params: { readonly datacenter: string | undefined }) => {},
     /** Stores whether this host is a copy, and then answers with `tunnels.checked`. */
     storeVerdict: (_, _params: CopyVerdict) => {},
@@ -175,7 +179,7 @@ const judgeOpenTunnels = s.enqueueActions(({ context, event, enqueue }) => {
 });
 
 const followTunnel = s.enqueueActions(({ context, event, enqueue }) => {
-  if (!('tunnel' in event)) return;
+  if (!('tunnel' in event) || event.type === 'log.grown') return;
   const { type, tunnel, datacenter } = event;
   const before = context.remotes.get(datacenter);
   const known = before?.tunnels.find((one) => one.tunnel === tunnel);
@@ -189,6 +193,13 @@ const followTunnel = s.enqueueActions(({ context, event, enqueue }) => {
   if (type === 'tunnel.heard' && known.endpoint === undefined) {
     enqueue({ type: 'check', params: { datacenter } });
   }
+});
+
+const keepProgress = s.assign(({ context, event }) => {
+  if (event.type !== 'log.grown') return {};
+  const before = context.remotes.get(event.datacenter);
+  if (before === undefined) return {};
+  return { remotes: withRemote(context, withProgress(before, event.tunnel, event.progress)) };
 });
 
 const storeAccusation = s.enqueueActions(({ event, enqueue }) => {
@@ -222,6 +233,7 @@ export const admissionMachine = s.createMachine({
     'tunnel.silent': { actions: followTunnel },
     'tunnel.heard': { actions: followTunnel },
     'tunnel.closed': { actions: followTunnel },
+    'log.grown': { actions: keepProgress },
   },
   states: {
     newTunnels: {

@@ -17,6 +17,7 @@ import {
   hasGateway,
   ManagedNode,
   NodeFolder,
+  takeOverAt,
   writeNodeRecord,
 } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
@@ -131,7 +132,7 @@ async function run(
   const node = await writeNodeRecord(files, prepared.node, {
     api: apiOf(plan),
     paths,
-    ...(flags.bool('take-over') && !prepared.isRepeated && { refusedAsCopyBy: undefined }),
+    ...(flags.bool('take-over') && !prepared.isRepeated && takeOverAt(world.clock.now())),
   });
   const log = openLogOf(surroundings, plan);
   for (const error of gateway?.failures ?? []) {

@@ -77,6 +77,8 @@ export const NodeRecord = z.object({
   replaces: z.optional(z.readonly(z.array(z.string()))),
   /** The key of the gateway that has found this host to be a second copy of its datacenter. */
   refusedAsCopyBy: z.optional(z.string()),
+  /** When the host was last started with `-take-over`. */
+  tookOverAtMs: z.optional(z.number()),
   /**
    * The expulsions that the node knows. With this copy it refuses expelled nodes from the first
    * moment of a start, before its store is current.
@@ -87,6 +89,11 @@ export type NodeRecord = Readonly<z.infer<typeof NodeRecord>>;
 
 export function hasGateway(record: Pick<NodeRecord, 'wanAddress' | 'dialsOut'>): boolean {
   return record.wanAddress !== '' || record.dialsOut === true;
+}
+
+/** What `start -take-over` changes in the record. */
+export function takeOverAt(nowMs: number): Partial<NodeRecord> {
+  return { refusedAsCopyBy: undefined, tookOverAtMs: Math.floor(nowMs) };
 }
 
 export class NodeFolder {

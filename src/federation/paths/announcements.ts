@@ -6,7 +6,12 @@
 
 import { sameValue } from '../../base/same-value.ts';
 import { BATCH_MAX } from '../../wire/tunnel/limits.ts';
-import type { CopyReport, PathReport, TunnelMessage } from '../../wire/tunnel/messages.ts';
+import type {
+  CopyReport,
+  LogProgress,
+  PathReport,
+  TunnelMessage,
+} from '../../wire/tunnel/messages.ts';
 import { getsOffers, offerOf, type PathEntry, type PathTable } from './table.ts';
 import type { Tunnel } from './tunnel.ts';
 
@@ -47,6 +52,7 @@ export class Announcements {
   readonly #following = new WeakSet<Tunnel>();
   #entries: ReadonlyMap<string, PathEntry> = new Map();
   #copies = { all: [] as readonly CopyReport[], sentTo: new WeakSet<Tunnel>() };
+  readonly #progress = new WeakMap<Tunnel, LogProgress>();
 
   /**
    * Sends the other end of each tunnel the paths of `table`: all at first, and later only the
@@ -94,6 +100,16 @@ export class Announcements {
       if (tunnel.peer.role !== 'server' || this.#copies.sentTo.has(tunnel)) continue;
       this.#copies.sentTo.add(tunnel);
       tunnel.session.send({ type: 'copies', all });
+    }
+  }
+
+  /** Sends the progress of a spoke's log to each hub that does not have it yet. */
+  sendProgress(progress: LogProgress, tunnels: readonly Tunnel[]): void {
+    for (const tunnel of tunnels) {
+      const sent = this.#progress.get(tunnel) ?? tunnel.own.host?.progress;
+      if (tunnel.endpoint === undefined || sameValue(progress, sent)) continue;
+      this.#progress.set(tunnel, progress);
+      tunnel.session.send({ type: 'progress', progress });
     }
   }
 

@@ -6,15 +6,17 @@
  * If the winner still sends some seconds later, it is not a process that has just died, and the
  * loser learns that it is a copy. The copy stores that and repeats it in each greeting. So it stays
  * refused while the original or this gateway restarts, and also at gateways that have never seen
- * the original.
+ * the original. A host that lacks writes of one that ran before it (`progress.ts`) learns the same
+ * at once, also if that one is off.
  */
 
 import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { COPIES_MAX } from '../../wire/tunnel/limits.ts';
-import type { CopyReport } from '../../wire/tunnel/messages.ts';
+import type { CopyReport, LogProgress } from '../../wire/tunnel/messages.ts';
 import { timeText } from '../links/faults.ts';
 import type { Applicant, Circumstances, Remote } from './admission.types.ts';
+import { lacksWrites } from './progress.ts';
 import { type Claimant, COPY_REMEDY, prevails, rivalryOf } from './rivals.ts';
 import type { Greeting, Objection } from './tunnel.ts';
 
@@ -57,6 +59,15 @@ export function withDial(remote: Remote, applicant: Applicant, nowMs: number): R
   return { ...remote, runs: [...others.filter((one) => one !== forgotten), latest] };
 }
 
+/** Records how far the log of the host at the other end of a tunnel has come. */
+export function withProgress(remote: Remote, number: number, progress: LogProgress): Remote {
+  const sender = remote.tunnels.find(({ tunnel }) => tunnel === number);
+  const run = sender && runOf(remote, sender);
+  if (run?.host === undefined) return remote;
+  const latest = { ...run, host: { ...run.host, progress } };
+  return { ...remote, runs: remote.runs.map((one) => (one === run ? latest : one)) };
+}
+
 /**
  * Decides whether a host that has dialed may have its tunnel, or is refused as a clone or rival of
  * another host. It runs at the greeting, and again while the tunnel is open. `listed` has the node
@@ -85,6 +96,7 @@ export function judgeHost(
   if (isStillCopy(remote, run, now) || wasFoundOut(applicant.peer, now)) {
     return rule({ verdict: 'copy' });
   }
+  if (isOldImage(remote, run, listed)) return rule({ verdict: 'copy' });
   if (lost === undefined) return rule({ verdict: undefined, contest: undefined });
   const { run: name, key, host } = lost.rival;
   const sinceMs = run.contest?.rival.run === name ? run.contest.sinceMs : now.nowMs;
@@ -138,6 +150,19 @@ function isStillCopy({ runs }: Remote, { verdict, contest }: Run, now: Circumsta
   if (verdict !== 'copy' || contest === undefined) return false;
   const rival = runs.find(({ run }) => run === contest.rival.run) ?? contest.rival;
   return !wasFoundOut(rival, now) && !now.expelled.some(({ key }) => key === rival.key);
+}
+
+/** Whether a host lacks writes of a process with its key that was admitted before it. */
+function isOldImage({ runs }: Remote, run: Run, listed: ReadonlySet<string> | undefined): boolean {
+  return runs.some(
+    (other) =>
+      other !== run &&
+      other.key === run.key &&
+      other.verdict === undefined &&
+      other.contest === undefined &&
+      lacksWrites(run.host?.progress, other.host?.progress) &&
+      prevails(other, run, listed),
+  );
 }
 
 /**

@@ -5,7 +5,7 @@
  * A certificate does not settle that. A host that was started from an image has the key of the
  * original, and one that was restored from a backup has signed a certificate for itself. Neither
  * can be told from a real restart or a real restore until the original is seen to run at the same
- * time. Addresses prove nothing, since a NAT changes them.
+ * time, unless it lacks writes (`progress.ts`). Addresses prove nothing, since a NAT changes them.
  */
 
 import { SECOND_MS } from '../../base/time.ts';

@@ -65,6 +65,7 @@ export function reportedTrust(deps: ReportedTrustDeps): TunnelTrust {
     },
     host: {
       report: () => ({ ...required().host, uptimeMs: Math.floor(clock.monotonic() - beganMs) }),
+      progress: () => known()?.host.progress,
       primary: () => known()?.primary ?? '',
       isCopy: () => {
         const report = latest();

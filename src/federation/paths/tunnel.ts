@@ -13,7 +13,7 @@ import type { Expulsion } from '../../model/federation/membership.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import { datacenterOf } from '../../wire/tunnel/gateway-id.ts';
 import { GREETING_BYTES_MAX } from '../../wire/tunnel/limits.ts';
-import { TUNNEL_ALPN, type TunnelMessage } from '../../wire/tunnel/messages.ts';
+import { type LogProgress, TUNNEL_ALPN, type TunnelMessage } from '../../wire/tunnel/messages.ts';
 import { encodeMessage, type StreamUse, TunnelSession } from '../../wire/tunnel/session.ts';
 import type { ByteStream, Clock, TimerId, TlsHandshake, World } from '../../world/world.ts';
 import { spkiIn } from '../members/check.ts';
@@ -48,7 +48,11 @@ export interface TunnelTrust {
    * Describes this host in greetings, and records whether it is a clone. Absent unless `mobius start`
    * runs the gateway.
    */
-  readonly host?: Pick<OwnHost, 'report' | 'primary' | 'isCopy' | 'noteCopy'> | undefined;
+  readonly host?:
+    | (Pick<OwnHost, 'report' | 'primary' | 'isCopy' | 'noteCopy'> & {
+        progress?(): LogProgress | undefined;
+      })
+    | undefined;
 }
 
 /** The reason to refuse a tunnel. `isCopy` also tells the other side that its host is a clone. */

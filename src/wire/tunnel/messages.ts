@@ -87,6 +87,19 @@ const DIGEST = z.string().check(z.regex(/^[0-9a-f]{1,64}$/));
 /** A time or a duration in milliseconds, up to the year 9999. */
 const MS = z.number().check(z.gte(0), z.lte(253_402_300_799_000));
 
+const INDEX = z.int().check(z.gte(0));
+
+/** How far the Raft log of a spoke has come. */
+const LogProgress = z.object({
+  /** The last index of the log when the host's process started. */
+  began: INDEX,
+  /** The commit index, if the host is the only server of its datacenter; otherwise 0. */
+  committed: INDEX,
+  /** When the host was last started with `-take-over`; 0 if never. */
+  tookOverAtMs: MS,
+});
+export type LogProgress = Readonly<z.infer<typeof LogProgress>>;
+
 /**
  * What the gateway of `mobius start` says about its host in its greeting, so that the other end can
  * tell the host from a clone of it.
@@ -104,6 +117,8 @@ const HostReport = z.object({
   servers: listOf(DIGEST, SERVERS_MAX),
   /** Set if this host was found to be a clone: the key digest of the gateway that found it. */
   refusedBy: z.optional(DIGEST),
+  /** Only a spoke sends it, and not in earlier releases. */
+  progress: z.optional(LogProgress),
 });
 export type HostReport = Readonly<z.infer<typeof HostReport>>;
 
@@ -132,6 +147,8 @@ const MESSAGES = {
   refused: z.object({ type: z.literal('refused'), reason: TEXT, isCopy: z.optional(z.boolean()) }),
   /** The sender is shutting down. Open streams continue, and new ones must take another path. */
   leaving: z.object({ type: z.literal('leaving') }),
+  /** From a spoke: its log has grown since its greeting. */
+  progress: z.object({ type: z.literal('progress'), progress: LogProgress }),
   /** The sender wants the traffic on so many cores: in the tunnel, and in one lane for each other. */
   lanes: z.object({
     type: z.literal('lanes'),

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { ServiceInstance } from '../../../src/federation/gateway/instances.ts';
 import { judgeGreeting } from '../../../src/federation/paths/admission.ts';
 import type { Remote } from '../../../src/federation/paths/admission.types.ts';
+import { withProgress } from '../../../src/federation/paths/copies.ts';
 import { Destinations } from '../../../src/federation/paths/destinations.ts';
 import { type Claimant, prevails, rivalryOf } from '../../../src/federation/paths/rivals.ts';
 import {
@@ -14,6 +15,7 @@ import {
   type Shape,
 } from '../../../src/model/federation/shape.ts';
 import type { HostReport } from '../../../src/wire/tunnel/messages.ts';
+import { circumstances, dialer } from '../../support/federation/applicants.ts';
 
 let runs = 0;
 
@@ -181,4 +183,29 @@ test('the rules of a proxy say what the shape says', () => {
       );
     }
   }
+});
+
+describe('a host that dials after another one with its key has stopped', () => {
+  const rules = { id: 'hub/1', shape: DEFAULT_SHAPE, startedNodes: new Map() };
+  const at = (began: number, committed = 0, tookOverAtMs = 0) => ({
+    progress: { began, committed, tookOverAtMs },
+  });
+
+  test.each([
+    ['a restart', at(10), dialer(2, {}, at(50)), false],
+    ['an image that lacks one write', at(10), dialer(2, {}, at(49)), true],
+    ['another server of the spoke', at(10), dialer(2, { key: 'b' }, at(49)), false],
+    ['an earlier release', at(10), dialer(2), false],
+    ['an image that takes over', at(10), dialer(2, {}, at(49, 0, 7)), false],
+    ['the original after a take-over', at(10, 0, 7), dialer(2, {}, at(99)), true],
+  ])('%s', (_, first, second, isRefused) => {
+    const none = { datacenter: 'shop', tunnels: [], runs: [] };
+    const { remote } = judgeGreeting(rules, none, dialer(1, {}, first), circumstances());
+    const stopped = {
+      ...withProgress(remote, 1, { ...first.progress, committed: 50 }),
+      tunnels: [],
+    };
+    const { objection } = judgeGreeting(rules, stopped, second, circumstances({ nowMs: 60_000 }));
+    expect(objection).toEqual(isRefused ? expect.objectContaining({ isCopy: true }) : undefined);
+  });
 });

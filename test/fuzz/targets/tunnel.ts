@@ -18,6 +18,7 @@ const FRAMES = [
     { type: 'ways', set: [WAY], gone: [] },
     { type: 'refused', reason: 'no' },
     { type: 'leaving' },
+    { type: 'progress', progress: { began: 7, committed: 9, tookOverAtMs: 0 } },
     { type: 'later' },
   ].map((message) => data(0, JSON.stringify(message))),
   data(1, 'shop/0a hub/1b', FLAG.syn),

@@ -71,6 +71,12 @@ test('each greeting gets one answer, and only an admitted tunnel is reported to 
           tunnel: 1,
           datacenter: 'shop',
         })),
+        {
+          type: 'log.grown',
+          tunnel: 1,
+          datacenter: 'shop',
+          progress: { began: 1, committed: 2, tookOverAtMs: 0 },
+        },
         ...[true, false].map((isNow) => ({ ...check, now: now(isNow) })),
         ...['hub', 'east'].map(
           (name): AdmissionEvent => ({

@@ -10,6 +10,7 @@ import { newestFirst } from '../../../src/federation/backups/names.ts';
 import {
   ManagedNode,
   type NodeRecord,
+  takeOverAt,
   writeNodeRecord,
 } from '../../../src/federation/joining/node-folder.ts';
 import type { FederationStatus } from '../../../src/model/federation/federation-status.ts';
@@ -143,7 +144,7 @@ test.each(seeds([1]))('an image that is started twice, seed %i', LIMIT, async (s
   expect((await copyWarnings())[0]?.Remedy).toContain('mobius start -take-over');
   const takeOver = async (): Promise<void> => {
     spare.crash();
-    await lab.change(spare, { refusedAsCopyBy: undefined });
+    await lab.change(spare, takeOverAt(spare.host.world.clock.now()));
     await spare.start();
   };
   await simulation.run(20 * SECOND_MS);
@@ -162,8 +163,9 @@ test.each(seeds([1]))(
   LIMIT,
   async (seed) => {
     const { simulation, shop, spare, copyWarnings, ...lab } = await federation(seed);
-    await lab.image();
+    // The image is as new as the original, so it looks like a restart.
     shop.crash();
+    await lab.image();
     await spare.start();
     await simulation.run(30 * SECOND_MS);
     await shop.start();
@@ -177,6 +179,38 @@ test.each(seeds([1]))(
     ]);
     expect((await copyWarnings())[0]?.Remedy).not.toContain('delete');
     expect((await lab.status(shop)).Summary).toContain('If it is the original');
+  },
+);
+
+test.each(seeds([1]))(
+  'an old image dials while the original is off, seed %i',
+  LIMIT,
+  async (seed) => {
+    const { simulation, hub, shop, spare, token, answers, ...lab } = await federation(seed);
+    await lab.image();
+    await shop.ask(token, 'PUT', '/v1/kv/who', 'later');
+    await simulation.run(11 * SECOND_MS);
+    shop.crash();
+    await simulation.run(10 * SECOND_MS);
+    await spare.start();
+    await simulation.run(10 * SECOND_MS);
+    expect((await hub.ask(token, 'PUT', '/v1/kv/who?dc=shop', 'lost')).status).toBe(500);
+    expect((await lab.copyWarnings())[0]?.Cause).toContain(`now, and shop-1 at ${SPARE} `);
+    await shop.start();
+    await lab.isWhole();
+    expect(await answers()).toEqual(['later']);
+
+    // The operator prefers the image. That lasts through its restart, and the original stays out.
+    for (const one of [shop, spare]) one.crash();
+    await lab.change(spare, takeOverAt(spare.host.world.clock.now()));
+    for (let start = 0; start < 2; start += 1) {
+      await spare.start();
+      await hub.until(token, '/v1/kv/who?raw&dc=shop', (text) => text === 'original');
+      spare.crash();
+    }
+    await shop.start();
+    await simulation.run(20 * SECOND_MS);
+    expect(await answers()).toEqual(['']);
   },
 );
 

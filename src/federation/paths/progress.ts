@@ -1,0 +1,42 @@
+/**
+ * Tells an old image of a spoke from a restart while the original is off. The spoke reports where
+ * its Raft log ended when its process started, and how far the log has been committed since. A hub
+ * remembers that for each process. A restart begins where its predecessor has ended, and a host that
+ * begins before that lacks acknowledged writes.
+ *
+ * Only a spoke with one server counts as having committed something. Several servers bring an old
+ * image up to date themselves.
+ */
+
+import type { Consensus } from '../../state/consensus.ts';
+import type { LogProgress } from '../../wire/tunnel/messages.ts';
+import type { NodeRecord } from '../joining/node-folder.ts';
+
+/** Returns the reader of this process's progress, which is `undefined` until its log is open. */
+export function progressReader(
+  consensus: Pick<Consensus, 'view' | 'lastIndexUpTo'>,
+  { tookOverAtMs = 0 }: Pick<NodeRecord, 'tookOverAtMs'>,
+): () => LogProgress | undefined {
+  let began = 0;
+  return () => {
+    const { role, term, lastIndex, commitIndex, configuration } = consensus.view();
+    // The entries of a leader's own term were all written by this process.
+    began ||= role === 'leader' ? consensus.lastIndexUpTo(term - 1) : lastIndex;
+    const isAlone = role === 'leader' && configuration.servers.length === 1;
+    if (lastIndex === 0) return undefined;
+    return { began, committed: isAlone ? commitIndex : 0, tookOverAtMs };
+  };
+}
+
+/**
+ * Whether a process lacks writes that an `earlier` one with the same key has acknowledged. After
+ * `start -take-over` the operator has chosen a host, and the logs no longer matter.
+ */
+export function lacksWrites(
+  own: LogProgress | undefined,
+  earlier: LogProgress | undefined,
+): boolean {
+  if (own === undefined || earlier === undefined) return false;
+  if (own.tookOverAtMs !== earlier.tookOverAtMs) return own.tookOverAtMs < earlier.tookOverAtMs;
+  return own.began < earlier.committed;
+}
