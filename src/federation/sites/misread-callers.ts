@@ -47,8 +47,21 @@ function meantByDot(reader: StoreReader, { Name: text, Peer: given }: Caller): C
   return isLinked && !isService(reader, text) ? meant : undefined;
 }
 
+/** The parts of a name that are compared with the places. */
+const PARTS_MAX = 4;
+
+/** As `meantCaller`, for guessed spellings such as `till@shop.east`, `shop:till` or `shop@till`. */
+function meantByGuess(reader: StoreReader, { Name: text, Peer: given }: Caller) {
+  if (given !== '' || !/[@:]/.test(text)) return undefined;
+  const parts = text.split(/[@:./]/, PARTS_MAX).filter((part) => part !== '');
+  const place = parts.findLast((part) => outsideKind(reader, part.toLowerCase()) !== undefined);
+  const Name = parts.find((part) => part !== place && part !== 'peer');
+  if (place === undefined || Name === undefined || isService(reader, text)) return undefined;
+  return { Name, Peer: place.toLowerCase() };
+}
+
 function meantService(reader: StoreReader, named: Caller): Caller | undefined {
-  return meantCaller(reader, named) ?? meantByDot(reader, named);
+  return meantCaller(reader, named) ?? meantByDot(reader, named) ?? meantByGuess(reader, named);
 }
 
 /**
