@@ -230,13 +230,16 @@ export function lookUpPeer({ rpc, agent }: Host, Token: string, Name: string): P
 async function allow(host: Host, Token: string, service: string, callers: readonly string[]) {
   const all = callers.length === 0 ? [] : await intentionsTo(host, Token, service);
   const entries = entriesAt(host.rpc, host.agent.own.datacenter, Token);
+  // All refusals come before the first write.
+  const missing = localCallers(callers).filter((Name) => {
+    const caller = { Name, Peer: '' };
+    const known = exact(all, caller, service);
+    if (known === undefined || known.Action === 'allow') return known === undefined;
+    throw new RpcError(otherIntentionText(caller, service));
+  });
   await allowPeerCallers(entries, service, callers);
   await exportToPeerCallers(entries, service, callers);
-  for (const SourceName of localCallers(callers)) {
-    const caller = { Name: SourceName, Peer: '' };
-    const known = exact(all, caller, service);
-    if (known?.Action === 'allow') continue;
-    if (known !== undefined) throw new RpcError(otherIntentionText(caller, service));
+  for (const SourceName of missing) {
     const names = { SourceName, DestinationName: service };
     const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
     const { datacenter: Datacenter } = host.agent.own;

@@ -144,13 +144,14 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
   if (violation !== undefined) throw new RpcError(violation);
   const { policy, own } = stored(deps.store.view(), Use);
   if (policy === null && Renews) throw noPermit(Use);
-  const local = localCallers(Allow);
-  for (const SourceName of missingCallers(deps.store.view(), Use.Service, local)) {
+  // Both refuse a caller that has another intention, and do so before anything is written.
+  const missing = missingCallers(deps.store.view(), Use.Service, localCallers(Allow));
+  await allowPeerCallers(storedEntries(deps), Use.Service, Allow);
+  for (const SourceName of missing) {
     const names = { SourceName, DestinationName: Use.Service };
     const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
     await applyIntention(deps, IntentionRequest.of({ Op: 'upsert', Intention: allowing }));
   }
-  await allowPeerCallers(storedEntries(deps), Use.Service, Allow);
   if (Use.Datacenter === deps.datacenter)
     await exportToPeerCallers(storedEntries(deps), Use.Service, Allow);
   if (own[0] !== undefined) return shown(Use, own[0]);

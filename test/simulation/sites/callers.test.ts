@@ -136,14 +136,21 @@ test("a name that could mean a site's caller is never taken for a local one", LO
   expect(await said('create -deny till@hub db')).toContain('leave out @hub');
   expect(await said('check till@hub db')).toContain('leave out @hub');
   expect(await said('create -datacenter=shop -deny till@shop db')).toContain('leave out @shop');
-  expect(await said('create -deny till.shop db')).toContain('no effect on till@shop');
-  for (const line of ['create -deny till db.shop', 'create till db@shop', 'check till db.shop'])
+  for (const caller of ['till.shop', 'till@shop.hub', 'shop:till', 'till:SHOP', 'peer:shop:till'])
+    expect(await said(`create -deny ${caller} db`)).toContain('no effect on till@shop');
+  expect(await said('create ann@work.eu db')).toContain('Created: ');
+  for (const line of ['create -deny till db.shop', 'create till db@shop', 'check till db.shop', 'create till shop:db'])
     expect(await said(line)).toContain('only the intentions in shop decide who may call its db');
   expect(await said('create till.eu db.eu')).toBe('Created: till.eu => db.eu (allow)\n');
   expect(await said('match -source till@shop')).toContain('cannot be matched by source');
   expect(await said('create -deny till@shpo db')).toContain('does not export db to shpo');
   expect(await said('create till@shpo db')).toContain('add -replace');
   expect(await said('get till@shpo db')).toMatch(/^Source: +till@shpo\n/);
+
+  // A caller that is denied refuses the whole command, and the other caller is not allowed.
+  await said('create -deny till@shop vault');
+  expect((await scene.run(hub, 'expose -allow=web -allow=till@shop vault 8200')).exit).toBe(1);
+  expect(await said('check web vault')).toBe('Denied\n');
 
   await scene.json(hub, 'PUT', '/v1/agent/service/register', { Name: 'ann@work' });
   await scene.eventually(async () =>

@@ -69,6 +69,7 @@ import {
   peerCallerNotes,
   placeNamed,
 } from './own-sidecar-places.ts';
+import { withLeftovers } from './own-sidecar-leftovers.ts';
 import { withStatus } from './permits.ts';
 
 /** The answer waits this long for the sidecar, so that the next command can use it. */
@@ -263,7 +264,11 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     ...(await exposedPortNotes(host.world.network, { Service, Host, Port })),
     ...(await peerCallerNotes(context, caller.token, Allow ?? [])),
   ];
-  if (known === undefined) requireUnused(context, Service, `${Service}-sidecar-proxy`);
+  if (known === undefined) {
+    requireUnused(context, Service, `${Service}-sidecar-proxy`);
+    // Without a port, no permit and no intention is written.
+    await inTurn(host, () => freeSidecarPort(context, host, Port));
+  }
   const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, Allow ?? []).catch(
     withStatus,
   );
@@ -272,6 +277,8 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     const at = { address: host.bindAddress, port };
     const registration = exposedRegistration({ Service, Host, Port }, at, access.SecretID);
     await context.local.registerService(registration, 'replace');
+  }).catch((error: unknown) => {
+    throw withLeftovers(error, { Service, node: context.agent.own.node, access, Allow });
   });
   note(
     { Kind: 'expose', As: Service, Service, Datacenter: '', Host, Port },
@@ -285,7 +292,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
 const TURNS = new WeakMap<OwnSidecars, Promise<unknown>>();
 
 /** Two requests at once must not choose the same port. */
-function inTurn(host: OwnSidecars, work: () => Promise<void>): Promise<void> {
+function inTurn(host: OwnSidecars, work: () => Promise<unknown>): Promise<unknown> {
   const done = (TURNS.get(host) ?? Promise.resolve()).then(work);
   TURNS.set(
     host,
