@@ -3,7 +3,7 @@
 import { fromCallback, fromPromise } from 'xstate';
 import { type AddressesChanged, addressWatchMachine } from '../../machines/agent/address-watch.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { type MoveCheck, outwardAddresses } from '../../src/agent/host-address.ts';
+import { isOnlyServer, type MoveCheck, outwardAddresses } from '../../src/agent/host-address.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
@@ -34,7 +34,8 @@ export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): reado
         watchHost(world, input, sendBack),
       ),
       checkMove: fromPromise(async ({ input }) => {
-        if (hasOtherServers(base)) return { why: 'servers' } as const;
+        const servers = base.raft()?.configuration.servers;
+        if (servers && !isOnlyServer(servers, base.nodeId)) return { why: 'servers' } as const;
         return checkMove ? checkMove(from, input) : ({ why: 'configured' } as const);
       }),
     },
@@ -58,20 +59,14 @@ export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): reado
   return [child('address-watch', logic, { input: { own, atStart } })];
 }
 
-function hasOtherServers({ raft, nodeId }: AgentBase): boolean {
-  return raft()?.configuration.servers.some(({ id }) => id !== nodeId) ?? false;
-}
-
 function watchHost(
   { clock, network }: World,
-  first: readonly HostAddress[],
+  known: readonly HostAddress[],
   send: (event: AddressesChanged) => void,
 ): () => void {
-  let last = first;
   const run = (): void => {
     const addresses = outwardAddresses(network.interfaces());
-    if (!sameValue(addresses, last)) send({ type: 'addresses.changed', addresses });
-    last = addresses;
+    if (!sameValue(addresses, known)) send({ type: 'addresses.changed', addresses });
   };
   // Reading them takes a file descriptor. A shortage of those has its own warning.
   const failed = (): void => {};

@@ -44,7 +44,7 @@ const s = setup({
     input: {} as AddressWatchInput,
   },
   actors: {
-    /** Reports the host's addresses whenever they differ from the last report, or from its input. */
+    /** Reports the host's addresses whenever they differ from its input. Each report starts it again. */
     watchHost: fromCallback<AddressesChanged, readonly HostAddress[]>(() => {}),
     checkMove: fromPromise<AddressObstacle | null, HostAddress>(async () => null),
   },
@@ -89,8 +89,8 @@ export const addressWatchMachine = s.createMachine({
   invoke: { src: 'watchHost', input: ({ context }) => context.present },
   on: {
     'addresses.changed': [
-      { guard: 'hasAddress', target: '.holding', actions: noteHeld },
-      { target: '.settling', actions: noteAddresses },
+      { guard: 'hasAddress', target: '.holding', reenter: true, actions: noteHeld },
+      { target: '.settling', reenter: true, actions: noteAddresses },
     ],
   },
   initial: 'holding',

@@ -79,6 +79,14 @@ export function successorsOf({ own, atStart, before, present }: AddressHistory) 
   return beside.length > 0 ? beside : usable.filter((one) => !isIn(before, one));
 }
 
+/**
+ * Whether the Raft configuration has this server alone. One that has just joined has no configuration
+ * yet, although the others may know its address already.
+ */
+export function isOnlyServer(servers: readonly { readonly id: string }[], nodeId: string): boolean {
+  return servers.length === 1 && servers[0]?.id === nodeId;
+}
+
 /** Whether `address` belongs to the network to which an interface is attached. */
 export function isInNetworkOf({ address: own, prefixLength }: HostAddress, address: string) {
   const network = prefixLength === undefined ? undefined : networkOf(`${own}/${prefixLength}`);

@@ -61,8 +61,6 @@ export const LOCKS: Reasons = {
 
 /** State of periodic duties outside their charts, as `file: name`. */
 export const CLOSURE_STATE: Reasons = {
-  'actors/agent/address-watch.ts: last':
-    'it is a copy of what the chart was last told, so that an idle node has no event every four seconds',
   'actors/server/change-log.ts: new Comparison':
     'it holds the last state of every item that is compared, which is too large to copy or show each second',
   'actors/assembly/history-parts.ts: copier': 'it is the HistoryCopier of the next entry',

@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
+import { createActor, fromCallback } from 'xstate';
+import type { HostAddress } from '../../../src/world/world.ts';
 import {
+  type AddressesChanged,
   type AddressWatchContext,
   addressWatchMachine,
 } from '../../../machines/agent/address-watch.ts';
-import { successorsOf } from '../../../src/agent/host-address.ts';
+import { isOnlyServer, successorsOf } from '../../../src/agent/host-address.ts';
 import { did } from '../../support/invariants.ts';
 import { modelTest } from '../../support/model-test.ts';
 
@@ -50,4 +53,21 @@ test.each([
   ['no address of the other family', [own], [own], [at('eth0', '2001:db8::1')], []],
 ])('the successor is %s', (_, atStart, before, present, successors) => {
   expect(successorsOf({ own, atStart, before, present })).toEqual(successors);
+});
+
+test('a server that has no Raft configuration yet is not the only one', () => {
+  const groups = [[], [{ id: 'a' }], [{ id: 'b' }], [{ id: 'a' }, { id: 'b' }]];
+  expect(groups.map((servers) => isOnlyServer(servers, 'a'))).toEqual([false, true, false, false]);
+});
+
+test('the host is compared with the addresses that the chart has', () => {
+  const inputs: (readonly HostAddress[])[] = [];
+  const watchHost = fromCallback<AddressesChanged, readonly HostAddress[]>(({ input }) => {
+    inputs.push(input);
+  });
+  const logic = addressWatchMachine.provide({ actors: { watchHost } });
+  const actor = createActor(logic, { input: { own, atStart: [own] } }).start();
+  for (const addresses of [[own, BRIDGE], [NEXT]]) actor.send({ type: 'addresses.changed', addresses });
+  actor.stop();
+  expect(inputs).toEqual([[own], [own, BRIDGE], [NEXT]]);
 });
