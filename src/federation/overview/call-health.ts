@@ -9,7 +9,9 @@ import { ChainError } from '../../model/discovery-chain/chain-error.ts';
 import { DiscoveryChainRequest } from '../../model/discovery-chain/discovery-chain.ts';
 import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
 import type { CallHealth, NamedProblem } from '../../model/federation/overview.ts';
-import { callerText } from '../../model/intention/caller.ts';
+import { callerOf, callerText } from '../../model/intention/caller.ts';
+import { intentionFor } from '../../model/intention/enforced.ts';
+import { matchingIntentions } from '../../state/store/read/intentions.ts';
 import { isLive } from '../../model/peering/peering.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { discoveryChain, protocolOfService } from '../../state/store/read/discovery-chain.ts';
@@ -242,7 +244,11 @@ function* fromLinks({
     yield;
     if (refusalOf(reader, call, byDefault) !== 'intention') continue;
     const { Source: caller, Service: service, Peer: peer } = call;
-    const reason = 'denied, because no intention allows it';
+    const intentions = matchingIntentions(reader, 'destination', service).result;
+    const by = intentionFor(intentions, { Name: caller, Peer: peer });
+    const reason = by
+      ? `denied by the intention ${callerText(callerOf(by))} => ${by.DestinationName}`
+      : 'denied, because no intention allows it';
     const one = found('calls.failing', {
       datacenter,
       caller,

@@ -32,6 +32,7 @@ import type { Destination } from '../proxy/destinations.ts';
 import { UpstreamDialer } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
 import { exposeFor, missingPlaceRemedy } from './site-remedies.ts';
+import { stoppedBehindLink } from './stopped-behind-link.ts';
 import { unseenNodes } from './unseen-nodes.ts';
 
 const CONNECT_MS = 3_000;
@@ -100,10 +101,10 @@ export async function walkCall(deps: CallDeps, call: Call): Promise<readonly Cal
       throw new FailedHop('link', call.peer.LinkFault, advice`${call.peer.LinkRemedy}`);
     const dialer = new UpstreamDialer({ ...walk, needsEnvoy: () => {} });
     const target = await nearestTarget(walk, dialer, identity);
-    if (target.peer === undefined) await intention(walk, target.service);
-    else await peering(walk, target, target.peer);
+    const ifClosed = target.peer === undefined ? await intention(walk, target.service) : undefined;
+    if (target.peer !== undefined) await peering(walk, target, target.peer);
     await gateway(walk, target);
-    await service(walk, target, await sidecar(walk, target, dialer, identity));
+    await service(walk, target, await sidecar(walk, target, dialer, identity), ifClosed);
   } catch (error) {
     if (!(error instanceof FailedHop)) throw error;
     hops.push(error.hop);
@@ -273,6 +274,8 @@ async function peerTarget(
       api('GET /v1/health/connect/{service}', { service, peer }),
     );
     const instances = parseInstances(body).filter((one) => weightOf(one, false) > 0);
+    const stopped = walk.peer?.IsLinked && (await stoppedBehindLink(walk.agent, service, peer));
+    if (stopped) return new FailedHop('catalog', stopped.text, stopped.remedy);
     return { settings, destination, service, datacenter: `the ${word} ${peer}`, peer, instances };
   } catch (error) {
     return new FailedHop(
@@ -377,7 +380,8 @@ const intentionRow = z.object({
   Action: z.optional(z.string()),
 });
 
-async function intention(walk: Walk, name: string): Promise<void> {
+/** Resolves with the likely cause, if the intention lets a built-in sidecar close the connection. */
+async function intention(walk: Walk, name: string): Promise<FailedHop | undefined> {
   const { As, agent, byDefault } = walk;
   const body = await agent.lookUp(
     api('GET /v1/connect/intentions/match', { by: 'destination', name }),
@@ -388,10 +392,15 @@ async function intention(walk: Walk, name: string): Promise<void> {
     ? `the intention ${found.SourceName} => ${found.DestinationName}`
     : 'the default';
   const action = found ? found.Action : byDefault;
-  if (action === 'allow') return walk.passed('intention', `${As} may call ${name}, by ${by}`);
-  if (!action) return walk.passed('intention', `${by} decides each request, which needs an Envoy`);
   const replace = found?.SourceName === As && found.DestinationName === name;
   const create = mobius('intention create', { replace }, As, name);
+  if (action === 'allow') return void walk.passed('intention', `${As} may call ${name}, by ${by}`);
+  if (!action) {
+    walk.passed('intention', `${by} decides each request, which needs an Envoy`);
+    const text = `the sidecar of ${name} has closed the connection, as a built-in one does for ${by}`;
+    const remedy = advice`If ${As} may make every request, run ${create} with the management token. Otherwise give ${name} an Envoy.`;
+    return new FailedHop('intention', text, remedy);
+  }
   const expose = mobius('expose', { allow: As }, name, blank('PORT'));
   const other = replace ? [] : advice`, or ${expose} on the host of ${name}`;
   const remedy = advice`If it should, run ${create} with the management token${other}.`;
@@ -461,7 +470,7 @@ async function sidecar(
   }
 }
 
-async function service(walk: Walk, target: Target, far: ByteStream): Promise<void> {
+async function service(walk: Walk, target: Target, far: ByteStream, ifClosed?: FailedHop) {
   const { clock } = walk.world;
   const takesIt = await new Promise<boolean>((resolve) => {
     clock.setTimeout(() => resolve(true), CLOSE_MS);
@@ -475,6 +484,7 @@ async function service(walk: Walk, target: Target, far: ByteStream): Promise<voi
   far.end();
   clock.setTimeout(() => far.destroy(), CLOSE_MS);
   if (takesIt) return walk.passed('service', `${target.service} keeps the connection`);
+  if (ifClosed !== undefined) throw ifClosed;
   const nodes = target.instances.map(({ Node }) => Node.Node).join(', ');
   const text = `the sidecar of ${target.service} has closed the connection at once`;
   if (target.peer !== undefined) {

@@ -43,11 +43,14 @@ export function intentionsOf(destination: string): WrittenEntry {
 const DECIDING = new Map<string, 'the named service' | 'all services'>([
   ['service-intentions', 'the named service'],
   ['service-defaults', 'the named service'],
+  ['service-resolver', 'the named service'],
   ['proxy-defaults', 'all services'],
   ['exported-services', 'all services'],
 ]);
 /** The kinds of problems that such an entry can cause. */
 const CUT_OFF = ['calls.denied', 'calls.failing', 'calls.protocol'];
+/** Those that a resolver can cause. Their subject may be the service to which it redirects. */
+const MISLED = ['calls.denied', 'calls.no-instance'];
 /** The warnings that are shown after one write. The others are counted. */
 const WARNINGS_MAX = 5;
 
@@ -69,9 +72,13 @@ export function cutOffBy<Problem extends Stopping>(
 ): CutOff<Problem> {
   const isOfAll = Name === '*' || DECIDING.get(Kind) === 'all services';
   const byCause = new Map<string, Problem>();
-  for (const { Problem } of DECIDING.has(Kind) ? calls : []) {
-    if (Problem && CUT_OFF.includes(Problem.Kind) && (isOfAll || Problem.Subject === Name))
-      byCause.set(Problem.Cause, Problem);
+  for (const { Service, Problem } of DECIDING.has(Kind) ? calls : []) {
+    if (Problem === null) continue;
+    const isCutOff =
+      Kind === 'service-resolver'
+        ? Service === Name && MISLED.includes(Problem.Kind)
+        : CUT_OFF.includes(Problem.Kind) && (isOfAll || Problem.Subject === Name);
+    if (isCutOff) byCause.set(Problem.Cause, Problem);
   }
   const more = byCause.size - WARNINGS_MAX;
   return {

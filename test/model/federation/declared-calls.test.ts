@@ -34,3 +34,10 @@ it('does not blame a call for the port of another host', () => {
   expect(problemOfCall([closed], denied)).toBeUndefined();
   expect(problemOfCall([closed, denied], denied)).toBe(denied.Problem);
 });
+
+it('warns of the calls that a resolver leads nowhere, also to a service of another name', () => {
+  const redirected = { ...call('web', 'stokc'), Service: 'stock' };
+  const calls = [call('till', 'stock', 'calls.no-instance'), redirected, call('web', 'db')];
+  const { shown } = cutOffBy(calls, { Kind: 'service-resolver', Name: 'stock' });
+  expect(shown.map(({ Cause }) => Cause)).toEqual(['till to stock', 'web to stokc']);
+});

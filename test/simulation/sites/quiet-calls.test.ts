@@ -89,7 +89,11 @@ test('calls between a hub and a site', LONG, async () => {
     '{dc="hub",source="till@shop",destination="stock",place="hub",problem="calls.failing"} 0',
     '{dc="hub",source="office",destination="printer",place="shop",problem=""} 1',
   ]);
-  await scene.run(hub, 'expose -allow=till@shop stock 5432');
+  await cure(scene, 'calls.failing:till@shop:stock');
+  expect((await scene.run(hub, 'intention create -replace -deny till@shop stock')).text).toContain(
+    'denied by the intention till@shop => stock',
+  );
+  await cure(scene, 'calls.failing:till@shop:stock');
   await shows(scene);
 
   const defaults = (Protocol: string) => ({ Kind: 'service-defaults', Name: 'stock', Protocol });
@@ -127,6 +131,7 @@ test('calls between a hub and a site', LONG, async () => {
       /hub exports no healthy instance.*\n.*"mobius reach -remove stock\.hub"/,
     ),
   );
+  expect((await atShop('troubleshoot call')).text).toMatch(/FAILS +catalog +stock fails its health/);
   await scene.serve(hub, 5432);
   await shows(scene);
 
@@ -203,6 +208,11 @@ test('calls within a federation', LONG, async () => {
   expect(await cutOff(scene, 'PUT', `${exact}&check-calls`, { Permissions })).toEqual([
     expect.stringMatching(/^till cannot call stock through a built-in sidecar/),
   ]);
+  await scene.eventually(async () =>
+    expect((await scene.run(hub, 'troubleshoot call')).text).toMatch(
+      /FAILS +intention .*\nRemedy: .*"mobius intention create -replace till stock"/,
+    ),
+  );
   await cure(scene, 'calls.denied:till:stock:requests');
   await shows(scene);
 

@@ -57,7 +57,7 @@ test("a site's caller is not taken for a service of the hub", LONG, async () => 
       {
         Key: 'calls.failing:guest@shop:stock',
         Cause: expect.stringContaining('Calls from guest@shop to stock'),
-        Remedy: expect.stringContaining('name guest@shop in -allow'),
+        Remedy: expect.stringContaining('mobius intention create -replace guest@shop '),
       },
     ]);
   });

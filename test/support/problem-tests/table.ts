@@ -94,7 +94,7 @@ export const CURED_IN: KindsBy = {
     backup.no-copy expelled.secrets gateway.down node.maintenance node.offline node.stopped
     peering.ended service.maintenance site.offline spare.server`,
   'simulation/sites/quiet-calls.test.ts': `
-    calls.denied calls.no-instance calls.no-way calls.protocol`,
+    calls.denied calls.failing calls.no-instance calls.no-way calls.protocol`,
 };
 
 /** By reason: the kinds whose remedy has a command that changes something, and that `cure` does not run. */
@@ -120,8 +120,6 @@ export const NOT_CURED: KindsBy = {
     certificate.expired certificate.expiring certificate.not-yet-valid tls.name tls.refused`,
   "The remedy is `backup now`. The leader's next backup would end the problem too, so that would prove nothing.":
     'backup.failing backup.missing backup.old',
-  'The remedy names `expose` without its arguments, which only the host of the service knows.':
-    'calls.failing',
   'The remedy is a new invitation for a host with an empty data directory, which then is another member.': `
     agreement.removed site.certificate site.removed site.unknown`,
   "The remedy begins with a command of the peer's operators, or ends the peering as that of `peering.ended` does.": `

@@ -239,7 +239,7 @@ export const CALL_PROBLEMS = {
         return advice`Compare the clocks of the hosts of ${service} and of its callers, and check that those hosts reach their servers. The caller may also be a stranger.`;
       }
       return isDenied
-        ? advice`If it should call, name ${callerText({ Name: caller, Peer: peer })} in -allow of ${mobius('expose')} on a host of ${service}, or in the intentions of ${service}.`
+        ? advice`If it should call, run ${mobius('intention create', { replace: true }, callerText({ Name: caller, Peer: peer }), service)} with the management token, where ${service} runs.`
         : advice`Run ${mobius('troubleshoot call')} on the host of ${caller} in ${peer}: it names the hop that fails.`;
     },
   }),
