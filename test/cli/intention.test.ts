@@ -92,7 +92,7 @@ it('adds a source to a config entry that has the intentions of the destination',
   });
   expect((await run('intention check web stock')).stdout).toBe('Denied\n');
   expect((await run('intention create -deny till stock')).stderr).toContain('add -replace');
-  expect((await run('intention get till stock')).stdout).toContain('allow');
+  expect((await run('intention get till stock')).stdout).toMatch(/Action: +allow\n$/);
   expect((await run('intention create -replace -deny till stock')).exit).toBe(0);
   expect((await run('intention check till stock')).stdout).toBe('Denied\n');
 });

@@ -120,7 +120,7 @@ async function run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Cha
       ...(await api.read('GET /v1/catalog/datacenters')),
     ];
     if (!flags.bool('planned')) requireKnown(flags, known);
-    const { old, shape: made } = await change(api, flags, Primary);
+    const { old, shape: made } = await change(api, flags, Primary, known);
     const named = new Set([...(made.relays ?? []), ...made.through.flat(), ...made.apart.flat()]);
     for (const violation of [...named].flatMap((one) => unknownViolation([one], known) ?? [])) {
       terminal.err(`Warning: ${printable(violation)}.\n`);
@@ -150,11 +150,11 @@ async function storedEntry(api: AgentApi, dc: string | undefined) {
 }
 
 /** Indexes differ between datacenters, so the entry is read where it is written. */
-async function change(api: AgentApi, flags: Flags, primary: string) {
+async function change(api: AgentApi, flags: Flags, primary: string, known: readonly string[]) {
   for (let tries = 1; tries <= TRIES_MAX; tries += 1) {
     const stored = await storedEntry(api, primary);
     const old = readShape(stored?.Meta ?? {}).shape;
-    const shape = changed(flags.bool('reset') ? DEFAULT_SHAPE : old, flags);
+    const shape = changed(flags.bool('reset') ? DEFAULT_SHAPE : old, flags, known);
     const entry = JSON.stringify({ Kind: SHAPE_KIND, Name: SHAPE_NAME, Meta: metaOf(shape) });
     const answer = await api.send('PUT /v1/config', { cas: stored?.ModifyIndex ?? 0 }, entry);
     if (answer.toString('utf8').includes('true')) return { old, shape };
@@ -170,7 +170,7 @@ function metaOf(shape: Shape) {
   }
 }
 
-function changed(before: Shape, flags: Flags): Shape {
+function changed(before: Shape, flags: Flags, known: readonly string[]): Shape {
   const [through, apart, direct] = [
     pairsOf(flags, 'through'),
     pairsOf(flags, 'apart'),
@@ -180,7 +180,9 @@ function changed(before: Shape, flags: Flags): Shape {
   const twice = given.find((key, at) => given.indexOf(key) !== at);
   if (twice !== undefined) throw new UsageError(`The pair ${twice} is given twice.`);
   const stored = [...before.through, ...before.apart].map(keyOf);
-  const unknown = direct.map(keyOf).find((key) => !stored.includes(key));
+  // Two known datacenters without a rule are direct already. Another name is probably mistyped.
+  const doubtful = direct.filter((pair) => !pair.every((name) => known.includes(name)));
+  const unknown = doubtful.map(keyOf).find((key) => !stored.includes(key));
   if (unknown !== undefined) {
     throw new CommandError(
       `it has no pair ${unknown}${stored.length > 0 ? `, but ${stored.join(', ')}` : ''}`,

@@ -393,7 +393,7 @@ function rowsOf(intention: Intention): readonly (readonly string[])[] {
     ...(ID ? [['ID:', ID]] : []),
     ...(Description ? [['Description:', Description]] : []),
     ...meta.map(([key, value]) => [`Meta[${key}]:`, value]),
-    ['Created At:', weekdayAndTime(CreatedAt ?? NEVER)],
+    ...(CreatedAt && CreatedAt !== NEVER ? [['Created At:', weekdayAndTime(CreatedAt)]] : []),
   ];
 }
 

@@ -44,7 +44,9 @@ export function keyChange(before: Look<Stored>, { value, flags, session }: Writt
     return {
       changed: true,
       replaced: { Value: old.Value ?? '', Flags: `${old.Flags}`, ModifyIndex },
-      note: `Replaced: a value of ${bytes.length} ${bytes.length === 1 ? 'byte' : 'bytes'}.`,
+      note: bytes.equals(value)
+        ? `Replaced: Flags (was ${old.Flags}).`
+        : `Replaced: a value of ${bytes.length} ${bytes.length === 1 ? 'byte' : 'bytes'}.`,
     };
   });
 }

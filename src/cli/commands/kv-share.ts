@@ -267,7 +267,7 @@ async function stillShared(api: AgentApi, ended: ReturnType<typeof argumentsOf>,
 
 async function giveUp(api: AgentApi, source: string): Promise<string> {
   await attempt(NOT_ENDED, () => api.send('DELETE /v1/operator/kv-shares', { source }));
-  return `The keys from ${source} are writable here, until ${source} shares them again.\n`;
+  return `The keys from ${source} are writable here only while ${source} is out of reach. If it runs, it shares them again at once: end the share there.\n`;
 }
 
 /** Resolves with the text for the operator. A shorter or longer prefix may still give the keys away. */

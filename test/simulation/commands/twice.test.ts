@@ -186,6 +186,7 @@ describe('what a command has replaced', () => {
     expect(await run('kv put password two')).toEqual({ exit: 0, stdout, stderr });
     const { Replaced } = JSON.parse((await succeed('kv put -json password three')).stdout);
     expect(Replaced).toMatchObject({ Value: btoa('two'), Flags: '0' });
+    expect((await run('kv put -flags=3 password three')).stderr).toBe('Replaced: Flags (was 0).\n');
   });
 
   test('a second invitation names the first, which it revokes', async () => {
