@@ -1,5 +1,6 @@
 /** Gives the explanation of a federation what it reads from the parts of a server. */
 
+import { withoutFullStop } from '../../src/federation/problems/words.ts';
 import { type Remedy, sentRemedy } from '../../src/base/shell/remedy.ts';
 import {
   gatewayObservation,
@@ -77,8 +78,8 @@ export function explainMethods(
       })),
       Conflicts: conflicts().map(({ id, cause, remedy }) => ({
         ID: id.slice('primary.'.length),
-        Cause: cause,
-        ...sentRemedy(withoutFullStop(remedy)),
+        Cause: withoutFullStop(cause),
+        ...sentRemedy(unended(remedy)),
       })),
     }),
     isServerOf: (facts, datacenter) => tls.isServerOf(facts, datacenter),
@@ -86,9 +87,9 @@ export function explainMethods(
 }
 
 /** The server that asks ends the sentence itself. */
-function withoutFullStop(remedy: Remedy): Remedy {
+function unended(remedy: Remedy): Remedy {
   const last = remedy.at(-1);
-  return typeof last === 'string' ? [...remedy.slice(0, -1), last.replace(/\.$/, '')] : remedy;
+  return typeof last === 'string' ? [...remedy.slice(0, -1), withoutFullStop(last)] : remedy;
 }
 
 /** The methods by which `mobius debug` collects the flight recordings of servers. */

@@ -3,6 +3,7 @@
  * the modules that answer are loaded when the first one connects.
  */
 
+import { tell } from '../tell.ts';
 import { type AnyActorRef, fromCallback } from 'xstate';
 import { type ProxyStreamsEvent, proxyStreamsMachine } from '../../machines/mesh/proxy-streams.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
@@ -50,9 +51,7 @@ export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpe
     for (const resolve of waiting) resolve(outcome());
     waiting = [];
   };
-  const tell = (event: ProxyStreamsEvent): void => {
-    if (owner?.getSnapshot().status === 'active') owner.send(event);
-  };
+  const tellOwner = (event: ProxyStreamsEvent): void => owner && tell(owner, event);
   const issued: Issued = () => owner?.getSnapshot().context.identity?.value;
   const open = (): Promise<readonly XdsListener[]> =>
     openAll(deps, issued, () => {
@@ -60,7 +59,7 @@ export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpe
       if (owner === undefined) return notReady();
       return new Promise((resolve) => {
         waiting.push(resolve);
-        tell({ type: 'connection.accepted' });
+        tellOwner({ type: 'connection.accepted' });
       });
     });
   let first: readonly XdsListener[] | undefined = await open();
@@ -72,8 +71,8 @@ export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpe
         const opened = first === undefined ? open() : Promise.resolve(first);
         first = undefined;
         opened.then(
-          () => tell({ type: 'ports.opened' }),
-          (error: unknown) => tell({ type: 'ports.failed', reason: textOf(error) }),
+          () => tellOwner({ type: 'ports.opened' }),
+          (error: unknown) => tellOwner({ type: 'ports.failed', reason: textOf(error) }),
         );
         return () => {
           owner = undefined;
@@ -99,9 +98,9 @@ export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpe
         import('./served-proxies.ts').then(
           (loaded) => {
             serve = loaded.serveProxies;
-            tell({ type: 'modules.loaded' });
+            tellOwner({ type: 'modules.loaded' });
           },
-          (error: unknown) => tell({ type: 'modules.failed', reason: textOf(error) }),
+          (error: unknown) => tellOwner({ type: 'modules.failed', reason: textOf(error) }),
         );
       },
       dropWaiting: () => release(notReady),

@@ -28,3 +28,8 @@ export function sentence(text: string): string {
 export function apartText(from: string, to: string): string {
   return `The shape of the federation keeps ${from} and ${to} apart`;
 }
+
+/** A sentence as a part of a longer one, or for a receiver that ends it itself. */
+export function withoutFullStop(text: string): string {
+  return text.replace(/\.$/, '');
+}

@@ -1,5 +1,6 @@
 /** Finds and logs disagreements about the primary of a federation. `problems/kinds/primary.ts` words them. */
 
+import { withoutFullStop } from '../problems/words.ts';
 import { remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -34,7 +35,7 @@ export function identityConflict(
 
 /** Cause and remedy in one text, without a full stop at its end. */
 export function conflictText({ cause, remedy }: Fault): string {
-  return `${cause} ${remedyText(remedy)}`.replace(/\.$/, '');
+  return withoutFullStop(`${cause} ${remedyText(remedy)}`);
 }
 
 /** Logs one line when a conflict begins, and one when it has ended. */

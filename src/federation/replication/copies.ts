@@ -3,6 +3,7 @@
  * replicators of the leader report here; checks, metrics and commands read it.
  */
 
+import { withoutFullStop } from '../problems/words.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Fault } from '../problems/found.ts';
 import { conflictText } from './conflict.ts';
@@ -29,7 +30,7 @@ export interface Stop {
 
 /** Cause and remedy in one text, for the log and for health checks. The cause of `consent` names its command. */
 export function stopText({ reason, fault }: Stop): string {
-  return reason === 'consent' ? fault.cause.replace(/\.$/, '') : conflictText(fault);
+  return reason === 'consent' ? withoutFullStop(fault.cause) : conflictText(fault);
 }
 
 export interface CopyStatus {

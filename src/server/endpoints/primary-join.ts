@@ -1,5 +1,6 @@
 /** `Operator.PrimaryJoin…` on a server. */
 
+import { withoutFullStop } from '../../federation/problems/words.ts';
 import { remedyText } from '../../base/shell/remedy.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
 import { followedOf } from '../../federation/replication/identity.ts';
@@ -34,8 +35,8 @@ export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMeth
         Generation: followed?.generation ?? 0,
         CopiedIndex: followed?.index ?? 0,
         // Both fields end without a full stop, which the command of every release adds.
-        Cause: conflict?.cause.replace(/\.$/, '') ?? '',
-        Remedy: remedyText(conflict?.remedy ?? []).replace(/\.$/, ''),
+        Cause: withoutFullStop(conflict?.cause ?? ''),
+        Remedy: withoutFullStop(remedyText(conflict?.remedy ?? [])),
       };
     }),
 
