@@ -1,6 +1,5 @@
 /** Gives the explanation of a federation what it reads from the parts of a server. */
 
-import { withoutFullStop } from '../../src/federation/problems/words.ts';
 import { type Remedy, sentRemedy } from '../../src/base/shell/remedy.ts';
 import {
   gatewayObservation,
@@ -8,6 +7,7 @@ import {
   serverNames,
 } from '../../src/federation/diagnosis/profile.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import { withoutFullStop } from '../../src/federation/problems/words.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { federationExplainEndpoints } from '../../src/server/endpoints/federation-explain.ts';

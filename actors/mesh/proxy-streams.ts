@@ -3,7 +3,6 @@
  * the modules that answer are loaded when the first one connects.
  */
 
-import { tell } from '../tell.ts';
 import { type AnyActorRef, fromCallback } from 'xstate';
 import { type ProxyStreamsEvent, proxyStreamsMachine } from '../../machines/mesh/proxy-streams.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
@@ -16,6 +15,7 @@ import { endpointText } from '../../src/world/errors.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Network, TlsIdentity, TlsServerOptions } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { tell } from '../tell.ts';
 import type { ServedProxiesDeps, serveProxies } from './served-proxies.ts';
 
 /** Limit of a TLS handshake with a proxy. */

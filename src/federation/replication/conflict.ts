@@ -1,12 +1,12 @@
 /** Finds and logs disagreements about the primary of a federation. `problems/kinds/primary.ts` words them. */
 
-import { withoutFullStop } from '../problems/words.ts';
 import { remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
 import { fieldOf } from '../problems/declaration.ts';
 import type { Fault } from '../problems/found.ts';
 import { fault } from '../problems/found.ts';
+import { withoutFullStop } from '../problems/words.ts';
 import { type DatacenterNames, followedOf } from './identity.ts';
 
 /** A problem of one of the kinds `primary.…`. Its field `source` names the other datacenter. */

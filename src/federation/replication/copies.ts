@@ -3,9 +3,9 @@
  * replicators of the leader report here; checks, metrics and commands read it.
  */
 
-import { withoutFullStop } from '../problems/words.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Fault } from '../problems/found.ts';
+import { withoutFullStop } from '../problems/words.ts';
 import { conflictText } from './conflict.ts';
 
 export type CopyKind =

@@ -1,7 +1,7 @@
 /** `Operator.PrimaryJoin…` on a server. */
 
-import { withoutFullStop } from '../../federation/problems/words.ts';
 import { remedyText } from '../../base/shell/remedy.ts';
+import { withoutFullStop } from '../../federation/problems/words.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
 import { followedOf } from '../../federation/replication/identity.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';

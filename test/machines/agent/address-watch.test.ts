@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { createActor, fromCallback } from 'xstate';
-import type { HostAddress } from '../../../src/world/world.ts';
 import {
   type AddressesChanged,
   type AddressWatchContext,
   addressWatchMachine,
 } from '../../../machines/agent/address-watch.ts';
 import { isOnlyServer, successorsOf } from '../../../src/agent/host-address.ts';
+import type { HostAddress } from '../../../src/world/world.ts';
 import { did } from '../../support/invariants.ts';
 import { modelTest } from '../../support/model-test.ts';
 
@@ -67,7 +67,8 @@ test('the host is compared with the addresses that the chart has', () => {
   });
   const logic = addressWatchMachine.provide({ actors: { watchHost } });
   const actor = createActor(logic, { input: { own, atStart: [own] } }).start();
-  for (const addresses of [[own, BRIDGE], [NEXT]]) actor.send({ type: 'addresses.changed', addresses });
+  for (const addresses of [[own, BRIDGE], [NEXT]])
+    actor.send({ type: 'addresses.changed', addresses });
   actor.stop();
   expect(inputs).toEqual([[own], [own, BRIDGE], [NEXT]]);
 });

@@ -109,7 +109,9 @@ export const CASES: Readonly<Record<string, Case>> = {
   'federation remove': { lines: ['-yes shop', '-yes west'], last: 4 },
   'federation revoke': { before: ['federation invite -json plant'], lines: ['$ID'] },
   'federation rotate': { lines: ['-yes -gossip-key'] },
-  'federation shape': { lines: ['-relays=hub', '-relay-rate=10MB', '-through=hub:west', '-direct=hub:west', '-reset'] },
+  'federation shape': {
+    lines: ['-relays=hub', '-relay-rate=10MB', '-through=hub:west', '-direct=hub:west', '-reset'],
+  },
   'force-leave': { lines: ['-if-exists none'], says: [false, false] },
   'history erase': { lines: ['-yes -key=a'] },
   'history exclude': { lines: ['-yes vault/', '-stop vault/'] },

@@ -139,7 +139,12 @@ test("a name that could mean a site's caller is never taken for a local one", LO
   for (const caller of ['till.shop', 'till@shop.hub', 'shop:till', 'till:SHOP', 'peer:shop:till'])
     expect(await said(`create -deny ${caller} db`)).toContain('no effect on till@shop');
   expect(await said('create ann@work.eu db')).toContain('Created: ');
-  for (const line of ['create -deny till db.shop', 'create till db@shop', 'check till db.shop', 'create till shop:db'])
+  for (const line of [
+    'create -deny till db.shop',
+    'create till db@shop',
+    'check till db.shop',
+    'create till shop:db',
+  ])
     expect(await said(line)).toContain('only the intentions in shop decide who may call its db');
   expect(await said('create till.eu db.eu')).toBe('Created: till.eu => db.eu (allow)\n');
   expect(await said('match -source till@shop')).toContain('cannot be matched by source');

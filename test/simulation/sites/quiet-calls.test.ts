@@ -131,7 +131,9 @@ test('calls between a hub and a site', LONG, async () => {
       /hub exports no healthy instance.*\n.*"mobius reach -remove stock\.hub"/,
     ),
   );
-  expect((await atShop('troubleshoot call')).text).toMatch(/FAILS +catalog +stock fails its health/);
+  expect((await atShop('troubleshoot call')).text).toMatch(
+    /FAILS +catalog +stock fails its health/,
+  );
   await scene.serve(hub, 5432);
   await shows(scene);
 

@@ -61,6 +61,7 @@ import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
+import { withLeftovers } from './own-sidecar-leftovers.ts';
 import { onBehalfOf, sidecarNotes } from './own-sidecar-notes.ts';
 import {
   missingPlaceNotes,
@@ -69,7 +70,6 @@ import {
   peerCallerNotes,
   placeNamed,
 } from './own-sidecar-places.ts';
-import { withLeftovers } from './own-sidecar-leftovers.ts';
 import { withStatus } from './permits.ts';
 
 /** The answer waits this long for the sidecar, so that the next command can use it. */
