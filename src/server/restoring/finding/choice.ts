@@ -100,7 +100,7 @@ function withMostWrites(refusal: string, good: readonly Candidate[], place: stri
   // A trial restore keeps the signing key, and raises the index above that of the original.
   const [own, newest] = [fullest, good[0]].map((one) => one && labelOf(one));
   if (own?.signer !== newest?.signer || own?.life === newest?.life) return offer;
-  return `${offer}. Other servers have made ${source}, so it may be of a trial restore: check it with ${inSentence(mobius('backup verify', {}, source))}`;
+  return `${offer}. Other servers have made ${source}, so it may be of a trial restore: check it with ${inSentence(mobius('backup verify', {}, source))}, adding the flags for keys and signers that you gave here`;
 }
 
 function labelOf({ finding }: Candidate): Label | undefined {

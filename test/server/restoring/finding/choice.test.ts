@@ -129,7 +129,7 @@ describe('among the backups a, b, c, from the newest on,', () => {
   test('the backup with the most writes is offered with a warning if other servers made it', () => {
     const indexes = [5200, 5100, 1_005_000, 4000];
     const warning =
-      'Other servers have made s/c, so it may be of a trial restore: check it with "mobius backup verify s/c"';
+      'Other servers have made s/c, so it may be of a trial restore: check it with "mobius backup verify s/c", adding the flags for keys and signers that you gave here';
     expect(choice([BAD, proven(), proven('trial'), proven()], {}, indexes)).toContain(
       `if a clock was wrong. ${warning}`,
     );
