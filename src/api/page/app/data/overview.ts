@@ -1,11 +1,19 @@
 /** The JSON of `/v1/overview`, and of the federation's status, as several views read them. */
 
+import { PLACE_KINDS } from '../../../../model/federation/place-kinds.ts';
 import { api, type ReplyOf } from '../../../../wire/http/api.ts';
 import { type Live, type Part, useLive } from './live.ts';
 
 export type Overview = ReplyOf<'GET /v1/overview'>;
 export type Problem = NonNullable<Overview['Problems']>[number];
 export type Site = NonNullable<Overview['Sites']>[number];
+
+/** Whether a row is a datacenter of this federation. A kind of a later release is shown like a peer. */
+export function isOfFederation({ Kind }: Pick<Site, 'Kind'>): boolean {
+  return Object.entries(PLACE_KINDS).some(
+    ([kind, { way }]) => kind === Kind && way === 'federation',
+  );
+}
 
 export function useOverview(): Live<Overview> {
   return useLive(api('GET /v1/overview'));

@@ -1,6 +1,6 @@
 /** The links between the datacenters, in the form that suits their number and shape. */
 
-import type { Site } from '../../data/overview.ts';
+import { isOfFederation, type Site } from '../../data/overview.ts';
 import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Command } from '../../parts/marks.tsx';
@@ -32,7 +32,7 @@ export function Links({ status, paths, places }: MapProps & { readonly places: r
   ];
   const chosen = paths.find(({ from, to }) => from === parameter('from') && to === parameter('to'));
   const hasGateways = status.Datacenters.some(({ Gateways }) => Gateways.length > 0);
-  const hasOutside = places.some(({ Kind }) => Kind !== 'datacenter');
+  const hasOutside = places.some((one) => !isOfFederation(one));
   const Form =
     paths.length === 0
       ? hasOutside

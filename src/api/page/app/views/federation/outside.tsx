@@ -1,12 +1,12 @@
 /** The lower part of the map: the untrusted sites, the hub and the peers, below the datacenter that has them. */
 
-import type { Site } from '../../data/overview.ts';
+import { isOfFederation, type Site } from '../../data/overview.ts';
 import { asHealth, Status } from '../../parts/marks.tsx';
 import { SiteState } from '../../parts/problems.tsx';
 import { placeHref } from './sites.tsx';
 
 export function OutsidePlaces({ places }: { readonly places: readonly Site[] }) {
-  const outside = places.filter(({ Kind }) => Kind !== 'datacenter');
+  const outside = places.filter((one) => !isOfFederation(one));
   const owners = [...new Set(outside.map(({ PeerOf = '' }) => PeerOf))];
   return (
     <>

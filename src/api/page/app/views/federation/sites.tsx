@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Site } from '../../data/overview.ts';
+import { isOfFederation, type Site } from '../../data/overview.ts';
 import { counted, span } from '../../data/words.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Age, asHealth, Badge, Status } from '../../parts/marks.tsx';
@@ -127,7 +127,7 @@ function cellsOf(
 }
 
 export function placeHref({ Name, Kind, PeerOf }: Site): string {
-  return Kind === 'datacenter'
+  return isOfFederation({ Kind })
     ? href(['machines'], { dc: Name })
     : href(['peers', Name], { dc: PeerOf });
 }
@@ -135,7 +135,7 @@ export function placeHref({ Name, Kind, PeerOf }: Site): string {
 /** `hub` is set if the page is that of an untrusted site. */
 function Row({ site, hub }: { readonly site: Site; readonly hub: string | undefined }) {
   const { Name, Kind, PeerOf, Primary, Report } = site;
-  const isDatacenter = Kind === 'datacenter';
+  const isDatacenter = isOfFederation(site);
   const own = placeHref(site);
   const cells = cellsOf(site);
   return (

@@ -7,7 +7,7 @@ import type { ComponentChildren } from 'preact';
 import { api } from '../../../../../wire/http/api.ts';
 import { matcher, RANK } from '../../data/catalog.ts';
 import { useLive } from '../../data/live.ts';
-import { type Problem, type Site, useOverview } from '../../data/overview.ts';
+import { isOfFederation, type Problem, type Site, useOverview } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
 import { byText, counted } from '../../data/words.ts';
 import { Button, TextFilter } from '../../parts/controls.tsx';
@@ -107,7 +107,7 @@ function List() {
   const others = (overview?.Sites ?? [])
     .filter(
       ({ Kind, Name, PeerOf }) =>
-        Kind !== 'datacenter' && !own.some(({ name, dc }) => name === Name && dc === PeerOf),
+        !isOfFederation({ Kind }) && !own.some(({ name, dc }) => name === Name && dc === PeerOf),
     )
     .map((site) => distantRow(site, overview?.Problems ?? []));
   const all = [...own, ...others].sort(
