@@ -32,14 +32,11 @@ import type { Destination } from '../proxy/destinations.ts';
 import { UpstreamDialer } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
 import { exposeFor, missingPlaceRemedy } from './site-remedies.ts';
-import { stoppedBehindLink } from './stopped-behind-link.ts';
+import { withStoppedService } from './stopped-behind-link.ts';
 import { unseenNodes } from './unseen-nodes.ts';
 
 const CONNECT_MS = 3_000;
-/**
- * How long the test connection must stay open. A sidecar that cannot reach its service closes it
- * within a round trip.
- */
+/** How long the test connection must stay open. A sidecar without its service closes it sooner. */
 const CLOSE_MS = 700;
 
 export interface CallDeps {
@@ -108,6 +105,7 @@ export async function walkCall(deps: CallDeps, call: Call): Promise<readonly Cal
   } catch (error) {
     if (!(error instanceof FailedHop)) throw error;
     hops.push(error.hop);
+    if (call.peer?.IsLinked) return withStoppedService(walk.agent, call, hops);
   }
   return hops;
 }
@@ -274,8 +272,6 @@ async function peerTarget(
       api('GET /v1/health/connect/{service}', { service, peer }),
     );
     const instances = parseInstances(body).filter((one) => weightOf(one, false) > 0);
-    const stopped = walk.peer?.IsLinked && (await stoppedBehindLink(walk.agent, service, peer));
-    if (stopped) return new FailedHop('catalog', stopped.text, stopped.remedy);
     return { settings, destination, service, datacenter: `the ${word} ${peer}`, peer, instances };
   } catch (error) {
     return new FailedHop(
