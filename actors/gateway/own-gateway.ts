@@ -10,7 +10,6 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
-import { SECOND_MS } from '../../src/base/time.ts';
 import { removedOthers } from '../../src/federation/members/barred.ts';
 import { expulsionsIn, membersIn } from '../../src/federation/members/records.ts';
 import type { OwnHost } from '../../src/federation/paths/own-host.ts';
@@ -21,7 +20,6 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { HttpClient } from '../../src/wire/http/client.ts';
 import type { LogProgress } from '../../src/wire/tunnel/messages.ts';
-import { onBeats } from '../../src/world/beats.ts';
 import { soon } from '../../src/world/microtask.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
@@ -29,9 +27,7 @@ import { memberFacts } from '../assembly/peer-checks.ts';
 import { followStore } from '../federation/store-watch.ts';
 import { OpenCalls } from '../processes/api-calls.ts';
 import { answer, refuse } from '../replies.ts';
-
-/** The pause between two looks at a spoke's log. Its gateway passes the result on as often. */
-const PROGRESS_MS = 5 * SECOND_MS;
+import { watchProgress } from './progress-watch.ts';
 
 export interface OwnGatewayDeps {
   readonly consensus: Consensus;
@@ -65,11 +61,7 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
         const read = (reader: StoreReader) => trustIn(reader, base, host);
         const changed = (): void => soon(() => sendBack({ type: 'store.changed' }));
         const stop = followStore(store, read, changed);
-        const run = (): void => {
-          if (told && 'host' in told && !sameValue(progress?.(), told.host.progress)) changed();
-        };
-        const task = { intervalMs: PROGRESS_MS, run, failed: changed };
-        const stopLooking = progress && onBeats(clock, task, 'next beat');
+        const stopLooking = progress && watchProgress(clock, progress, () => told, changed);
         return () => {
           stop();
           stopLooking?.();
