@@ -155,7 +155,9 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   if (client && host && fsm && consensus) {
     // The gateway is told to stop first, and its process ends last, so it drains meanwhile.
     agent.unshift(childProcessSpec('gateway', around));
-    listeners.push(serverCode().ownGatewaySpec(base, { host, client, consensus, store: fsm.store }));
+    listeners.push(
+      serverCode().ownGatewaySpec(base, { host, client, consensus, store: fsm.store }),
+    );
   }
   const tree = agentTree({ ...parts, agent, listeners }, base);
   for (const id of namesIn(tree.children)) housed.add(id);
