@@ -38,10 +38,21 @@ it('V8 shrinks the heap after the call has returned, and has its usual flags mea
   const folder = new URL('../../src/world/node/', import.meta.url);
   const script = `
     import v8 from 'node:v8';
+    import vm from 'node:vm';
     import { beginShrinking } from '${folder}engine.ts';
     import { collector } from '${folder}memory.ts';
     const POLL_MS = 20;
     const flags = v8.cachedDataVersionTag();
+    // Under the flags for shrinking, a collection of young objects may become a full one in one piece.
+    const collectedWith = new Set();
+    const { runInNewContext } = vm;
+    vm.runInNewContext = (code) => {
+      const collect = runInNewContext(code);
+      return (...options) => {
+        collectedWith.add(v8.cachedDataVersionTag());
+        collect(...options);
+      };
+    };
     const heapBytes = () => v8.getHeapStatistics().total_heap_size;
     globalThis.garbage = Array.from({ length: 16 }, () => new Array(500_000).fill(0.5));
     for (const _ of [1, 2]) collector()();
@@ -49,11 +60,16 @@ it('V8 shrinks the heap after the call has returned, and has its usual flags mea
     const smallBytes = heapBytes() - 50_000_000;
     beginShrinking();
     const found = { sameFlags: v8.cachedDataVersionTag() === flags, atOnce: heapBytes() < smallBytes };
+    found.collectsWithUsualFlags = [...collectedWith].join() === String(flags);
     while (heapBytes() >= smallBytes) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     console.log(JSON.stringify(found));`;
   // With its memory reducer, V8 would free the garbage by itself sooner or later.
   const flags = ['--no-memory-reducer', '--import=tsx', '--input-type=module'];
   const options = { encoding: 'utf8', timeout: 100_000 } as const;
   const output = execFileSync(process.execPath, [...flags, '--eval', script], options);
-  expect(JSON.parse(output)).toEqual({ sameFlags: true, atOnce: false });
+  expect(JSON.parse(output)).toEqual({
+    sameFlags: true,
+    atOnce: false,
+    collectsWithUsualFlags: true,
+  });
 });

@@ -58,6 +58,9 @@ const GROWTH_PERCENT_MAX = 300;
 /** Less would leave little time for anything but collections. */
 const GROWTH_PERCENT_MIN = 10;
 
+/** So many symbols fill more than a page of V8's heap, 256 KiB. A new symbol is an old object at once. */
+const SYMBOLS_OVER_A_PAGE = 20_000;
+
 export function tuneForStart(): void {
   memoryLimits();
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
@@ -91,15 +94,18 @@ export function tuneForRequests(): void {
  * by itself after a minute or two of quiet. It marks in small steps and on other threads. A
  * collection in one piece would stop the process for 0.3 s of CPU time, and for seconds on a busy host.
  *
- * After each short collection of young objects, V8 decides whether to begin a full one, and of which
- * kind. The two flags settle both. They are unset at once, because cached code depends on all flags.
+ * Whenever V8 needs more room for old objects, it decides whether to begin a full collection, and of
+ * which kind. The two flags settle both. They are unset at once, because cached code depends on all flags.
+ *
+ * On Node 26, a collection of young objects finishes a full one that has begun, in one piece. So the
+ * young objects are collected first, which puts off the next such collection, and without the flags.
  */
 export function beginShrinking(): void {
   if (!HAS_COLLECTOR_FLAGS) return;
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-  const collect = collector();
+  collector()({ type: 'minor' });
   setFlagsFromString('--stress-incremental-marking --optimize-for-size');
-  collect({ type: 'minor' });
+  for (let made = 0; made < SYMBOLS_OVER_A_PAGE; made++) Symbol();
   // On Node 20, the second flag has set a size too.
   setFlagsFromString(`--no-stress-incremental-marking --no-optimize-for-size ${NO_HEAP_SIZES}`);
 }
