@@ -44,13 +44,9 @@ export interface ResumeAccount {
   forget(connection: ResumableConnection): void;
 }
 
-/**
- * The user's end. It ends only when its carrier has sent all, as a stream of a tunnel does. Only then
- * does it ask for more bytes, too: behind a full carrier they would have to be copied once more.
- */
+/** The user's end. It ends only when its carrier has sent all, as a stream of a tunnel does. */
 class UserStream extends TunnelStream {
-  #wantsEnd = false;
-  #owesDrain = false;
+  wantsEnd = false;
   readonly #connection: ResumableConnection;
 
   constructor(connection: ResumableConnection) {
@@ -63,27 +59,17 @@ class UserStream extends TunnelStream {
   }
 
   override write(chunk: Uint8Array): boolean {
-    if (this.#wantsEnd) return false;
-    const hasRoom = super.write(chunk) && this.#connection.isReady;
-    if (!hasRoom) this.#owesDrain = true;
-    return hasRoom;
+    return !this.wantsEnd && super.write(chunk);
   }
 
   override end(): void {
-    this.#wantsEnd = true;
+    this.wantsEnd = true;
     this.#connection.pump();
   }
 
-  /** Nothing waits in this stream or in its carrier. */
-  flushed(): void {
-    if (this.#wantsEnd) super.end();
-    else if (this.#owesDrain) {
-      this.#owesDrain = false;
-      super.emptied();
-    }
+  endNow(): void {
+    super.end();
   }
-
-  protected override emptied(): void {}
 }
 
 /** The tunnel that carries a resumable connection, or has done so last; `undefined` for other streams. */
@@ -167,7 +153,8 @@ export class ResumableConnection implements StreamCarrier {
       this.#hasBytesWaiting = false;
       this.stream.takeTurn(this.#room, (part) => this.#send(RESUMABLE.data, part.length, part));
     }
-    if (this.stream.bufferedBytes === 0 && this.isReady) this.stream.flushed();
+    const isFlushed = this.stream.bufferedBytes === 0 && this.#isReady;
+    if (this.stream.wantsEnd && isFlushed) this.stream.endNow();
   }
 
   // The members below are those of `StreamCarrier`, which the user's stream calls.
@@ -212,12 +199,12 @@ export class ResumableConnection implements StreamCarrier {
 
   // The methods below send.
 
-  get isReady(): boolean {
+  get #isReady(): boolean {
     return this.#phase === 'running' && !this.#isCarrierFull;
   }
 
   get #room(): number {
-    if (!this.isReady || this.#kept.length >= KEPT_FRAMES_MAX) return 0;
+    if (!this.#isReady || this.#kept.length >= KEPT_FRAMES_MAX) return 0;
     const shared = Math.min(KEPT_MAX - this.#keptWeight, this.#account.room);
     return Math.max(0, KEPT_MIN - this.#keptWeight, shared);
   }
@@ -248,7 +235,7 @@ export class ResumableConnection implements StreamCarrier {
 
   /** Acknowledgements must not pile up in a carrier that cannot send. */
   #ackIfDue(): void {
-    if (this.isReady && this.#unacknowledgedWeight >= ACK_AFTER) this.#sendAck();
+    if (this.#isReady && this.#unacknowledgedWeight >= ACK_AFTER) this.#sendAck();
   }
 
   #resume(): void {

@@ -148,12 +148,7 @@ export class TunnelStream implements ByteStream {
     if (this.#unsentBytes > 0) {
       if (this.#maySend > 0) this.#carrier.wait(this);
     } else if (this.#outgoing === 'due') this.#sendEnd();
-    else this.emptied();
-  }
-
-  /** All bytes that have waited are sent. */
-  protected emptied(): void {
-    this.#listener?.drain?.();
+    else this.#listener?.drain?.();
   }
 
   granted(bytes: number): void {

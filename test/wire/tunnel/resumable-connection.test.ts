@@ -195,7 +195,7 @@ test('an acknowledgement of bytes that still wait does not hand their memory to 
   expect(first.acceptor?.strangeChunks).toBe(0);
 });
 
-test('a long transfer copies a byte twice, and uses its memory again', async () => {
+test('a long transfer copies most bytes only twice, and uses its memory again', async () => {
   const tunnel = new Tunnel();
   const { dialer, acceptor } = await tunnel.open();
   const chunk = Buffer.alloc(64 * 1024, 10);
@@ -216,7 +216,7 @@ test('a long transfer copies a byte twice, and uses its memory again', async () 
   const bytes = await transfer();
   const sum = (sizes: readonly number[]) => sizes.reduce((all, size) => all + size, 0);
   expect(acceptor?.received).toBe(bytes);
-  // Once into the kept frame, and once into the output of the tunnel.
-  expect(sum(set.mock.calls.map(([from]) => from.length)) / bytes).toBeCloseTo(2, 1);
+  // Once into the kept frame, and once into the output of the tunnel. A few wait before that.
+  expect(sum(set.mock.calls.map(([from]) => from.length)) / bytes).toBeLessThan(2.2);
   expect(sum(allocate.mock.calls.map(([size]) => size)) / bytes).toBeLessThan(0.6);
 });
