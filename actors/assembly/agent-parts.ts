@@ -33,7 +33,7 @@ import { joinParts } from './join-parts.ts';
 import { localParts } from './local-parts.ts';
 import { managedParts, ownerParts } from './managed-parts.ts';
 import { lanParts } from './pools.ts';
-import { recordWriterSpecs } from './record-parts.ts';
+import { auditWriterSpec } from './record-parts.ts';
 import { serverCode } from './server-code.lazy.ts';
 import { namesIn, type TreeParts } from './tree.ts';
 
@@ -192,4 +192,13 @@ function knownOf(view: {
     datacenters: view.datacenters.length,
     servers: view.datacenters.reduce((sum, { servers }) => sum + servers.length, 0),
   };
+}
+
+/** These actors start before, and stop after, everything that adds records. */
+function recordWriterSpecs(base: Foundation): readonly ChildSpec[] {
+  const { history, audit } = base;
+  return [
+    ...(history ? [serverCode().historyWriterSpec(base, history)] : []),
+    ...(audit ? [auditWriterSpec(base, audit)] : []),
+  ];
 }

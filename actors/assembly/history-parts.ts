@@ -18,12 +18,14 @@ import type { Store } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import type { World } from '../../src/world/world.ts';
+import { bufferedWriterSpec } from '../agent/buffered-writer.ts';
 import type { HistoryFeed } from '../server/change-log.ts';
 import { createHistoryCopierActor } from '../server/history-copier.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import { isServerAt } from './known-servers.ts';
+import { failureReport } from './record-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 const MEBIBYTE = 1024 * 1024;
@@ -44,6 +46,29 @@ export function serverHistory(plan: AgentPlan, world: World, log: Log, store: St
     clock: world.clock,
     log: log.child('history'),
     stored: () => store.view(),
+  });
+}
+
+/** The actor that writes the history to the disk. */
+export function historyWriterSpec(base: Foundation, history: ServerHistory): ChildSpec {
+  const { world, plan } = base;
+  const note = (Action: string) => {
+    const Text = `The server ${plan.node.name} has ${Action}.`;
+    history.note({
+      Kind: 'server',
+      Name: plan.node.name,
+      Action: `${Action} ${world.clock.now()}`,
+      Text,
+    });
+  };
+  note('started');
+  return bufferedWriterSpec('history', world.clock, {
+    open: () => history.load(),
+    write: () => history.write(),
+    hasWork: () => history.hasWork(),
+    watch: (wake) => history.capture.watch(wake),
+    noteStop: () => note('stopped'),
+    report: failureReport(base, 'history.failing', 'The history'),
   });
 }
 

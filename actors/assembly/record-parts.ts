@@ -1,4 +1,4 @@
-/** The audit stream of any agent, and the actors that write that stream and a server's history. */
+/** The audit stream of any agent, and the actor that writes it. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { destinationAt } from '../../src/agent/audit/destination.ts';
@@ -36,48 +36,20 @@ export async function auditStream(plan: AgentPlan, world: World, log: Log) {
   });
 }
 
-/** These actors start before, and stop after, everything that adds records. */
-export function recordWriterSpecs(base: Foundation): readonly ChildSpec[] {
-  const { history, audit, world, plan } = base;
-  const specs: ChildSpec[] = [];
-  if (history !== undefined) {
-    const note = (Action: string) => {
-      const Text = `The server ${plan.node.name} has ${Action}.`;
-      history.note({
-        Kind: 'server',
-        Name: plan.node.name,
-        Action: `${Action} ${world.clock.now()}`,
-        Text,
-      });
-    };
-    note('started');
-    specs.push(
-      bufferedWriterSpec('history', world.clock, {
-        open: () => history.load(),
-        write: () => history.write(),
-        hasWork: () => history.hasWork(),
-        watch: (wake) => history.capture.watch(wake),
-        noteStop: () => note('stopped'),
-        report: failureReport(base, 'history.failing', 'The history'),
-      }),
-    );
-  }
-  if (audit !== undefined) {
-    specs.push(
-      bufferedWriterSpec('audit', world.clock, {
-        open: () => audit.open(),
-        write: () => audit.write(),
-        hasWork: () => audit.hasWork(),
-        watch: (wake) => audit.watch(wake),
-        noteStop: () => audit.noteStop(),
-        report: failureReport(base, 'audit.failing', 'The audit stream'),
-      }),
-    );
-  }
-  return specs;
+/** The actor that writes the audit stream. */
+export function auditWriterSpec(base: Foundation, audit: AuditStream): ChildSpec {
+  return bufferedWriterSpec('audit', base.world.clock, {
+    open: () => audit.open(),
+    write: () => audit.write(),
+    hasWork: () => audit.hasWork(),
+    watch: (wake) => audit.watch(wake),
+    noteStop: () => audit.noteStop(),
+    report: failureReport(base, 'audit.failing', 'The audit stream'),
+  });
 }
 
-function failureReport(
+/** Logs and warns while a writer of records fails. */
+export function failureReport(
   { log, warnings, plan }: Foundation,
   kind: 'history.failing' | 'audit.failing',
   subject: string,

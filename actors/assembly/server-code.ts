@@ -10,6 +10,7 @@ export { ownHost } from '../../src/federation/paths/own-host.ts';
 export { ownGatewaySpec } from '../gateway/own-gateway.ts';
 export { refuseLogOfConsul } from '../raft/foreign-log.ts';
 export { serverCertificateSpecs } from '../server/server-certificate.ts';
+export { historyWriterSpec } from './history-parts.ts';
 export { serverParts } from './server-parts.ts';
 
 /** The state machine with its empty store, and the history that observes it. */
