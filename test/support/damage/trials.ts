@@ -130,7 +130,8 @@ export class Trials {
       expect(secrets.filter((file) => `${now.get(file)}` !== `${before.get(file)}`)).toEqual([]);
     });
     if (node === 'client') await lab.ask(node, 'GET', '/v1/agent/self', '', 'recovery-secret');
-    this.#arePeersAsPrepared = true;
+    // The next case rewinds the node, and a hub refuses a spoke that lacks writes which it knows of.
+    this.#arePeersAsPrepared = node !== 'spoke';
     return 'repaired';
   }
 
