@@ -1,4 +1,7 @@
-/** Notices that a spoke's Raft log has grown beyond what its gateway was told. No store watch shows that. */
+/**
+ * Tells a spoke's gateway when the Raft log has grown since the last report. It polls the log, because
+ * a watch of the store fires only for the rows that it has read.
+ */
 
 import { sameValue } from '../../src/base/same-value.ts';
 import { SECOND_MS } from '../../src/base/time.ts';

@@ -38,7 +38,10 @@ export function borrowCopy(bytes: Uint8Array, head: Uint8Array = NO_HEAD): Uint8
   return copy;
 }
 
-/** Adds a user of a copy, who also gives it back. `tail` is the copy, or its end. */
+/**
+ * Counts one more user of a borrowed buffer, who must call `giveBack` too. `tail` is the result of
+ * `borrowCopy`, or a part of it that reaches to its last byte.
+ */
 export function share(tail: Uint8Array): Uint8Array {
   const count = usersOf(tail);
   if (count > 0) userCounts.set(tail.buffer, count + 1);
