@@ -34,7 +34,7 @@ it('a process with much data leaves its heap alone', async () => {
   expect(await collections(1_000, () => 500)).toEqual([]);
 });
 
-it('V8 shrinks the heap after the call has returned, and has its usual flags meanwhile', () => {
+it('V8 shrinks the heap by marking in steps, and has its usual flags meanwhile', () => {
   const folder = new URL('../../src/world/node/', import.meta.url);
   const script = `
     import v8 from 'node:v8';
@@ -58,10 +58,15 @@ it('V8 shrinks the heap after the call has returned, and has its usual flags mea
     for (const _ of [1, 2]) collector()();
     globalThis.garbage = undefined;
     const smallBytes = heapBytes() - 50_000_000;
+    const profiler = new v8.GCProfiler();
+    profiler.start();
     beginShrinking();
-    const found = { sameFlags: v8.cachedDataVersionTag() === flags, atOnce: heapBytes() < smallBytes };
+    const found = { sameFlags: v8.cachedDataVersionTag() === flags };
     found.collectsWithUsualFlags = [...collectedWith].join() === String(flags);
     while (heapBytes() >= smallBytes) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    // Other threads may finish the marking before the call returns, so only the order is certain.
+    const kinds = profiler.stop().statistics.map(({ gcType }) => gcType);
+    found.fullCollection = kinds.filter((kind) => /Incremental|Compact/.test(kind)).slice(0, 2);
     console.log(JSON.stringify(found));`;
   // With its memory reducer, V8 would free the garbage by itself sooner or later.
   const flags = ['--no-memory-reducer', '--import=tsx', '--input-type=module'];
@@ -69,7 +74,7 @@ it('V8 shrinks the heap after the call has returned, and has its usual flags mea
   const output = execFileSync(process.execPath, [...flags, '--eval', script], options);
   expect(JSON.parse(output)).toEqual({
     sameFlags: true,
-    atOnce: false,
+    fullCollection: ['IncrementalMarking', 'MarkSweepCompact'],
     collectsWithUsualFlags: true,
   });
 });
