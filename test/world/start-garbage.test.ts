@@ -2,9 +2,17 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { returnStartGarbage } from '../../src/world/node/start-garbage.ts';
 
-/** The seconds at which a process that works until `busyUntilMs` begins its collections. */
+/** The time for which a process has worked, by the time since its start. */
+type Work = (nowMs: number) => number;
+
+const workUntil =
+  (endMs: number): Work =>
+  (nowMs) =>
+    Math.min(nowMs, endMs);
+
+/** The seconds at which a process begins its collections. */
 async function collections(
-  busyUntilMs: number,
+  work: Work,
   heapMib: (seconds: number) => number,
 ): Promise<readonly number[]> {
   let nowMs = 0;
@@ -13,7 +21,7 @@ async function collections(
     pause: async (ms) => {
       nowMs += ms;
     },
-    busyMs: () => Math.min(nowMs, busyUntilMs),
+    busyMs: () => work(nowMs),
     heapBytes: () => heapMib(nowMs / 1000) * 2 ** 20,
     beginShrinking: () => void seconds.push(nowMs / 1000),
   });
@@ -21,17 +29,23 @@ async function collections(
 }
 
 it('a quiet process collects after its start, and again only while its heap grows', async () => {
-  expect(await collections(1_000, () => 40)).toEqual([6]);
-  expect(await collections(1_000, (seconds) => (seconds < 30 ? 40 : 50))).toEqual([6, 40]);
-  expect(await collections(1_000, (seconds) => 40 + seconds)).toEqual([6, 20, 40, 80]);
+  const start = workUntil(1_000);
+  expect(await collections(start, () => 40)).toEqual([6]);
+  expect(await collections(start, (seconds) => (seconds < 30 ? 40 : 50))).toEqual([6, 40]);
+  expect(await collections(start, (seconds) => 40 + seconds)).toEqual([6, 20, 40, 80]);
 });
 
-it('a busy process collects when it has been quiet for a second', async () => {
-  expect(await collections(100_000, () => 40)).toEqual([101]);
+it('a process whose start takes long collects after its first quiet wait', async () => {
+  expect(await collections(workUntil(15_000), () => 40)).toEqual([40]);
+});
+
+it('a process that works for one second in ten collects only in its first seconds', async () => {
+  const bursts: Work = (nowMs) => 1_000 * Math.floor((nowMs + 5_000) / 10_000);
+  expect(await collections(bursts, (seconds) => 40 + seconds)).toEqual([6]);
 });
 
 it('a process with much data leaves its heap alone', async () => {
-  expect(await collections(1_000, () => 500)).toEqual([]);
+  expect(await collections(workUntil(1_000), () => 500)).toEqual([]);
 });
 
 it('V8 shrinks the heap by marking in steps, and has its usual flags meanwhile', () => {

@@ -5,16 +5,21 @@
 
 import { beginShrinking } from './engine.ts';
 
-/** The waits before each collection. A start goes on while a leader sets up, and datacenters join. */
-const WAITS_MS = [6_000, 14_000, 20_000, 40_000];
+/**
+ * The waits before each collection: a start goes on while a leader sets up, and datacenters join. With
+ * each is the share of it for which the process may have worked, or have waited for a core to work on.
+ * The first allows more, because a process that young has little optimized code to lose.
+ */
+const WAITS = [
+  { waitMs: 6_000, busyShareMax: 0.5 },
+  { waitMs: 14_000, busyShareMax: 0.05 },
+  { waitMs: 20_000, busyShareMax: 0.05 },
+  { waitMs: 40_000, busyShareMax: 0.05 },
+] as const;
 /** By then a collection has ended, and has left the heap at its smallest. */
 const COLLECTED_MS = 3_000;
 /** A heap that has grown by less since the last collection is not worth another. */
 const GROWTH_BYTES_MIN = 3 * 2 ** 20;
-/** How long the process must have been quiet. */
-const QUIET_MS = 1_000;
-/** The share of that time for which it may have worked, or have waited for a core to work on. */
-const BUSY_SHARE_MAX = 0.25;
 /** A larger heap consists of data, takes long to compact, and is left to V8. */
 const HEAP_BYTES_MAX = 128 * 2 ** 20;
 
@@ -35,15 +40,17 @@ const THIS_PROCESS: ShrinkingProcess = {
   beginShrinking,
 };
 
-/** A busy process would need the memory again at once, so each collection waits for a quiet moment. */
+/**
+ * A process that is in use leaves a collection out, also between two bursts of requests. It would need
+ * the memory again at once, and V8 drops optimized code in such a collection.
+ */
 export async function returnStartGarbage(own = THIS_PROCESS): Promise<void> {
   /** The heap after the last collection; `undefined` while one runs. */
   let shrunkBytes: number | undefined = 0;
-  for (const waitMs of WAITS_MS) {
+  for (const { waitMs, busyShareMax } of WAITS) {
     await own.pause(COLLECTED_MS);
     shrunkBytes ??= own.heapBytes();
-    await own.pause(waitMs - COLLECTED_MS - QUIET_MS);
-    while (await isBusy(own));
+    if ((await busyShare(own, waitMs - COLLECTED_MS)) > busyShareMax) continue;
     const bytes = own.heapBytes();
     if (bytes > HEAP_BYTES_MAX) return;
     if (bytes < shrunkBytes + GROWTH_BYTES_MIN) continue;
@@ -52,8 +59,8 @@ export async function returnStartGarbage(own = THIS_PROCESS): Promise<void> {
   }
 }
 
-async function isBusy(own: ShrinkingProcess): Promise<boolean> {
+async function busyShare(own: ShrinkingProcess, forMs: number): Promise<number> {
   const beforeMs = own.busyMs();
-  await own.pause(QUIET_MS);
-  return own.busyMs() - beforeMs > BUSY_SHARE_MAX * QUIET_MS;
+  await own.pause(forMs);
+  return (own.busyMs() - beforeMs) / forMs;
 }
