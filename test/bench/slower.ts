@@ -31,8 +31,13 @@ async function play<Running>(scene: Scene<Running>): Promise<void> {
   if (works.length === 0 || scene.missing !== undefined) return;
   const ends: (() => Promise<void>)[] = [];
   try {
-    const now = await scene.start({ bundle: BUNDLE, number: 0 }, (end) => ends.push(end));
-    const earlier = await scene.start({ bundle: EARLIER, number: 1 }, (end) => ends.push(end));
+    // Both start at once: V8 shrinks the heap of a process that waits, which slows it for a minute.
+    const starts = [
+      scene.start({ bundle: BUNDLE, number: 0 }, (end) => ends.push(end)),
+      scene.start({ bundle: EARLIER, number: 1 }, (end) => ends.push(end)),
+    ] as const;
+    await Promise.allSettled(starts);
+    const [now, earlier] = await Promise.all(starts);
     for (const { title, warmUps, sample } of works) {
       const cpuOf = (running: Running) => async () => (await sample(running)).cpuUs ?? Number.NaN;
       const { nowUs, earlierUs, ratio, pairs } = await compare(cpuOf(now), cpuOf(earlier), warmUps);
