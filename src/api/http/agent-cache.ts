@@ -251,6 +251,7 @@ export class AgentCache {
   }
 
   #waitForChange(entry: Entry, { timeoutMs, signal, minIndex }: CacheRequest): Promise<void> {
+    const indexBefore = entry.latest.index;
     return new Promise((resolve) => {
       const end = (): void => {
         this.#clock.clearTimeout(timer);
@@ -259,7 +260,9 @@ export class AgentCache {
         resolve();
       };
       const wake = (): void => {
-        if (entry.latest.index > minIndex || entry.stop.signal.reason === REFUSED) end();
+        const { index } = entry.latest;
+        // A lower index means that the store was restored, which is a change too.
+        if (index > minIndex || index < indexBefore || entry.stop.signal.reason === REFUSED) end();
       };
       const timer = this.#clock.setTimeout(end, timeoutMs);
       signal.addEventListener('abort', end, { once: true });

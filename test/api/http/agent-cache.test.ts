@@ -80,6 +80,26 @@ describe('the cache of the agent', () => {
     cache.close();
   });
 
+  it('answers waiting requests when a restore has lowered the index', async () => {
+    const cache = new AgentCache(new ManualClock());
+    let restore = (_: Fetched<string>): void => {};
+    const fetch = async (minIndex: number): Promise<Fetched<string>> =>
+      minIndex === 0
+        ? { value: 'newest', index: 9 }
+        : new Promise((resolve) => {
+            restore = resolve;
+          });
+    let news = '';
+    void cache.get(ask({ minIndex: 9 }), fetch).then(({ value }) => {
+      news = value;
+    });
+    await settle();
+    restore({ value: 'restored', index: 4 });
+    await settle();
+    expect(news).toBe('restored');
+    cache.close();
+  });
+
   it('lets callers with the latest index wait, whatever maximum age they accept', async () => {
     const clock = new ManualClock();
     const cache = new AgentCache(clock);
