@@ -101,6 +101,17 @@ test.each(['a//b', '/a', '../a', 'a/./b'])('kv reaches the key %s if it exists',
   expect(asked.filter((line) => !line.includes(path))).toEqual([]);
 });
 
+test.each([
+  ['old', 'shop/price', 'old/shop/price'],
+  ['old/', 'shop/price', 'old/shop/price'],
+  ['old/', '/shop/', 'old/shop/'],
+  ['', 'shop/price', 'shop/price'],
+])('kv import -prefix=%s writes %s as %s', async (prefix, key, written) => {
+  answers[`PUT /v1/kv/${written}?flags=0`] = { body: 'true' };
+  const { out } = await run('kv', 'import', `-prefix=${prefix}`, JSON.stringify([{ key }]));
+  expect(out).toBe(`Imported: ${written}\n`);
+});
+
 test('kv put drops the leading slash of a new key, and creates none with an empty part', async () => {
   answers['PUT /v1/kv/a'] = { body: 'true' };
   expect((await run('kv', 'put', '/a', 'y')).out).toBe('Success! Data written to: a\n');

@@ -29,7 +29,7 @@ import { warnIfHidden, warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
 import { judged } from '../look.ts';
 import { keyChange, lookAtKey, lookBelow } from './kv-changes.ts';
-import { pairsToImport } from './kv-import.ts';
+import { keyBelow, pairsToImport } from './kv-import.ts';
 import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
 
 const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
@@ -261,7 +261,7 @@ function importCommand(disk: Disk): Command {
     parameters: '[DATA | @FILE | -]',
     flags: [
       ...COMMON,
-      { name: 'prefix', kind: 'string', help: 'Prefix that is added to every imported key.' },
+      { name: 'prefix', kind: 'string', help: 'Folder to import the keys into: PREFIX/KEY.' },
     ],
     async run(flags, terminal) {
       const text = await argumentOrFile(flags.rest[0], terminal, disk);
@@ -270,7 +270,7 @@ function importCommand(disk: Disk): Command {
       return usingAgent({ flags, terminal, disk }, async (api) => {
         const changes: [string, Change][] = [];
         for (const pair of pairs) {
-          const key = `${flags.string('prefix') ?? ''}${pair.key}`;
+          const key = keyBelow(flags.string('prefix') ?? '', pair.key);
           changes.push([key, keyChange(await lookAtKey(api, key), pair)]);
           await attempt(`Error! Failed writing data for key ${key}`, () =>
             api.put(keyPath(key), { flags: pair.flags }, pair.value),
