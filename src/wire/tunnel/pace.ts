@@ -14,6 +14,8 @@ const BUDGET_MAX = 16 * 1024 * 1024;
  */
 const QUEUE_MIN_MS = 25;
 const MARKS_PER_BUDGET = 8;
+/** How many ticks of the session a large budget lasts without being used. */
+const UNUSED_TICKS_MAX = 4;
 
 interface Mark {
   readonly sent: number;
@@ -32,6 +34,7 @@ export class Pace {
   #marked = 0;
   #confirmed = 0;
   #baseMs: number | undefined;
+  #unusedTicks = 0;
 
   /**
    * The bytes that may be sent now without exceeding the limit of bytes in flight. It can be
@@ -62,13 +65,30 @@ export class Pace {
     return this.#baseMs;
   }
 
+  get #isLimited(): boolean {
+    return this.room < this.#budget / 2;
+  }
+
   sent(bytes: number): void {
     this.#sent += bytes;
+    if (this.#isLimited) this.#unusedTicks = 0;
+  }
+
+  /**
+   * Lets a budget that is not used fall back to the first one, as TCP does with its window. The line
+   * may become slow meanwhile, and the next transfer would then block it with the old budget for
+   * longer than calls wait. Returns whether it has fallen, which may make a mark due.
+   */
+  ticked(): boolean {
+    this.#unusedTicks = this.#isLimited ? 0 : this.#unusedTicks + 1;
+    if (this.#unusedTicks < UNUSED_TICKS_MAX || this.#budget <= BUDGET_FIRST) return false;
+    this.#budget = Math.max(this.#budget / 2, BUDGET_FIRST);
+    return true;
   }
 
   marked(nowMs: number): void {
     this.#marked = this.#sent;
-    this.#marks.push({ sent: this.#sent, atMs: nowMs, isLimited: this.room < this.#budget / 2 });
+    this.#marks.push({ sent: this.#sent, atMs: nowMs, isLimited: this.#isLimited });
   }
 
   /**

@@ -379,6 +379,7 @@ export class TunnelSession implements StreamCarrier {
     const { clock, side } = this.#options;
     this.#quietTicks += 1;
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
+    if (this.#pace.ticked() && this.#pace.isMarkDue) this.#ping();
     const slowTicks = Math.floor((SILENT_ROUND_TRIPS * (this.#pace.roundTripMs ?? 0)) / TICK_MS);
     if (this.#quietTicks >= CLOSE_TICKS) {
       this.close(new Error(`no answer for ${(CLOSE_TICKS * TICK_MS) / 1000} s`));

@@ -346,3 +346,24 @@ describe.each([
     expect(await roundTripMs(lab, small)).toBeLessThan(90);
   });
 });
+
+test('a transfer delays a call only briefly on a line that has become slow since the last one', async () => {
+  const lab = new PathLab(1);
+  const { simulation } = lab;
+  const setSpeed = (bytesPerMs: number) =>
+    simulation.network.link('hub-1', 'shop-1', { latencyMs: [42.5, 42.5], bytesPerMs });
+  setSpeed(12_500);
+  lab.add('hub', 'accepts');
+  lab.add('shop', 'dials out');
+  await simulation.run(3 * SECOND_MS);
+  const [bulk, small] = [await opened(lab, 'hub-1', 'shop'), await opened(lab, 'hub-1', 'shop')];
+  await flood(lab, [bulk], 2 * SECOND_MS);
+  await simulation.run(10 * SECOND_MS);
+
+  setSpeed(125);
+  await flood(lab, [bulk], 200);
+  const [beganMs, wanted] = [simulation.nowMs, small.echoed + 300];
+  small.stream.write(new Uint8Array(300));
+  await simulation.runUntil(() => small.echoed === wanted, MINUTE_MS);
+  expect(simulation.nowMs - beganMs).toBeLessThan(3 * SECOND_MS);
+});
