@@ -118,3 +118,19 @@ it('deletes the intention of a caller in a peer by either of its names, and no o
   expect(await run('intention delete peer:plant/till stock')).toMatchObject({ exit: 0 });
   expect((await fetch(`${path}/service-intentions/stock`)).status).toBe(404);
 });
+
+it.each(['web stock.dc1', 'web.DC1 stock'])('%s is not taken for a call of stock', async (pair) => {
+  const note = expect.stringContaining('intentions apply in all datacenters');
+  expect(await run(`intention create -deny ${pair}`)).toMatchObject({ exit: 1, stderr: note });
+  expect((await run(`intention get ${pair}`)).exit).toBe(1);
+  expect(await run(`intention check ${pair}`)).toMatchObject({ stderr: note });
+  expect(await run(`intention create ${pair}`)).toMatchObject({ exit: 0, stderr: note });
+});
+
+it('a name with a dot is denied if it is meant', async () => {
+  const body = JSON.stringify({ Node: 'n', Address: '127.0.0.1', Service: { Service: 'own.dc1' } });
+  await fetch(`${server.target.baseUrl}/v1/catalog/register`, { method: 'PUT', body });
+  for (const name of ['own.dc1', 'default/later.dc1', 'stock.eu']) {
+    expect(await run(`intention create -deny web ${name}`)).toMatchObject({ exit: 0, stderr: '' });
+  }
+});

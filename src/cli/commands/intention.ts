@@ -33,6 +33,7 @@ import { cutOffWarnings } from '../call-problems.ts';
 import { CHANGED, difference, removeUnless, together } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { datacenterEndingNote } from '../datacenter-endings.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
@@ -185,6 +186,10 @@ removes one, and leaves the decision to one with * or to the default.`,
         throw new UsageError('Error: Must specify two arguments: source and destination');
       }
       const intentions = await attempt('Error', () => wanted(flags, terminal, disk));
+      const mistake = flags.bool('file') ? '' : await datacenterEndingNote(api, flags.rest);
+      // A useless permission shows at the first call. A useless denial would never show.
+      if (mistake !== '' && flags.bool('deny')) throw new CommandError(mistake);
+      if (mistake !== '') terminal.err(`${mistake}\n`);
       const changes: [string, Change][] = [];
       for (const intention of intentions) {
         const replaced = flags.bool('replace') ? await replace(api, intention) : undefined;
@@ -338,6 +343,8 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
   const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(`${formatted(flags, CHECKED, { Allowed }, Allowed ? 'Allowed' : 'Denied')}\n`);
   if (Allowed) terminal.err(await unexportedNote(api, parseCaller(source), destination));
+  const mistake = await datacenterEndingNote(api, flags.rest);
+  if (mistake !== '') terminal.err(`${mistake}\n`);
   return Allowed ? 0 : 1;
 }
 

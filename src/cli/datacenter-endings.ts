@@ -1,0 +1,36 @@
+/**
+ * Finds names such as `db.west` in an intention. `reach` and `troubleshoot call` use that spelling for
+ * a service in a datacenter, but an intention takes it for the name of another service. Commands look
+ * for it, and not the servers, since a service of Consul may have such a name in any datacenter.
+ */
+
+import { printable } from '../base/text/printable.ts';
+import type { AgentApi } from './agent-api.ts';
+import { look } from './look.ts';
+
+/** `default/db.west` does not match: that is how a user insists on the name. */
+const DOTTED = /^(?<service>[^.@/]+)\.(?<place>[\w-]+)$/;
+
+/** A sentence about the first of `names` that has this mistake; empty if none is known to have it. */
+export async function datacenterEndingNote(
+  api: Pick<AgentApi, 'ask'>,
+  names: readonly string[],
+): Promise<string> {
+  for (const name of names) {
+    const { service, place } = DOTTED.exec(name)?.groups ?? {};
+    if (service === undefined || place === undefined) continue;
+    const known = await listAt(api, '/v1/catalog/datacenters');
+    if (!known.includes(place.toLowerCase())) continue;
+    if ((await listAt(api, `/v1/catalog/service/${encodeURIComponent(name)}`)).length > 0) continue;
+    return printable(
+      `An intention for ${name} has no effect on ${service} in ${place}: intentions apply in all datacenters, so write ${service}. ` +
+        `For a service whose own name is ${name}, write default/${name}.`,
+    );
+  }
+  return '';
+}
+
+async function listAt(api: Pick<AgentApi, 'ask'>, path: string): Promise<readonly unknown[]> {
+  const seen = await look(api, path);
+  return 'found' in seen && Array.isArray(seen.found) ? seen.found : [];
+}
