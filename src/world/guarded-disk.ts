@@ -1,7 +1,7 @@
 /**
  * A disk for a place that may hang, such as a network share or a mounted secret.
  *
- * A call of a hung mount cannot be cancelled, and keeps one of the process's four threads for files.
+ * A call of a hung mount cannot be cancelled, and keeps one of the process's few threads for files.
  * So each place has at most one call outstanding. The others wait for it, and fail when it is
  * overdue; from then on, they fail at once until the place answers again.
  *

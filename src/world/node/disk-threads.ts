@@ -1,5 +1,5 @@
 /**
- * Raft's own way to the disk. Node has four threads for all files of a process, and a call on a mount
+ * Raft's own way to the disk. Node has a few threads for all files of a process, and a call on a mount
  * that hangs keeps one of them for good. Raft's calls go to threads that nothing else can use.
  *
  * One thread is usually enough. If a call waits behind a long one, such as the sync of a large

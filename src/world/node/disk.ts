@@ -1,6 +1,6 @@
 /**
  * The machine's disk. `diskOver` says which system calls each operation makes, and in which order.
- * They run in Node's pool of four threads, or for raft in threads of its own (`disk-threads.ts`).
+ * They run in Node's pool of threads, or for raft in threads of its own (`disk-threads.ts`).
  */
 
 import {

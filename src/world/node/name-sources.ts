@@ -32,7 +32,8 @@ export function createNameSources(): NameSources {
     return new DirectDns(parseResolvConf(text, { hostname: hostname(), localDomain, options }));
   });
   return {
-    // libuv runs look-ups on at most half of the threads of its pool.
+    // libuv runs look-ups on at most half of the threads of its pool. Those that
+    // `process-start.ts` adds are meant for files, and do not count.
     threads: Math.ceil((Number(process.env['UV_THREADPOOL_SIZE']) || 4) / 2),
     system: async (name) => (await dns().lookup(name, { all: true })).map(({ address }) => address),
     servers: () => resolvConf()?.settings.servers ?? [],
