@@ -196,8 +196,10 @@ function lackOf(
     if (presence !== false) error ??= presence.error;
   }
   const fields = { datacenter, ...call };
+  const names = new Set(all.filter((one) => !isNear(one)).map((one) => one.datacenter));
+  const unreached = [...names].filter((name) => links.get(name)?.state === 'down');
   return error === undefined
-    ? found('calls.no-instance', fields)
+    ? found('calls.no-instance', { ...fields, unreached })
     : found('calls.unchecked', { ...fields, error });
 }
 

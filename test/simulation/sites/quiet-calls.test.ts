@@ -244,6 +244,11 @@ test('calls within a federation', LONG, async () => {
     (await scene.run(west, 'expose -format=json')).text,
   );
   await west.stop();
+  await scene.eventually(async () =>
+    expect((await scene.run(hub, 'reach')).text).toMatch(
+      /that are reached, and the link to west is down\.\n +If stock runs there, restore the link/,
+    ),
+  );
   await scene.serve(west, 5432);
   const stranger = await simulation.settle(
     west.host.world.network.listenTcp({ address: '0.0.0.0', port: sidecarPort }, (stream) =>

@@ -41,6 +41,12 @@ function callOf({ datacenter, source, service, place }: Values<typeof DECLARED.f
   return `${source} in ${datacenter} cannot call ${service}${place && ` in ${place}`}`;
 }
 
+/** A datacenter that is not reached may well have an instance. */
+function whereSought(one: { readonly place: string; readonly unreached: readonly string[] }) {
+  if (one.unreached.length === 0) return one.place === '' ? ' in any datacenter' : '';
+  return ` in the datacenters that are reached, and the link to ${listed(one.unreached)} is down`;
+}
+
 /** A problem without a `source` blocks all callers. */
 function isSameCall(call: Candidate, cause: Candidate): boolean {
   const isOfCaller = ['', fieldOf(call, 'source')].includes(fieldOf(cause, 'source'));
@@ -85,6 +91,7 @@ export const CALL_PROBLEMS = {
   'calls.no-instance': problem({
     ...DECLARED,
     means: 'a port of `reach` leads to a service that has no healthy instance with a sidecar',
+    fields: { ...DECLARED.fields, unreached: 'texts?' },
     formerKey: asFailing,
     follows: [
       {
@@ -96,12 +103,13 @@ export const CALL_PROBLEMS = {
     cause: (one) =>
       one.isPeer
         ? `${callOf(one)}: ${one.place} exports no healthy instance of it to ${one.datacenter}.`
-        : `${callOf(one)}: it has no healthy instance with a sidecar${one.place === '' ? ' in any datacenter' : ''}.`,
-    remedy({ datacenter, source, service, place, isPeer }) {
+        : `${callOf(one)}: it has no healthy instance with a sidecar${whereSought(one)}.`,
+    remedy({ datacenter, source, service, place, isPeer, unreached }) {
       const allow = isPeer ? `${source}@${datacenter}` : source;
       // The name alone would also close the ports that lead to its namesakes in other places.
       const port = place === '' ? blank('REACH_PORT') : `${service}.${place}`;
-      return advice`If ${source} should call it, start ${service}, or run ${mobius('expose', { allow }, service, blank('PORT'))} on its host. If nobody needs the call any more, run ${mobius('reach', { remove: true }, port)} on the host of ${source}.`;
+      const back = unreached.length > 0 ? `If ${service} runs there, restore the link first. ` : '';
+      return advice`${back}If ${source} should call it, start ${service}, or run ${mobius('expose', { allow }, service, blank('PORT'))} on its host. If nobody needs the call any more, run ${mobius('reach', { remove: true }, port)} on the host of ${source}.`;
     },
   }),
   'calls.no-way': problem({
