@@ -10,6 +10,9 @@ import { MsgpackWriter } from '../../wire/msgpack/writer.ts';
 import { RaftIndex } from '../blocks.ts';
 import { EDGE_KINDS } from './edge.ts';
 import { edgeValue } from './edge-fields.ts';
+import { EXPORTED_SERVICES } from './shared-kinds.ts';
+
+export { EXPORTED_SERVICES, isShared } from './shared-kinds.ts';
 
 /** The kind whose entry is encoded as a raw value in the request. */
 const PROXY_DEFAULTS = 'proxy-defaults';
@@ -29,9 +32,6 @@ export const CONFIG_ENTRY_KINDS = [
 /** The kind, and the name of its only entry. */
 export const MESH = 'mesh';
 
-/** The only kind that is not replicated: each datacenter has its own peers. */
-export const EXPORTED_SERVICES = 'exported-services';
-
 /** Agents of Consul request it, although only its paid edition has such entries. */
 const SAMENESS_GROUP = 'sameness-group';
 
@@ -48,11 +48,6 @@ export function isConfigEntryKind(kind: string): boolean {
     EDGE_KINDS.has(kind) ||
     (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind)
   );
-}
-
-/** Whether all datacenters of a federation have the entry of the primary. */
-export function isShared({ Kind }: { readonly Kind: string }): boolean {
-  return Kind !== EXPORTED_SERVICES;
 }
 
 /** An entry as it is stored. */

@@ -5,6 +5,7 @@ import {
   entryText,
   faultLine,
   settingsOf,
+  summaryOf,
 } from '../../../src/api/page/app/views/config/entry-text.ts';
 import { KINDS } from '../../../src/api/page/app/views/config/kinds.ts';
 import {
@@ -100,3 +101,10 @@ it.each([
     expect(copyStates('dc1', answers, digestIn).map(([, state]) => state)).toEqual(states);
   },
 );
+
+it('the summary of intentions names the place of each caller', () => {
+  const Sources = [{ Name: 'till' }, { Name: 'till', Peer: 'shop' }, { Name: '*', Peer: 'shop' }];
+  expect(summaryOf({ Kind: 'service-intentions', Name: 'db', Sources })).toBe(
+    'Sources: till, till@shop, *@shop',
+  );
+});

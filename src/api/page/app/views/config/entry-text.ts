@@ -1,5 +1,7 @@
 /** Config entries as text, and the place in such a text that a refusal is about. */
 
+import { callerText } from '../../../../../model/intention/caller.ts';
+
 export type Fields = Readonly<Record<string, unknown>>;
 
 export interface ConfigEntry extends Fields {
@@ -115,12 +117,18 @@ function offsetOfItem(text: string, from: number, item: number): number {
   return -1;
 }
 
+/** A caller in a site or peer is another one than its namesake here. */
+function itemName({ Name, Peer, Port }: Fields): unknown {
+  if (typeof Name === 'string' && typeof Peer === 'string') return callerText({ Name, Peer });
+  return Name ?? Port;
+}
+
 /** The settings in one line: plain values, and the names or the number of the items of a list. */
 export function summaryOf(entry: ConfigEntry): string {
   const { Kind: _kind, Name: _name, ...fields } = settingsOf(entry);
   const said = (value: unknown): string => {
     if (Array.isArray(value)) {
-      const names = value.map((item) => (isFields(item) ? (item['Name'] ?? item['Port']) : item));
+      const names = value.map((item) => (isFields(item) ? itemName(item) : item));
       return names.every(Boolean) ? names.join(', ') : String(value.length);
     }
     if (!isFields(value)) return String(value);

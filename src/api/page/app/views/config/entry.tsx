@@ -1,6 +1,7 @@
 /** One config entry, as HCL or JSON. The server checks a draft before the review. */
 
 import { merged } from '../../../../../base/text/difference.ts';
+import { isShared } from '../../../../../model/config-entry/shared-kinds.ts';
 import { messageOf } from '../../data/client.ts';
 import { checkCalls } from '../../data/cut-off.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
@@ -231,7 +232,11 @@ function Stored({ parts }: { readonly parts: readonly Part<ConfigEntry>[] }) {
         facts={{
           Purpose: KINDS[entry.Kind]?.purpose,
           [`Modify index in ${dc}`]: entry.ModifyIndex,
-          Datacenters: <Copies parts={parts} copies={copies} digest={digestOf} />,
+          Datacenters: isShared(entry) ? (
+            <Copies parts={parts} copies={copies} digest={digestOf} />
+          ) : (
+            `${[...copies.keys()].join(', ')} (not replicated)`
+          ),
         }}
       />
       <Section
@@ -245,15 +250,25 @@ function Stored({ parts }: { readonly parts: readonly Part<ConfigEntry>[] }) {
       >
         <Code label="Config entry" text={text} language={chosenFormat()} />
       </Section>
-      {behind.map(([other, copy]) => (
-        <Section
-          key={other}
-          title={`Not yet in ${other}`}
-          actions={<a href={href([''])}>See the replication</a>}
-        >
-          <Difference label={`Not yet in ${other}`} before={textOf(copy)} after={text} />
-        </Section>
-      ))}
+      {behind.map(([other, copy]) =>
+        isShared(entry) ? (
+          <Section
+            key={other}
+            title={`Not yet in ${other}`}
+            actions={<a href={href([''])}>See the replication</a>}
+          >
+            <Difference label={`Not yet in ${other}`} before={textOf(copy)} after={text} />
+          </Section>
+        ) : (
+          <Section key={other} title={`Settings in ${other}`}>
+            <Code
+              label={`Config entry in ${other}`}
+              text={textOf(copy)}
+              language={chosenFormat()}
+            />
+          </Section>
+        ),
+      )}
     </>
   );
 }

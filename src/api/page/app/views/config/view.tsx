@@ -1,6 +1,7 @@
 /** `config` lists, `config/KIND/NAME` shows an entry, `config/KIND` creates one. */
 
 import { useMemo } from 'preact/hooks';
+import { isShared } from '../../../../../model/config-entry/shared-kinds.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { byText, counted } from '../../data/words.ts';
@@ -38,7 +39,12 @@ function columnsOf(parts: readonly Part<unknown>[]): readonly Column<Copied<Conf
       title: 'Datacenters',
       width: '1.5fr',
       wide: true,
-      cell: ({ copies }) => <Copies parts={parts} copies={copies} digest={digestOf} />,
+      cell: ({ row, copies }) =>
+        isShared(row) ? (
+          <Copies parts={parts} copies={copies} digest={digestOf} />
+        ) : (
+          [...copies.keys()].join(', ')
+        ),
     },
   ];
 }
