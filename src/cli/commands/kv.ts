@@ -22,7 +22,7 @@ import {
   reportUnanswered,
   sectionsOf,
 } from '../all-datacenters.ts';
-import { together } from '../changes.ts';
+import { IF_EXISTS, together } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
 import { warnIfHidden, warnOfHiddenLists } from '../hidden-lists.ts';
@@ -221,8 +221,12 @@ function deleteCommand(disk: Disk): Command {
           throw new CommandError(`Error! Did not delete key ${key}: CAS failed`);
         }
         const what = flags.bool('recurse') ? 'keys with prefix' : 'key';
-        terminal.out(`Success! Deleted ${what}: ${key}\n`);
-        return judged<unknown>(before, (found) => ({ changed: found !== undefined }));
+        const change = judged<unknown>(before, (found) => ({ changed: found !== undefined }));
+        // Consul prints this also for a missing key, and its scripts have no -if-exists.
+        if (change.changed !== false || !flags.bool(IF_EXISTS.name)) {
+          terminal.out(`Success! Deleted ${what}: ${key}\n`);
+        }
+        return change;
       });
     },
   };

@@ -154,6 +154,16 @@ describe('on a host without the management token', () => {
   );
 });
 
+test.each(['', '-recurse '])(
+  'kv delete %s-if-exists claims no deletion of nothing',
+  async (flag) => {
+    expect(await succeed(`kv delete ${flag}-if-exists nothing`)).toMatchObject({
+      stdout: '',
+      stderr: 'Nothing was changed: there was nothing to remove.\n',
+    });
+  },
+);
+
 describe('what a command has replaced', () => {
   test('expose names the earlier port', async () => {
     await succeed('expose db 5432');
