@@ -42,7 +42,12 @@ const WARNINGS_SHOWN = 3;
 /** From this many links of a datacenter on, those that are up share one line. */
 const LINKS_SUMMED_FROM = 16;
 
-export function statusText(status: ShownStatus, terminal: Terminal): string {
+/** `accepted` has the causes of the warnings that operators have accepted. */
+export function statusText(
+  status: ShownStatus,
+  terminal: Terminal,
+  accepted: ReadonlySet<string> = new Set(),
+): string {
   const nowMs = Date.parse(status.Time);
   const findings = status.Findings.map((finding) => findingText(finding, nowMs, terminal));
   const head = status.Healthy ? tinted(terminal, 'green', status.Summary) : findings.join('\n');
@@ -55,16 +60,35 @@ export function statusText(status: ShownStatus, terminal: Terminal): string {
     });
     return [titleOf(one, status, nowMs), ...painted].join('\n').trimEnd();
   });
-  const warnings = [...byKind(status.Warnings ?? [])].flatMap(([kind, all]) => {
+  const isAccepted = ({ Fault }: Finding): boolean => accepted.has(Fault?.Cause ?? '');
+  const { Warnings = [] } = status;
+  const warnings = [
+    ...warningLines(
+      'Warning',
+      Warnings.filter((one) => !isAccepted(one)),
+      (one) => findingText(one, nowMs, terminal),
+    ),
+    ...warningLines('Accepted', Warnings.filter(isAccepted), ({ Fault }) =>
+      printable(Fault?.Cause ?? ''),
+    ),
+  ];
+  return [head, ...blocks, ...(warnings.length > 0 ? [warnings.join('\n')] : [])].join('\n\n');
+}
+
+function warningLines(
+  label: string,
+  warnings: readonly Finding[],
+  textOf: (one: Finding) => string,
+): readonly string[] {
+  return [...byKind(warnings)].flatMap(([kind, all]) => {
     const more = all.length - WARNINGS_SHOWN;
     return [
-      ...all.slice(0, WARNINGS_SHOWN).map((one) => `Warning: ${findingText(one, nowMs, terminal)}`),
+      ...all.slice(0, WARNINGS_SHOWN).map((one) => `${label}: ${textOf(one)}`),
       ...(more > 0
-        ? [`Warning: ${more} more of the kind ${printable(kind)}; -json lists all.`]
+        ? [`${label}: ${more} more of the kind ${printable(kind)}; -json lists all.`]
         : []),
     ];
   });
-  return [head, ...blocks, ...(warnings.length > 0 ? [warnings.join('\n')] : [])].join('\n\n');
 }
 
 function findingText({ Health, Since, Fault }: Finding, nowMs: number, terminal: Terminal): string {

@@ -11,7 +11,9 @@ import { AGENT_FLAGS, type AgentApi, attempt, usingAgent } from '../agent-api.ts
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { type ShownStatus, statusText } from '../federation-status-text.ts';
 import { jsonForm, wantsJson } from '../json-output.ts';
+import { look } from '../look.ts';
 import { UnknownDatacenterError } from '../refusal-words.ts';
+import type { ShownOverview } from '../status-text.ts';
 
 const PATH = '/v1/federation/status';
 const COULD_NOT = 'Error reading the status of the federation';
@@ -57,7 +59,7 @@ federation explain FROM TO". `,
       if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
       return usingAgent({ flags, terminal, disk }, async (api) => {
         const first = await attempt(COULD_NOT, () => read(api));
-        print(first.status, flags, terminal);
+        await print(api, first.status, flags, terminal);
         if (flags.bool('watch')) await watch({ api, clock, flags, terminal }, first.index);
         const { Healthy, Warnings = [] } = first.status;
         return Healthy && !(flags.bool('strict') && Warnings.length > 0) ? 0 : NOT_WELL;
@@ -81,11 +83,22 @@ async function read(api: AgentApi, known?: string) {
   return { status: JSON.parse(text) as ShownStatus, index: String(headers['x-consul-index']) };
 }
 
-function print(status: ShownStatus, flags: Flags, terminal: Terminal): void {
+async function print(api: AgentApi, status: ShownStatus, flags: Flags, terminal: Terminal) {
   const watching = flags.bool('watch');
-  if (wantsJson(flags)) terminal.out(`${JSON.stringify(status, null, watching ? 0 : 2)}\n`);
-  else if (watching) terminal.out(`==> ${status.Time}\n${statusText(status, terminal)}\n\n`);
-  else terminal.out(`${statusText(status, terminal)}\n`);
+  if (wantsJson(flags)) {
+    terminal.out(`${JSON.stringify(status, null, watching ? 0 : 2)}\n`);
+    return;
+  }
+  const text = statusText(status, terminal, await acceptedCauses(api, status));
+  terminal.out(watching ? `==> ${status.Time}\n${text}\n\n` : `${text}\n`);
+}
+
+/** Only the overview knows what is accepted. It is not asked during a fault, which could delay it. */
+async function acceptedCauses(api: AgentApi, { Healthy, Warnings = [] }: ShownStatus) {
+  if (!Healthy || Warnings.length === 0) return new Set<string>();
+  const seen = await look<Partial<ShownOverview> | null>(api, '/v1/overview');
+  const accepted = 'found' in seen ? seen.found?.Accepted : undefined;
+  return new Set(accepted?.map(({ Cause }) => Cause));
 }
 
 interface Watching {
@@ -101,7 +114,7 @@ async function watch({ api, clock, flags, terminal }: Watching, first: string): 
   for (;;) {
     try {
       const { status, index } = await read(api, known);
-      if (index !== known) print(status, flags, terminal);
+      if (index !== known) await print(api, status, flags, terminal);
       known = index;
     } catch (error) {
       const text = `${COULD_NOT}: ${textOf(error)}`;

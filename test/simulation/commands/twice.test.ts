@@ -164,6 +164,16 @@ test.each(['', '-recurse '])(
   },
 );
 
+test('federation status tells accepted warnings from the others', async () => {
+  await succeed('status accept spare.server:west');
+  const { stdout } = await succeed('federation status');
+  await succeed('status unaccept spare.server:west');
+  expect(stdout.match(/^.* has one server/gm)).toEqual([
+    'Warning: hub has one server',
+    'Accepted: west has one server',
+  ]);
+});
+
 describe('what a command has replaced', () => {
   test('expose names the earlier port', async () => {
     await succeed('expose db 5432');
