@@ -164,6 +164,16 @@ test.each(['', '-recurse '])(
   },
 );
 
+test.each([
+  ['expose ring 19000', 'reach -as=web ring 19000', 'expose -remove ring'],
+  ['reach -as=web ring.hub 19000', 'expose ring 19000', 'reach -remove 19000'],
+])('after %s, %s is refused', async (first, second, undo) => {
+  await succeed(first);
+  const refused = await run(second);
+  await succeed(undo);
+  expect(refused).toMatchObject({ exit: 1, stderr: expect.stringContaining('go in a circle') });
+});
+
 test('federation status tells accepted warnings from the others', async () => {
   await succeed('status accept spare.server:west');
   const { stdout } = await succeed('federation status');

@@ -12,6 +12,7 @@ import {
   useOf,
 } from '../../../mesh/own/access.ts';
 import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
+import { type LoopEnd, loopViolation } from '../../../mesh/own/loop.ts';
 import {
   exposedRegistration,
   type RegisteredSidecar,
@@ -220,6 +221,10 @@ function refuse(...violations: readonly (string | undefined)[]): void {
   if (found !== undefined) throw badRequest(found);
 }
 
+function refuseLoop({ local, agent }: HttpContext, added: LoopEnd): void {
+  refuse(loopViolation(added, registeredSidecars(local.view()), agent.own.datacenter));
+}
+
 function portViolation(port: number): string | undefined {
   const isPort = Number.isInteger(port) && port >= 1 && port <= PORT_MAX;
   return isPort ? undefined : `the port must be a number from 1 to ${PORT_MAX}`;
@@ -257,6 +262,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     isSocket(Host) ? socketViolation(Host, Port) : (targetViolation(Host) ?? portViolation(Port)),
   );
   refuse(ownNameViolation(Service), callersViolation(Allow ?? []));
+  refuseLoop(context, { Kind: 'expose', Service, Datacenter: '', Host, Port });
   const host = hostOf(context);
   const is = ({ Kind, As }: OwnSidecar) => Kind === 'expose' && As === Service;
   const known = find(context, is);
@@ -344,6 +350,7 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
     const use = `${isSocket(Host) ? 'The socket' : 'Port'} ${placeArgument(known)} leads to ${known.Service}, as ${known.As}`;
     throw new HttpError(409, `${use}. Choose another ${what}, or first run ${remove}.`);
   }
+  refuseLoop(context, { Kind: 'reach', ...wanted });
   const ofPort = known === undefined ? await reachedPortNotes(host.world.network, wanted) : [];
   const access = await sidecarAccess(onBehalfOf(http, context), caller, As, []).catch(withStatus);
   const made = ({ Notes = [], ...more }: Partial<MadeSidecar>) => {
