@@ -44,8 +44,8 @@ export interface ProxiesDeps extends Omit<WatchDeps, 'checkPaths' | 'reads' | 'r
   readonly callsOf: (id: string) => Pick<WatchDeps, 'reads' | 'rpc' | 'certificates'>;
   /** The registration of a proxy, if there is one. */
   readonly registered: (id: string) => NodeService | undefined;
-  /** The paths for the checks that reach a service through its proxy. */
-  readonly checkPathsOf: (service: string) => readonly ExposePath[];
+  /** The paths for the checks that reach a service through this proxy. */
+  readonly checkPathsOf: (id: string) => readonly ExposePath[];
   /** Called when the watch of a proxy has ended. */
   readonly ended?: (id: string) => void;
   readonly noteProblem?: NoteProblem;
@@ -186,8 +186,7 @@ export class Proxies {
 
   #readRegistration(id: string, proxy: Proxy): void {
     const registration = this.#deps.registered(id);
-    const opened = registration?.Proxy.DestinationServiceID ?? '';
-    const paths = this.#deps.checkPathsOf(opened);
+    const paths = this.#deps.checkPathsOf(id);
     if (registration === proxy.registration && sameValue(paths, proxy.checkPaths)) return;
     // Rights are checked by the registration, so the key of another service must not be handed out.
     if (identityOf(registration) !== identityOf(proxy.registration)) proxy.resources = undefined;

@@ -49,7 +49,7 @@ export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): Serv
     noteProblem,
     callsOf: proxyCalls(deps),
     registered: (id) => services.view().services.get(id)?.service,
-    checkPathsOf: (service) => checkPaths(services.view().exposed, service),
+    checkPathsOf: (id) => checkPaths(services.view(), id),
   });
   const rights = acls && streamRights(acls, services);
   const ownSource = (id: string, token: string): ProxySource => ({

@@ -1,60 +1,137 @@
 /** Computes the state of an alias check: the worst state of the checks behind it. */
 
+import { shortened } from '../../base/text/detached.ts';
+import { shortName } from '../../base/text/short-name.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
 import type { LocalCheck, LocalService } from './definitions.ts';
 
 const WORSE: Readonly<Record<string, number>> = { passing: 0, warning: 1, critical: 2 };
+/**
+ * The longest part of an output that an alias repeats. Without a limit, aliases that follow each
+ * other would grow with every change of a check.
+ */
+const REPEATED_LENGTH_MAX = 4_096;
 
 /** The services and checks that an alias can refer to. `local` is null for catalog-only entries. */
 interface Aliased {
+  readonly node: string;
   readonly services: ReadonlyMap<string, { readonly local: LocalService | null }>;
-  readonly checks: ReadonlyMap<string, { readonly local: LocalCheck | null }>;
+  readonly checks: ReadonlyMap<
+    string,
+    { readonly local: LocalCheck | null; readonly token: string }
+  >;
 }
 
-/** An empty `serviceId` means the node itself. The alias check ignores its own state. */
-export function aliasResult(
-  { services, checks }: Aliased,
-  aliasId: string,
-  serviceId: string,
-): { readonly status: string; readonly output: string } {
-  const known = serviceId === '' || (services.get(serviceId)?.local ?? null) !== null;
-  if (!known) {
-    return {
-      status: 'critical',
-      output: `Service ${serviceId} could not be found on node `,
-    };
+interface AliasState {
+  readonly status: string;
+  readonly output: string;
+}
+
+/** A check of this agent, with the token that has registered it, and its place among all checks. */
+interface Watched {
+  readonly id: string;
+  readonly check: HealthCheck;
+  readonly token: string;
+  readonly place: number;
+}
+
+/** The states of all aliases for this node and its services. An alias ignores its own state. */
+export function aliasResults(aliased: Aliased): readonly (AliasState & { readonly id: string })[] {
+  const results: (AliasState & { readonly id: string })[] = [];
+  let worst: ReadonlyMap<string, readonly Watched[]> | undefined;
+  for (const [id, { local, token }] of aliased.checks) {
+    if (local === null) continue;
+    const { run, serviceId } = local.definition;
+    if (run.kind !== 'alias' || (run.node !== '' && run.node !== aliased.node)) continue;
+    if (run.service !== '' && !aliased.services.get(run.service)?.local) {
+      const output = `Service ${run.service} could not be found on node `;
+      results.push({ id, status: 'critical', output });
+      continue;
+    }
+    worst ??= worstByService(aliased);
+    const [bad] = [...(worst.get('') ?? []), ...(worst.get(run.service) ?? [])]
+      .filter((one) => one.id !== id)
+      .sort(worstFirst);
+    const isOpen =
+      bad === undefined || mayRepeat(bad, token, aliased.services.get(serviceId)?.local);
+    results.push({ id, ...(isOpen ? stateBy(bad?.check) : stateWithoutOutput(bad.check)) });
   }
-  const watched = [...checks]
-    .filter(([id]) => id !== aliasId)
-    .map(([, entry]) => entry.local?.check)
-    .filter((check) => check !== undefined)
-    .filter((check) => check.ServiceID === '' || check.ServiceID === serviceId);
-  return worst(watched);
+  return results;
 }
 
-/** Like `aliasResult`, for a service of another node, from the checks in the catalog. */
+/** The two worst checks of each service, and under '' of the node. The first may be the alias itself. */
+function worstByService({ checks }: Aliased): ReadonlyMap<string, readonly Watched[]> {
+  const worst = new Map<string, readonly Watched[]>();
+  let place = 0;
+  for (const [id, { local, token }] of checks) {
+    if (local === null) continue;
+    const { check } = local;
+    const known = worst.get(check.ServiceID) ?? [];
+    worst.set(
+      check.ServiceID,
+      [...known, { id, check, token, place }].sort(worstFirst).slice(0, 2),
+    );
+    place += 1;
+  }
+  return worst;
+}
+
+function worstFirst(a: Watched, b: Watched): number {
+  return severity(b.check) - severity(a.check) || a.place - b.place;
+}
+
+function severity({ Status }: HealthCheck): number {
+  return WORSE[Status] ?? 0;
+}
+
+/**
+ * Whether the alias of `owner`, registered with `token`, may repeat the name and output of a check.
+ * No server checks the rights of a local alias, so it repeats only what its token has shown a right to.
+ */
+function mayRepeat(
+  watched: Watched,
+  token: string,
+  owner: LocalService | null | undefined,
+): boolean {
+  const { ServiceID, ServiceName } = watched.check;
+  if (ServiceID === '' || watched.token === token) return true;
+  if (!owner) return false;
+  const { Kind, Service, Proxy: proxy } = owner.service;
+  const isItsProxy = Kind === 'connect-proxy' && proxy.DestinationServiceName === ServiceName;
+  return Service === ServiceName || isItsProxy;
+}
+
+/** The state of an alias for a service of another node, from the checks that its token may read. */
 export function remoteAliasResult(
   { node, service }: { readonly node: string; readonly service: string },
   checks: readonly HealthCheck[],
   services: ReadonlySet<string>,
-): { readonly status: string; readonly output: string } {
+): AliasState {
   if (service !== '' && !services.has(service)) {
     const output = `Service ${service} could not be found on node ${node}`;
     return { status: 'critical', output };
   }
-  return worst(checks.filter(({ ServiceID }) => ServiceID === '' || ServiceID === service));
+  const watched = checks.filter(({ ServiceID }) => ServiceID === '' || ServiceID === service);
+  const worst = watched.reduce<HealthCheck | undefined>(
+    (bad, check) => (bad === undefined || severity(check) > severity(bad) ? check : bad),
+    undefined,
+  );
+  return stateBy(worst);
 }
 
-function worst(checks: readonly HealthCheck[]): {
-  readonly status: string;
-  readonly output: string;
-} {
-  if (checks.length === 0) return { status: 'passing', output: 'No checks found.' };
-  let bad: HealthCheck | null = null;
-  for (const check of checks) {
-    if ((WORSE[check.Status] ?? 0) > (WORSE[bad?.Status ?? 'passing'] ?? 0)) bad = check;
-  }
-  if (bad === null) return { status: 'passing', output: 'All checks passing.' };
-  const output = `Aliased check ${JSON.stringify(bad.Name)} failing: ${bad.Output}`;
-  return { status: bad.Status, output };
+/** The state of an alias whose worst check is `check`; `undefined` if there is none behind it. */
+function stateBy(check: HealthCheck | undefined): AliasState {
+  if (check === undefined) return { status: 'passing', output: 'No checks found.' };
+  if (severity(check) === 0) return { status: 'passing', output: 'All checks passing.' };
+  const name = JSON.stringify(shortName(check.Name));
+  const output = `Aliased check ${name} failing: ${shortened(check.Output, REPEATED_LENGTH_MAX)}`;
+  return { status: check.Status, output };
+}
+
+function stateWithoutOutput(check: HealthCheck): AliasState {
+  if (severity(check) === 0) return stateBy(check);
+  const output =
+    `A check of the service ${JSON.stringify(shortName(check.ServiceID))} is ${check.Status}. ` +
+    'Its output is not repeated here, because another token has registered it.';
+  return { status: check.Status, output };
 }

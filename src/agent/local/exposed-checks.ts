@@ -6,6 +6,7 @@
 
 import { sameValue } from '../../base/same-value.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
+import type { NodeService } from '../../model/catalog/catalog.ts';
 import type { ExposePath } from '../../model/catalog/service-parts.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
@@ -13,7 +14,7 @@ import type {
   ExposedCheck,
   ExposedChecks,
   LocalCheck,
-  LocalService,
+  LocalView,
   PortRange,
   ProbeRun,
 } from './definitions.ts';
@@ -23,19 +24,34 @@ export const NO_EXPOSED_CHECKS: ExposedChecks = new Map();
 const LOCALHOST = '127.0.0.1';
 const GRPC_HEALTH = '/grpc.health.v1.Health/Check';
 
+/**
+ * The ID of the instance of this agent that a proxy stands for, if there is one. A proxy's token has
+ * shown its right only to the name of the destination, so an instance of another name does not count.
+ */
+function servedInstance(
+  { Kind, Proxy: proxy }: NodeService,
+  services: LocalView['services'],
+): string | undefined {
+  const instance = services.get(proxy.DestinationServiceID)?.service;
+  const isServed = Kind === 'connect-proxy' && instance?.Service === proxy.DestinationServiceName;
+  return isServed ? proxy.DestinationServiceID : undefined;
+}
+
 /** Checks keep their port from `before`. If nothing has changed, `before` itself is returned. */
 export function exposedChecks(
-  services: readonly LocalService[],
+  services: LocalView['services'],
   checks: readonly LocalCheck[],
   ports: PortRange,
   before: ExposedChecks,
 ): ExposedChecks {
   const proxies = new Map<string, string>();
   const taken = new Set<number>();
-  for (const { Port, Address, Proxy: proxy } of services.map(effectiveService)) {
+  for (const service of Array.from(services.values(), effectiveService)) {
+    const { Port, Address, Proxy: proxy } = service;
     taken.add(Port);
     for (const { ListenerPort } of proxy.Expose.Paths ?? []) taken.add(ListenerPort);
-    if (proxy.Expose.Checks) proxies.set(proxy.DestinationServiceID, Address || LOCALHOST);
+    const served = proxy.Expose.Checks ? servedInstance(service, services) : undefined;
+    if (served !== undefined) proxies.set(served, Address || LOCALHOST);
   }
   if (proxies.size === 0) return NO_EXPOSED_CHECKS;
   const wanted = checks.flatMap(({ definition: { id, serviceId, run } }) => {
@@ -67,8 +83,14 @@ function freePort({ min, max }: PortRange, taken: ReadonlySet<number>): number |
 
 const byService = new WeakMap<ExposedChecks, ReadonlyMap<string, readonly ExposePath[]>>();
 
-/** The paths that the proxy of a service exposes for its checks. */
-export function checkPaths(exposed: ExposedChecks, serviceId: string): readonly ExposePath[] {
+/** The paths that the proxy `proxyId` exposes for the checks of its service. */
+export function checkPaths(
+  { services, exposed }: LocalView,
+  proxyId: string,
+): readonly ExposePath[] {
+  const proxy = services.get(proxyId)?.service;
+  const serviceId = proxy && servedInstance(proxy, services);
+  if (serviceId === undefined) return [];
   const known = byService.get(exposed) ?? pathsByService(exposed);
   byService.set(exposed, known);
   return known.get(serviceId) ?? [];

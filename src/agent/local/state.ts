@@ -8,7 +8,7 @@ import { goDurationText } from '../../base/go/duration.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { HealthCheck } from '../../model/catalog/health-check.ts';
-import { aliasResult } from './alias.ts';
+import { aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
   CentralSettings,
@@ -89,7 +89,7 @@ export function withExposedChecks(state: LocalState, ports: PortRange | null): L
   const exposed =
     ports === null
       ? NO_EXPOSED_CHECKS
-      : exposedChecks([...services.values()], [...checks.values()], ports, state.exposed);
+      : exposedChecks(services, [...checks.values()], ports, state.exposed);
   return exposed === state.exposed ? state : { ...state, exposed };
 }
 
@@ -271,12 +271,7 @@ export function withDueOutputs(state: LocalState): LocalState {
 
 /** Updates the alias checks from the checks behind them. */
 export function withAliases(state: LocalState): LocalState {
-  const results: CheckResult[] = [];
-  for (const [id, { local }] of state.checks) {
-    if (local === null || local.definition.run.kind !== 'alias') continue;
-    if (local.definition.run.node !== '' && local.definition.run.node !== state.node) continue;
-    results.push({ id, ...aliasResult(state, id, local.definition.run.service) });
-  }
+  const results = aliasResults(state);
   return results.length === 0 ? state : withOwnResults(state, results);
 }
 

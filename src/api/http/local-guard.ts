@@ -13,10 +13,12 @@ import {
 import { SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import { lacksGatewayRight } from '../../rpc/permits/gateway.ts';
+import { nameKey } from '../../state/store/table.ts';
 import type { LocalServices } from './local-services.ts';
 import { HttpError } from './message.ts';
 
 const SERVICE_MAINTENANCE = serviceMaintenanceId('');
+const OF_THE_NODE = new Set([SERF_HEALTH_CHECK_ID, NODE_MAINTENANCE_ID].map(nameKey));
 
 /** A refused write. The route adds the token to the text, since that may need a server. */
 export class LocalRefusal extends HttpError {
@@ -46,12 +48,16 @@ export function guardedLocal(
     require('service:write', service.Service);
     const replaced = local.view().services.get(service.ID);
     // The refusal does not reveal the name of the service that is registered now.
-    if (replaced !== undefined) {
-      require('service:write', replaced.service.Service, service.Service);
+    for (const one of withIds(local.view().services, [service.ID])) {
+      require('service:write', one.service.Service, service.Service);
     }
     if (isStarted && lacksGatewayRight(service, replaced?.service, may)) require('mesh:write', '');
     if (service.Kind === 'connect-proxy') {
-      require('service:write', service.Proxy.DestinationServiceName);
+      const { DestinationServiceName, DestinationServiceID } = service.Proxy;
+      require('service:write', DestinationServiceName);
+      for (const one of withIds(local.view().services, [DestinationServiceID])) {
+        require('service:write', one.service.Service, DestinationServiceID);
+      }
     }
   };
   const requireCheck = (serviceId: string): void => {
@@ -60,11 +66,17 @@ export function guardedLocal(
     else require('service:write', service.Service);
   };
   /** The ID of a check may be in use, or be reserved for the node or for another service. */
-  const requireCheckId = ({ id }: CheckDefinition): void => {
-    const replaced = local.view().checks.get(id);
-    if (replaced !== undefined) requireCheck(replaced.check.ServiceID);
-    if (id === SERF_HEALTH_CHECK_ID || id === NODE_MAINTENANCE_ID) require('node:write', node);
-    if (id.startsWith(SERVICE_MAINTENANCE)) requireCheck(id.slice(SERVICE_MAINTENANCE.length));
+  const requireCheckIds = (definitions: readonly CheckDefinition[]): void => {
+    const { services, checks } = local.view();
+    const ids = definitions.map(({ id }) => nameKey(id));
+    for (const { check } of withIds(checks, ids)) requireCheck(check.ServiceID);
+    for (const id of ids) {
+      if (OF_THE_NODE.has(id)) require('node:write', node);
+      if (!id.startsWith(SERVICE_MAINTENANCE)) continue;
+      const paused = withIds(services, [id.slice(SERVICE_MAINTENANCE.length)]);
+      if (paused.length === 0) require('node:write', node);
+      for (const { service } of paused) require('service:write', service.Service);
+    }
   };
   const requireKnownCheck = (id: string): void => {
     const known = local.view().checks.get(id);
@@ -78,7 +90,7 @@ export function guardedLocal(
       for (const one of [registration, registration.sidecar]) {
         if (one === null) continue;
         requireService(one.service);
-        for (const check of one.checks ?? []) requireCheckId(check);
+        requireCheckIds(one.checks ?? []);
       }
       return local.registerService(registration, others);
     },
@@ -90,7 +102,7 @@ export function guardedLocal(
     },
     async registerCheck(definition: CheckDefinition) {
       requireCheck(definition.serviceId);
-      requireCheckId(definition);
+      requireCheckIds([definition]);
       return local.registerCheck(definition);
     },
     async deregisterCheck(id) {
@@ -104,6 +116,14 @@ export function guardedLocal(
       return local.updateTtl(id, status, output);
     },
   };
+}
+
+/** The entries that have one of these IDs in the catalog, which ignores their letter case. */
+function withIds<Entry>(entries: ReadonlyMap<string, Entry>, ids: readonly string[]): Entry[] {
+  const wanted = new Set(ids.map(nameKey));
+  const found: Entry[] = [];
+  for (const [id, entry] of entries) if (wanted.has(nameKey(id))) found.push(entry);
+  return found;
 }
 
 /** Only the services and checks that a token may read. */

@@ -8,6 +8,8 @@ import { checkPaths } from '../../../src/agent/local/exposed-checks.ts';
 import {
   emptyLocalState,
   type LocalState,
+  localView,
+  withCheck,
   withExposedChecks,
   withoutCheck,
   withService,
@@ -15,6 +17,7 @@ import {
 import { ConnectProxyConfig, NodeService } from '../../../src/model/catalog/catalog.ts';
 
 const PORTS = { min: 21_500, max: 21_502 };
+const OF_WEB = { DestinationServiceName: 'web', DestinationServiceID: 'web' };
 
 function check(id: string, asked: object): CheckDefinition {
   const described = { ...checkRegistrationInput.zero(), ...asked };
@@ -38,7 +41,7 @@ const DIRECT = [
 function state(Checks: boolean, ...checks: readonly CheckDefinition[]): LocalState {
   const Path = { ListenerPort: 21_500, LocalPathPort: 9090, Path: '/metrics' };
   const Expose = { Checks, Paths: [{ ...Path, Protocol: '', ParsedFromCheck: false }] };
-  const proxy = { ...ConnectProxyConfig.zero(), DestinationServiceID: 'web', Expose };
+  const proxy = { ...ConnectProxyConfig.zero(), ...OF_WEB, Expose };
   const rows = [
     NodeService.of({ ID: 'web', Service: 'web', Port: 9090 }),
     NodeService.of({ Kind: 'connect-proxy', ID: 'proxy', Address: '127.0.0.5', Proxy: proxy }),
@@ -65,7 +68,7 @@ it('redirects HTTP and gRPC checks to unused ports', () => {
     grpc: { ...GRPC.run, address: '127.0.0.5:21502/web' },
   });
   const common = { ParsedFromCheck: true };
-  expect(checkPaths(exposed.exposed, 'web')).toEqual([
+  expect(checkPaths(localView(exposed), 'proxy')).toEqual([
     { ...common, Path: '/health', LocalPathPort: 9090, ListenerPort: 21_501, Protocol: 'http' },
     {
       ...common,
@@ -75,7 +78,7 @@ it('redirects HTTP and gRPC checks to unused ports', () => {
       Protocol: 'http2',
     },
   ]);
-  expect(checkPaths(exposed.exposed, 'other')).toEqual([]);
+  expect(checkPaths(localView(exposed), 'other')).toEqual([]);
 });
 
 it('keeps the port of a check when others are added and removed', () => {
@@ -89,4 +92,23 @@ it('checks the service directly when the proxy exposes nothing, or no port is fr
   expect(runs(withExposedChecks(state(false, HTTP), PORTS))).toEqual({});
   expect(runs(withExposedChecks(state(true, HTTP), null))).toEqual({});
   expect(runs(withExposedChecks(state(true, HTTP), { min: 21_500, max: 21_500 }))).toEqual({});
+});
+
+it.each<[string, string, Partial<ConnectProxyConfig>]>([
+  ['a proxy of another service', 'connect-proxy', { ...OF_WEB, DestinationServiceName: 'job' }],
+  ['a service that is no proxy', '', OF_WEB],
+  ['a proxy that names no instance', 'connect-proxy', { DestinationServiceName: 'job' }],
+  ['a gateway', 'mesh-gateway', {}],
+])('%s gets neither the checks of a service nor those of the node', (_, Kind, destination) => {
+  const Expose = { Checks: true, Paths: null };
+  const proxy = { ...ConnectProxyConfig.zero(), ...destination, Expose };
+  const service = NodeService.of({ Kind, ID: 'job', Service: 'job', Proxy: proxy });
+  const beside = (Checks: boolean) => {
+    const before = withCheck(state(Checks, HTTP), { ...HTTP, id: 'of-node', serviceId: '' });
+    const after = withService(before, { service, token: '', origin: 'client' }, [], 'keep');
+    return withExposedChecks(after, PORTS);
+  };
+  expect(runs(beside(false))).toEqual({});
+  expect(runs(beside(true))).toEqual({ http: 'http://127.0.0.5:21501/health?deep=1' });
+  expect(checkPaths(localView(beside(true)), 'job')).toEqual([]);
 });

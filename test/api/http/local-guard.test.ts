@@ -15,6 +15,10 @@ const PROXY = {
   ...{ Kind: 'connect-proxy', ID: 'proxy', Service: 'proxy' },
   Proxy: { ...NodeService.zero().Proxy, DestinationServiceName: 'db' },
 };
+const FOR_DB_1 = {
+  Kind: 'connect-proxy',
+  Proxy: { ...PROXY.Proxy, DestinationServiceName: 'web', DestinationServiceID: 'db-1' },
+};
 
 function registration(service: Partial<NodeService> = {}, ...checks: CheckDefinition[]) {
   return {
@@ -53,6 +57,12 @@ it.each<[string, Write, string[]]>([
   ["take the ID of gossip's check", withCheck('serfHealth'), [WEB, NODE]],
   ['put the node into maintenance', withCheck('_node_maintenance'), [WEB, NODE]],
   ['put a service into maintenance', withCheck('_service_maintenance:db-1'), [WEB, DB]],
+  ['replace a service in another case', register(registration({ ID: 'DB-1' })), [WEB, DB]],
+  ['take the ID of a check in another case', withCheck('DB-up'), [WEB, DB]],
+  ["take the ID of gossip's check in another case", withCheck('serfhealth'), [WEB, NODE]],
+  ['take the ID of maintenance in another case', withCheck('_Node_Maintenance'), [WEB, NODE]],
+  ['take that of a service in another case', withCheck('_Service_Maintenance:DB-1'), [WEB, DB]],
+  ["register a proxy for another service's instance", register(registration(FOR_DB_1)), [WEB, DB]],
   ['deregister a service', (local) => local.deregisterService('db-1'), [DB]],
   ['register a check of the node', (local) => local.registerCheck(definition('new')), [NODE]],
   ['register a check', (local) => local.registerCheck(definition('new', 'db-1')), [DB]],
