@@ -13,11 +13,13 @@ import type { ChainEntries } from './entries.ts';
 import { flattened } from './flatten.ts';
 import { requireReadableRequests } from './protocol.ts';
 import { firstNode } from './router.ts';
+import { requireAllFailovers } from './size.ts';
 import { reachable } from './walk.ts';
 
 /** Throws a `ChainError` when the entries do not form a valid chain. */
 export function compileChain(request: ChainRequest, entries: ChainEntries): CompiledDiscoveryChain {
   const { draft, first, order } = assembled(request, entries);
+  requireAllFailovers(draft);
   const nodes = flattened(draft.nodes, order);
   const kept = new Set(reachable(nodes, first));
   const { protocol, hash } = customized(draft);
@@ -54,7 +56,10 @@ export interface ChainHead {
   readonly startsWith: string;
 }
 
-/** Throws as `compileChain` does, but is cheaper: nested splitters are not merged. */
+/**
+ * Throws as `compileChain` does, but is cheaper: nested splitters are not merged. It refuses no
+ * chain for its size, because servers of Consul and of earlier releases must judge a write alike.
+ */
 export function checkChain(request: ChainRequest, entries: ChainEntries): ChainHead {
   const { draft, first } = assembled(request, entries);
   return { protocol: draft.protocol, startsWith: draft.nodes.get(first)?.Type ?? '' };

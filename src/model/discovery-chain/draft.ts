@@ -39,6 +39,8 @@ export interface ChainDraft {
   protocol: string;
   /** Whether requests are routed or split, so that proxies must be able to parse them. */
   readsRequests: boolean;
+  /** How many failover targets the resolvers have asked for so far. */
+  failoverTargets: number;
   /** Overrides that had an effect. */
   readonly customizedBy: Set<keyof Overrides>;
 }
@@ -51,6 +53,7 @@ export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDra
     targets: new Map(),
     protocol: '',
     readsRequests: false,
+    failoverTargets: 0,
     customizedBy: new Set(),
   };
 }

@@ -4,6 +4,7 @@ import type { ResolverFailover } from '../config-entry/routing.ts';
 import type { DiscoveryResolver } from './discovery-chain.ts';
 import type { ChainDraft } from './draft.ts';
 import { type Resolution, resolve } from './resolution.ts';
+import { hasTooManyFailovers } from './size.ts';
 import { retargeted, type TargetName, targetId } from './target.ts';
 
 /** The rule for all subsets that have no rule of their own. */
@@ -11,7 +12,8 @@ const EVERY_SUBSET = '*';
 
 /**
  * `null` if there is no failover target. Failover targets are resolved like any other name, but
- * their own failover rules are ignored.
+ * their own failover rules are ignored. Also `null` once the chain has too many, for which
+ * `compileChain` refuses it.
  */
 export function failoverOf(
   draft: ChainDraft,
@@ -19,8 +21,9 @@ export function failoverOf(
 ): DiscoveryResolver['Failover'] {
   const rules = resolver?.Failover ?? {};
   const rule = ruleOf(rules, target.subset) ?? ruleOf(rules, EVERY_SUBSET);
-  if (rule === undefined) return null;
+  if (rule === undefined || hasTooManyFailovers(draft)) return null;
   const others = wantedTargets(target, rule).filter((one) => targetId(one) !== targetId(target));
+  draft.failoverTargets += others.length;
   if (others.length === 0) return null;
   return { Targets: others.map((one) => resolve(draft, one).id) };
 }

@@ -45,6 +45,7 @@ import {
   requireFeature,
   requireJwtProviders,
   requirePeersKnown,
+  requireSmallChain,
   warnOfForeign,
   warnOfSecretKeys,
 } from './config-entry-write.ts';
@@ -148,6 +149,7 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   const Entry = withStoredStatus(prepared, stored);
   requireFeature(deps, featureOfEntry(Entry));
   requirePeersKnown(deps, Entry);
+  requireSmallChain(deps, Entry);
   if (Entry.Kind === SERVICE_INTENTIONS)
     refuseMisreadCallers(deps.store.view(), Entry.Name, callersOf(Entry));
   requireJwtProviders(deps, jwtProvidersOf(Entry));

@@ -56,6 +56,14 @@ it.each<readonly [string, Case]>([
       LoadBalancer: { Policy: 'least_request', LeastRequestConfig: { ChoiceCount: 1 } },
     }),
   ],
+  [
+    'the chain of "web" is too large',
+    entry('service-resolver', {
+      DefaultSubset: 'a',
+      Subsets: { a: { Filter: `Service.ID == "${'a'.repeat(20_000)}"` } },
+      Failover: { '*': { Datacenters: Array.from({ length: 1_000 }, (_, at) => `dc${at}`) } },
+    }),
+  ],
   ['must be one line', entry('terminating-gateway', { Services: [{ Name: 'a', SNI: 'a\n' }] })],
   ['RequestNormalization', entry('mesh', { Name: undefined, HTTP: { Incoming: NORMALIZATION } })],
   [

@@ -1,12 +1,14 @@
 /** Goal: chains from the entries in a store, and writes that would break one. */
 
 import { describe, expect, test } from 'vitest';
+import { invalidInputStatus } from '../../../src/api/http/invalid-input.ts';
 import { CAConfiguration, CARequest } from '../../../src/model/ca/connect-ca.ts';
 import {
   ConfigEntryRequest,
   configEntryRow,
 } from '../../../src/model/config-entry/config-entry.ts';
 import { DiscoveryChainRequest } from '../../../src/model/discovery-chain/discovery-chain.ts';
+import { requireSmallChain } from '../../../src/server/endpoints/config-entry-write.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import type { FsmResponse } from '../../../src/state/fsm/commands.ts';
 import { discoveryChain } from '../../../src/state/store/read/discovery-chain.ts';
@@ -146,4 +148,43 @@ test('names have a partition when the caller sends that field, even if it is emp
   expect(startFor({ EvaluateInPartition: '' })).toBe('resolver:web.default.default.dc1');
   expect(startFor({ EvaluateInPartition: 'default' })).toBe('resolver:web.default.default.dc1');
   expect(startFor({})).toBe('resolver:web.default.dc1');
+});
+
+describe('entries that multiply', () => {
+  const names = (count: number, prefix: string) =>
+    Array.from({ length: count }, (_, at) => `${prefix}${at}`);
+
+  /** A store with the resolver, and a router to all its subsets that is not written yet. */
+  function multiplied(subsets: number, datacenters: number, Filter = '') {
+    const store = withAuthority();
+    put(store, 'service-defaults', 'web', { Protocol: 'http' });
+    put(store, 'service-resolver', 'web', {
+      Subsets: Object.fromEntries(names(subsets, 's').map((name) => [name, { Filter }])),
+      Failover: { '*': { Datacenters: names(datacenters, 'd') } },
+    });
+    const Routes = names(subsets, 's').map((ServiceSubset) => ({ Destination: { ServiceSubset } }));
+    const router = configEntryRow(encode(any, { Kind: 'service-router', Name: 'web', Routes }));
+    const leader = { store: { view: () => store.view } } as Parameters<typeof requireSmallChain>[0];
+    return { store, Routes, check: () => requireSmallChain(leader, router) };
+  }
+
+  test('are accepted for 20 subsets in 100 datacenters', () => {
+    const { store, Routes, check } = multiplied(20, 100);
+    check();
+    put(store, 'service-router', 'web', { Routes });
+    expect(Object.keys(chainOf(store, { Name: 'web' }).Targets ?? {})).toHaveLength(21 * 101);
+  });
+
+  test.each([
+    ['10000 failover targets', 150, 150, ''],
+    ['16 MiB', 1, 100, `Service.ID == "${'a'.repeat(200_000)}"`],
+  ])('beyond %s are refused by the leader and by a read', (limit, subsets, places, filter) => {
+    const { store, Routes, check } = multiplied(subsets, places, filter);
+    const text = `the chain of "web" is too large: it has more than ${limit}.`;
+    expect(check).toThrow(text);
+    expect(invalidInputStatus(text)).toBe(400);
+    // A leader of Consul commits the write, and every server must then apply it.
+    expect(put(store, 'service-router', 'web', { Routes })).toBeNull();
+    expect(() => chainOf(store, { Name: 'web' })).toThrow(text);
+  });
 });

@@ -15,6 +15,7 @@ import type { ChainEntries } from '../../../model/discovery-chain/entries.ts';
 import { ServiceIntentions } from '../../../model/intention/intention.ts';
 import type { Codec } from '../../../wire/msgpack/codec.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
+import { nameKey } from '../table.ts';
 import type { StoreReader } from '../view.ts';
 import { configEntry } from './small-tables.ts';
 
@@ -49,9 +50,11 @@ export function followedEntries(reader: StoreReader): ChainEntries {
 /** Settings that determine where traffic goes. */
 const ELSEWHERE = /^(Redirect|Failover)\b/;
 
-export function chainEntries(reader: StoreReader): ChainEntries {
+/** `written`: an entry that is not stored yet, and takes the place of the one with its kind and name. */
+export function chainEntries(reader: StoreReader, written?: ConfigEntryRow): ChainEntries {
   const entry = <Entry>(kind: string, name: string, read: (row: ConfigEntryRow) => Entry) => {
-    const row = configEntry(reader, kind, name).result;
+    const isWritten = written?.Kind === kind && nameKey(written.Name) === nameKey(name);
+    const row = isWritten ? written : configEntry(reader, kind, name).result;
     return row === null ? null : read(row);
   };
   return {

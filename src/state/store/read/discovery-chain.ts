@@ -9,6 +9,7 @@ import type {
 } from '../../../model/discovery-chain/discovery-chain.ts';
 import { PARTITION } from '../../../model/discovery-chain/draft.ts';
 import { protocolOf } from '../../../model/discovery-chain/protocol.ts';
+import { sendable } from '../../../model/discovery-chain/size.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
 import { configEntriesTable } from '../tables.ts';
@@ -56,7 +57,7 @@ export function discoveryChain(
 /** A change further down may have broken the chain: a write only checks chains one step up. */
 function compiled(...given: Parameters<typeof compileChain>): CompiledDiscoveryChain {
   try {
-    return compileChain(...given);
+    return sendable(compileChain(...given));
   } catch (cause) {
     if (!(cause instanceof ChainError)) throw cause;
     throw new ChainError(`failed to compile discovery chain: ${cause.message}`, { cause });
