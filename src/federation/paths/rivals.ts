@@ -90,8 +90,8 @@ function knows({ host }: Claimant, other: Claimant): boolean {
 /**
  * Whether gateway process `a` keeps its tunnel, and its rival `b` is refused. The one that dialed
  * clearly earlier wins. If both arrived within `TOGETHER_MS`, one whose node is in `listed` (the
- * registered gateways) wins. After that their own reports of restore and start time decide, so that
- * all gateways decide alike; without reports, the earlier dial does.
+ * registered gateways) wins. After that their own reports of take-over, restore and start time
+ * decide, so that all gateways decide alike; without reports, the earlier dial does.
  */
 export function prevails(
   a: Claimant,
@@ -105,6 +105,8 @@ export function prevails(
     // A host that was once found to be a clone loses. If the server that found it was lost and
     // expelled, the finding no longer refuses the host by itself, but it still breaks this tie.
     Number(x.refusedBy !== undefined) - Number(y.refusedBy !== undefined) ||
+    // The operator's last choice holds, also if the host that was given up boots first.
+    (x.progress && y.progress ? y.progress.tookOverAtMs - x.progress.tookOverAtMs : 0) ||
     x.restoredAtMs - y.restoredAtMs ||
     apartFrom(a.startedMs, b.startedMs) ||
     x.startedAtMs - y.startedAtMs;

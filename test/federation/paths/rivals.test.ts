@@ -72,6 +72,30 @@ describe('two hosts of one datacenter', () => {
       ]);
     }
   });
+
+  describe('after `-take-over`', () => {
+    const tookOverAt = (tookOverAtMs: number, report: Partial<HostReport> = {}) =>
+      claimant('one', 'a', { progress: { began: 1, committed: 1, tookOverAtMs }, ...report });
+    const givenUp = { ...tookOverAt(5), startedMs: -60_000 };
+    const outcome = (one: Claimant) => [
+      prevails(one, givenUp, listed),
+      prevails(givenUp, one, listed),
+    ];
+
+    test.each([
+      ['an image', tookOverAt(9)],
+      ['a restored server', { ...tookOverAt(9, { restoredAtMs: 7 }), key: 'b' }],
+    ])('%s that was chosen last prevails at a hub that has just started', (_, chosen) => {
+      expect(outcome(chosen)).toEqual([true, false]);
+    });
+
+    test.each([
+      ['dials long after the other', { ...tookOverAt(9), firstSeenMs: 60_000 }],
+      ['was refused since', tookOverAt(9, { refusedBy: 'c' })],
+    ])('the chosen host loses if it %s', (_, chosen) => {
+      expect(outcome(chosen)).toEqual([false, true]);
+    });
+  });
 });
 
 test('a host is admitted when the primary has found its rival here to be the copy', () => {
