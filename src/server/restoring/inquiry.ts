@@ -119,17 +119,23 @@ async function askInRounds(world: InquiryWorld, inquiry: Inquiry, spokes: Spokes
     else if (answers.some(({ IsPrimary }) => IsPrimary)) return answers.sort(newestFirst);
     else if (texts('refused') !== '') throw tooOld(lost, texts('refused'));
     else if (silence === 'force') return [];
-    else throw noAnswer(inquiry, texts('silent'));
+    else throw noAnswer(inquiry, texts('silent'), spokes.wasRejected);
   }
 }
 
-function noAnswer({ lost, spokes }: Inquiry, failures: string): RestoreRefusal {
+function noAnswer({ lost, spokes }: Inquiry, failures: string, wasRejected: boolean) {
   const tell = inSentence(mobius('federation set-address', {}, lost, blank('HOST:PORT')));
   const forSpokes = `If -wan-address is new, do so while ${tell} waits in a datacenter that only dials out. `;
-  return new RestoreRefusal(
+  const text =
     `no other datacenter answers (${failures}), so ${lost} may be alive, and the backup may lack ` +
-      `members, expulsions and rotations. Run this again when one does. ${spokes.names.length > 0 ? forSpokes : ''}` +
-      'If all are lost too, add -force',
+    `members, expulsions and rotations. Run this again when one does. ${spokes.names.length > 0 ? forSpokes : ''}` +
+    'If all are lost too, add -force';
+  if (!wasRejected) return new RestoreRefusal(text);
+  return needsInvitation(
+    lost,
+    `${text}. A host dials this one, and breaks off the TLS handshake. If it is of ` +
+      `${spokes.names.join(' or ')}, that runs, but probably distrusts the backup, as after a later ` +
+      'rotation, and would not follow a restore with -force. Then take a newer backup',
   );
 }
 

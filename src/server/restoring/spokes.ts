@@ -18,6 +18,7 @@ import {
 } from '../../federation/paths/tunnel.ts';
 import { datacenterOf } from '../../wire/tunnel/gateway-id.ts';
 import { TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
+import { TlsError, type TlsFailure } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
 import type { JoinListener } from '../../world/join-types.ts';
 import { pauseUnless } from '../../world/pause.ts';
@@ -28,6 +29,9 @@ import type { ByteStream, Listener, World } from '../../world/world.ts';
  * dials.
  */
 const WAIT_MS = 6 * SECOND_MS;
+
+/** How a handshake fails whose client rejects the certificate: with an alert, or without one. */
+const REJECTIONS: readonly TlsFailure[] = ['refused', 'closed'];
 
 const UNCOUNTED: JoinListener = { forward: () => {}, backward: () => {}, closed: () => {} };
 
@@ -47,6 +51,7 @@ export class Spokes {
   readonly #tunnels = new Set<Tunnel>();
   readonly #allHere = new AbortController();
   #trouble = '';
+  #wasRejected = false;
 
   constructor(world: Pick<World, 'network' | 'clock'>, hub: string, order: SpokeOrder) {
     this.#world = world;
@@ -66,6 +71,14 @@ export class Spokes {
         if (order.names.every((name) => this.#tunnelOf(name))) this.#allHere.abort();
       },
     };
+  }
+
+  /**
+   * Whether a host has asked for a tunnel, and has broken off the handshake, as a spoke does that
+   * distrusts the certificate of this host. That host has proved no name, so this is only a hint.
+   */
+  get wasRejected(): boolean {
+    return this.#wasRejected;
   }
 
   /**
@@ -122,6 +135,7 @@ export class Spokes {
     if (!(await asksForTunnel(stream))) return discard(stream);
     await acceptTunnel(this.#world.network, this.#owner, stream).catch((error: unknown) => {
       this.#trouble = `one from ${stream.remote.address} has failed: ${textOf(error)}`;
+      this.#wasRejected ||= error instanceof TlsError && REJECTIONS.includes(error.failure);
     });
   }
 }

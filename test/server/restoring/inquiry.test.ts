@@ -222,10 +222,10 @@ describe('a datacenter that only dials out', () => {
     const later = <T>(ms: number, work: () => Promise<T>) =>
       new Promise((resolve) => clock.setTimeout(resolve, ms)).then(work);
     /** Resolves with the tunnel, or with the reason why there is none. */
-    const dial = (name: string, afterMs = SECOND, through: Network = network) => {
+    const dial = (name: string, afterMs = SECOND, through = network, caPem = trusted()) => {
       const owner: TunnelOwner = {
         trust: {
-          material: async () => ({ caPem: trusted(), identity: serverOf(name) }),
+          material: async () => ({ caPem, identity: serverOf(name) }),
           refusal: () => undefined,
         },
         ...{ clock, domain: 'consul', greeting: { id: `${name}/0123456789`, role: 'gateway' } },
@@ -275,6 +275,15 @@ describe('a datacenter that only dials out', () => {
       12,
     ]);
     expect(await other).toBe('it refuses: east is being restored');
+  });
+
+  test('that no longer trusts the authority of the backup is not called lost', async () => {
+    const { ask, dial, world } = await withSpoke();
+    void dial('west', SECOND, world.network, [authorityOf('west').certPem]);
+    const text = await errorOf(ask());
+    expect(text).toContain(
+      'A host dials this one, and breaks off the TLS handshake. If it is of west, that runs, but probably distrusts the backup, as after a later rotation, and would not follow a restore with -force. Then take a newer backup, or a new invitation: in another datacenter run "mobius federation promote -force NAME"',
+    );
   });
 
   test('gets its time although another spoke is here already', async () => {
