@@ -1,6 +1,7 @@
 /** Goal: each finder reports what it has seen under the right kind. These are the rarer ones. */
 
 import { expect, it } from 'vitest';
+import { remedyText } from '../../../src/base/shell/remedy.ts';
 import { removedText } from '../../../src/federation/charter/removed-text.ts';
 import { faultOfDial } from '../../../src/federation/diagnosis/fault.ts';
 import {
@@ -22,6 +23,7 @@ import { nodeProblem } from '../../../src/federation/overview/nodes.ts';
 import { peerRows } from '../../../src/federation/overview/peers.ts';
 import { namedProblem } from '../../../src/federation/overview/problems.ts';
 import { limited } from '../../../src/federation/overview/site-report.ts';
+import { COPY_REMEDY } from '../../../src/federation/paths/rivals.ts';
 import { detourWarnings, NO_PATHS, pathFault } from '../../../src/federation/paths/view.ts';
 import { fault as faultOf, found } from '../../../src/federation/problems/found.ts';
 import { announcedConflicts } from '../../../src/federation/replication/announcement.ts';
@@ -338,4 +340,18 @@ it('a second group that asks for the name, and a datacenter that was removed', a
   const pool = { call: () => Promise.reject(new Error(removedText('west'))) };
   const refusal = await claimName(sources({}), pool as unknown as RpcPool);
   expect(refusal).toMatchObject({ id: 'agreement.removed', datacenter: 'west' });
+});
+
+it('does not send a host that is refused as a copy to its firewalls', () => {
+  const problem = `east cannot connect to west: it refuses: this host is a copy. ${COPY_REMEDY}.`;
+  const refused = pathFault('none', DIALED, { ...detour, kind: 'none', problem });
+  expect(remedyText(refused?.remedy ?? [])).toBe(
+    'Run "mobius status" in west, which names the hosts that run as east.',
+  );
+});
+
+it.each(['tls.other-ca', 'tls.refused'] as const)('%s names data from before a rotation', (id) => {
+  const ends = { datacenter: 'east', from: 'east', to: 'west', renews: true };
+  const { remedy } = faultOf(id, { ...ends, ...(id === 'tls.refused' && { caller: 'east-1' }) });
+  expect(remedyText(remedy)).toContain('data from before a rotation, restore a later backup');
 });

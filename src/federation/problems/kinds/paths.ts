@@ -3,6 +3,7 @@
 import { mobius, runAt } from '../../../base/shell/command.ts';
 import { advice } from '../../../base/shell/remedy.ts';
 import { quotedInSentence } from '../../../base/shell/words.ts';
+import { COPY_REMEDY } from '../../paths/rivals.ts';
 import { type Consequence, inSamePlace, problem, type StartRemedies } from '../declaration.ts';
 import { explainRemedy, ifMoved, mtuRemedy, wanLeave } from '../remedies.ts';
 import { apartText } from '../words.ts';
@@ -261,7 +262,10 @@ export const PATH_PROBLEMS = {
         // Servers of earlier releases recognise this sentence.
         'beyond-relay': `${from} reaches ${relays.join(' or ')}, but there the way to ${to} ends.`,
       })[why],
-    remedy({ datacenter, from, to }) {
+    remedy({ datacenter, from, to, account }) {
+      if (account.includes(COPY_REMEDY)) {
+        return advice`Run ${runAt({ datacenter }, mobius('status'))} in ${datacenter}, which names the hosts that run as ${from}.`;
+      }
       if (datacenter === from) {
         return advice`Name one with ${mobius('federation shape', { relays: 'NAME' })}.`;
       }

@@ -12,7 +12,12 @@ const DIAL_FAILED = { ...OF_SITE, traits: ['unlinked', 'dial-failed'] } as const
 const AT_SITE = { datacenter: 'name', peer: 'name' } as const;
 
 function inviteAgain(site: string): Remedy {
-  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, and start this site with the invitation and an empty data directory.`;
+  const start = mobius('start', {
+    join: blank('INVITATION'),
+    restore: blank('DIRECTORY'),
+    node: blank('NODE'),
+  });
+  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', {}, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one and the same node name.`;
 }
 
 export const SITE_PROBLEMS = {
