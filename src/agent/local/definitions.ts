@@ -222,10 +222,3 @@ export interface CheckSettings {
   /** Delay before a new output is written to the catalog if the status is unchanged; 0 = none. */
   readonly outputWaitMs: number;
 }
-
-export const NODE_MAINTENANCE_ID = '_node_maintenance';
-const SERVICE_MAINTENANCE_PREFIX = '_service_maintenance:';
-
-export function serviceMaintenanceId(serviceId: string): string {
-  return SERVICE_MAINTENANCE_PREFIX + serviceId;
-}

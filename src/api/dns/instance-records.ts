@@ -1,6 +1,7 @@
 /** The records of one instance of a service. */
 
 import type { CheckServiceNode, Node, NodeService } from '../../model/catalog/catalog.ts';
+import { isMaintenance } from '../../model/catalog/maintenance.ts';
 import { TYPE } from '../../wire/dns/constants.ts';
 import {
   addressRecord,
@@ -154,15 +155,13 @@ function targetOf(place: Place, nodeName: DnsName | null, asked: InstanceQuestio
   return nameOf(`${hex}.addr.${where}${asked.settings.domain}`);
 }
 
-const MAINTENANCE = /^(_node_maintenance$|_service_maintenance:)/;
-
 /** By the checks of the node and of the instance. */
 function weightOf({ Service, Checks }: CheckServiceNode): number {
   const { Passing, Warning } = Service?.Weights ?? { Passing: 1, Warning: 1 };
   const own = (Checks ?? []).filter(
     ({ ServiceName }) => ServiceName === Service?.Service || ServiceName === '',
   );
-  if (own.some(({ CheckID }) => MAINTENANCE.test(CheckID))) return 0;
+  if (own.some(({ CheckID }) => isMaintenance(CheckID))) return 0;
   const states = own.map(({ Status }) => Status);
   if (states.some((state) => !['passing', 'warning', 'critical'].includes(state))) return 1;
   if (states.includes('critical')) return 0;

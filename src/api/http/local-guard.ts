@@ -2,15 +2,14 @@
 
 import type { Authorizer, Right } from '../../acl/authorizer.ts';
 import { refusalText } from '../../acl/refusal.ts';
-import {
-  type CheckDefinition,
-  type LocalService,
-  type LocalView,
-  NODE_MAINTENANCE_ID,
-  type Registration,
-  serviceMaintenanceId,
+import type {
+  CheckDefinition,
+  LocalService,
+  LocalView,
+  Registration,
 } from '../../agent/local/definitions.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
+import { NODE_MAINTENANCE_ID, serviceMaintenanceId } from '../../model/catalog/maintenance.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import { lacksGatewayRight } from '../../rpc/permits/gateway.ts';
 import { nameKey } from '../../state/store/table.ts';

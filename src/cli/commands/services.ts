@@ -4,6 +4,11 @@ import type { ServiceDescription } from '../../agent/local/described-service.ts'
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
+import {
+  isMaintenance,
+  NODE_MAINTENANCE_ID,
+  serviceMaintenanceId,
+} from '../../model/catalog/maintenance.ts';
 import type { World } from '../../world/world.ts';
 import {
   AGENT_FLAGS,
@@ -305,7 +310,7 @@ the service or the node, as one with -service-identity or -node-identity has.`,
       const what = id === '' ? 'node' : 'service';
       const query = { enable: String(options === 'enable'), reason: flags.string('reason') };
       const doing = options === 'enable' ? 'enabling' : 'disabling';
-      const check = id === '' ? '_node_maintenance' : `_service_maintenance:${id}`;
+      const check = id === '' ? NODE_MAINTENANCE_ID : serviceMaintenanceId(id);
       const before = await look<Readonly<Record<string, unknown>>>(api, '/v1/agent/checks');
       if (id !== '' && flags.bool(IF_EXISTS.name)) {
         const service = await lookAtService(api, id);
@@ -355,15 +360,15 @@ async function showMaintenance(api: AgentApi, flags: Flags, terminal: Terminal):
   if (Object.keys(checks).length === 0) await warnIfHidden(api, terminal, ['node', 'service']);
   if (wantsJson(flags)) {
     const found = Object.values(checks)
-      .filter(({ CheckID }) => /^_(node_maintenance$|service_maintenance:)/.test(CheckID))
+      .filter(({ CheckID }) => isMaintenance(CheckID))
       .map(({ Node, ServiceID, Notes }) => ({ Node, ServiceID, Reason: Notes }));
     printJson(terminal, IN_MAINTENANCE, found);
     return;
   }
   for (const { Node, CheckID, ServiceID, Notes } of Object.values(checks)) {
-    if (CheckID === '_node_maintenance') {
+    if (CheckID === NODE_MAINTENANCE_ID) {
       terminal.out(`Node:\n  Name:   ${printable(Node)}\n  Reason: ${printable(Notes)}\n\n`);
-    } else if (CheckID.startsWith('_service_maintenance:')) {
+    } else if (isMaintenance(CheckID)) {
       terminal.out(
         `Service:\n  ID:     ${printable(ServiceID)}\n  Reason: ${printable(Notes)}\n\n`,
       );

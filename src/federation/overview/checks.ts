@@ -5,13 +5,12 @@
 
 import { troubleOf } from '../../model/catalog/check-words.ts';
 import { HEALTH_CRITICAL, type HealthCheck } from '../../model/catalog/health-check.ts';
+import { isMaintenance } from '../../model/catalog/maintenance.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
 import { found } from '../problems/found.ts';
 import { firstFew } from '../problems/words.ts';
 import type { Onsets } from './onsets.ts';
 import { namedProblem } from './problems.ts';
-
-const MAINTENANCE = /^_(node|service)_maintenance/;
 
 /** The failing checks of one service, and of its sidecars. */
 export interface FailingService {
@@ -26,7 +25,7 @@ function telling(checks: readonly HealthCheck[], service = ''): HealthCheck {
   const rank = ({ ServiceName, Status, Type, CheckID }: HealthCheck): number =>
     8 * Number(Status !== HEALTH_CRITICAL) +
     4 * Number(Type === 'alias') +
-    2 * Number(!MAINTENANCE.test(CheckID)) +
+    2 * Number(!isMaintenance(CheckID)) +
     Number(ServiceName !== service);
   return checks.reduce((best, check) => (rank(check) < rank(best) ? check : best));
 }
@@ -35,7 +34,7 @@ function telling(checks: readonly HealthCheck[], service = ''): HealthCheck {
 function beyondMaintenance(checks: readonly HealthCheck[], name: string): readonly HealthCheck[] {
   const paused = new Map<string, string[]>();
   for (const { Node, CheckID, ServiceID } of checks) {
-    if (MAINTENANCE.test(CheckID)) addTo(paused, Node, ServiceID);
+    if (isMaintenance(CheckID)) addTo(paused, Node, ServiceID);
   }
   const others = checks.filter(({ Node, ServiceID, ServiceName }) =>
     ServiceName === name ? !paused.get(Node)?.includes(ServiceID) : !paused.has(Node),
@@ -57,7 +56,7 @@ export function serviceProblem(
     ...{ id: check.ServiceID, trouble: troubleOf(check), isCritical },
   };
   const failing = isCritical && hasHealthy !== true ? 'service.failing' : 'service.degraded';
-  const kind = MAINTENANCE.test(check.CheckID) ? 'service.maintenance' : failing;
+  const kind = isMaintenance(check.CheckID) ? 'service.maintenance' : failing;
   return namedProblem(found(kind, fields), { since: onsets.check('service', check.ServiceName) });
 }
 
@@ -74,7 +73,7 @@ export function nodeCheckProblem(
   const out = isCritical ? services : [];
   const fields = { datacenter, node, services: firstFew(out), total: out.length };
   const failing = isCritical ? 'node.failing' : 'node.degraded';
-  const kind = MAINTENANCE.test(check.CheckID) ? 'node.maintenance' : failing;
+  const kind = isMaintenance(check.CheckID) ? 'node.maintenance' : failing;
   const one = found(kind, { ...fields, trouble: troubleOf(check) });
   return namedProblem(one, { since: onsets.check('node', node) });
 }

@@ -7,6 +7,7 @@
 import type { ACLToken } from '../../model/acl/acl.ts';
 import type { RegisterRequest } from '../../model/catalog/catalog.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
+import { isMaintenance } from '../../model/catalog/maintenance.ts';
 import type { DirEntry, KVSRequest } from '../../model/kv/kv.ts';
 import type { SessionRequest } from '../../model/kv/session.ts';
 import { isTxnWrite, type TxnRequest } from '../../model/kv/txn.ts';
@@ -55,7 +56,6 @@ export const LIMITED_COMMANDS: ReadonlySet<CommandType> = new Set([
 
 /** The flags by which `lock` and Consul's clients mark the keys of a semaphore. */
 const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
-const MAINTENANCE_ID = /^_(node_maintenance$|service_maintenance:)/;
 const KEY_WRITES: ReadonlySet<string> = new Set(['set', 'cas', 'lock', 'unlock']);
 
 const HEALTH: Need = { reserve: 'health' };
@@ -147,7 +147,7 @@ function registrationNeed(reader: StoreReader, request: RegisterRequest): Need {
     return ordinary;
   }
   const added = checks.filter((check) => storedCheck(reader, Node, check) === undefined);
-  if (added.some(({ CheckID }) => !MAINTENANCE_ID.test(CheckID))) return ordinary;
+  if (added.some(({ CheckID }) => !isMaintenance(CheckID))) return ordinary;
   if (added.length > 0) return rationed('repair', 'catalog', node);
   const isNews = (check: HealthCheck): boolean => {
     const stored = storedCheck(reader, Node, check);

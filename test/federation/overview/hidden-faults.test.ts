@@ -31,6 +31,10 @@ describe('a service with an instance in maintenance', () => {
     expect(kindWith(critical('a', 'web-2', 'port'))).toBe('service.failing');
   });
 
+  it('fails if the ID of a check of its other instance only begins like that of a maintenance', () => {
+    expect(kindWith(critical('a', 'web-2', '_node_maintenance2'))).toBe('service.failing');
+  });
+
   it('is only in maintenance if that instance or its sidecar is stopped', () => {
     expect(kindWith(critical('a', 'web-1', 'port'))).toBe('service.maintenance');
     expect(kindWith(critical('a', 'proxy', 'port', 'web-proxy'))).toBe('service.maintenance');

@@ -2,9 +2,9 @@
 
 import { checkRegistrationInput, ttlUpdateInput } from '../../../agent/local/bodies.ts';
 import { checkDefinition, checkViolation } from '../../../agent/local/check-rules.ts';
-import { NODE_MAINTENANCE_ID } from '../../../agent/local/definitions.ts';
 import { AgentCheckRegistration } from '../../../model/catalog/agent-registration.ts';
 import type { HealthCheck } from '../../../model/catalog/health-check.ts';
+import { NODE_MAINTENANCE_ID } from '../../../model/catalog/maintenance.ts';
 import { HEALTH_CHECK_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import { FilterError } from '../../../model/filter/parse.ts';

@@ -2,9 +2,9 @@
 
 import { effectiveService } from '../../../agent/local/central-settings.ts';
 import type { LocalView } from '../../../agent/local/definitions.ts';
-import { NODE_MAINTENANCE_ID, serviceMaintenanceId } from '../../../agent/local/definitions.ts';
 import { agentService, type NodeService } from '../../../model/catalog/catalog.ts';
 import type { HealthCheck } from '../../../model/catalog/health-check.ts';
+import { NODE_MAINTENANCE_ID, serviceMaintenanceId } from '../../../model/catalog/maintenance.ts';
 import { type JsonOutput, list } from '../../../model/json/output.ts';
 import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';

@@ -2,11 +2,12 @@
 
 import { serviceRegistrationInput } from '../../../agent/local/bodies.ts';
 import { effectiveService } from '../../../agent/local/central-settings.ts';
-import { type CheckDefinition, serviceMaintenanceId } from '../../../agent/local/definitions.ts';
+import type { CheckDefinition } from '../../../agent/local/definitions.ts';
 import { registeredService } from '../../../agent/local/registration.ts';
 import { SidecarPortError } from '../../../agent/local/sidecar.ts';
 import { joinedErrors } from '../../../base/errors/joined.ts';
 import { agentService, type NodeService } from '../../../model/catalog/catalog.ts';
+import { serviceMaintenanceId } from '../../../model/catalog/maintenance.ts';
 import { NODE_SERVICE_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import { map } from '../../../model/json/output.ts';

@@ -1,5 +1,6 @@
 /** One node: its services, checks and sessions, and what can be done to it. */
 
+import { NODE_MAINTENANCE_ID } from '../../../../../model/catalog/maintenance.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import {
   addressOf,
@@ -22,7 +23,6 @@ import { Table } from '../../parts/table.tsx';
 import { href, parameter } from '../../shell/address.ts';
 import { deregister, endSession, forceLeave, switchMaintenance } from './changes.tsx';
 
-const MAINTENANCE_CHECK = '_node_maintenance';
 const VERSION = 'consul-version';
 
 interface NodeInfo extends CatalogNode {
@@ -80,7 +80,7 @@ function Actions({ node, dc }: NodeProps) {
   const isLocal = dc === settings.datacenter;
   const asks = isLocal && can({ resource: 'agent', access: 'read', name });
   const self = useRead(asks ? api('GET /v1/agent/self') : undefined);
-  const rests = checks.some(({ CheckID }) => CheckID === MAINTENANCE_CHECK);
+  const rests = checks.some(({ CheckID }) => CheckID === NODE_MAINTENANCE_ID);
   const writes = { resource: 'node', access: 'write', name, dc } as const;
   return (
     <>
