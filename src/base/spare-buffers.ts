@@ -39,8 +39,8 @@ export function borrowCopy(bytes: Uint8Array, head: Uint8Array = NO_HEAD): Uint8
 }
 
 /**
- * Counts one more user of a borrowed buffer, who must call `giveBack` too. `tail` is the result of
- * `borrowCopy`, or a part of it that reaches to its last byte.
+ * Keeps a borrowed buffer from being reused until `giveBack` has been called once more. Pass either
+ * what `borrowCopy` has returned, or a subarray that ends where that ends.
  */
 export function share(tail: Uint8Array): Uint8Array {
   const count = usersOf(tail);
