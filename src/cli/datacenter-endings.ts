@@ -11,7 +11,7 @@ import { look } from './look.ts';
 /** `default/db.west` does not match: that is how a user insists on the name. */
 const DOTTED = /^(?<service>[^.@/]+)\.(?<place>[\w-]+)$/;
 
-/** A sentence about the first of `names` that has this mistake; empty if none is known to have it. */
+/** A sentence about the first of `names` that may have this mistake; empty if none does. */
 export async function datacenterEndingNote(
   api: Pick<AgentApi, 'ask'>,
   names: readonly string[],
@@ -20,17 +20,23 @@ export async function datacenterEndingNote(
     const { service, place } = DOTTED.exec(name)?.groups ?? {};
     if (service === undefined || place === undefined) continue;
     const known = await listAt(api, '/v1/catalog/datacenters');
-    if (!known.includes(place.toLowerCase())) continue;
-    if ((await listAt(api, `/v1/catalog/service/${encodeURIComponent(name)}`)).length > 0) continue;
+    if (known?.includes(place.toLowerCase()) === false) continue;
+    const instances = await listAt(api, `/v1/catalog/service/${encodeURIComponent(name)}`);
+    if (instances !== null && instances.length > 0) continue;
+    const doubt = known === null ? `The datacenters cannot be read, so ${place} may be one. ` : '';
     return printable(
-      `An intention for ${name} has no effect on ${service} in ${place}: intentions apply in all datacenters, so write ${service}. ` +
+      `${doubt}An intention for ${name} has no effect on ${service} in ${place}: intentions apply in all datacenters, so write ${service}. ` +
         `For a service whose own name is ${name}, write default/${name}.`,
     );
   }
   return '';
 }
 
-async function listAt(api: Pick<AgentApi, 'ask'>, path: string): Promise<readonly unknown[]> {
+/** `null` if the read has failed. */
+async function listAt(
+  api: Pick<AgentApi, 'ask'>,
+  path: string,
+): Promise<readonly unknown[] | null> {
   const seen = await look(api, path);
-  return 'found' in seen && Array.isArray(seen.found) ? seen.found : [];
+  return 'found' in seen && Array.isArray(seen.found) ? seen.found : null;
 }

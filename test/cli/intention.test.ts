@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { intentionCommands } from '../../src/cli/commands/intention.ts';
+import { datacenterEndingNote } from '../../src/cli/datacenter-endings.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { asRecorded, readRecordedRun, runLine } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
@@ -125,6 +126,13 @@ it.each(['web stock.dc1', 'web.DC1 stock'])('%s is not taken for a call of stock
   expect((await run(`intention get ${pair}`)).exit).toBe(1);
   expect(await run(`intention check ${pair}`)).toMatchObject({ stderr: note });
   expect(await run(`intention create ${pair}`)).toMatchObject({ exit: 0, stderr: note });
+});
+
+it('a name with a dot is not taken as meant when the datacenters cannot be read', async () => {
+  const api = { ask: () => Promise.reject(new Error('no answer')) };
+  expect(await datacenterEndingNote(api, ['web', 'db.west'])).toMatch(
+    /^The datacenters cannot be read, so west may be one\./,
+  );
 });
 
 it('a name with a dot is denied if it is meant', async () => {
