@@ -39,8 +39,9 @@ function measured(description: object): number {
   return bytes;
 }
 
-export function serviceBytes({ service }: LocalService): number {
-  return SERVICE_BYTES + measured(service);
+/** A proxy also counts its central settings, which go into the catalog with it. */
+export function serviceBytes({ service, central }: LocalService): number {
+  return SERVICE_BYTES + measured(service) + (central === undefined ? 0 : measured(central));
 }
 
 /** A maintenance with a short reason is free, so that an operator can always begin one. */

@@ -20,7 +20,7 @@ const INVALID: readonly RegExp[] = [
   /\[\d+\] Partition ".*" requires Consul Enterprise|\.Weight must not be negative/,
   /enforcing_consecutive_gateway_failure|\.RequestNormalization\.|must list networks, addresses/,
   /Consumers\[\d+\]: [^\0]* is not a valid peer name|cannot be exported: servers stay private/,
-  /the chain of ".*" is too large/,
+  /the chain of ".*" is too large|the defaults of ".*" are too large/,
   // What Envoy would refuse in intentions, JWT providers and API gateways
   /must be one line of text|is no expression for Envoy|\.Path must name a claim/,
   /JWKS must encode a key set|is no algorithm for signatures|must be (in )?base64url|is no valid key/,

@@ -10,11 +10,13 @@ import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { FetchLimit } from '../../rpc/fetch-limit.ts';
 import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
+import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../rpc/methods/config-entry.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
 import { followQuery, paced } from '../../world/follow-query.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
+import { DefaultsRoom } from './defaults-room.ts';
 
 const WAIT_MS = 600_000;
 const WITHOUT_PEERS_MS = 60_000;
@@ -52,10 +54,18 @@ export class SharedReads {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #limit: FetchLimit;
+  readonly #room: DefaultsRoom;
   readonly #followed = new Map<string, Followed>();
 
   /** `limit` applies to each distinct request. */
-  constructor(rpc: RpcCaller, clock: Clock, log: Log, limit = new FetchLimit(clock, null)) {
+  constructor(
+    rpc: RpcCaller,
+    clock: Clock,
+    log: Log,
+    limit = new FetchLimit(clock, null),
+    room = new DefaultsRoom(),
+  ) {
+    this.#room = room;
     this.#rpc = rpc;
     this.#clock = clock;
     this.#log = log;
@@ -151,6 +161,19 @@ export class SharedReads {
       publish(next);
     };
     const turn = this.#limit.turns();
+    const room = method.name === CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG.name ? this.#room : null;
+    if (room !== null) signal.addEventListener('abort', () => room.release(signal));
+    let lacksRoom = false;
+    // An answer that has no room is dropped, and tried again when the query next returns.
+    const offer = (answer: Reply): void => {
+      const error = room?.take(signal, answer) ?? null;
+      if (error === null) note({ answer, isCutOff: false });
+      else if (state.isCutOff) note({ ...state, isCutOff: false });
+      if (error !== null && !lacksRoom) warn(error);
+      lacksRoom = error !== null;
+    };
+    const warn = (error: unknown): void =>
+      this.#log.warn('proxies go on without an answer', { ...subjectOf(method, request), error });
     return followQuery<number>(this.#clock, signal, {
       retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
       ask: async (last) => {
@@ -163,9 +186,7 @@ export class SharedReads {
           .call(method, { ...request, ...waiting }, signal)
           .catch((error) => this.#withoutPeers(method, index, error));
         logged = '';
-        if (!signal.aborted && (index === 0 || answer.Index !== index)) {
-          note({ answer, isCutOff: false });
-        }
+        if (!signal.aborted && (index === 0 || answer.Index !== index || lacksRoom)) offer(answer);
         return answer.Index;
       },
       answered: paced(this.#clock, signal),
@@ -174,7 +195,7 @@ export class SharedReads {
         if (!state.isCutOff && isLinkDown(textOf(error))) note({ ...state, isCutOff: true });
         if (failures < LOGGED_FROM_FAILURE || textOf(error) === logged) return;
         logged = textOf(error);
-        this.#log.warn('proxies go on without an answer', { ...subjectOf(method, request), error });
+        warn(error);
       },
     });
   }

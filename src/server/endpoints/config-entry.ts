@@ -27,12 +27,7 @@ import * as method from '../../rpc/methods/config-entry.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
 import { applyConfigEntry } from '../../state/fsm/operations.ts';
-import {
-  configEntries,
-  configEntry,
-  resolvedServiceConfig,
-  SERVICE_INTENTIONS,
-} from '../../state/store/index.ts';
+import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import { applyFor } from '../history/authors.ts';
 import { entriesFor } from '../peering/older-members.ts';
@@ -51,6 +46,7 @@ import {
 } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
+import { sendableDefaults } from './merged-settings.ts';
 import { refusePermit } from './permits.ts';
 import { answerRead, leadingCurrent, queryMeta } from './read.ts';
 
@@ -125,7 +121,7 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
     }),
 
     serve(method.CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, async (request, origin) =>
-      answerRead(deps, request, origin, (reader) => resolvedServiceConfig(reader, request)),
+      answerRead(deps, request, origin, (reader) => sendableDefaults(reader, request)),
     ),
 
     serve(method.CONFIG_ENTRY_LIST_ALL, async (request, origin) => {

@@ -15,7 +15,11 @@ import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import { configEntryRow } from '../../../src/model/config-entry/config-entry.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
 import * as catalog from '../../../src/rpc/methods/catalog.ts';
-import { CONFIG_ENTRY_APPLY, CONFIG_ENTRY_LIST } from '../../../src/rpc/methods/config-entry.ts';
+import {
+  CONFIG_ENTRY_APPLY,
+  CONFIG_ENTRY_LIST,
+  CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG,
+} from '../../../src/rpc/methods/config-entry.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
 import type { MsgpackAny } from '../../../src/wire/msgpack/reader.ts';
 import { any, decode, encode } from '../../../src/wire/msgpack/schema.ts';
@@ -122,6 +126,20 @@ test('MergeCentralConfig applies the defaults to proxies, and follows their chan
   await put('service-defaults', 'web', { Protocol: 'grpc' });
   expect((await federation.simulation.settle(waiting)).Index).toBeGreaterThan(MinQueryIndex);
   expect(await settings(true)).toEqual(['grpc', 'grpc', 'grpc']);
+});
+
+test('refuses defaults that would be repeated beyond what an answer can carry', async () => {
+  const Defaults = { EnvoyClusterJSON: JSON.stringify({ name: 'c'.repeat(1_000_000) }) };
+  await put('service-defaults', 'wide', { UpstreamConfig: { Defaults } });
+  const resolve = (upstreams: number) =>
+    call(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, {
+      ...CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG.request.zero(),
+      Datacenter,
+      Name: 'wide',
+      UpstreamIDs: Array.from({ length: upstreams }, (_, at) => ({ ID: `u${at}` })),
+    });
+  expect((await resolve(2)).UpstreamIDConfigs).toHaveLength(2);
+  await expect(resolve(40)).rejects.toThrow('the defaults of "wide" are too large');
 });
 
 test('a filter of the list of services selects their instances', async () => {

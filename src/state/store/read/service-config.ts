@@ -113,7 +113,18 @@ function upstreamConfig(
   };
 }
 
+/**
+ * A write wakes the reads of all proxies of a service at once, and they share one decoded entry. It is
+ * held weakly, because the quota of the store counts only the row.
+ */
+const DECODED = new WeakMap<ConfigEntryRow, WeakRef<DefaultsEntry>>();
+
 /** Decodes an entry of either kind; null gives empty defaults. */
 function defaultsOf(row: ConfigEntryRow | null): DefaultsEntry {
-  return row === null ? DefaultsEntry.zero() : decode(DefaultsEntry, row.body);
+  if (row === null) return DefaultsEntry.zero();
+  const known = DECODED.get(row)?.deref();
+  if (known !== undefined) return known;
+  const entry = decode(DefaultsEntry, row.body);
+  DECODED.set(row, new WeakRef(entry));
+  return entry;
 }
