@@ -108,6 +108,7 @@ function commonDeps(
     ...sharing,
     silenceCause: (replica: string) => silenceCause(sharing, replica),
     pull: pullFrom(base, store, rpc),
+    rpc: rpc.router.forwarder,
     others: () =>
       namesOfAble(placesIn(store.view(), datacenter, rpc.router.view().datacenters), 'getsShares'),
     // Releases that announce themselves in gossip know shared keys.

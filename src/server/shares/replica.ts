@@ -3,6 +3,7 @@
  * their order. They only find out facts and carry out writes.
  */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { hubIn } from '../../federation/sites/records.ts';
@@ -17,6 +18,7 @@ import {
   type ShareOffer,
 } from '../../model/kv/key-share.ts';
 import { type TxnOp, TxnRequest, type TxnResponse } from '../../model/kv/txn.ts';
+import type { RpcCaller } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import type { StoreSize } from '../../state/store/size.ts';
 import { kvsTable, sessionsTable } from '../../state/store/tables.ts';
@@ -26,6 +28,7 @@ import { ENTRY_BYTES } from '../quota/growth.ts';
 import type { GroupLimit } from '../quota/limit.ts';
 import type { RequestChange } from '../record-change.ts';
 import { Draft, deletionOp, keyOp, memoryRefusal } from './draft.ts';
+import { isRefusedPrimary, isUnknownPrimary } from './known-source.ts';
 import { claimRefusal, type ShareChanges } from './owner.ts';
 import { type Claim, hasSource, sourceIn } from './records.ts';
 import type { Tally } from './tally.ts';
@@ -41,6 +44,8 @@ export type PullFrom = (
 export interface ReplicaDeps extends TrackerDeps {
   readonly datacenter: string;
   readonly pull: PullFrom;
+  /** Reaches other datacenters, as replication does. */
+  readonly rpc: RpcCaller;
   readonly raftApply: RaftApply;
   /** The memory that the smallest voters have for data. */
   readonly room: () => GroupLimit;
@@ -95,6 +100,8 @@ export class KeyReplica {
   /** A draft outlasts failed calls, so that a large transfer ends even on a line that keeps breaking. */
   readonly #drafts = new Map<string, Draft>();
   #offers: readonly ShareOffer[] = [];
+  /** Whether the source has the name of the primary, but not its history. */
+  #isStranger = false;
 
   constructor(deps: ReplicaDeps, source: string) {
     this.#deps = deps;
@@ -123,6 +130,11 @@ export class KeyReplica {
     }
     this.#offers = reply.Offers;
     this.#keepOnly(reply.Offers.map(({ Prefix }) => Prefix));
+    // A source cannot change its disk without a failed call, after which nothing counts as seen.
+    const mayHaveChanged = seen === '' || this.#isStranger || isRefusedPrimary(store, source);
+    if (mayHaveChanged && reply.Offers.length > 0) {
+      this.#isStranger = await isUnknownPrimary(this.#deps, source, signal);
+    }
     const standings = await Promise.all(reply.Offers.map((offer) => this.#standing(offer)));
     return { version: reply.Version, standings, claims: this.#claims() };
   }
@@ -261,6 +273,7 @@ export class KeyReplica {
     const ownKeys = claim === 'settled' ? 0 : this.#ownKeys(offer, tally);
     const obstacle =
       sizeRefusal(offer) ||
+      (this.#isStranger && !isEqual ? this.#strangerText(offer.Prefix) : '') ||
       (isEqual ? '' : memoryRefusal(offer, tally, this.#deps.room())) ||
       (claim === 'settled' ? '' : this.#obstacle(offer.Prefix));
     return { offer, claim, isEqual, localKeys: tally.keys, ownKeys, obstacle };
@@ -276,6 +289,11 @@ export class KeyReplica {
     return settled
       .filter((prefix) => prefix.startsWith(Prefix) && isOutermost(prefix))
       .reduce((left, prefix) => left - rows.range(prefix).length, keys);
+  }
+
+  #strangerText(prefix: string): string {
+    const save = inSentence(mobius('kv export', {}, prefix));
+    return `${this.#source} lacks writes that ${this.#deps.datacenter} has replicated, so its keys may be the older ones. Save those of ${this.#deps.datacenter} there with ${save}, and then let it follow the primary again`;
   }
 
   #obstacle(prefix: string): string {

@@ -172,6 +172,31 @@ test('nothing is overwritten or emptied without a yes, and a yes counts once', L
 });
 
 test(
+  'a primary on an old copy of its disk takes no keys from a replica unasked',
+  LIMIT,
+  async () => {
+    const { simulation, east, shop } = await datacenters(1, { east: 1, shop: 1 });
+    await east.json('PUT', '/v1/kv/p/old', '1');
+    await east.json('PUT', `${SHARES}?prefix=p/&to=shop`);
+    await untilState(east, 'p/', 'shop', 'current');
+    const image = await east.copyDisks();
+    await east.json('PUT', '/v1/kv/p/new', '2');
+    await east.json('PUT', '/v1/config', { Kind: 'service-defaults', Name: 'web' });
+    await untilKeys(shop, 'p/', { 'p/new': '2', 'p/old': '1' });
+    await simulation.run(5 * SECOND_MS);
+
+    await east.replaceDisks(image);
+    await east.restart();
+    expect((await untilState(east, 'p/', 'shop', 'refused'))?.Problem).toContain('kv export p/');
+    await simulation.run(MINUTE_MS);
+    expect(await keysAt(shop, 'p/')).toEqual({ 'p/new': '2', 'p/old': '1' });
+
+    await shop.json('PUT', '/v1/operator/primary-join?primary=east');
+    await untilKeys(shop, 'p/', { 'p/old': '1' });
+  },
+);
+
+test(
   'spokes get keys by their certificates, and show the lag while the hub is off',
   LIMIT,
   async () => {
