@@ -83,7 +83,7 @@ export const AGENT_FLAGS: readonly FlagSpec[] = [
 /** Flags of commands that read or write data of a datacenter. */
 export const DATACENTER_FLAGS: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
-  { name: 'stale', kind: 'bool', help: 'Allow any server to answer, not only the leader.' },
+  { name: 'stale', kind: 'bool', help: 'Let any server answer reads. Writes need the leader.' },
 ];
 
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */

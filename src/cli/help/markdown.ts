@@ -25,8 +25,9 @@ the directory of \`service install\` as if \`-data-dir\` had named it, if they m
 The diagnosis token reads no keys, events, ACLs or backups, so a command for those is sent without a token. A server
 without a federation is found only while it runs.
 
-\`login\`, \`logout\` and \`connect envoy\` never use \`management.token\`. If the agent does not answer or refuses, the error
-says what was used. An empty list comes with a warning if the token may not read everything.`;
+\`login\`, \`logout\` and \`connect envoy\` never use \`management.token\`. \`login\` sends a secret of yours, so it finds
+its agent as if you had named a token. If the agent does not answer or refuses, the error says what was used.
+An empty list comes with a warning if the token may not read everything.`;
 
 const CONNECTION = `Commands send requests to the HTTP API of an agent, at \`http://…\`, \`https://…\` or \`unix://…\`. A flag has
 precedence over its variable. Either flag for a token has precedence over both \`CONSUL_HTTP_TOKEN\` and
