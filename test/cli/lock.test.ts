@@ -5,10 +5,18 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startChild } from '../../src/cli/child-program.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
 import { lockCommand } from '../../src/cli/commands/lock.ts';
+import { runCommandLine } from '../../src/cli/run.ts';
+import { HttpClient, type HttpRequest } from '../../src/wire/http/client.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
-import { asRecorded, readRecordedRun, runLine } from '../support/agents/terminal.ts';
+import {
+  asRecorded,
+  createMemoryTerminal,
+  readRecordedRun,
+  runLine,
+} from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
+import { ManualClock } from '../support/world/manual-clock.ts';
 
 const POLL_MS = 5;
 
@@ -107,4 +115,87 @@ it('ends the program when the lock is lost, or the user interrupts it', async ()
   for (const stop of interrupts) stop();
   expect((await stopped).stdout).toContain('Shutdown triggered, killing child');
   expect(await keys()).toBe('');
+});
+
+/**
+ * Runs `lock` with a manual clock, over a line to the server that can be cut. A request on a cut
+ * line gets no answer, and fails only if it has a time limit. The program runs until it is stopped.
+ */
+function overLine(...args: readonly string[]) {
+  const clock = new ManualClock();
+  const client = new HttpClient({ url: server.target.baseUrl });
+  const line = { isCut: false, runs: false, answered: [] as string[] };
+  const request = async (asked: HttpRequest) => {
+    if (line.isCut) {
+      await new Promise((_, reject) => {
+        if (asked.timeoutMs) clock.setTimeout(() => reject(new Error('silence')), asked.timeoutMs);
+      });
+    }
+    const answer = await client.request(asked);
+    line.answered.push(asked.path);
+    return answer;
+  };
+  let end = (_: undefined): void => {};
+  const ended = new Promise<undefined>((resolve) => {
+    end = resolve;
+  });
+  const signal = async () => {
+    line.runs = false;
+    end(undefined);
+  };
+  const command = lockCommand({
+    world: { clock, disk },
+    onInterrupt: () => {},
+    startChild: async () => {
+      line.runs = true;
+      return { pid: 1, ended, signal, isRunning: () => line.runs, release() {} };
+    },
+  });
+  const terminal = createMemoryTerminal({ CONSUL_HTTP_ADDR: server.target.baseUrl });
+  const connect = () => ({
+    request,
+    stream: client.stream.bind(client),
+    upload: client.upload.bind(client),
+    close: () => client.close(),
+  });
+  const exit = runCommandLine('mobius', [command], ['lock', ...args, 'job'], {
+    ...terminal,
+    connect,
+  });
+  const count = (part: string) => line.answered.filter((path) => path.includes(part)).length;
+  return { clock, line, count, exit, terminal };
+}
+
+it.each([1, 2])('stops one of %i holders that is cut off, within the TTL', async (places) => {
+  const holder = overLine('-child-exit-code', `-n=${places}`, `cut/${places}`);
+  const { clock, line, count } = holder;
+  await until(async () => line.runs);
+  for (let renewals = 1; renewals <= 10; renewals++) {
+    await clock.advance(3_000);
+    await until(async () => count('/renew/') === renewals);
+  }
+  line.isCut = true;
+  await clock.advance(14_999);
+  expect(line.runs).toBe(true);
+  await clock.advance(1);
+  expect(line.runs).toBe(false);
+  await clock.advance(60_000);
+  expect(await holder.exit).toBe(2);
+  expect(holder.terminal.stderr()).toMatch(/lock was lost.*\nLock release failed/);
+});
+
+it('starts no program for a waiter whose session has ended', async () => {
+  const holders = [1, 2].map(() => overLine('-n=2', '-name=holder', 'ended'));
+  await until(async () => holders.every(({ line }) => line.runs));
+  const waiter = overLine('-n=2', '-name=waiter', 'ended');
+  await until(async () => waiter.count('recurse') > 0);
+  const session = `${server.target.baseUrl}/v1/session`;
+  const all = (await (await fetch(`${session}/list`)).json()) as { ID: string; Name: string }[];
+  for (const name of ['waiter', 'holder']) {
+    for (const { ID } of all.filter(({ Name }) => Name === name))
+      await (await fetch(`${session}/destroy/${ID}`, { method: 'PUT' })).text();
+  }
+  expect(await waiter.exit).toBe(1);
+  expect(waiter.terminal.stderr()).toContain('the session has ended while it waited');
+  await Promise.all(holders.map(({ exit }) => exit));
 });

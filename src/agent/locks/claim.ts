@@ -62,14 +62,29 @@ export function lookMs({ clock, waitMs }: ClaimOptions, startedAt: number): numb
   return left < 0 ? undefined : left;
 }
 
+type Holds = (index: string | undefined) => Promise<string | undefined>;
+
+/**
+ * Resolves when `holds` says that the claim is lost, or its session may be over. The reads alone do
+ * not suffice: they wait for minutes on a host that is cut off, while another host takes the claim.
+ */
+export async function whileHeld(
+  options: ClaimOptions,
+  session: Session | undefined,
+  signal: AbortSignal,
+  holds: Holds,
+): Promise<void> {
+  await Promise.race([session?.mayBeOver(signal), whileSeen(options, signal, holds)]);
+}
+
 /**
  * Calls `holds` until it resolves to `undefined`. The index that it resolves to is passed to the
  * next call, which blocks on it. Failed reads are retried: another server may soon take over.
  */
-export async function whileHeld(
+async function whileSeen(
   { clock, retries }: ClaimOptions,
   signal: AbortSignal,
-  holds: (index: string | undefined) => Promise<string | undefined>,
+  holds: Holds,
 ): Promise<void> {
   let index: string | undefined;
   let left = retries;

@@ -1,6 +1,7 @@
 /** KV operations over the agent's HTTP API, for locks and remote execution. */
 
 import { JsonNumber, type JsonValue, parseJson } from '../../base/json/parse.ts';
+import { DAY_MS, MINUTE_MS } from '../../base/time.ts';
 import {
   type HttpAnswer,
   type HttpRequest,
@@ -41,11 +42,18 @@ export interface Found<T> {
 
 type Write = 'acquire' | 'release' | 'cas';
 
+/** How long an agent may stay silent, beyond the wait of a blocking query. */
+export const ANSWER_MS = 30_000;
+/** The wait of the blocking queries of a caller that names none. */
+const WAIT_MS = 5 * MINUTE_MS;
+/** The servers add up to a sixteenth to a wait. */
+const WAIT_FACTOR = 17 / 16;
+
 export class KvClient {
   readonly #ask: AskAgent;
 
   constructor(ask: AskAgent) {
-    this.#ask = ask;
+    this.#ask = (request) => ask({ timeoutMs: ANSWER_MS, ...request });
   }
 
   async get(key: string, options: ReadOptions = {}): Promise<Found<Pair | undefined>> {
@@ -92,15 +100,17 @@ export class KvClient {
   async #read(
     key: string,
     form: AskQuery,
-    { index, waitMs, consistent, signal }: ReadOptions,
+    { index, waitMs = WAIT_MS, consistent, signal }: ReadOptions,
   ): Promise<Found<readonly JsonValue[]>> {
+    const blocksMs = index === undefined ? 0 : waitMs;
     const answer = await this.#ask({
       method: 'GET',
+      timeoutMs: ANSWER_MS + Math.ceil(Math.min(blocksMs, DAY_MS) * WAIT_FACTOR),
       path: pathOf(key),
       query: {
         ...form,
         index,
-        wait: waitMs === undefined ? undefined : `${Math.max(Math.ceil(waitMs), 1)}ms`,
+        wait: index === undefined ? undefined : `${Math.max(Math.ceil(waitMs), 1)}ms`,
         consistent,
       },
       ...(signal && { signal }),

@@ -67,7 +67,7 @@ export class Lock implements Claim {
   }
 
   lost(signal: AbortSignal): Promise<void> {
-    return whileHeld(this.#options, signal, async (index) => {
+    return whileHeld(this.#options, this.#session, signal, async (index) => {
       const desired = { consistent: true, signal, ...(index !== undefined && { index }) };
       const seen = await this.#kv.get(this.#key, desired);
       return seen.found?.session === this.#session?.id ? seen.index : undefined;

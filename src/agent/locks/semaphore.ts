@@ -54,6 +54,9 @@ export class Semaphore implements Claim {
         waitMs: waitMs ?? 0,
         ...(index !== undefined && { index }),
       });
+      if (!seen.found.some((pair) => pair.session === session)) {
+        throw new Error('the session has ended while it waited for a place');
+      }
       const places = this.#placesIn(seen.found);
       if (places.limit !== limit) {
         throw new Error(`semaphore limit conflict (lock: ${places.limit}, local: ${limit})`);
@@ -102,7 +105,7 @@ export class Semaphore implements Claim {
   }
 
   lost(signal: AbortSignal): Promise<void> {
-    return whileHeld(this.#options, signal, async (index) => {
+    return whileHeld(this.#options, this.#session, signal, async (index) => {
       const desired = { consistent: true, signal, ...(index !== undefined && { index }) };
       const seen = await this.#kv.list(`${this.#prefix}/`, desired);
       const holds = this.#placesIn(seen.found).holders.has(this.#session?.id ?? '');

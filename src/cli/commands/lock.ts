@@ -49,6 +49,8 @@ Locks are shared with "consul lock".
 If the lock is lost, the program and all that it has started get SIGTERM, and
 SIGKILL five seconds later. Only a daemon that calls setsid may escape.
 With -child-exit-code, the command exits with 2 then, or if the program fails.
+The lock also counts as lost if its session cannot be renewed for 15 seconds,
+whatever -monitor-retry says, since another host may then take it.
 
 To elect a leader, run the same command on several hosts of a datacenter: one
 runs the program, and another takes over when it ends. For the prefix
@@ -129,10 +131,17 @@ async function runLocked(
         interrupted.signal,
       );
   }
-  await attempt('Lock release failed', () => claim.release());
-  const gone = await attempt('Lock cleanup failed', () => claim.cleanUp());
-  say(gone ? 'Cleanup succeeded' : 'Cleanup aborted, lock in use');
-  return failed && flags.bool('child-exit-code') ? CHILD_FAILED : 0;
+  const code = failed && flags.bool('child-exit-code') ? CHILD_FAILED : 0;
+  try {
+    await attempt('Lock release failed', () => claim.release());
+    const gone = await attempt('Lock cleanup failed', () => claim.cleanUp());
+    say(gone ? 'Cleanup succeeded' : 'Cleanup aborted, lock in use');
+  } catch (error) {
+    // What has made the lock get lost often makes its release fail too.
+    if (code === 0) throw error;
+    terminal.err(`${textOf(error)}\n`);
+  }
+  return code;
 }
 
 interface LockOptions {
