@@ -100,6 +100,43 @@ test('a lock in a transaction is rejected too', async () => {
   expect(written).toEqual([]);
 });
 
+test('a lock does not follow the end of its holder into the log, where no lock delay applies', async () => {
+  const HOLDER = '99999999-2222-3333-4444-555555555555';
+  const harness = new StoreHarness();
+  harness.node('n');
+  harness.session('create', { ID: SESSION, Node: 'n' });
+  harness.session('create', { ID: HOLDER, Node: 'n', LockDelay: 15e9 });
+  harness.kv('lock', KEY, { Session: HOLDER });
+  const written: unknown[] = [];
+  const deps = simulatedServer({
+    store: harness.store,
+    raftApply: async (_type: unknown, _codec: unknown, request: unknown) => {
+      written.push(request);
+      return true;
+    },
+  });
+  const origin = { remote: null, signal: new AbortController().signal };
+  const call = (name: string, request: unknown) =>
+    [...kvsEndpoints(deps), ...txnEndpoints(deps)]
+      .find(({ method }) => method.name === name)
+      ?.handle(request, origin);
+  const txn = (...verbs: readonly string[]) => {
+    const Ops = verbs.map((Verb) => TxnOp.of({ KV: TxnKVOp.of({ Verb, DirEnt }) }));
+    return call(TXN_APPLY.name, TxnRequest.of({ Ops }));
+  };
+  expect(await call(KVS_APPLY.name, KVSRequest.of({ Op: 'lock', DirEnt }))).toBe(false);
+  expect(await txn('get', 'lock')).toEqual({
+    Results: null,
+    Errors: [{ OpIndex: 1, What: `failed to lock key "${KEY}", lock is already held` }],
+  });
+  expect(written).toEqual([]);
+  // The holder may write again, and a transaction may free the key itself.
+  const again = KVSRequest.of({ Op: 'lock', DirEnt: { ...DirEnt, Session: HOLDER } });
+  await call(KVS_APPLY.name, again);
+  await txn('delete', 'lock');
+  expect(written).toHaveLength(2);
+});
+
 test('a transaction with only reads finds writes of the former leader', async () => {
   const { deps, call } = newLeader();
   const KV = TxnKVOp.of({ Verb: 'get', DirEnt: DirEntry.of({ Key: 'told' }) });

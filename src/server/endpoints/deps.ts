@@ -167,7 +167,7 @@ export interface ReplicationAccess {
 /** What every read needs. */
 export interface ReadDeps {
   readonly datacenter: string;
-  /** Without `dryRun`, the dry run of config entries is not served. */
+  /** Without `dryRun`, config entries and transactions cannot be tried. */
   readonly store: StoreSource & Partial<DryRunStore>;
   /** Absent: Consul's defaults. */
   readonly queryTimes?: QueryTimes;

@@ -74,7 +74,8 @@ function entriesBytes({ Entries }: { readonly Entries: readonly DirEntry[] | nul
 
 /**
  * Checks what only the leader can check. Returns false if a lock is refused because of the key's
- * lock delay, which is kept in the leader's memory. Throws for requests that would fail anyway.
+ * lock delay, which is kept in the leader's memory, or because its holder has one. Throws for
+ * requests that would fail anyway.
  */
 function mayApply(deps: KvDeps, { Op, DirEnt }: KVSRequest): boolean {
   const op = Op as KVOp;
@@ -86,5 +87,15 @@ function mayApply(deps: KvDeps, { Op, DirEnt }: KVSRequest): boolean {
   validSessionId(DirEnt.Session);
   const { result } = sessionById(deps.store.view(), DirEnt.Session);
   if (result === null) throw new RpcError(`invalid session ${JSON.stringify(DirEnt.Session)}`);
-  return true;
+  return !isHeldWithDelay(deps.store.view(), DirEnt);
+}
+
+/**
+ * Whether another session holds the key, and has a lock delay. Such a lock must not go into the log:
+ * the end of that session may be there already, and the state machine knows no lock delays.
+ */
+export function isHeldWithDelay(reader: StoreReader, { Key, Session }: DirEntry): boolean {
+  const holder = kvGet(reader, Key).result?.Session ?? '';
+  if (holder === '' || holder === Session) return false;
+  return (sessionById(reader, holder).result?.LockDelay ?? 0) > 0;
 }

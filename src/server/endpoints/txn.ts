@@ -14,6 +14,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/txn.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { readTxn } from '../../state/store/index.ts';
+import { applyTxn, TxnFailure } from '../../state/store/write/txn.ts';
 import { applyFor } from '../history/authors.ts';
 import {
   preparedService,
@@ -24,6 +25,7 @@ import {
 } from './catalog-write.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
+import { isHeldWithDelay } from './kvs.ts';
 import { leadingCurrent, queryMeta, readable } from './read.ts';
 import { mayLackClaims, refuseReplica } from './replica-writes.ts';
 
@@ -39,6 +41,8 @@ export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
       }
       const { ops, errors } = preparedOps(deps, request.Ops ?? []);
       if (errors.length > 0) return { Results: null, Errors: errors };
+      const failures = locks ? heldLockErrors(deps, ops) : [];
+      if (failures.length > 0) return { Results: null, Errors: failures };
       const prepared = { ...request, Ops: ops };
       // The state machine answers a transaction with its results or with its failures.
       const raftApply = applyFor(deps, request, origin);
@@ -53,6 +57,17 @@ export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
       return { ...readTxn(deps.store.view(), ops), ...meta };
     }),
   ];
+}
+
+/**
+ * The errors of a transaction that would wait in the log for the end of another session: see
+ * `isHeldWithDelay`. It is tried, since one of its own operations may free the key.
+ */
+function heldLockErrors({ store }: TxnDeps, ops: readonly TxnOp[]): readonly TxnError[] {
+  const view = store.view();
+  if (!ops.some(({ KV }) => KV?.Verb === 'lock' && isHeldWithDelay(view, KV.DirEnt))) return [];
+  const outcome = store.dryRun?.((tx) => applyTxn(tx, ops));
+  return outcome instanceof TxnFailure ? outcome.errors : [];
 }
 
 interface PreparedOps {
