@@ -145,7 +145,7 @@ export const SERVER_PROBLEMS = {
     cause: ({ datacenter }) =>
       `The gateways reach a server of ${datacenter}, which closes the connection without a TLS handshake.`,
     remedy: ({ datacenter }) =>
-      advice`Set ca_file, cert_file, key_file and connect.enable_mesh_gateway_wan_federation = true on the servers of ${datacenter}, and restart them.`,
+      advice`If ${datacenter} is joining or restarting, this ends by itself. If it lasts, and its servers do not run under "mobius start", set ca_file, cert_file, key_file and connect.enable_mesh_gateway_wan_federation = true on them, and restart them.`,
   }),
   'server.cut-off': problem({
     ...ON_PATH,
