@@ -7,6 +7,7 @@ import { AclReplicationState } from '../../src/federation/replication/acl-status
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
 import { type CaOwnerDeps, caChanges } from '../../src/server/ca/owner.ts';
+import { vaultWarnings } from '../../src/server/ca/vault/token.ts';
 import type { ReplicatedAcls, ReplicationAccess } from '../../src/server/endpoints/deps.ts';
 import type { Loss } from '../../src/state/fsm/primary-join.ts';
 import { createFederationSupportActor } from '../federation/federation-support.ts';
@@ -139,7 +140,7 @@ function caOwnerSpec({ base, raft, rpc }: Lasting, copying: CaOwnerDeps['copying
 }
 
 function authorityDuties(
-  { plan, world, log, bus }: Foundation,
+  { plan, world, log, bus, warnings }: Foundation,
   raft: ConsensusParts,
   given: Pick<ConnectCaDeps, 'rpc' | 'copies' | 'epoch'>,
 ): readonly ChildSpec[] {
@@ -155,6 +156,7 @@ function authorityDuties(
     store: raft.store,
     required: plan.connect.required,
   };
+  warnings.derive('vault', () => vaultWarnings(raft.store, given.epoch.datacenter), 'leader');
   return [connectCaDuty(deps), vaultTokenDuty(deps)];
 }
 

@@ -15,15 +15,17 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { CAConfiguration, CARequest } from '../../../src/model/ca/connect-ca.ts';
 import { readVaultConfig } from '../../../src/model/ca/vault-config.ts';
 import type { OpaqueMap } from '../../../src/model/opaque.ts';
 import type { CaAllowances } from '../../../src/server/ca/vault/host.ts';
-import { VaultToken } from '../../../src/server/ca/vault/token.ts';
+import { tokenFor, VaultToken, vaultWarnings } from '../../../src/server/ca/vault/token.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { createMemoryDisk } from '../../../src/world/memory-disk.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { Disk } from '../../../src/world/world.ts';
 import { ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
-import { NOTHING_ALLOWED } from '../../support/mesh/authority.ts';
+import { datacenter, NOTHING_ALLOWED } from '../../support/mesh/authority.ts';
 import { testCa, testCertificate } from '../../support/protocols/tls-files.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'vault-'));
@@ -33,6 +35,8 @@ const [VAULT, CLIENT] = [testCertificate('vault.test'), testCertificate('client.
 const NOT_ALLOWED = /does not allow .* connect\.ca_allowed_paths/;
 
 let seen: Readonly<Record<string, unknown>>[] = [];
+/** The status of the peer's answers. */
+let statusCode = 200;
 let [plain, secure] = ['', ''];
 
 const answer: RequestListener = async (request, response) => {
@@ -42,6 +46,7 @@ const answer: RequestListener = async (request, response) => {
   // Its client gives up at any moment, and the request may arrive during the next test.
   if (url === '/v1/silent') return;
   seen.push({ method, url, body: await text(request), client, namespace });
+  response.statusCode = statusCode;
   const [, status, to] = /^\/v1\/(30\d)\/(.*)/.exec(url) ?? [];
   if (status)
     response.writeHead(Number(status), { Location: to === 'plain' ? plain : `/v1/${to}` });
@@ -86,6 +91,7 @@ beforeAll(async () => {
 });
 beforeEach(() => {
   seen = [];
+  statusCode = 200;
 });
 afterAll(() => {
   for (const server of servers) server.close();
@@ -293,6 +299,33 @@ it.each([301, 302, 307])(
     await expect(ask({}, { env }, `${status}/b`)).rejects.toThrow(`with ${status}`);
   },
 );
+
+it('the status warns while Vault refuses the token or is sealed, and not of one bad request', async () => {
+  const { deps, harness } = datacenter();
+  const configure = (Token: string) => {
+    const Config = CAConfiguration.of({
+      Provider: 'vault',
+      Config: { Address: plain, ...PATHS, Token },
+    });
+    harness.apply(COMMAND_TYPES.ConnectCA, CARequest, CARequest.of({ Op: 'set-config', Config }));
+  };
+  const after = async (status: number) => {
+    statusCode = status;
+    const token = tokenFor(deps, accessOf({}));
+    await token.ask({ method: 'POST', path: 'i/sign', namespace: '' }).catch(() => {});
+    return vaultWarnings(deps.store, 'dc1');
+  };
+  const warned = (text: string) => [
+    { kind: 'certificate.vault', cause: expect.stringContaining(text) },
+  ];
+  configure('t');
+  expect(await after(503)).toMatchObject(warned('with 503'));
+  expect(await after(200)).toEqual([]);
+  expect(await after(400)).toEqual([]);
+  expect(await after(403)).toMatchObject(warned('does not accept the token'));
+  configure('another');
+  expect(vaultWarnings(deps.store, 'dc1')).toEqual([]);
+});
 
 it("the API of a whole server refuses a file that the server's configuration does not allow", async () => {
   const agent = await startAclAgent('connect { enabled = true, ca_allowed_paths = ["/vault"] }');

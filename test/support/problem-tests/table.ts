@@ -45,6 +45,7 @@ export const PRODUCED_IN: KindsBy = {
   'federation/status/certificates.test.ts': 'certificate.expired certificate.not-yet-valid',
   'federation/status/precautions.test.ts': 'server.cloned token.agent token.gateway',
   'machines/federation/link.test.ts': 'link.silent',
+  'server/ca/vault-host.test.ts': 'certificate.vault',
   'server/peering/beside-consul.test.ts': 'peering.older-agents peering.server-without-port',
   'server/peering/limits.test.ts': 'peering.import-refused',
   'server/shares/view.test.ts': `

@@ -116,6 +116,17 @@ export const CERTIFICATE_PROBLEMS = {
         : clocks;
     },
   }),
+  'certificate.vault': problem({
+    means:
+      'Vault is the CA of the mesh, and was away or sealed, or refused the token, when the leader last asked it',
+    health: 'warning',
+    fields: { datacenter: 'name', error: 'text' },
+    follows: [],
+    cause: ({ datacenter, error }) =>
+      `${datacenter} gets no certificates for the mesh, so calls fail when the present ones end: ${error}.`,
+    remedy: ({ datacenter }) =>
+      advice`Start or unseal Vault, or give the servers of ${datacenter} a token or login that it accepts. This warning ends with the next request that Vault answers.`,
+  }),
   'clock.differs': problem({
     means: 'the clocks of two datacenters are so far apart that they may refuse certificates',
     health: 'warning',

@@ -3,6 +3,7 @@
 import * as z from 'zod/mini';
 import { textOf } from '../../../base/errors/text.ts';
 import { checkedJson } from '../../../base/json/checked.ts';
+import { type Warning, warning } from '../../../federation/status/warnings.ts';
 import { isVault } from '../../../model/ca/provider-config.ts';
 import type { TokenLease } from '../../../model/ca/vault-auth.ts';
 import { readVaultConfig, type VaultAccess } from '../../../model/ca/vault-config.ts';
@@ -14,6 +15,8 @@ import { credentialText } from './host.ts';
 import { askVault, type VaultDeps, VaultRefusal, type VaultRequest } from './request.ts';
 
 const FORBIDDEN = 403;
+/** The lowest status of a Vault that is sealed, or of a proxy that does not reach it. */
+const BAD_GATEWAY = 502;
 
 const Granted = z.object({
   auth: z.object({ client_token: z.string(), lease_duration: z.number() }),
@@ -35,14 +38,33 @@ export class VaultToken {
   readonly #deps: VaultDeps;
   readonly #access: VaultAccess;
   #secret: Promise<string> | null = null;
+  #failure = '';
 
   constructor(deps: VaultDeps, access: VaultAccess) {
     this.#deps = deps;
     this.#access = access;
   }
 
+  /** Why the latest request has shown that Vault signs nothing; `''` if it has not. */
+  get failure(): string {
+    return this.#failure;
+  }
+
   /** Resolves to the body of the answer. Logs in again if Vault no longer knows the token. */
   async ask(request: VaultRequest): Promise<string> {
+    try {
+      const text = await this.#askLoggedIn(request);
+      this.#failure = '';
+      return text;
+    } catch (error) {
+      // Such a status is about one request: a caller's CSR, or a look at what may not exist.
+      const isOfRequest = error instanceof VaultRefusal && error.status < BAD_GATEWAY;
+      this.#failure = isOfRequest ? '' : textOf(error);
+      throw error;
+    }
+  }
+
+  async #askLoggedIn(request: VaultRequest): Promise<string> {
     const used = this.#current();
     const secret = await used;
     try {
@@ -137,6 +159,13 @@ export function tokenFor(deps: AuthorityDeps, access: VaultAccess): VaultToken {
   const inUse = JSON.stringify(storedAccess(deps.store.view()));
   TOKENS.set(deps.store, new Map([...[...known].filter(([one]) => one === inUse), [key, token]]));
   return token;
+}
+
+/** Warns while Vault is away or sealed, or refuses the token of the stored settings. */
+export function vaultWarnings(store: StoreSource, datacenter: string): readonly Warning[] {
+  const tokens = TOKENS.get(store);
+  const error = tokens?.get(JSON.stringify(storedAccess(store.view())))?.failure;
+  return error ? [warning('certificate.vault', { datacenter, error })] : [];
 }
 
 /** `null` unless Vault is the provider. */
