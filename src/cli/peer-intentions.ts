@@ -1,9 +1,12 @@
 /** What the `intention` commands do for a caller in a peer or an untrusted site alone. */
 
 import { inSentence, mobius } from '../base/shell/command.ts';
+import { printable } from '../base/text/printable.ts';
+import { listed } from '../federation/problems/words.ts';
 import { type Caller, callerText, isSameCaller } from '../model/intention/caller.ts';
 import { type AgentApi, unlessMissing } from './agent-api.ts';
 import { changeConfigEntry } from './config-entry-change.ts';
+import { look } from './look.ts';
 
 interface Entry {
   readonly Sources?: readonly { readonly Name: string; readonly Peer?: string }[];
@@ -17,8 +20,8 @@ interface Exports {
 }
 
 /**
- * A line for the operator if the service is not exported to the caller's place, which also shows a
- * mistyped place. Empty if it is, or if the token may not read the exports.
+ * A line for the operator if the service is not exported to the caller's place, or if that place is
+ * mistyped. Empty if it is, or if the token may not read the exports.
  */
 export async function unexportedNote(api: AgentApi, caller: Caller, service: string) {
   if (caller.Peer === '') return '';
@@ -34,6 +37,11 @@ export async function unexportedNote(api: AgentApi, caller: Caller, service: str
       Consumers.some(({ Peer }) => Peer === caller.Peer),
   );
   if (exports === undefined || isExported) return '';
+  const seen = await look<readonly { readonly Name: string }[]>(api, '/v1/peerings');
+  const places = ('found' in seen ? (seen.found ?? []) : []).map(({ Name }) => Name);
+  if (places.length > 0 && !places.includes(caller.Peer)) {
+    return `This datacenter has no site or peer named ${caller.Peer}, so no call to it comes from ${callerText(caller)}. It has ${printable(listed(places))}.\n`;
+  }
   const command = mobius('services export', { name: service, 'consumer-peers': caller.Peer });
   return `This datacenter does not export ${service} to ${caller.Peer}, so ${callerText(caller)} cannot call it here, whatever the intentions say. To export it, run ${inSentence(command)}.\n`;
 }

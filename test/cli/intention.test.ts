@@ -142,3 +142,25 @@ it('a name with a dot is denied if it is meant', async () => {
     expect(await run(`intention create -deny web ${name}`)).toMatchObject({ exit: 0, stderr: '' });
   }
 });
+
+it.each([
+  ['web,till books', 'one intention for each'],
+  ['web,till@shop books', 'one intention for each'],
+  ['web books.service.dc1.consul', 'the name of the service, books.'],
+  ['web books:5432', 'the name of the service, books.'],
+  ['Consul books', 'so write consul.'],
+])('refuses the denial %s, which would stop no call', async (pair, advice) => {
+  const stderr = expect.stringContaining(advice);
+  expect(await run(`intention create -deny ${pair}`)).toMatchObject({ exit: 1, stderr });
+  expect((await run(`intention get ${pair}`)).exit).toBe(1);
+  expect(await run(`intention check ${pair}`)).toMatchObject({ stderr });
+  expect(await run(`intention create ${pair}`)).toMatchObject({ exit: 0, stderr });
+});
+
+it('an odd name is denied if a service has it, or if the user insists', async () => {
+  const body = JSON.stringify({ Node: 'n', Address: '127.0.0.1', Service: { Service: 'own:80' } });
+  await fetch(`${server.target.baseUrl}/v1/catalog/register`, { method: 'PUT', body });
+  for (const name of ['own:80', 'default/a,b', 'peer:shop/a,b', 'Later']) {
+    expect(await run(`intention create -deny ${name} ledger`)).toMatchObject({ exit: 0 });
+  }
+});

@@ -36,6 +36,7 @@ import { type Change, type Command, CommandError, type Terminal, UsageError } fr
 import { datacenterEndingNote } from '../datacenter-endings.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { misspellingNote } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 
@@ -186,7 +187,7 @@ removes one, and leaves the decision to one with * or to the default.`,
         throw new UsageError('Error: Must specify two arguments: source and destination');
       }
       const intentions = await attempt('Error', () => wanted(flags, terminal, disk));
-      const mistake = flags.bool('file') ? '' : await datacenterEndingNote(api, flags.rest);
+      const mistake = flags.bool('file') ? '' : await mistakeIn(api, flags.rest);
       // A useless permission shows at the first call. A useless denial would never show.
       if (mistake !== '' && flags.bool('deny')) throw new CommandError(mistake);
       if (mistake !== '') terminal.err(`${mistake}\n`);
@@ -208,6 +209,11 @@ removes one, and leaves the decision to one with * or to the default.`,
       return together(changes);
     }),
   };
+}
+
+/** Why an intention for these arguments would match no call; empty if no reason is known. */
+async function mistakeIn(api: AgentApi, names: readonly string[]): Promise<string> {
+  return (await datacenterEndingNote(api, names)) || misspellingNote(api, names);
 }
 
 /**
@@ -343,7 +349,7 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
   const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(`${formatted(flags, CHECKED, { Allowed }, Allowed ? 'Allowed' : 'Denied')}\n`);
   if (Allowed) terminal.err(await unexportedNote(api, parseCaller(source), destination));
-  const mistake = await datacenterEndingNote(api, flags.rest);
+  const mistake = await mistakeIn(api, flags.rest);
   if (mistake !== '') terminal.err(`${mistake}\n`);
   return Allowed ? 0 : 1;
 }

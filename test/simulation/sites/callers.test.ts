@@ -148,7 +148,7 @@ test("a name that could mean a site's caller is never taken for a local one", LO
     expect(await said(line)).toContain('only the intentions in shop decide who may call its db');
   expect(await said('create till.eu db.eu')).toBe('Created: till.eu => db.eu (allow)\n');
   expect(await said('match -source till@shop')).toContain('cannot be matched by source');
-  expect(await said('create -deny till@shpo db')).toContain('does not export db to shpo');
+  expect(await said('create -deny till@shpo db')).toContain('no site or peer named shpo');
   expect(await said('create till@shpo db')).toContain('add -replace');
   expect(await said('get till@shpo db')).toMatch(/^Source: +till@shpo\n/);
 
