@@ -4,6 +4,7 @@ import { copyStates } from '../../../src/api/page/app/editor/replication.ts';
 import {
   entryText,
   faultLine,
+  ownersText,
   settingsOf,
   summaryOf,
 } from '../../../src/api/page/app/views/config/entry-text.ts';
@@ -12,6 +13,8 @@ import {
   covering,
   entryWith,
   type Intention,
+  mistakesIn,
+  withSource,
 } from '../../../src/api/page/app/views/intentions/rules.ts';
 import { parseHcl } from '../../../src/base/text/hcl.ts';
 import { CONFIG_ENTRY_KINDS, MESH } from '../../../src/model/config-entry/config-entry.ts';
@@ -106,5 +109,29 @@ it('the summary of intentions names the place of each caller', () => {
   const Sources = [{ Name: 'till' }, { Name: 'till', Peer: 'shop' }, { Name: '*', Peer: 'shop' }];
   expect(summaryOf({ Kind: 'service-intentions', Name: 'db', Sources })).toBe(
     'Sources: till, till@shop, *@shop',
+  );
+});
+
+it('does not compare the entries exported-services of two datacenters', () => {
+  const datacenters = ['east', 'west'];
+  expect(ownersText({ Kind: 'exported-services', Name: 'default' }, datacenters)).toBe(
+    'east, west (not replicated)',
+  );
+  expect(ownersText({ Kind: 'service-defaults', Name: 'db' }, datacenters)).toBeUndefined();
+});
+
+it.each([
+  ['web', 'db.west', ['so write db.']],
+  ['web.East', 'db@west', ['so write web.', 'so write db.']],
+  ['web@west', 'db', ['so write web.']],
+  ['web ', 'db', ['white space']],
+  ['web', 'default/db', ['only the name of the service, db.']],
+  ['Web', 'DB', ['so write web.']],
+  ['Web@shop', 'db.eu', []],
+  ['*', 'own.west', []],
+])('the review of %j → %j warns of %j', (source, DestinationName, parts) => {
+  const services = ['db', 'web-sidecar-proxy', 'own.west'];
+  expect(mistakesIn(withSource({ DestinationName }, source), services, ['east', 'west'])).toEqual(
+    parts.map((part) => expect.stringContaining(part)),
   );
 });

@@ -1,5 +1,6 @@
 /** Config entries as text, and the place in such a text that a refusal is about. */
 
+import { isShared } from '../../../../../model/config-entry/shared-kinds.ts';
 import { callerText } from '../../../../../model/intention/caller.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -115,6 +116,11 @@ function offsetOfItem(text: string, from: number, item: number): number {
     if (token === '{' && depth++ === 0 && seen++ === item) return from + index;
   }
   return -1;
+}
+
+/** The datacenters that have an entry of their own; `undefined` for a replicated kind, whose copies are compared. */
+export function ownersText(entry: ConfigEntry, datacenters: Iterable<string>): string | undefined {
+  return isShared(entry) ? undefined : `${[...datacenters].join(', ')} (not replicated)`;
 }
 
 /** A caller in a site or peer is another one than its namesake here. */

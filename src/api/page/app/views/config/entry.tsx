@@ -26,6 +26,7 @@ import {
   type Format,
   faultLine,
   nameOf,
+  ownersText,
   settingsOf,
 } from './entry-text.ts';
 import { KINDS } from './kinds.ts';
@@ -232,10 +233,8 @@ function Stored({ parts }: { readonly parts: readonly Part<ConfigEntry>[] }) {
         facts={{
           Purpose: KINDS[entry.Kind]?.purpose,
           [`Modify index in ${dc}`]: entry.ModifyIndex,
-          Datacenters: isShared(entry) ? (
+          Datacenters: ownersText(entry, copies.keys()) ?? (
             <Copies parts={parts} copies={copies} digest={digestOf} />
-          ) : (
-            `${[...copies.keys()].join(', ')} (not replicated)`
           ),
         }}
       />

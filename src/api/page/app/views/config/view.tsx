@@ -1,7 +1,6 @@
 /** `config` lists, `config/KIND/NAME` shows an entry, `config/KIND` creates one. */
 
 import { useMemo } from 'preact/hooks';
-import { isShared } from '../../../../../model/config-entry/shared-kinds.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { byText, counted } from '../../data/words.ts';
@@ -12,7 +11,7 @@ import { Empty, Gaps, Loading } from '../../parts/states.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
 import { digestOf, Entry, NewEntry } from './entry.tsx';
-import { type ConfigEntry, nameOf, summaryOf } from './entry-text.ts';
+import { type ConfigEntry, nameOf, ownersText, summaryOf } from './entry-text.ts';
 import { KINDS } from './kinds.ts';
 
 export function View() {
@@ -40,10 +39,8 @@ function columnsOf(parts: readonly Part<unknown>[]): readonly Column<Copied<Conf
       width: '1.5fr',
       wide: true,
       cell: ({ row, copies }) =>
-        isShared(row) ? (
+        ownersText(row, copies.keys()) ?? (
           <Copies parts={parts} copies={copies} digest={digestOf} />
-        ) : (
-          [...copies.keys()].join(', ')
         ),
     },
   ];

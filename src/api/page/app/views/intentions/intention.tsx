@@ -1,8 +1,8 @@
 /** One intention, and the form that creates or changes it. */
 
 import { parseCaller, recordedIntention } from '../../../../../model/intention/caller.ts';
-import { withQuery } from '../../../../../wire/http/api.ts';
-import { useEverywhere, useLive } from '../../data/live.ts';
+import { api, withQuery } from '../../../../../wire/http/api.ts';
+import { useDatacenters, useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { Difference } from '../../editor/code.tsx';
 import { command } from '../../editor/command.ts';
@@ -29,6 +29,7 @@ import {
   intentionIn,
   intentionText,
   matchText,
+  mistakesIn,
   sourceText,
   withSource,
 } from './rules.ts';
@@ -237,6 +238,8 @@ interface FormProps {
 
 function Form({ editing, draft, names }: FormProps) {
   const suggestions = ['*', ...useServiceNames()];
+  const catalog = useLive(api('GET /v1/catalog/services')).value ?? {};
+  const mistakes = mistakesIn(draft, Object.keys(catalog), useDatacenters());
   const route = withQuery(entryRoute(KIND, draft.DestinationName), { dc: settings.primary });
   const entry =
     useLive<IntentionsEntry>(editing.state === 'editing' ? undefined : route).value ?? null;
@@ -257,6 +260,11 @@ function Form({ editing, draft, names }: FormProps) {
           )
         }
       >
+        {mistakes.map((mistake) => (
+          <Notice key={mistake} tone="warning">
+            This intention may have no effect. {mistake}
+          </Notice>
+        ))}
         {withIds.length > 0 && (
           <Notice tone="warning">
             The intentions to {draft.DestinationName} lose their IDs

@@ -8,6 +8,7 @@ import {
   isSameCaller,
   parseCaller,
 } from '../../../../../model/intention/caller.ts';
+import { misplacing, misspelling } from '../../../../../model/intention/misspellings.ts';
 import { type ConfigEntry, settingsOf } from '../config/entry-text.ts';
 
 export type Action = 'allow' | 'deny';
@@ -115,6 +116,22 @@ export function entryWith(
     ...(entry ?? { Kind: 'service-intentions', Name: intention.DestinationName }),
     Sources: at < 0 ? [...sources, ...changed] : sources.toSpliced(at, 1, ...changed),
   });
+}
+
+/** A sentence for each side whose name matches no call. `services` are those of this datacenter. */
+export function mistakesIn(
+  { SourceName, SourcePeer, DestinationName }: Intention,
+  services: readonly string[],
+  datacenters: readonly string[],
+): readonly string[] {
+  const callers = SourcePeer ? [] : services;
+  const isInDatacenter = datacenters.includes(SourcePeer ?? '');
+  return [
+    misspelling('source', SourceName, callers) ||
+      misplacing(isInDatacenter ? `${SourceName}@${SourcePeer}` : SourceName, callers, datacenters),
+    misspelling('destination', DestinationName, services) ||
+      misplacing(DestinationName, services, datacenters),
+  ].filter((sentence) => sentence !== '');
 }
 
 /** The intentions that cover a call; the first decides. An exact destination counts most. */
