@@ -2,6 +2,7 @@
 
 import { isDiagnosisToken } from '../../acl/diagnosis.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { shortName } from '../../base/text/short-name.ts';
 import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import type { ChangeLog } from '../../federation/changes/log.ts';
 import { tokenDescription } from '../../federation/joining/access.ts';
@@ -281,7 +282,9 @@ function keepersOf(overview: Overview, { Key, Accept }: AcceptRequest): readonly
   }
   if (found === undefined) {
     const list = inSentence(mobius('status'));
-    throw new RpcError(`${NOT_ACCEPTED}: no warning has this key now. ${list} lists the keys`);
+    throw new RpcError(
+      `${NOT_ACCEPTED}: no warning has the key ${JSON.stringify(shortName(Key))} now. ${list} lists the keys`,
+    );
   }
   if (!found.Acceptable) {
     throw new RpcError(

@@ -65,14 +65,15 @@ function cannotVote(obstacle: Obstacle) {
   });
 }
 
-function unwritten(what: string, follows: readonly Consequence[]) {
+function unwritten(what: string, follows: readonly Consequence[], orElse = '') {
   return problem({
     ...OF_SERVER,
     means: `${what.toLowerCase()} of a server cannot be written`,
     fields: { node: 'node', error: 'text' },
     follows,
     cause: ({ node, error }) => `${what} of ${node} cannot be written: ${error}.`,
-    remedy: () => advice`Free space on that disk, or repair it. The agent tries again by itself.`,
+    remedy: () =>
+      advice`Free space on that disk, or repair it${orElse}. The agent tries again by itself.`,
   });
 }
 
@@ -265,7 +266,11 @@ export const SERVER_PROBLEMS = {
     remedy: quotaRemedy,
   }),
   'history.failing': unwritten('The history', [AFTER_DISK]),
-  'audit.failing': unwritten('The audit stream', []),
+  'audit.failing': unwritten(
+    'The audit stream',
+    [],
+    '; for a pipe, restart the program that reads it',
+  ),
   'process.failing': problem({
     ...OF_SERVER,
     means:
