@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { intentionCommands } from '../../src/cli/commands/intention.ts';
 import { datacenterEndingNote } from '../../src/cli/datacenter-endings.ts';
+import { mistakeIn } from '../../src/cli/misspelled-services.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { asRecorded, readRecordedRun, runLine } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
@@ -148,6 +149,7 @@ it.each([
   ['web,till@shop books', 'one intention for each'],
   ['web books.service.dc1.consul', 'the name of the service, books.'],
   ['web books:5432', 'the name of the service, books.'],
+  ['web books@dc1', 'in all datacenters, so write books.'],
   ['Consul books', 'so write consul.'],
 ])('refuses the denial %s, which would stop no call', async (pair, advice) => {
   const stderr = expect.stringContaining(advice);
@@ -163,4 +165,10 @@ it('an odd name is denied if a service has it, or if the user insists', async ()
   for (const name of ['own:80', 'default/a,b', 'peer:shop/a,b', 'Later']) {
     expect(await run(`intention create -deny ${name} ledger`)).toMatchObject({ exit: 0 });
   }
+});
+
+it('does not take a catalog that it cannot read for one without the service', async () => {
+  const api = { ask: () => Promise.reject(new Error('no leader')) };
+  expect(await mistakeIn(api, ['Web', 'db'])).toMatch(/cannot be read.* write web\./);
+  expect(await mistakeIn(api, ['web', 'db'])).toBe('');
 });

@@ -33,10 +33,9 @@ import { cutOffWarnings } from '../call-problems.ts';
 import { CHANGED, difference, removeUnless, together } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { datacenterEndingNote } from '../datacenter-endings.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { misspellingNote } from '../misspelled-services.ts';
+import { mistakeIn } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 
@@ -209,11 +208,6 @@ removes one, and leaves the decision to one with * or to the default.`,
       return together(changes);
     }),
   };
-}
-
-/** Why an intention for these arguments would match no call; empty if no reason is known. */
-async function mistakeIn(api: AgentApi, names: readonly string[]): Promise<string> {
-  return (await datacenterEndingNote(api, names)) || misspellingNote(api, names);
 }
 
 /**
