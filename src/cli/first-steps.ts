@@ -94,8 +94,11 @@ const otherProgram: Hint = (program) =>
   `node an address of its own: ${commandLine(mobius('start', OTHER_ADDRESS), program)}`;
 
 export const otherFolder: Hint = (program) =>
-  'The node keeps its data in a directory that it must be able to write: start it elsewhere, or name ' +
-  `one: ${program} start -data-dir=DIRECTORY`;
+  'The node must be able to write its data directory. If it has run as another user, such as root, ' +
+  'start it as that user, or take the files back with "chown -R". For a new node, name another ' +
+  `directory: ${program} start -data-dir=DIRECTORY`;
+
+const freeSpace = (): string => 'Free space on that disk, and run the same command again.';
 
 const higherPort = (): string =>
   'This user may not listen on that port: choose one above 1023 in "ports" of the -config-file.';
@@ -106,7 +109,7 @@ const REMEDIES: Readonly<Record<string, Hint>> = {
   EACCES: otherFolder,
   EEXIST: otherFolder,
   ENOENT: otherFolder,
-  ENOSPC: otherFolder,
+  ENOSPC: freeSpace,
   ENOTDIR: otherFolder,
   EPERM: otherFolder,
   EROFS: otherFolder,

@@ -116,6 +116,19 @@ describe('a failed start', () => {
     expect(refusalText(cause, names)).toMatch(/permission denied\n.*above 1023/);
   });
 
+  it('does not send a node away from its data when the disk is full', () => {
+    const text = refusalText(systemError('ENOSPC', 'write ./mobius-data/raft/vote'), names);
+    expect(text).toMatch(/no space left on device\nFree space on that disk/);
+    expect(text).not.toContain('-data-dir');
+  });
+
+  it('offers another directory only to a new node, when the files are of another user', () => {
+    const cause = systemError('EACCES', 'open ./mobius-data/federation/node.json');
+    expect(refusalText(cause, names)).toMatch(
+      /such as root.*chown -R.* For a new node, .*npx mobius start -data-dir=DIRECTORY$/,
+    );
+  });
+
   it('prints only the error without a known solution', () => {
     expect(refusalText(new Error('no'), names)).toBe('no');
   });
