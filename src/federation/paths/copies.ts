@@ -113,6 +113,7 @@ export function copyReports(remotes: Iterable<Remote>, nowMs: number): readonly 
     .flatMap((remote) =>
       remote.runs
         .filter(({ verdict, lastSeenMs }) => verdict && nowMs - lastSeenMs < STOPPED_MS)
+        .filter((run) => !hasEndedByTakeOver(remote, run))
         .map((run) => ({
           of: remote.datacenter,
           refused: run.text,
@@ -121,6 +122,21 @@ export function copyReports(remotes: Iterable<Remote>, nowMs: number): readonly 
     )
     .sort((a, b) => (a.refused < b.refused ? -1 : 1))
     .slice(0, COPIES_MAX);
+}
+
+/**
+ * Whether a refused process has not dialed since its datacenter was started with `-take-over`. It is
+ * then most likely the previous process of the chosen host, which must not be reported as a copy.
+ */
+function hasEndedByTakeOver({ runs }: Remote, refused: Run): boolean {
+  const tookOverAt = ({ host }: Run): number => host?.progress?.tookOverAtMs ?? 0;
+  return runs.some(
+    (other) =>
+      other.key === refused.key &&
+      other.verdict === undefined &&
+      other.firstSeenMs > refused.lastSeenMs &&
+      tookOverAt(other) > tookOverAt(refused),
+  );
 }
 
 function runName({ key, peer }: Applicant): string {

@@ -209,6 +209,21 @@ describe('a second host with the same key', () => {
     expect(hub.greet(restored)).toBeUndefined();
   });
 
+  test('is no longer reported after a take-over, unless it dials again', () => {
+    const tookOverAt = (tookOverAtMs: number) => ({
+      progress: { began: 1, committed: 1, tookOverAtMs },
+    });
+    const refused = dialer(2, {}, tookOverAt(0));
+    const hub = withCopy(refused, dialer(1, {}, tookOverAt(0)));
+    hub.close(1);
+    const reported = (nowMs: number) => copyReports([hub.remote], nowMs).map((one) => one.refused);
+    expect(reported(4000)).toEqual([SECOND]);
+    expect(hub.greet(dialer(3, {}, tookOverAt(4500)), { nowMs: 5000 })).toBeUndefined();
+    expect(reported(5000)).toEqual([]);
+    hub.greet(refused, { nowMs: 6000 });
+    expect(reported(6000)).toEqual([SECOND]);
+  });
+
   test('stays a copy when a third host is found out', () => {
     const hub = withCopy();
     hub.greet(dialer(3, {}, { refusedBy: 'c' }));
