@@ -89,7 +89,7 @@ export function gossipFindings(survey: Survey, peer: ServerProfile | undefined):
 
 export function leaderFindings({ Self, To, Probes }: Survey): readonly Finding[] {
   const missing = (datacenter: string): Finding =>
-    failed('leader', fault('leader.none', { datacenter, isProbed: true }));
+    failed('leader', fault('leader.none', { datacenter }));
   if (!Self.HasLeader) return [missing(Self.Datacenter)];
   const answered = Probes.filter(isAnswered);
   if (answered.length === 0) return [];

@@ -26,6 +26,7 @@ import { limited } from '../../../src/federation/overview/site-report.ts';
 import { COPY_REMEDY } from '../../../src/federation/paths/rivals.ts';
 import { detourWarnings, NO_PATHS, pathFault } from '../../../src/federation/paths/view.ts';
 import { fault as faultOf, found } from '../../../src/federation/problems/found.ts';
+import { AGREEMENT_PROBLEMS } from '../../../src/federation/problems/kinds/agreement.ts';
 import { announcedConflicts } from '../../../src/federation/replication/announcement.ts';
 import { Copies } from '../../../src/federation/replication/copies.ts';
 import { certificateStatus } from '../../../src/federation/status/certificates.ts';
@@ -354,4 +355,22 @@ it.each(['tls.other-ca', 'tls.refused'] as const)('%s names data from before a r
   const ends = { datacenter: 'east', from: 'east', to: 'west', renews: true };
   const { remedy } = faultOf(id, { ...ends, ...(id === 'tls.refused' && { caller: 'east-1' }) });
   expect(remedyText(remedy)).toContain('data from before a rotation, restore a later backup');
+});
+
+it('counts the majority of a datacenter without a leader in its raft group, and not in gossip', () => {
+  const remedy = remedyText(faultOf('leader.none', { datacenter: 'east' }).remedy);
+  expect(remedy).toContain('"mobius operator raft list-peers -stale"');
+  expect(remedy).toContain('dropped from that list while it was off does not count');
+});
+
+it('does not tell the lost servers of a datacenter to stop the restored one', () => {
+  const restart = () => [];
+  const remedy = AGREEMENT_PROBLEMS['datacenter.name-taken'].underStart?.({
+    ...{ datacenter: 'east', address: 'a:1', peer: 'west', onlyDialsOut: false },
+    ...{ restart, publish: restart, startGateway: restart, addGateway: restart },
+    ...{ firstGateway: restart, restorePolicies: restart },
+  });
+  expect(remedyText(remedy ?? [])).toContain(
+    'unless it was restored from a backup: then stop the servers that were taken for lost',
+  );
 });

@@ -33,7 +33,7 @@ export const AFTER_LOSS: readonly Consequence[] = (['spare-used', 'node-out'] as
 );
 
 const LOST_MAJORITY =
-  'Only if most are lost for ever: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
+  'Only if no majority can return: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
 
 /** The limit that the store of a datacenter reaches first: that of `node`, for its heap or its data. */
 const QUOTA = { ...SERVER, limit: 'text', isOfHeap: 'flag', largest: 'text' } as const;
@@ -83,16 +83,14 @@ export const SERVER_PROBLEMS = {
     health: 'critical',
     hop: 'leader',
     traits: ['of-path', 'breaks-links', 'leaderless'],
-    fields: { datacenter: 'name', offline: 'texts?', isProbed: 'flag' },
+    fields: { datacenter: 'name', offline: 'texts?' },
     follows: [],
     cause: ({ datacenter, offline }) =>
       offline.length === 0
         ? `${datacenter} has no leader.`
         : `${datacenter} has no leader. Of its servers, ${listed(offline)} ${offline.length === 1 ? 'is' : 'are'} offline.`,
-    remedy: ({ datacenter, isProbed }) =>
-      isProbed
-        ? advice`Start a majority of its servers. ${runAt({ datacenter }, mobius('operator raft list-peers', { stale: true }))} in ${datacenter} lists them. ${LOST_MAJORITY}`
-        : advice`Start its servers until most of them run; ${runAt({ datacenter }, mobius('members'))} there lists them. ${LOST_MAJORITY}`,
+    remedy: ({ datacenter }) =>
+      advice`Start a majority of its servers. ${runAt({ datacenter }, mobius('operator raft list-peers', { stale: true }))} in ${datacenter} lists them. One that was dropped from that list while it was off does not count, even if it runs again. ${LOST_MAJORITY}`,
   }),
   'server.lost': problem({
     ...OF_SERVER,
