@@ -1,6 +1,7 @@
 /** Transactions: several operations at one index, all or nothing. */
 
 import { i64, pointer, slice, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { sequence } from '../../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, WriteRequest } from '../blocks.ts';
 import { Node, NodeService } from '../catalog/catalog.ts';
 import { HealthCheck } from '../catalog/health-check.ts';
@@ -12,6 +13,8 @@ import { Session } from './session.ts';
 
 /** Most operations in one transaction, as in Consul since 1.14; the HTTP API refuses more. */
 export const TXN_OPS_MAX = 128;
+/** Most keys that the `get-tree` operations of one transaction read together. */
+export const TXN_TREE_KEYS_MAX = 1_000_000;
 
 const isSet = ({ Verb }: { readonly Verb: string }): boolean => Verb === 'set' || Verb === 'cas';
 
@@ -99,7 +102,7 @@ export const TxnError = record('TxnError', { OpIndex: i64, What: str });
 export type TxnError = TypeOf<typeof TxnError>;
 
 export const TxnResponse = record('TxnResponse', {
-  Results: slice(TxnResult),
+  Results: sequence(TxnResult),
   Errors: slice(TxnError),
 });
 export type TxnResponse = TypeOf<typeof TxnResponse>;

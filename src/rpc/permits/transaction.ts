@@ -19,6 +19,8 @@ import type {
 import { serviceOn } from '../../state/store/read/on-node.ts';
 import { sessionById } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { atOnce, type Steps } from '../../world/turns.ts';
+import { shownRows } from '../needs.ts';
 import { seesNode, seesService } from '../visible.ts';
 import { mayReplaceCheck, mayUseNodeId, mayWriteNode, mayWriteService } from './catalog-rows.ts';
 
@@ -85,11 +87,20 @@ function mayDoCheck({ Verb, Check }: TxnCheckOp, may: Authorizer, stored: StoreR
 }
 
 /** The answer without the results that the token may not read. */
-export function shownResults<Reply extends TxnResponse>(reply: Reply, may: Authorizer): Reply {
-  if (reply.Results === null) return reply;
-  const Results = reply.Results.filter((result) => sees(may, result));
-  if (Results.length === reply.Results.length) return reply;
-  return { ...reply, Results: Results.length === 0 ? null : Results };
+export function shownResults<Reply extends TxnResponse>(
+  reply: Reply,
+  may: Authorizer,
+): Reply | Steps<Reply> {
+  const { Results } = reply;
+  if (Results === null) return reply;
+  const steps = withShownResults(reply, may);
+  return Array.isArray(Results) ? atOnce(steps) : steps;
+}
+
+function* withShownResults<Reply extends TxnResponse>(reply: Reply, may: Authorizer): Steps<Reply> {
+  const Results = yield* shownRows(reply.Results, (result) => sees(may, result));
+  if (Results === reply.Results) return reply;
+  return { ...reply, Results: Results?.length === 0 ? null : Results };
 }
 
 function sees(may: Authorizer, { KV, Node, Service, Check }: TxnResult): boolean {

@@ -4,6 +4,7 @@ import { GET_OR_EMPTY } from '../../model/config-entry/server-versions.ts';
 import {
   isTxnWrite,
   peerOfOp,
+  TXN_TREE_KEYS_MAX,
   type TxnError,
   type TxnKVOp,
   type TxnOp,
@@ -14,6 +15,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/txn.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { readTxn } from '../../state/store/index.ts';
+import { kvsTable } from '../../state/store/tables.ts';
 import { applyTxn, TxnFailure } from '../../state/store/write/txn.ts';
 import { applyFor } from '../history/authors.ts';
 import {
@@ -30,6 +32,10 @@ import { leadingCurrent, queryMeta, readable } from './read.ts';
 import { mayLackClaims, refuseReplica } from './replica-writes.ts';
 
 type TxnDeps = WriteDeps & Needs<'lockDelayMs' | 'lanMembers'>;
+
+const TOO_MANY_KEYS =
+  `the get-tree operations of a transaction may read at most ${TXN_TREE_KEYS_MAX} keys together: ` +
+  'name longer prefixes, or read each with GET /v1/kv/PREFIX?recurse';
 
 export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
   return [
@@ -79,8 +85,13 @@ interface PreparedOps {
 function preparedOps(deps: TxnDeps, ops: readonly TxnOp[]): PreparedOps {
   const prepared: TxnOp[] = [];
   const errors: TxnError[] = [];
+  let treeKeys = 0;
   ops.forEach((op, OpIndex) => {
     try {
+      if (op.KV?.Verb === 'get-tree' && treeKeys <= TXN_TREE_KEYS_MAX) {
+        treeKeys += deps.store.view().range(kvsTable, op.KV.DirEnt.Key).length;
+        if (treeKeys > TXN_TREE_KEYS_MAX) throw new RpcError(TOO_MANY_KEYS);
+      }
       prepared.push(preparedOp(deps, op));
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;

@@ -105,6 +105,11 @@ export class Transaction extends TreeReader<RowTree<unknown>> {
     return true;
   }
 
+  /** The rows of a table as they are now; later writes do not change them. */
+  frozen<Row>(table: Table<Row>): Rows<Row> {
+    return this.#tree(table.slot).freeze() as Rows<Row>;
+  }
+
   /** Sets index rows to the command's index. */
   bump(...names: readonly string[]): void {
     for (const name of names) this.setIndexRow(name, this.index);

@@ -1,13 +1,13 @@
 /** Goal: limits of transactions, and cases that are not in the recorded exchanges. */
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   KV_VALUE_BYTES_DEFAULT_MAX,
   TXN_BYTES_DEFAULT_MAX,
 } from '../../../src/api/http/context.ts';
 import { DirEntry } from '../../../src/model/kv/kv.ts';
-import { TxnKVOp, TxnOp, TxnReadRequest } from '../../../src/model/kv/txn.ts';
-import { TXN_READ } from '../../../src/rpc/methods/txn.ts';
+import { TxnKVOp, TxnOp, TxnReadRequest, TxnRequest } from '../../../src/model/kv/txn.ts';
+import { TXN_APPLY, TXN_READ } from '../../../src/rpc/methods/txn.ts';
 import { type Answer, sendRequest } from '../../replay/client.ts';
 import { type BoxedServer, startBoxedServer } from '../../replay/in-process.ts';
 
@@ -107,4 +107,47 @@ it('rejects a write that arrives as a read over RPC, and runs the other operatio
       { OpIndex: 2, What: 'no operation specified' },
     ],
   ]);
+});
+
+describe('a transaction that reads large trees', () => {
+  const KEYS = 8_000;
+  const tree = { KV: { Verb: 'get-tree', Key: 'tree/' } };
+  const set = (Key: string) => ({ KV: { Verb: 'set', Key } });
+  const keysOf = ({ json }: Answer): readonly string[] =>
+    (json as { Results: { KV: { Key: string } }[] }).Results.map(({ KV }) => KV.Key);
+
+  beforeAll(async () => {
+    const Ops = Array.from({ length: KEYS }, (_, at) =>
+      TxnOp.of({ KV: TxnKVOp.of({ Verb: 'set', DirEnt: DirEntry.of({ Key: `tree/${at}` }) }) }),
+    );
+    await server.rpc.call(TXN_APPLY, TxnRequest.of({ Datacenter: 'dc1', Ops }));
+  });
+
+  it.each([[[]], [[set('never')]]])('is refused beyond a million keys: %j', async (writes) => {
+    const refused = await txn([...Array(127).fill(tree), ...writes]);
+    expect([refused.status, refused.json]).toMatchObject([
+      409,
+      { Errors: [{ OpIndex: 125, What: expect.stringContaining('at most 1000000 keys') }] },
+    ]);
+    expect((await txn([{ KV: { Verb: 'check-not-exists', Key: 'never' } }])).status).toBe(200);
+  });
+
+  it('keeps no object for each key while its answer waits', async () => {
+    const Ops = [
+      TxnOp.of({ KV: TxnKVOp.of({ Verb: 'get-tree', DirEnt: DirEntry.of({ Key: 'tree/' }) }) }),
+    ];
+    const read = await server.rpc.call(TXN_READ, TxnReadRequest.of({ Datacenter: 'dc1', Ops }));
+    const write = await server.rpc.call(TXN_APPLY, TxnRequest.of({ Datacenter: 'dc1', Ops }));
+    for (const { Results } of [read, write]) {
+      expect(Array.isArray(Results)).toBe(false);
+      expect([...(Results ?? [])].length).toBe(KEYS);
+    }
+  });
+
+  it('shows each tree as it was at its operation', async () => {
+    const removal = { KV: { Verb: 'delete-tree', Key: 'tree/' } };
+    const keys = keysOf(await txn([tree, set('tree/new'), tree, removal, tree]));
+    expect(keys).toHaveLength(KEYS + 1 + KEYS + 1);
+    expect(keys.flatMap((key, at) => (key === 'tree/new' ? at : []))).toEqual([KEYS, 2 * KEYS + 1]);
+  });
 });

@@ -8,6 +8,7 @@ import { DirEntry } from '../../../src/model/kv/kv.ts';
 import { Session } from '../../../src/model/kv/session.ts';
 import { TxnOp, TxnResponse, TxnResult } from '../../../src/model/kv/txn.ts';
 import { refusedOps, shownResults } from '../../../src/rpc/permits/transaction.ts';
+import { atOnce, type Steps } from '../../../src/world/turns.ts';
 import { expectNeeds, granted, uuid } from '../../acl/builders.ts';
 import { catalog } from './catalog-store.ts';
 
@@ -93,4 +94,15 @@ it('leaves the other results out, and has nil if none is left', () => {
   for (const reply of [replyOf(a, b), TxnResponse.zero()]) {
     expect(shownResults(reply, granted())).toEqual({ Results: null, Errors: null });
   }
+});
+
+it('filters results that are created while they are sent, in steps', () => {
+  const { Results: all } = replyOf(...['a', 'b'].map((Key) => ({ KV: DirEntry.of({ Key }) })));
+  const reply = TxnResponse.of({
+    Results: { [Symbol.iterator]: () => [...(all ?? [])].values() },
+  });
+  const shown = (...rights: readonly string[]) =>
+    atOnce(shownResults(reply, granted(...rights)) as Steps<TxnResponse>).Results;
+  expect([...(shown('key:read b') ?? [])].map(({ KV }) => KV?.Key)).toEqual(['b']);
+  expect(shown()).toBeNull();
 });

@@ -12,6 +12,7 @@ import {
   type TxnResult,
 } from '../../../model/kv/txn.ts';
 import { uuidViolation } from '../../../model/uuid.ts';
+import type { Sequence } from '../../../wire/msgpack/sequence.ts';
 import { checksTable, kvsTable, servicesTable } from '../tables.ts';
 import { StoreError } from '../transaction.ts';
 import type { StoreReader } from '../view.ts';
@@ -23,36 +24,66 @@ export type TxnResults = readonly TxnResult[];
 export const NO_TXN_RESULT: TxnResults = [];
 const EMPTY_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
+/**
+ * Most results that are kept as objects. Each operation may read a tree of any size, so further
+ * results are created only while they are sent.
+ */
+const KEPT_RESULTS_MAX = 256;
+
 /** Runs a read-only transaction; write operations are refused. */
 export function readTxn(reader: StoreReader, ops: readonly TxnOp[]): TxnResponse {
-  const { results, errors } = tryOps(ops, (op) =>
+  return tryOps(ops, (op) =>
     isTxnWrite(op) ? refuse('cannot write in a read-only transaction') : readTxnOp(reader, op),
   );
-  return errors.length > 0
-    ? { Results: null, Errors: errors }
-    : { Results: results.length === 0 ? null : results, Errors: null };
 }
 
-/** Runs every operation, even after one has failed, and collects the results and errors. */
+/** Runs every operation, even after one has failed. The response has the errors, or else the results. */
 export function tryOps(
   ops: readonly TxnOp[],
-  run: (op: TxnOp) => TxnResults,
-): { readonly results: TxnResults; readonly errors: readonly TxnError[] } {
-  const results: TxnResult[] = [];
+  run: (op: TxnOp) => Sequence<TxnResult>,
+): TxnResponse {
+  const parts: Sequence<TxnResult>[] = [];
   const errors: TxnError[] = [];
   ops.forEach((op, OpIndex) => {
     try {
-      results.push(...run(op));
+      parts.push(run(op));
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       errors.push({ OpIndex, What: error.message });
     }
   });
-  return { results, errors };
+  return errors.length > 0
+    ? { Results: null, Errors: errors }
+    : { Results: joined(parts), Errors: null };
+}
+
+/** `null` if there are no results. */
+function joined(parts: readonly Sequence<TxnResult>[]): Sequence<TxnResult> | null {
+  const kept: TxnResult[] = [];
+  for (const part of parts) {
+    for (const result of part) {
+      if (kept.push(result) <= KEPT_RESULTS_MAX) continue;
+      return {
+        *[Symbol.iterator]() {
+          for (const one of parts) yield* one;
+        },
+      };
+    }
+  }
+  return kept.length === 0 ? null : kept;
+}
+
+/** The results of `get-tree`. `entries` is called for each iteration, and must always give the same. */
+export function treeResults(entries: () => Iterable<DirEntry>): Sequence<TxnResult> {
+  return {
+    *[Symbol.iterator]() {
+      for (const KV of entries()) yield { ...EMPTY_RESULT, KV };
+    },
+  };
 }
 
 /** One operation that does not write. Throws a StoreError. */
-export function readTxnOp(reader: StoreReader, op: TxnOp): TxnResults {
+export function readTxnOp(reader: StoreReader, op: TxnOp): Sequence<TxnResult> {
   if (op.KV !== null) return readKV(reader, op.KV);
   if (op.Node !== null) return readNode(reader, op.Node.Node);
   if (op.Service !== null) return readService(reader, op.Service.Node, op.Service.Service.ID);
@@ -65,7 +96,7 @@ export function kvResult(entry: DirEntry): TxnResults {
   return [{ KV: { ...entry, Value: null }, Node: null, Service: null, Check: null }];
 }
 
-function readKV(reader: StoreReader, { Verb, DirEnt: wanted }: TxnKVOp): TxnResults {
+function readKV(reader: StoreReader, { Verb, DirEnt: wanted }: TxnKVOp): Sequence<TxnResult> {
   const key = quoted(wanted.Key);
   const entry = reader.first(kvsTable, wanted.Key);
   switch (Verb) {
@@ -74,7 +105,7 @@ function readKV(reader: StoreReader, { Verb, DirEnt: wanted }: TxnKVOp): TxnResu
     case 'get-or-empty':
       return [{ ...EMPTY_RESULT, KV: entry ?? { ...wanted, Value: null } }];
     case 'get-tree':
-      return reader.scan(kvsTable, wanted.Key).map((KV) => ({ ...EMPTY_RESULT, KV }));
+      return treeResults(() => reader.rows(kvsTable, wanted.Key));
     case 'check-session':
       if (entry === undefined) return refuse(`failed to check session, key ${key} doesn't exist`);
       if (entry.Session !== wanted.Session) {

@@ -12,9 +12,11 @@ import {
   type TxnNodeOp,
   type TxnOp,
   type TxnResponse,
+  type TxnResult,
   type TxnServiceOp,
   type TxnSessionOp,
 } from '../../../model/kv/txn.ts';
+import type { Sequence } from '../../../wire/msgpack/sequence.ts';
 import { type CatalogWriter, catalogWriter } from '../peer-catalog.ts';
 import {
   checkText,
@@ -27,8 +29,10 @@ import {
   readService,
   readTxnOp,
   type TxnResults,
+  treeResults,
   tryOps,
 } from '../read/txn.ts';
+import { kvsTable } from '../tables.ts';
 import { StoreError, type Transaction } from '../transaction.ts';
 import { deleteCheck, deleteCheckCas, ensureCheck, ensureCheckCas } from './check.ts';
 import { quoted, refuse, wrapped } from './errors.ts';
@@ -55,13 +59,18 @@ export class TxnFailure extends StoreError {
 
 /** Applies all operations; throws `TxnFailure` when one fails. */
 export function applyTxn(tx: Transaction, ops: readonly TxnOp[]): TxnResponse {
-  const { results, errors } = tryOps(ops, (op) => applyOp(tx, op));
-  if (errors.length > 0) throw new TxnFailure(errors);
-  return { Results: results.length === 0 ? null : results, Errors: null };
+  const response = tryOps(ops, (op) => applyOp(tx, op));
+  if (response.Errors !== null) throw new TxnFailure(response.Errors);
+  return response;
 }
 
-function applyOp(tx: Transaction, op: TxnOp): TxnResults {
+function applyOp(tx: Transaction, op: TxnOp): Sequence<TxnResult> {
   const catalog = catalogWriter(tx, peerOfOp(op));
+  if (op.KV?.Verb === 'get-tree') {
+    // The results are read after later operations and commands have changed the keys.
+    const [keys, prefix] = [tx.frozen(kvsTable), op.KV.DirEnt.Key];
+    return treeResults(() => keys.rows(prefix));
+  }
   if (!isTxnWrite(op)) return readTxnOp(catalog, op);
   if (op.KV !== null) return applyKV(tx, op.KV);
   if (op.Node !== null) return applyNode(catalog, op.Node);
