@@ -107,7 +107,8 @@ export class Store implements StoreSource, DryRunStore {
     this.#appliedIndex = Math.max(this.#appliedIndex, index);
     try {
       const result = change(tx);
-      this.#effects.lockDelays.push(...tx.effects.lockDelays);
+      // One by one: a session may hold more locks than a call can have arguments.
+      for (const delay of tx.effects.lockDelays) this.#effects.lockDelays.push(delay);
       return result;
     } catch (error) {
       tx.rollBack();

@@ -9,6 +9,7 @@ import {
   EXPIRY_RETRY_MS,
   SessionTimers,
 } from '../../../src/state/store/session-timers.ts';
+import { StoreHarness } from '../../support/store/store-harness.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 
 describe('lock delays', () => {
@@ -21,6 +22,15 @@ describe('lock delays', () => {
     expect(delays.remainingMs('k')).toBe(500);
     await clock.advance(500);
     expect([delays.remainingMs('k'), delays.remainingMs('other'), delays.size]).toEqual([0, 0, 0]);
+  });
+
+  it('come out of a command in any number, as when a session with many locks ends', () => {
+    const { store } = new StoreHarness();
+    const [count, delay] = [1_000_000, { key: 'k', delayMs: 1000 }];
+    store.apply(1, ({ effects }) => {
+      for (let at = 0; at < count; at++) effects.lockDelays.push(delay);
+    });
+    expect(store.publish(1).lockDelays.length).toBe(count);
   });
 
   it('drop the oldest beyond the limit', () => {

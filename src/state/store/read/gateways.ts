@@ -80,7 +80,7 @@ export function gatewaysBefore(
   for (const gateway of gateways) {
     const instances = reader.unwatched.lookup(servicesTable.by.name, gateway);
     index = Math.max(index, serviceIndex(reader, gateway, instances.length > 0, tables));
-    rows.push(...instances);
+    for (const one of instances) rows.push(one);
   }
   return { index, rows };
 }
