@@ -35,6 +35,7 @@ const INVALID: readonly RegExp[] = [
   /validation error for templated policy|the bearer token has more than/,
   // Prepared queries, peers and the federation
   /a failover target has either a Peer or a Datacenter|peer name: the API uses it/,
+  /the texts with a "\$" are too long|the name for a template is too long/,
   /is the primary datacenter and joins no other|the primary datacenter is \S+, not "/,
   /is not HOST:PORT/,
   /invalid rule for the history/,

@@ -1,9 +1,9 @@
-/** Validates prepared queries. Templates are validated by the store, which compiles them. */
+/** Validates prepared queries. The form of a template is validated by the store, which compiles it. */
 
 import { durationViolation, parseGoDuration } from '../../base/go/duration.ts';
 import { nodeMetaViolation } from '../catalog/metadata.ts';
 import type { PreparedQuery } from './prepared-query.ts';
-import { isTemplate } from './template.ts';
+import { isTemplate, templateViolation } from './template.ts';
 
 /** Replaces the token in responses to callers that may not read it. */
 const REDACTED_TOKEN = '<hidden>';
@@ -24,7 +24,7 @@ export function queryViolation(query: PreparedQuery): string | null {
   if (Targets?.some(({ Peer, Datacenter }) => Peer !== '' && Datacenter !== '')) {
     return 'a failover target has either a Peer or a Datacenter';
   }
-  return nodeMetaViolation(Service.NodeMeta) ?? ttlViolation(DNS.TTL);
+  return nodeMetaViolation(Service.NodeMeta) ?? ttlViolation(DNS.TTL) ?? templateViolation(query);
 }
 
 function ttlViolation(ttl: string): string | null {

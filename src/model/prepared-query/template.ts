@@ -14,6 +14,13 @@ import type { PreparedQuery, ServiceQuery } from './prepared-query.ts';
 /** The only type of template. */
 const NAME_PREFIX_MATCH = 'name_prefix_match';
 
+/** Most characters of all texts of a template that contain a `$`. Each may repeat the name many times. */
+const EXPRESSIONS_MAX = 16_384;
+/** Most characters of a value that a template repeats: as many as the name of a query may have. */
+const VALUE_MAX = 1_024;
+/** The size of all compiled templates that are kept, in characters and instructions of patterns. */
+const KEPT_SIZE_MAX = 100_000;
+
 export interface QueryTemplate {
   /** Renders the query for a name that starts with the template's name. Throws a TemplateError. */
   render(name: string, source: { readonly Segment: string }): PreparedQuery;
@@ -23,11 +30,44 @@ export function isTemplate(query: PreparedQuery): boolean {
   return query.Template.Type !== '';
 }
 
-const compiled = new WeakMap<PreparedQuery, QueryTemplate>();
+/**
+ * Why a template could render to more than a server can hold; `null` if it cannot. Only the leader
+ * asks this, because the state machine must accept what other servers accept.
+ */
+export function templateViolation(query: PreparedQuery): string | null {
+  if (!isTemplate(query)) return null;
+  const size = expressionCharacters(query);
+  if (size <= EXPRESSIONS_MAX) return valueViolation(query, query.Name);
+  return `the texts with a "$" are too long: together they have ${size} characters, and may have at most ${EXPRESSIONS_MAX}`;
+}
+
+/** Why a name, or the segment of an agent, is not put into a template; `null` if it may be. */
+export function valueViolation(query: PreparedQuery, value: string): string | null {
+  if (value.length <= VALUE_MAX || expressionCharacters(query) === 0) return null;
+  return `the name for a template is too long: it has ${value.length} characters, and may have at most ${VALUE_MAX}`;
+}
+
+function expressionCharacters({ Service }: PreparedQuery): number {
+  let size = 0;
+  mapTexts(Service, (_, value) => {
+    if (value.includes('$')) size += value.length;
+    return value;
+  });
+  return size;
+}
+
+/** A compiled template takes many times the memory of the stored one, so not all are kept. */
+let kept = { templates: new WeakMap<PreparedQuery, QueryTemplate>(), size: 0 };
+
+function keep(query: PreparedQuery, template: QueryTemplate, size: number): void {
+  if (kept.size + size > KEPT_SIZE_MAX) kept = { templates: new WeakMap(), size: 0 };
+  kept.templates.set(query, template);
+  kept.size += size;
+}
 
 /** Throws a TemplateError, also if the template cannot be rendered for its own name. */
 export function compileTemplate(query: PreparedQuery): QueryTemplate {
-  const known = compiled.get(query);
+  const known = kept.templates.get(query);
   if (known !== undefined) return known;
   const { Type, Regexp } = query.Template;
   if (Type !== NAME_PREFIX_MATCH) throw new TemplateError(`Bad Template.Type '${Type}'`);
@@ -44,7 +84,7 @@ export function compileTemplate(query: PreparedQuery): QueryTemplate {
     },
   };
   template.render(query.Name, { Segment: '' });
-  compiled.set(query, template);
+  keep(query, template, trees.size + expressionCharacters(query) + (pattern?.size ?? 0));
   return template;
 }
 

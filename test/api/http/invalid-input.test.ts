@@ -85,6 +85,16 @@ it.each<readonly [string, Case]>([
   ['Invalid max_stale', ['GET /v1/connect/intentions/exact?max_stale=x', undefined]],
   ['nested too deeply', [`GET /v1/catalog/nodes?filter=${'('.repeat(130)}`, undefined]],
   ['at most 32768 list items', entry('service-router', { Routes: Array(32_768).fill(null) })],
+  [
+    'may have at most 16384',
+    [
+      'POST /v1/query',
+      {
+        Template: { Type: 'name_prefix_match' },
+        Service: { Service: '$'.repeat(1_000), Tags: ['$'.repeat(16_000)] },
+      },
+    ],
+  ],
   ['joins no other', ['GET /v1/operator/primary-join', undefined]],
 ])('400 for request %#: %s', async (cause, request) => {
   expect(await ask(request)).toMatchObject({ status: 400, text: expect.stringContaining(cause) });

@@ -2,8 +2,16 @@
 /** Goal: templates of prepared queries have the same results and errors as Consul's (HIL). */
 
 import { describe, expect, it } from 'vitest';
-import { PreparedQuery, ServiceQuery } from '../../../src/model/prepared-query/prepared-query.ts';
+import {
+  PreparedQuery,
+  PreparedQueryRequest,
+  ServiceQuery,
+} from '../../../src/model/prepared-query/prepared-query.ts';
+import { queryViolation } from '../../../src/model/prepared-query/rules.ts';
 import { compileTemplate } from '../../../src/model/prepared-query/template.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { resolvedQuery } from '../../../src/state/store/read/prepared-query.ts';
+import { StoreHarness } from '../../support/store/store-harness.ts';
 
 function render(service: string, name = 'geo-db-eu', regexp = '^geo-(.*)-(.*)$'): string {
   return compileTemplate(query({ Service: service }, regexp)).render(name, { Segment: 'alpha' })
@@ -117,4 +125,36 @@ it('renders every text of the service part, and drops tags that are empty afterw
       Failover: { NearestN: 2, Datacenters: ['db', 'dc2'], Targets: null },
     }),
   );
+});
+
+describe('a template that repeats the name', () => {
+  const ID = '0f6c1f0e-3c1b-4a55-9d6e-5b1a7c2d8e90';
+  const repeating = (tags: number) => ({
+    ...query({ Service: 'db', Tags: Array(tags).fill('${name.full}'.repeat(100)) }),
+    ID,
+  });
+
+  it('is refused by the leader if it does so too often', () => {
+    expect(queryViolation(repeating(13))).toBeNull();
+    expect(queryViolation(repeating(14))).toContain('may have at most 16384');
+    expect(queryViolation({ ...repeating(1), Name: 'a'.repeat(1_025) })).toContain('at most 1024');
+  });
+
+  it('is rendered only for a short name and segment, and stored whatever its size', () => {
+    const store = new StoreHarness();
+    const request = PreparedQueryRequest.of({ Op: 'create', Query: repeating(14) });
+    store.apply(COMMAND_TYPES.PreparedQuery, PreparedQueryRequest, request);
+    const resolved = (name: string, Segment = '') => resolvedQuery(store.view, name, { Segment });
+    expect(resolved('geo-'.padEnd(1_024, 'x'))?.ID).toBe(ID);
+    expect(() => resolved('geo-'.padEnd(1_025, 'x'))).toThrow('may have at most 1024');
+    expect(() => resolved('geo-', 'x'.repeat(1_025))).toThrow('may have at most 1024');
+  });
+
+  it('is not kept compiled beside many others', () => {
+    const first = repeating(1);
+    const compiled = compileTemplate(first);
+    expect(compileTemplate(first)).toBe(compiled);
+    for (let count = 0; count < 7; count++) compileTemplate(repeating(13));
+    expect(compileTemplate(first)).not.toBe(compiled);
+  });
 });

@@ -1,7 +1,11 @@
 /** Reads of prepared queries, and the search for the query that a name refers to. */
 
 import type { PreparedQuery } from '../../../model/prepared-query/prepared-query.ts';
-import { compileTemplate, isTemplate } from '../../../model/prepared-query/template.ts';
+import {
+  compileTemplate,
+  isTemplate,
+  valueViolation,
+} from '../../../model/prepared-query/template.ts';
 import { uuidViolation } from '../../../model/uuid.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
@@ -42,6 +46,8 @@ export function resolvedQuery(
   const [named] = reader.lookup(preparedQueriesTable.by.name, nameKey(idOrName));
   const found = named ?? templateFor(reader, idOrName);
   if (found === undefined || !isTemplate(found)) return found ?? null;
+  const violation = valueViolation(found, idOrName) ?? valueViolation(found, source.Segment);
+  if (violation !== null) throw new StoreError(violation);
   return compileTemplate(found).render(idOrName, source);
 }
 
