@@ -20,7 +20,7 @@ import { reachable } from './walk.ts';
 export function compileChain(request: ChainRequest, entries: ChainEntries): CompiledDiscoveryChain {
   const { draft, first, order } = assembled(request, entries);
   requireAllFailovers(draft);
-  const nodes = flattened(draft.nodes, order);
+  const nodes = flattened(request.service, draft.nodes, order);
   const kept = new Set(reachable(nodes, first));
   const { protocol, hash } = customized(draft);
   const defaults = entries.serviceDefaults(request.service);
@@ -63,6 +63,18 @@ export interface ChainHead {
 export function checkChain(request: ChainRequest, entries: ChainEntries): ChainHead {
   const { draft, first } = assembled(request, entries);
   return { protocol: draft.protocol, startsWith: draft.nodes.get(first)?.Type ?? '' };
+}
+
+/**
+ * The protocol of a chain, and its targets without those of failover. Like `checkChain`, it merges no
+ * splitters and refuses no chain for its size.
+ */
+export function firstTargets(request: ChainRequest, entries: ChainEntries) {
+  const { protocol, nodes, targets } = assembled(request, entries).draft;
+  const spare = new Set(
+    [...nodes.values()].flatMap(({ Resolver }) => Resolver?.Failover?.Targets ?? []),
+  );
+  return { protocol, targets: [...targets.values()].filter(({ ID }) => !spare.has(ID)) };
 }
 
 interface Assembled {

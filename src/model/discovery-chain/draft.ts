@@ -41,6 +41,8 @@ export interface ChainDraft {
   readsRequests: boolean;
   /** How many failover targets the resolvers have asked for so far. */
   failoverTargets: number;
+  /** The failover rules whose targets have been resolved, each as its subset and its service. */
+  readonly checkedRules: Set<string>;
   /** Overrides that had an effect. */
   readonly customizedBy: Set<keyof Overrides>;
 }
@@ -54,6 +56,7 @@ export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDra
     protocol: '',
     readsRequests: false,
     failoverTargets: 0,
+    checkedRules: new Set(),
     customizedBy: new Set(),
   };
 }

@@ -20,19 +20,31 @@ export function failoverOf(
   { target, resolver }: Resolution,
 ): DiscoveryResolver['Failover'] {
   const rules = resolver?.Failover ?? {};
-  const rule = ruleOf(rules, target.subset) ?? ruleOf(rules, EVERY_SUBSET);
-  if (rule === undefined || hasTooManyFailovers(draft)) return null;
+  const subset = Object.hasOwn(rules, target.subset) ? target.subset : EVERY_SUBSET;
+  const rule = Object.hasOwn(rules, subset) ? rules[subset] : undefined;
+  if (rule === undefined) return null;
+  const key = JSON.stringify([subset, target.service]);
+  const isChecked = draft.checkedRules.has(key);
+  draft.checkedRules.add(key);
+  if (hasTooManyFailovers(draft)) {
+    if (!isChecked) requireValidTargets(draft, target, rule);
+    return null;
+  }
   const others = wantedTargets(target, rule).filter((one) => targetId(one) !== targetId(target));
   draft.failoverTargets += others.length;
   if (others.length === 0) return null;
   return { Targets: others.map((one) => resolve(draft, one).id) };
 }
 
-function ruleOf(
-  rules: Readonly<Record<string, ResolverFailover>>,
-  subset: string,
-): ResolverFailover | undefined {
-  return Object.hasOwn(rules, subset) ? rules[subset] : undefined;
+/**
+ * Throws what resolving all targets of the rule would throw, and adds none to the chain. Once for
+ * each rule is enough: a target that keeps the subset of `target` differs from it only in its
+ * datacenter, and whether a target is valid does not depend on that.
+ */
+function requireValidTargets(draft: ChainDraft, target: TargetName, rule: ResolverFailover): void {
+  const aside = { ...draft, targets: new Map() };
+  const Datacenters = rule.Datacenters?.slice(0, 1) ?? null;
+  for (const one of wantedTargets(target, { ...rule, Datacenters })) resolve(aside, one);
 }
 
 /** The targets of the rule, or one for each of its datacenters, in its order. */

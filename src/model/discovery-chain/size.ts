@@ -1,7 +1,8 @@
 /**
  * The limits of a chain as a whole. Its entries multiply: each subset that a router leads to gets
- * all failover targets, and each target repeats the filter of its subset. So entries of some
- * kilobytes, each within its own limits, could make a chain that no server can hold.
+ * all failover targets, each target repeats the filter of its subset, and each split is repeated
+ * for all splits below it. So entries of some kilobytes, each within its own limits, could make a
+ * chain that no server can hold.
  */
 
 import { bytesText } from '../../base/text/bytes.ts';
@@ -12,6 +13,10 @@ import type { ChainDraft } from './draft.ts';
 
 /** The most failover targets of all resolvers of a chain together. */
 const FAILOVER_TARGETS_MAX = 10_000;
+/** The most splits of one splitter, with those of the splitters below it. */
+const SPLITS_MAX = 10_000;
+/** The most splits and changes of headers that merging all nested splitters of a chain may create. */
+const MERGED_MAX = 100_000;
 const BYTES_MAX = 16 * 1024 * 1024;
 /** What each value counts as, besides its text and its name. */
 const VALUE_BYTES = 2;
@@ -35,6 +40,18 @@ export function requireAllFailovers(draft: ChainDraft): void {
     draft.request.service,
     `${FAILOVER_TARGETS_MAX} failover targets`,
     'Lead to fewer services and subsets, or give each fewer targets',
+  );
+}
+
+/** Throws if one splitter would get too many `splits`, or all together too much that is `merged`. */
+export function requireFewSplits(service: string, splits: number, merged: number): void {
+  if (splits <= SPLITS_MAX && merged <= MERGED_MAX) return;
+  throw new ChainSizeError(
+    service,
+    splits > SPLITS_MAX
+      ? `${SPLITS_MAX} splits`
+      : `${MERGED_MAX} splits and changes of headers in nested splitters`,
+    'A split that leads to a splitter is repeated for each split there, with its headers: nest fewer splitters, or change fewer headers in them',
   );
 }
 

@@ -148,6 +148,6 @@ test('splitters with endless nesting are rejected, at any depth', () => {
   );
   const splitters = { ...doubling, web: { Splits: [level('x0'), level('y0')] } };
   expect(() => compileChain(REQUEST, chainEntries({ splitters, proxies }))).toThrow(
-    'splits requests into more than 10000 parts',
+    'it has more than 10000 splits',
   );
 });

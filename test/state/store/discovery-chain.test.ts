@@ -187,4 +187,60 @@ describe('entries that multiply', () => {
     expect(put(store, 'service-router', 'web', { Routes })).toBeNull();
     expect(() => chainOf(store, { Name: 'web' })).toThrow(text);
   });
+
+  test.each([10, 150])('have each failover rule checked, also behind %i subsets', (subsets) => {
+    const { store, Routes } = multiplied(subsets, 150);
+    const Subsets = { v1: {} };
+    put(store, 'service-defaults', 'api', { Protocol: 'http' });
+    put(store, 'service-resolver', 'api', { Subsets });
+    const last = { Destination: { Service: 'api', ServiceSubset: 'v1' } };
+    expect(put(store, 'service-router', 'web', { Routes: [...Routes, last] })).toBeNull();
+    const failover = (rule: Fields) =>
+      put(store, 'service-resolver', 'api', { Subsets, Failover: { v1: rule } });
+    expect(failover({ Service: 'db', Datacenters: ['dc1', 'dc2'] })).toContain('"db" has "tcp"');
+    expect(failover({ Targets: [{ Datacenter: 'dc2' }, { ServiceSubset: 'v2' }] })).toContain(
+      'does not have a subset named "v2"',
+    );
+    expect(failover({ Datacenters: ['dc1', 'dc2'] })).toBeNull();
+  });
+
+  test('give an exported service over TCP no new target, however many it fails over to', () => {
+    const store = withAuthority();
+    const Services = [{ Name: 'web', Consumers: [{ Peer: 'shop' }] }];
+    const Targets = names(10_001, 's').map((Service) => ({ Service }));
+    put(store, 'service-resolver', 'api', { Failover: { '*': { Targets } } });
+    expect(put(store, 'exported-services', 'default', { Services })).toBeNull();
+    expect(put(store, 'service-resolver', 'web', { Redirect: { Service: 'api' } })).toContain(
+      'cannot introduce new discovery chain targets',
+    );
+  });
+
+  test.each([
+    ['', 10, 100],
+    ['100000 splits and changes of headers', 1_000, 200],
+  ])('in nested splitters are refused beyond: %j', (limit, headers, splits) => {
+    const store = withAuthority();
+    const subsets = names(splits, 's');
+    const changing = (count: number) => ({ RequestHeaders: { Remove: names(count, 'h') } });
+    put(store, 'proxy-defaults', 'global', { Config: { protocol: 'http' } });
+    put(store, 'service-resolver', 'api', {
+      Subsets: Object.fromEntries(subsets.map((name) => [name, {}])),
+    });
+    put(store, 'service-splitter', 'api', {
+      Splits: subsets.map((ServiceSubset) => ({
+        ServiceSubset,
+        Weight: 100 / splits,
+        ...changing(1),
+      })),
+    });
+    const Splits = [{ Service: 'api', Weight: 100, ...changing(headers) }];
+    const row = configEntryRow(encode(any, { Kind: 'service-splitter', Name: 'web', Splits }));
+    const leader = { store: { view: () => store.view } } as Parameters<typeof requireSmallChain>[0];
+    expect(put(store, 'service-splitter', 'web', { Splits })).toBeNull();
+    const uses = [() => requireSmallChain(leader, row), () => chainOf(store, { Name: 'web' })];
+    for (const use of uses) {
+      if (limit === '') expect(use).not.toThrow();
+      else expect(use).toThrow(`it has more than ${limit}`);
+    }
+  });
 });

@@ -3,7 +3,7 @@
 import { EXPORTED_SERVICES } from '../../../model/config-entry/config-entry.ts';
 import { EXPORTS_NAME } from '../../../model/config-entry/exported-services.ts';
 import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
-import { compileChain } from '../../../model/discovery-chain/compile.ts';
+import { firstTargets } from '../../../model/discovery-chain/compile.ts';
 import { PARTITION } from '../../../model/discovery-chain/draft.ts';
 import { isHttpLike } from '../../../model/discovery-chain/protocol.ts';
 import { chainEntries } from '../read/chain-entries.ts';
@@ -56,15 +56,12 @@ function refuseLeaving(tx: Transaction, services: readonly string[]): void {
 /** The targets whose certificates a caller over TCP gets, by their identities; not those of failover. */
 function answering(tx: Transaction, service: string) {
   try {
-    const chain = compileChain({ ...ANYWHERE, partition: PARTITION, service }, chainEntries(tx));
-    const spare = Object.values(chain.Nodes ?? {}).flatMap(
-      ({ Resolver }) => Resolver?.Failover?.Targets ?? [],
-    );
-    const first = Object.values(chain.Targets ?? {}).filter(({ ID }) => !spare.includes(ID));
+    const request = { ...ANYWHERE, partition: PARTITION, service };
+    const { protocol, targets: first } = firstTargets(request, chainEntries(tx));
     const targets = new Map(
       first.map(({ Datacenter, Service, ID }) => [`${Datacenter}/${Service}`, ID]),
     );
-    return { protocol: chain.Protocol, targets };
+    return { protocol, targets };
   } catch (error) {
     // A write that repairs a chain is allowed, and one that breaks it is refused elsewhere.
     if (error instanceof ChainError) return undefined;
