@@ -124,7 +124,10 @@ describe('a transaction', () => {
       op('delete', 'zz'),
     );
     expect(Errors).toBeNull();
-    expect(Results?.map((result) => result.KV?.Value?.length ?? null)).toEqual([null, 1]);
+    expect([...(Results ?? [])].map((result) => result.KV?.Value?.length ?? null)).toEqual([
+      null,
+      1,
+    ]);
     expect(kvGet(store.view, 'a').index).toBe(1);
   });
 
