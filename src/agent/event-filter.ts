@@ -1,5 +1,6 @@
 /** Whether a user event is addressed to this agent: by node name, services and their tags. */
 
+import { FilterWork, FilterWorkError } from '../model/filter/work.ts';
 import { patternOrNull } from '../model/pattern.ts';
 
 /** Regular expressions; an empty one matches everything. */
@@ -15,21 +16,37 @@ export interface FilteredService {
   readonly Tags: readonly string[] | null;
 }
 
-/** An invalid expression matches nothing. Services are matched by their IDs. */
+/**
+ * An invalid expression matches nothing, and so does one that is too much work. Services are matched
+ * by their IDs.
+ */
 export function isEventFor(
   { nodeFilter, serviceFilter, tagFilter }: EventFilters,
   node: string,
   services: Iterable<FilteredService>,
 ): boolean {
-  if (nodeFilter !== '' && !matches(nodeFilter, node)) return false;
-  if (serviceFilter === '') return true;
-  for (const { ID, Tags } of services) {
-    if (!matches(serviceFilter, ID)) continue;
-    if (tagFilter === '' || (Tags ?? []).some((tag) => matches(tagFilter, tag))) return true;
+  const work = new FilterWork();
+  try {
+    if (nodeFilter !== '' && !matcher(nodeFilter, work)(node)) return false;
+    if (serviceFilter === '') return true;
+    const isService = matcher(serviceFilter, work);
+    const isTag = matcher(tagFilter, work);
+    for (const { ID, Tags } of services) {
+      work.nextRecord();
+      if (isService(ID) && (tagFilter === '' || (Tags ?? []).some(isTag))) return true;
+    }
+    return false;
+  } catch (error) {
+    if (error instanceof FilterWorkError) return false;
+    throw error;
   }
-  return false;
 }
 
-function matches(expression: string, text: string): boolean {
-  return patternOrNull(expression)?.matches(text) ?? false;
+function matcher(expression: string, work: FilterWork): (text: string) => boolean {
+  const pattern = patternOrNull(expression);
+  return (text) => {
+    if (pattern === null) return false;
+    work.take(pattern.size * text.length);
+    return pattern.matches(text);
+  };
 }

@@ -20,3 +20,10 @@ test.each([
 ])('an event with %j is received here: %s', (filters, heard) => {
   expect(isEventFor({ ...all, ...filters }, 'n1', services)).toBe(heard);
 });
+
+test('a filter that is too much work for a tag matches nothing', () => {
+  const filters = { ...all, serviceFilter: 'web', tagFilter: `^a|#${'.{1000}'.repeat(10)}` };
+  const tagged = (length: number) => [{ ID: 'web', Tags: ['a'.repeat(length)] }];
+  expect(isEventFor(filters, 'n1', tagged(255))).toBe(true);
+  expect(isEventFor(filters, 'n1', tagged(4_000))).toBe(false);
+});

@@ -4,19 +4,41 @@ import { detached } from '../../base/text/detached.ts';
 import type { FieldShape, ObjectShape } from './fields.ts';
 import { FilterError, type FilterTree, type MatchOperator, parseFilter } from './parse.ts';
 import { filterPatterns } from './patterns.ts';
+import { FilterWork, FilterWorkError, SEARCHED_PER_STEP } from './work.ts';
 
 export type Predicate<T> = (value: T) => boolean;
 
 const PREFIX = 'Failed to create boolean expression evaluator: ';
 
-/** Compiles an expression; an empty one matches all. Throws a FilterError with Consul's message. */
+/**
+ * Compiles an expression; an empty one matches all. Throws a FilterError with Consul's message. The
+ * predicate is for one request, and throws a `FilterWorkError` when that has taken too much work.
+ */
 export function compileFilter<T>(expression: string, shape: ObjectShape): Predicate<T> {
   if (expression === '') return () => true;
   try {
-    return compile(parsed(expression), shape, filterPatterns()) as Predicate<T>;
+    const work = new FilterWork();
+    const test = compile(parsed(expression), shape, { work, patterns: filterPatterns(work) });
+    return (value) => {
+      work.nextRecord();
+      return test(value);
+    };
   } catch (error) {
     if (!(error instanceof FilterError)) throw error;
     throw new FilterError(PREFIX + error.message, { cause: error });
+  }
+}
+
+/**
+ * The items that pass; none if the filter is too much work. It is for gateways, where the subset of
+ * one service must not fail the configuration of all others.
+ */
+export function passingOrNone<T>(items: readonly T[], expression: string, shape: ObjectShape): T[] {
+  try {
+    return items.filter(compileFilter(expression, shape));
+  } catch (error) {
+    if (error instanceof FilterWorkError) return [];
+    throw error;
   }
 }
 
@@ -38,28 +60,32 @@ function parsed(expression: string): FilterTree {
 
 type Test = (value: unknown) => boolean;
 
-type Patterns = ReturnType<typeof filterPatterns>;
+/** What all terms of a filter share. */
+interface Shared {
+  readonly patterns: ReturnType<typeof filterPatterns>;
+  readonly work: FilterWork;
+}
 
-function compile(tree: FilterTree, shape: ObjectShape, patterns: Patterns): Test {
+function compile(tree: FilterTree, shape: ObjectShape, shared: Shared): Test {
   switch (tree.kind) {
     case 'and': {
-      const terms = tree.terms.map((term) => compile(term, shape, patterns));
+      const terms = tree.terms.map((term) => compile(term, shape, shared));
       return (value) => terms.every((term) => term(value));
     }
     case 'or': {
-      const terms = tree.terms.map((term) => compile(term, shape, patterns));
+      const terms = tree.terms.map((term) => compile(term, shape, shared));
       return (value) => terms.some((term) => term(value));
     }
     case 'not': {
-      const inner = compile(tree.of, shape, patterns);
+      const inner = compile(tree.of, shape, shared);
       return (value) => !inner(value);
     }
     case 'match':
-      return along(tree.selector, 0, shape, { patterns, ...tree });
+      return along(tree.selector, 0, shape, { ...shared, ...tree });
   }
 }
 
-type Match = Extract<FilterTree, { kind: 'match' }> & { readonly patterns: Patterns };
+type Match = Extract<FilterTree, { kind: 'match' }> & Shared;
 
 /** Compiles the selector from step `at` on. The test takes the value at which that step starts. */
 function along(selector: readonly string[], at: number, shape: FieldShape, match: Match): Test {
@@ -121,16 +147,21 @@ function leaf(shape: FieldShape, match: Match): Test {
 }
 
 function textTest(match: Match): Test {
-  const { value: wanted } = match;
+  const { value: wanted, work } = match;
+  const contains: Test = (value) => {
+    if (typeof value !== 'string') return false;
+    work.take(value.length / SEARCHED_PER_STEP);
+    return value.includes(wanted);
+  };
   switch (match.operator) {
     case 'Equal':
       return (value) => (value ?? '') === wanted;
     case 'Not Equal':
       return (value) => (value ?? '') !== wanted;
     case 'In':
-      return (value) => typeof value === 'string' && value.includes(wanted);
+      return contains;
     case 'Not In':
-      return (value) => typeof value !== 'string' || !value.includes(wanted);
+      return (value) => !contains(value);
     case 'Matches': {
       const matches = match.patterns(wanted);
       return (value) => matches(typeof value === 'string' ? value : '');

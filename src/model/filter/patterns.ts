@@ -6,6 +6,7 @@
 import { detached } from '../../base/text/detached.ts';
 import { compilePattern, type Pattern } from '../pattern.ts';
 import { FilterError } from './parse.ts';
+import type { FilterWork } from './work.ts';
 
 /** Sizes are instructions, of about 150 bytes each. All of one filter must fit into the cache. */
 const FILTER_SIZE_MAX = 100_000;
@@ -26,7 +27,7 @@ const cache = new Map<string, Compiled>();
 let cachedSize = 0;
 
 /** Makes the tests of one filter. The function throws a FilterError. */
-export function filterPatterns(): (source: string) => (text: string) => boolean {
+export function filterPatterns(work: FilterWork): (source: string) => (text: string) => boolean {
   let size = 0;
   return (source) => {
     let compiled = compiledOf(source);
@@ -38,6 +39,7 @@ export function filterPatterns(): (source: string) => (text: string) => boolean 
     }
     return (text) => {
       if (compiled.pattern === null) compiled = compiledOf(source);
+      work.take((compiled.pattern?.size ?? 0) * text.length);
       return compiled.pattern?.matches(text) === true;
     };
   };

@@ -4,7 +4,7 @@ import {
   CHECK_SERVICE_NODE_FIELDS,
   NODE_SERVICE_FIELDS,
 } from '../../../src/model/filter/fields.ts';
-import { compileFilter } from '../../../src/model/filter/filter.ts';
+import { compileFilter, passingOrNone } from '../../../src/model/filter/filter.ts';
 import { FilterError } from '../../../src/model/filter/parse.ts';
 
 const WEB = {
@@ -129,4 +129,35 @@ it('accepts chains of any length, and rejects deep nesting', () => {
   expect(passes(`not (${chain}) and Port == 8000`, WEB)).toBe(true);
   const deep = `${'('.repeat(200)}Port == 8000${')'.repeat(200)}`;
   expect(() => passes(deep, WEB)).toThrow('nested too deeply');
+});
+
+describe('the work of a filter', () => {
+  const named = (length: number) => ({ ...WEB, Service: 'a'.repeat(length) });
+  /** About 10,000 instructions. The texts lack the `#`, which the matcher sees at once. */
+  const large = `Service matches "#${'.{1000}'.repeat(10)}"`;
+  const TOO_MUCH = 'the filter is too much work';
+
+  it('is refused for a large expression on a long text', () => {
+    expect(passes(large, named(2_000))).toBe(false);
+    expect(() => passes(large, named(4_000))).toThrow(TOO_MUCH);
+  });
+
+  it('counts all terms, and all records that take more than their part', () => {
+    expect(() => passes(`${large} or ${large}`, named(2_000))).toThrow(TOO_MUCH);
+    const test = compileFilter(large, NODE_SERVICE_FIELDS);
+    expect(() => Array(5).fill(named(1_000)).filter(test)).toThrow(TOO_MUCH);
+    const searches = Array(2_000).fill('"b" in Service').join(' or ');
+    expect(() => passes(searches, named(200_000))).toThrow(TOO_MUCH);
+  });
+
+  it('has no limit for the number of records with texts as long as the output of a check', () => {
+    const test = compileFilter('Service matches "#.{1,200}"', NODE_SERVICE_FIELDS);
+    expect(Array(1_000).fill(named(4_096)).filter(test)).toEqual([]);
+  });
+
+  it('leaves the subset of a gateway empty instead of failing', () => {
+    const either = `${large} or Port == 8000`;
+    expect(passingOrNone([WEB, BARE], either, NODE_SERVICE_FIELDS)).toEqual([WEB]);
+    expect(passingOrNone([WEB, named(4_000)], either, NODE_SERVICE_FIELDS)).toEqual([]);
+  });
 });

@@ -3,7 +3,7 @@
 import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { GatewaySnapshot, Subset } from '../../../federation/gateway/snapshot.ts';
 import { CHECK_SERVICE_NODE_FIELDS } from '../../../model/filter/fields.ts';
-import { compileFilter } from '../../../model/filter/filter.ts';
+import { passingOrNone } from '../../../model/filter/filter.ts';
 import type { GatewayProxy } from '../gateway/options.ts';
 import type { GatewayPeers } from './peers.ts';
 
@@ -25,5 +25,5 @@ export function instancesOf(
   { filter }: Subset,
 ): readonly ServiceInstance[] {
   const all = state.services.get(service) ?? [];
-  return filter === '' ? all : all.filter(compileFilter(filter, CHECK_SERVICE_NODE_FIELDS));
+  return filter === '' ? all : passingOrNone(all, filter, CHECK_SERVICE_NODE_FIELDS);
 }

@@ -4,7 +4,7 @@ import { NS_PER_MS } from '../../../base/time.ts';
 import { lanAddress } from '../../../federation/gateway/instances.ts';
 import type { LinkedService } from '../../../model/config-entry/gateway-entries.ts';
 import { CHECK_SERVICE_NODE_FIELDS } from '../../../model/filter/fields.ts';
-import { compileFilter } from '../../../model/filter/filter.ts';
+import { passingOrNone } from '../../../model/filter/filter.ts';
 import { ipFamily } from '../../../model/ip.ts';
 import type { Cluster, ClusterLoadAssignment, Extension } from '../envoy.ts';
 import { byStream, keptAlive } from '../gateway/clusters.ts';
@@ -48,7 +48,7 @@ export function externalEndpoints(to: Destination): ClusterLoadAssignment {
   const { name, service, subset, address } = to;
   if (address !== undefined) return assignment(name, [endpointAt(address)]);
   const instances = subset?.Filter
-    ? service.instances.filter(compileFilter(subset.Filter, CHECK_SERVICE_NODE_FIELDS))
+    ? passingOrNone(service.instances, subset.Filter, CHECK_SERVICE_NODE_FIELDS)
     : service.instances;
   const onlyPassing = subset?.OnlyPassing === true;
   return assignment(

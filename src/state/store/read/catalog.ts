@@ -155,7 +155,10 @@ export function serviceRows(
   const key = nameKey(options.service);
   const exists = quiet.hasUnder(servicesTable.by.name, compoundKey(key, ''));
   const rows = foundByNode(quiet, servicesTable.by.name, key, [serviceRowName(key)]);
-  const tags = options.tags ?? [];
+  // Each only once: a request may repeat a tag a hundred thousand times.
+  const tags = options.tags?.length
+    ? [...new Set(options.tags.map((tag) => tag.toLowerCase()))]
+    : [];
   return {
     index: serviceIndex(reader, options.service, exists, tables),
     rows: tags.length === 0 ? rows : rows.filter((row) => hasTags(row.service.Tags, tags)),
