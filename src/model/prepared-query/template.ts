@@ -18,6 +18,11 @@ const NAME_PREFIX_MATCH = 'name_prefix_match';
 const EXPRESSIONS_MAX = 16_384;
 /** Most characters of a value that a template repeats: as many as the name of a query may have. */
 const VALUE_MAX = 1_024;
+/**
+ * The most for those characters times the length of a value. Only a template that a server without
+ * `EXPRESSIONS_MAX` has accepted can reach it, and that then takes shorter values.
+ */
+const PRODUCT_MAX = 8 * EXPRESSIONS_MAX * VALUE_MAX;
 /** The size of all compiled templates that are kept, in characters and instructions of patterns. */
 const KEPT_SIZE_MAX = 100_000;
 
@@ -43,8 +48,10 @@ export function templateViolation(query: PreparedQuery): string | null {
 
 /** Why a name, or the segment of an agent, is not put into a template; `null` if it may be. */
 export function valueViolation(query: PreparedQuery, value: string): string | null {
-  if (value.length <= VALUE_MAX || expressionCharacters(query) === 0) return null;
-  return `the name for a template is too long: it has ${value.length} characters, and may have at most ${VALUE_MAX}`;
+  const size = expressionCharacters(query);
+  const max = Math.min(VALUE_MAX, Math.floor(PRODUCT_MAX / size));
+  if (size === 0 || value.length <= max) return null;
+  return `the name for a template is too long: it has ${value.length} characters, and may have at most ${max}`;
 }
 
 function expressionCharacters({ Service }: PreparedQuery): number {
@@ -77,14 +84,17 @@ export function compileTemplate(query: PreparedQuery): QueryTemplate {
     return value;
   });
   const pattern = Regexp === '' ? null : patternOf(Regexp);
+  const characters = expressionCharacters(query);
   const template: QueryTemplate = {
     render(name, { Segment }) {
-      const scope = scopeOf(query, name, Segment, pattern?.groups(name) ?? []);
+      // Without expressions nothing uses the groups, and the name may have any length.
+      const groups = characters === 0 ? null : pattern?.groups(name);
+      const scope = scopeOf(query, name, Segment, groups ?? []);
       return rendered(query, trees, scope);
     },
   };
   template.render(query.Name, { Segment: '' });
-  keep(query, template, trees.size + expressionCharacters(query) + (pattern?.size ?? 0));
+  keep(query, template, trees.size + characters + (pattern?.size ?? 0));
   return template;
 }
 

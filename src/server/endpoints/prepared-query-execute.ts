@@ -1,6 +1,7 @@
 /** Executes a prepared query: on local instances, nearest first, else in remote datacenters. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { bytesText } from '../../base/text/bytes.ts';
 import type { QuerySource } from '../../model/blocks.ts';
 import type { CheckServiceNode } from '../../model/catalog/catalog.ts';
 import { failoverTargets, withoutTargets } from '../../model/prepared-query/failover.ts';
@@ -10,13 +11,15 @@ import {
   type PreparedQueryExecuteRequest,
   type PreparedQueryExecuteResponse,
 } from '../../model/prepared-query/prepared-query.ts';
-import type { RpcOrigin } from '../../rpc/method.ts';
+import { RpcError, type RpcOrigin } from '../../rpc/method.ts';
 import { PREPARED_QUERY_EXECUTE_REMOTE } from '../../rpc/methods/prepared-query.ts';
 import { importRights } from '../../rpc/peer-reads.ts';
 import { seesInstance } from '../../rpc/visible.ts';
 import { listNodes } from '../../state/store/index.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { queryInstances } from '../../state/store/read/query-instances.ts';
+import { objectBytes } from '../../state/store/size.ts';
+import { heapBytesMax } from '../../world/heap.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 import { sortNear } from './near.ts';
@@ -24,6 +27,9 @@ import { queryMeta } from './read.ts';
 
 /** The requesting node is moved to the front only if it is among this many nearest instances. */
 const OWN_NODE_DEPTH = 10;
+/** What an answer may repeat of its nodes: so many bytes, or this part of the heap if that is more. */
+const REPEATED_BYTES = 64 * 1024 * 1024;
+const REPEATED_PART_OF_HEAP = 1 / 8;
 
 interface Options {
   readonly Limit: number;
@@ -83,6 +89,7 @@ function answered(
   query: PreparedQuery,
   nodes: readonly CheckServiceNode[],
 ): PreparedQueryExecuteResponse {
+  requireFewRepeats(nodes);
   return {
     Service: query.Service.Service,
     // In Go an empty list of checks is nil.
@@ -93,6 +100,26 @@ function answered(
     Failovers: 0,
     ...queryMeta(deps, 0),
   };
+}
+
+/** Each instance repeats its node and the checks of that, and this answer is encoded at once. */
+function requireFewRepeats(instances: readonly CheckServiceNode[]): void {
+  /** The size of each node that has appeared; 0 until it is repeated. */
+  const sizes = new Map<CheckServiceNode['Node'], number>();
+  let repeated = 0;
+  for (const one of instances) {
+    let bytes = sizes.get(one.Node);
+    if (bytes === 0)
+      bytes = objectBytes([one.Node, one.Checks?.filter(({ ServiceID }) => ServiceID === '')]);
+    sizes.set(one.Node, bytes ?? 0);
+    repeated += bytes ?? 0;
+  }
+  if (repeated <= REPEATED_BYTES) return;
+  const max = Math.max(REPEATED_BYTES, heapBytesMax() * REPEATED_PART_OF_HEAP);
+  if (repeated <= max) return;
+  throw new RpcError(
+    `the answer of this query is too large: its instances repeat more than ${bytesText(max)} of their nodes and the checks of those. Ask for fewer with ?limit, or give the nodes fewer checks`,
+  );
 }
 
 function nodeOf(entry: CheckServiceNode): string {

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: templates of another language
 /** Goal: templates of prepared queries have the same results and errors as Consul's (HIL). */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   PreparedQuery,
   PreparedQueryRequest,
@@ -9,6 +9,7 @@ import {
 } from '../../../src/model/prepared-query/prepared-query.ts';
 import { queryViolation } from '../../../src/model/prepared-query/rules.ts';
 import { compileTemplate } from '../../../src/model/prepared-query/template.ts';
+import { re2 } from '../../../src/model/re2.lazy.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { resolvedQuery } from '../../../src/state/store/read/prepared-query.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
@@ -150,6 +151,15 @@ describe('a template that repeats the name', () => {
     expect(() => resolved('geo-', 'x'.repeat(1_025))).toThrow('may have at most 1024');
   });
 
+  it('takes a shorter name if it was stored far beyond the limit', () => {
+    const store = new StoreHarness();
+    const request = PreparedQueryRequest.of({ Op: 'create', Query: repeating(200) });
+    store.apply(COMMAND_TYPES.PreparedQuery, PreparedQueryRequest, request);
+    const resolved = (name: string) => resolvedQuery(store.view, name, { Segment: '' });
+    expect(resolved('geo-'.padEnd(253, 'x'))?.ID).toBe(ID);
+    expect(() => resolved('geo-'.padEnd(1_024, 'x'))).toThrow('may have at most 559');
+  });
+
   it('is not kept compiled beside many others', () => {
     const first = repeating(1);
     const compiled = compileTemplate(first);
@@ -157,4 +167,13 @@ describe('a template that repeats the name', () => {
     for (let count = 0; count < 7; count++) compileTemplate(repeating(13));
     expect(compileTemplate(first)).not.toBe(compiled);
   });
+});
+
+it('matches no name, which may be of any length, with a pattern that no text uses', () => {
+  const matcher = vi.spyOn(re2().RE2JS.prototype, 'matcher');
+  expect(render('db')).toBe('db');
+  expect(matcher).not.toHaveBeenCalled();
+  expect(render('${match(1)}')).toBe('db');
+  expect(matcher).toHaveBeenCalled();
+  matcher.mockRestore();
 });

@@ -16,6 +16,7 @@ import { RpcError, type RpcMethod } from '../../../src/rpc/method.ts';
 import * as method from '../../../src/rpc/methods/prepared-query.ts';
 import { preparedQueryEndpoints } from '../../../src/server/endpoints/prepared-query.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { serviceInstances } from '../../../src/state/store/index.ts';
 import { simulatedServer } from '../../support/store/simulated-server.ts';
 import { StoreHarness, sessionId } from '../../support/store/store-harness.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
@@ -95,6 +96,28 @@ function place(places: Readonly<Record<string, number>>): void {
   }));
   store.apply(COMMAND_TYPES.CoordinateBatchUpdate, Coordinates, batch);
 }
+
+describe('many instances of a node with many checks', () => {
+  beforeEach(async () => {
+    const Output = 'x'.repeat(65_536);
+    for (let at = 0; at < 100; at++) store.check('a', { CheckID: `n${at}`, Output });
+    for (let at = 0; at < 1_000; at++) store.service('a', { Service: 'web', ID: `web${at}` });
+    store.check('a', { CheckID: 'own', ServiceID: 'web0' });
+    await create({ Service: 'web' });
+  });
+
+  it('keep no list of those checks each', () => {
+    const [first] = serviceInstances(store.view, { service: 'web' }).result;
+    expect(first?.Checks).toHaveLength(101);
+    expect(first?.Checks?.at(-1)?.CheckID).toBe('own');
+    expect(first?.Checks).not.toBe(first?.Checks);
+  });
+
+  it('are refused in one answer, and served with a limit', async () => {
+    await expect(execute('q')).rejects.toThrow('the answer of this query is too large');
+    expect(names(await execute('q', { Limit: 5 }))).toHaveLength(5);
+  });
+});
 
 describe('which instances', () => {
   it('are not critical, or only passing ones, without the ignored checks', async () => {

@@ -87,9 +87,30 @@ function joined(
     const own = checksOf(reader, row.node, row.service.ID);
     const isServer = row.service.ID === CONSUL_SERVICE;
     const checks = isServer ? own.filter(({ Type }) => Type !== FEDERATION_CHECK) : own;
+    if (nodeChecks.length > COPIED_CHECKS_MAX)
+      return sharing(node, row.service, nodeChecks, checks);
     const all = nodeChecks.length === 0 ? checks : [...nodeChecks, ...checks];
     return { Node: node, Service: row.service, Checks: all };
   });
+}
+
+/** The most checks of a node that each of its instances keeps in a list of its own. */
+const COPIED_CHECKS_MAX = 64;
+
+/** Joins the checks only while they are read: a list may keep thousands of instances of the node. */
+function sharing(
+  node: Node,
+  service: ServiceRow['service'],
+  ofNode: readonly HealthCheck[],
+  own: readonly HealthCheck[],
+): CheckServiceNode {
+  return {
+    Node: node,
+    Service: service,
+    get Checks() {
+      return ofNode.concat(own);
+    },
+  };
 }
 
 /** Checks of one instance, or of the node itself when `serviceId` is empty. */
