@@ -28,14 +28,16 @@ const INVALID: readonly RegExp[] = [
   /TrustedCA is no certificate|must be at least 1ms: write it|Envoy takes only keys of/,
   /cannot be merged: on one port|each service of a route must|services of one rule may differ/,
   /must be paths of files on the host|the names of a chain may have at most/,
-  // The limits of filters
+  // The limits of filters and matches
   /expression is (longer than \d+ characters|nested too deeply)|instructions together: use fewer/,
+  /the filter is too much work|too much for one match of intentions/,
   // Access control
   /templated policy is missing the template name|no such ACL templated policy with Name/,
   /validation error for templated policy|the bearer token has more than/,
   // Prepared queries, peers and the federation
   /a failover target has either a Peer or a Datacenter|peer name: the API uses it/,
   /the texts with a "\$" are too long|the name for a template is too long/,
+  /the answer of this query is too large/,
   /is the primary datacenter and joins no other|the primary datacenter is \S+, not "/,
   /is not HOST:PORT/,
   /invalid rule for the history/,

@@ -61,10 +61,8 @@ export const INTENTION_MATCH: RpcMethod<IntentionQueryRequest, IndexedIntentionM
   reply: IndexedIntentionMatches,
   effect: ONLY_READS,
   needs: {
-    rights: ({ Match }) =>
-      (Match?.Entries ?? [])
-        .filter(({ Name }) => Name !== '')
-        .map(({ Name }) => ['intention:read', Name]),
+    // Unlike in Consul, an empty name needs the right too: it matches all intentions with a wildcard.
+    rights: ({ Match }) => (Match?.Entries ?? []).map(({ Name }) => ['intention:read', Name]),
   },
 };
 

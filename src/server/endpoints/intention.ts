@@ -3,6 +3,7 @@
  * only then use the intentions from config entries.
  */
 
+import { bytesText } from '../../base/text/bytes.ts';
 import { refuseForeignDestination } from '../../federation/sites/misread-callers.ts';
 import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
@@ -20,6 +21,7 @@ import {
   matchingIntentions,
   type StoreReader,
 } from '../../state/store/index.ts';
+import { objectBytes } from '../../state/store/size.ts';
 import { serveWrite } from '../history/authors.ts';
 import { requireConnect } from './connect-ca.ts';
 import type { Needs } from './deps.ts';
@@ -30,6 +32,17 @@ import { answerRead, readable, withSteps } from './read.ts';
 
 /** Callers compare the whole text. */
 const NOT_FOUND = 'Intention not found';
+
+/** The most names of one match. Each of them repeats the intentions that have a wildcard. */
+const MATCH_NAMES_MAX = 4_096;
+/** The most that the names after the first add to the answer of a match. */
+const MATCH_BYTES_MAX = 64 * 1024 * 1024;
+
+function tooMuchToMatch(limit: string): RpcError {
+  return new RpcError(
+    `more than ${limit} are too much for one match of intentions: ask for fewer names at a time, or list all intentions`,
+  );
+}
 
 type IntentionDeps = IntentionWriteDeps & Needs<'connect' | 'acls' | 'intentionPolicy'>;
 
@@ -68,8 +81,16 @@ export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[]
         throw new RpcError(`invalid intention match type: ${side}`);
       }
       const entries = request.Match?.Entries ?? [];
+      if (entries.length > MATCH_NAMES_MAX) throw tooMuchToMatch(`${MATCH_NAMES_MAX} names`);
       return answerRead(deps, request, origin, (reader) => {
-        const matches = entries.map(({ Name }) => matchingIntentions(reader, side, Name));
+        let addedBytes = 0;
+        const matches = entries.map(({ Name }, at) => {
+          const match = matchingIntentions(reader, side, Name);
+          if (at > 0) addedBytes += objectBytes(match.result);
+          if (addedBytes > MATCH_BYTES_MAX)
+            throw tooMuchToMatch(`${bytesText(MATCH_BYTES_MAX)} of intentions`);
+          return match;
+        });
         const index = Math.max(1, ...matches.map((match) => match.index));
         return { index, result: { Matches: matches.map(({ result }) => result) } };
       });

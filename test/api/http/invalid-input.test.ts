@@ -126,3 +126,20 @@ it('a very long name finds the template with its longest prefix', async () => {
   const { text } = await ask([`GET /v1/query/${'a'.repeat(500_000)}/explain`, undefined]);
   expect(JSON.parse(text).Query.Service.Service).toBe('of-aaa');
 });
+
+it('refuses a match of intentions that repeats too much, and one of no name without the right', async () => {
+  const Sources = Array.from({ length: 100 }, (_, at) => ({ Name: `s${at}`, Action: 'allow' }));
+  await ask(entry('service-intentions', { Name: '*', Sources }));
+  const path = '/v1/connect/intentions/match?by=destination';
+  const match = (names: number) => ask([`GET ${path}${'&name=a'.repeat(names)}`, undefined]);
+  expect((await match(100)).status).toBe(200);
+  expect(await match(4_096)).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('64 MiB'),
+  });
+  expect(await match(4_097)).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('4096 names'),
+  });
+  expect((await agent.ask('GET', `${path}&name=`, { token: '' })).status).toBe(403);
+});
