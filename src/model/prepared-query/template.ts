@@ -64,17 +64,18 @@ function expressionCharacters({ Service }: PreparedQuery): number {
 }
 
 /** A compiled template takes many times the memory of the stored one, so not all are kept. */
-let kept = { templates: new WeakMap<PreparedQuery, QueryTemplate>(), size: 0 };
+let keptTemplates = { templates: new WeakMap<PreparedQuery, QueryTemplate>(), size: 0 };
 
 function keep(query: PreparedQuery, template: QueryTemplate, size: number): void {
-  if (kept.size + size > KEPT_SIZE_MAX) kept = { templates: new WeakMap(), size: 0 };
-  kept.templates.set(query, template);
-  kept.size += size;
+  if (keptTemplates.size + size > KEPT_SIZE_MAX)
+    keptTemplates = { templates: new WeakMap(), size: 0 };
+  keptTemplates.templates.set(query, template);
+  keptTemplates.size += size;
 }
 
 /** Throws a TemplateError, also if the template cannot be rendered for its own name. */
 export function compileTemplate(query: PreparedQuery): QueryTemplate {
-  const known = kept.templates.get(query);
+  const known = keptTemplates.templates.get(query);
   if (known !== undefined) return known;
   const { Type, Regexp } = query.Template;
   if (Type !== NAME_PREFIX_MATCH) throw new TemplateError(`Bad Template.Type '${Type}'`);

@@ -28,6 +28,7 @@ export const SHARED_VALUES: Reasons = {
   spareBuffers:
     'it is an allocator of memory; whoever takes a buffer overwrites it before reading it',
   userCounts: 'it belongs to the same allocator',
+  keptTemplates: 'it caches compiled templates; one that is missing is compiled again, to the same',
   // Reports in which each writer has entries of its own.
   Warnings: 'each actor sets the warnings under its own name, and only the status reads them',
   Copies: 'each replicator reports the state of its own kind of record, and that wakes nobody',
