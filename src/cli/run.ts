@@ -16,6 +16,7 @@ import { argumentSuggestions, meantFlag, suggestions, suggestionText } from './h
 import { listing, reference, shortUsage, usage } from './help/usage.ts';
 import { FORMAT, wantsJson, withLongFormat } from './json-output.ts';
 import { lackingCommand, lackingFlag, otherScope, scopeFlags } from './lacking.ts';
+import { strayWarning } from './stray-arguments.ts';
 
 const UNKNOWN_COMMAND = 127;
 
@@ -42,7 +43,8 @@ export async function runCommandLine(
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }
   if (kind === 'pair' && !rest.includes('--')) warnOfFlag(command, outcome.flags.rest[1], terminal);
-  if (command.parameters === '') warnOfIgnoredFlags(command, outcome.flags.rest, terminal);
+  const cutOff = command.parameters === '' ? ignoredFlagsWarning(command, outcome.flags.rest) : '';
+  if (cutOff !== '') terminal.err(cutOff);
   let flags: Flags;
   try {
     flags = new Flags(withLongFormat(outcome.flags));
@@ -55,7 +57,10 @@ export async function runCommandLine(
   try {
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
-    return await runCommand(command, flags, terminal);
+    const exitCode = await runCommand(command, flags, terminal);
+    // Afterwards, because some commands refuse such arguments.
+    if (cutOff === '') warnOfStrays(command, flags, terminal);
+    return exitCode;
   } catch (error) {
     terminal.err(`${tinted(terminal, 'red', textOf(error))}\n`);
     terminal.err(suggestionText(program, argumentSuggestions(commands, command, flags.rest[0])));
@@ -100,13 +105,20 @@ function warnOfFlag(command: Command, second: string | undefined, terminal: Term
 }
 
 /** In a command without arguments, a stray word ends the flags, as in Go: `-stale true -token=…`. */
-function warnOfIgnoredFlags(command: Command, rest: readonly string[], terminal: Terminal): void {
+function ignoredFlagsWarning(command: Command, rest: readonly string[]): string {
   const ignored = rest.flatMap((word) => flagIn(command, word) ?? []);
-  if (ignored.length === 0) return;
-  terminal.err(
+  if (ignored.length === 0) return '';
+  return (
     `Warning: this command takes no arguments, and ignores the flags after one: ${ignored.join(', ')}. ` +
-      'Remove the argument, or join it to its flag with "=".\n',
+    'Remove the argument, or join it to its flag with "=".\n'
   );
+}
+
+/** A command that runs until it is stopped refuses stray arguments, or warns of them at its start. */
+function warnOfStrays(command: Command, flags: Flags, terminal: Terminal): void {
+  if (command.does === 'runs' || (command.argumentKind ?? 'one') !== 'one') return;
+  const warning = strayWarning(flags, command.parameters === '' ? 0 : 1);
+  if (warning !== '') terminal.err(warning);
 }
 
 /** Flags that stand for a command, as in Consul. */

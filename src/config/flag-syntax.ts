@@ -155,6 +155,11 @@ export class Flags {
     return Boolean(this.#parsed.values.get(name));
   }
 
+  /** Whether some flag is given with nothing after its `=`. */
+  hasEmptyValue(): boolean {
+    return [...this.#parsed.values.values()].flat().includes('');
+  }
+
   string(name: string): string | undefined {
     const value = this.#parsed.values.get(name);
     if (value !== undefined && typeof value !== 'string') throw kindError(name, 'string');

@@ -12,6 +12,7 @@ import { lockCommand } from '../../src/cli/commands/lock.ts';
 import { watchCommand } from '../../src/cli/commands/watch.ts';
 import { allFlagsOf, jsonFormsOf } from '../../src/cli/derived.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { allCommands } from '../support/agents/all-commands.ts';
 import { runLine } from '../support/agents/terminal.ts';
 
 const world = createNodeWorld();
@@ -102,3 +103,22 @@ it.each(['kv get key -h', 'intention delete web db -h', 'help kv put key', 'help
     expect((await run(line)).stdout).toMatch(/^Usage: /);
   },
 );
+
+it.each([
+  ['acl policy delete -name=a b', 'no arguments, and ignores "b".'],
+  ['acl token list -meta false', 'no arguments, and ignores "false".'],
+  ['kv export a/ b/ c/', 'one argument, and ignores "b/" and 1 more.'],
+  ['acl token list -token= root', 'no arguments, and ignores a word that may be a secret.'],
+  [`acl token delete ${'a'.repeat(36)}`, 'no arguments, and ignores a word that may be a secret.'],
+])('%s runs, and names what it ignores', async (line, words) => {
+  const stderr = expect.stringContaining(`Warning: this command takes ${words}`);
+  expect(await run(line)).toMatchObject({ exit: 0, stderr });
+});
+
+it('a command that can take several arguments says so, and gets no warning for them', () => {
+  const undeclared = allCommands(world).filter(
+    ({ parameters, argumentKind = 'one' }) =>
+      argumentKind === 'one' && /\.\.\.|[A-Z\]] [[A-Z]/.test(parameters),
+  );
+  expect(undeclared.map(({ path }) => path.join(' '))).toEqual([]);
+});

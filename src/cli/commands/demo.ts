@@ -22,6 +22,7 @@ import type { World } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { jsonForm, wantsJson } from '../json-output.ts';
 import { namedEnvoy } from '../named-envoy.ts';
+import { strayWarning } from '../stray-arguments.ts';
 
 const GOSSIP_KEY_BYTES = 32;
 const FOLDER_NAME_BYTES = 6;
@@ -103,6 +104,7 @@ async function run(
   terminal: Terminal,
 ): Promise<number> {
   const { world } = surroundings;
+  if (flags.rest.length > 0) terminal.err(strayWarning(flags, 0));
   const wantsEnvoy = flags.bool('envoy') || flags.has('envoy-binary');
   const envoy = wantsEnvoy ? await namedEnvoy(flags, terminal, world.disk) : undefined;
   const datacenters = count(flags, 'datacenters', 2, DATACENTERS_MAX);

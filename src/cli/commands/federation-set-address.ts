@@ -34,6 +34,7 @@ needed, and the other side learns the new address of this one by itself.
 The token needs operator = "write".`,
     examples: ['east east.example.com:8443'],
     parameters: 'DATACENTER HOST:PORT',
+    argumentKind: 'several',
     flags: AGENT_FLAGS,
     json: RESULT,
     run: (flags, terminal) => {

@@ -35,6 +35,7 @@ import { withKeptLock } from '../kept-lock.ts';
 import { loneAddressFile } from '../lone-address.ts';
 import { reportReadyStatus } from '../readiness.ts';
 import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
+import { strayWarning } from '../stray-arguments.ts';
 
 const DEFAULT_ADDRESS = '127.0.0.1';
 /** Interval at which it checks for a leader, and the number of checks before it logs a warning. */
@@ -125,6 +126,7 @@ start" with the same data directory starts it again.`,
     parameters: '',
     flags: START_FLAGS,
     async run(flags, terminal) {
+      if (flags.rest.length > 0) terminal.err(strayWarning(flags, 0));
       const folder = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
       const order = { flags, terminal, folder };
       // A setup that fails removes the directory that it has made, which must be empty for that.
