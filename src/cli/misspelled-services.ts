@@ -1,7 +1,12 @@
 /** Compares the arguments of an `intention` command with the names in the catalog. */
 
 import { printable } from '../base/text/printable.ts';
-import { consulCallerText, parseCaller } from '../model/intention/caller.ts';
+import {
+  type Caller,
+  callerText,
+  consulCallerText,
+  parseCaller,
+} from '../model/intention/caller.ts';
 import { misplacing, misspelling, type Side } from '../model/intention/misspellings.ts';
 import type { AgentApi } from './agent-api.ts';
 import { datacenterEndingNote } from './datacenter-endings.ts';
@@ -43,6 +48,35 @@ async function misspellingNote(api: Api, side: Side, typed: string): Promise<str
       : '');
   const otherwise = `If you do mean that name, write ${JSON.stringify(insisting)}.`;
   return mistake && printable(`${doubt}${mistake} ${otherwise}`);
+}
+
+interface Source {
+  readonly Name: string;
+  readonly Peer?: string;
+  readonly Action?: string;
+}
+
+/**
+ * Lines about the allowed callers that a denial for `denied` was perhaps meant to stop: `till@shop`
+ * after `till`, `shop` or `Till@shop`. The catalog lacks the callers of other places.
+ */
+export async function lookalikeWarnings(
+  api: Api,
+  denied: Caller,
+  destination: string,
+): Promise<string> {
+  const path = `/v1/config/service-intentions/${encodeURIComponent(destination)}`;
+  const seen = await look<{ readonly Sources?: readonly Source[] }>(api, path);
+  const typed = callerText(denied);
+  return ('found' in seen ? (seen.found?.Sources ?? []) : [])
+    .filter(({ Action }) => Action !== 'deny')
+    .flatMap(({ Name, Peer = '' }) => {
+      const caller = callerText({ Name, Peer });
+      const isAlike = [caller, Name, Peer].some((one) => one.toLowerCase() === typed.toLowerCase());
+      const sentence = `${caller} is another caller than ${typed}, and its own intention for ${destination} still applies.`;
+      return isAlike && caller !== typed ? [`Warning: ${printable(sentence)}\n`] : [];
+    })
+    .join('');
 }
 
 async function datacentersOf(api: Api): Promise<readonly string[]> {

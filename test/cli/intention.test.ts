@@ -151,6 +151,8 @@ it.each([
   ['web books:5432', 'the name of the service, books.'],
   ['web books@dc1', 'in all datacenters, so write books.'],
   ['Consul books', 'so write consul.'],
+  ['web books-sidecar-proxy', 'write books.'],
+  ['web-sidecar-proxy books', 'write web.'],
 ])('refuses the denial %s, which would stop no call', async (pair, advice) => {
   const stderr = expect.stringContaining(advice);
   expect(await run(`intention create -deny ${pair}`)).toMatchObject({ exit: 1, stderr });
@@ -171,4 +173,15 @@ it('does not take a catalog that it cannot read for one without the service', as
   const api = { ask: () => Promise.reject(new Error('no leader')) };
   expect(await mistakeIn(api, ['Web', 'db'])).toMatch(/cannot be read.* write web\./);
   expect(await mistakeIn(api, ['web', 'db'])).toBe('');
+});
+
+it('a denial names the allowed caller that it resembles, and no other', async () => {
+  await run('intention create till@shop safe');
+  const warning = 'Warning: till@shop is another caller than';
+  for (const typed of ['till', 'shop', 'Till@shop']) {
+    expect((await run(`intention create -deny ${typed} safe`)).stderr).toContain(warning);
+  }
+  for (const typed of ['web', 'till@plant', '-replace till@shop', 'TILL']) {
+    expect((await run(`intention create -deny ${typed} safe`)).stderr).not.toContain(warning);
+  }
 });

@@ -35,7 +35,7 @@ import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { mistakeIn } from '../misspelled-services.ts';
+import { lookalikeWarnings, mistakeIn } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 
@@ -202,8 +202,10 @@ removes one, and leaves the decision to one with * or to the default.`,
           terminal.out(`Created: ${text}\n`);
         }
         terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
-        if (intention.Action === 'deny')
-          terminal.err(await cutOffWarnings(api, intentionsOf(intention.DestinationName)));
+        if (intention.Action !== 'deny') continue;
+        const { DestinationName: to } = intention;
+        if (!replaced) terminal.err(await lookalikeWarnings(api, callerOf(intention), to));
+        terminal.err(await cutOffWarnings(api, intentionsOf(to)));
       }
       return together(changes);
     }),

@@ -29,6 +29,10 @@ function adviceFor(side: Side, name: string, services: readonly string[]): strin
 
 /** A sentence about the mistake in `name`; empty if it has none, or if one of `services` is so named. */
 export function misspelling(side: Side, name: string, services: readonly string[]): string {
+  // The catalog lists sidecars, but they call and are called under the name of their service.
+  if (name.endsWith(SIDECAR)) {
+    return `An intention names a service, and not its sidecar ${JSON.stringify(name)}: write ${name.slice(0, -SIDECAR.length)}.`;
+  }
   const advice = isAmong(services, name) ? undefined : adviceFor(side, name, services);
   return advice === undefined
     ? ''
