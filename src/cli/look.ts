@@ -8,7 +8,7 @@ import { textOf } from '../base/errors/text.ts';
 import type { Flags } from '../config/flag-syntax.ts';
 import { UnexpectedStatusError } from '../wire/http/client.ts';
 import type { AgentApi, Query } from './agent-api.ts';
-import { nothingToRemove } from './changes.ts';
+import { IF_EXISTS, nothingToRemove } from './changes.ts';
 import type { Change } from './command.ts';
 
 /** Less than the 7 s for which servers wait for a leader, which the write may still spend. */
@@ -66,6 +66,14 @@ export function judged<Value>(
   if ('found' in seen) return judge(seen.found);
   const note = seen.unknown && `Whether this has changed anything is not known: ${seen.unknown}`;
   return { changed: undefined, note };
+}
+
+/**
+ * Whether to print Consul's sentence of success. Consul prints it also for an object that was missing
+ * `before`, and its scripts may expect that, but they have no `-if-exists`.
+ */
+export function announcesRemoval(flags: Flags, before: Look<unknown>): boolean {
+  return !flags.bool(IF_EXISTS.name) || 'unknown' in before || before.found !== undefined;
 }
 
 /**

@@ -29,7 +29,7 @@ import { difference, nothingToRemove } from '../changes.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm } from '../json-output.ts';
-import { judged, lookAtEntry } from '../look.ts';
+import { announcesRemoval, judged, lookAtEntry, partOf } from '../look.ts';
 
 /** Every token may read these. */
 const OPEN_KINDS = ['proxy-defaults', 'mesh'];
@@ -129,7 +129,8 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
           if (!('found' in before) || before.found.current) throw refusal;
           return nothingToRemove(given, refusal);
         }
-        terminal.out(`Config entry deleted: ${name}\n`);
+        const current = partOf(before, (found) => found.current);
+        if (announcesRemoval(given, current)) terminal.out(`Config entry deleted: ${name}\n`);
         terminal.err(await cutOffWarnings(api, { Kind: entry.kind, Name: entry.name }));
         return judged(before, (found) => ({ changed: found?.current !== undefined }));
       }),

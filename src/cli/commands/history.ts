@@ -24,6 +24,7 @@ import {
 } from '../history/flags.ts';
 import { historyText, localTime } from '../history/text.ts';
 import { undoCommand } from '../history/undo.ts';
+import { patternWarning, unmatchedWarning } from '../history/unmatched.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { judged, look } from '../look.ts';
 
@@ -268,6 +269,7 @@ The token needs operator:write, and the right to write the keys or the entry.`,
         `The erasure of ${what} is stored. Each server now overwrites the values in its history.\n` +
           'One that is off, or warns with history.failing, does so when it can write again.\n',
       );
+      terminal.err(await unmatchedWarning(api, asked));
       return 0;
     }),
   };
@@ -309,6 +311,7 @@ The token needs operator:write, and the right to write the keys.`,
         await removeUnless(flags, ABSENT.exclusion, () =>
           attempt('Error changing the exclusions', () => api.send(operation, { dc, prefix })),
         );
+        if (!stops) terminal.err(patternWarning(prefix));
       }
       const found = await attempt('Error listing the exclusions', () =>
         api.read('GET /v1/history/exclusions', { dc }),

@@ -22,12 +22,12 @@ import {
   reportUnanswered,
   sectionsOf,
 } from '../all-datacenters.ts';
-import { IF_EXISTS, together } from '../changes.ts';
+import { together } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
 import { warnIfHidden, warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
-import { judged } from '../look.ts';
+import { announcesRemoval, judged } from '../look.ts';
 import { keyChange, lookAtKey, lookBelow } from './kv-changes.ts';
 import { keyBelow, pairsToImport } from './kv-import.ts';
 import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
@@ -190,6 +190,8 @@ function deleteCommand(disk: Disk): Command {
       { name: 'recurse', kind: 'bool', help: 'Act on all keys that begin with the prefix.' },
     ],
     async run(flags, terminal) {
+      // With a space that was not quoted, -recurse would delete more than was meant.
+      if (flags.rest.slice(1).some(Boolean)) throw new CommandError(tooManyArguments(flags, '1'));
       const given = keyArgument(flags, flags.bool('recurse'));
       if (flags.bool('cas') && flags.bool('recurse')) {
         throw new CommandError('Cannot specify both -cas and -recurse!');
@@ -222,10 +224,7 @@ function deleteCommand(disk: Disk): Command {
         }
         const what = flags.bool('recurse') ? 'keys with prefix' : 'key';
         const change = judged<unknown>(before, (found) => ({ changed: found !== undefined }));
-        // Consul prints this also for a missing key, and its scripts have no -if-exists.
-        if (change.changed !== false || !flags.bool(IF_EXISTS.name)) {
-          terminal.out(`Success! Deleted ${what}: ${key}\n`);
-        }
+        if (announcesRemoval(flags, before)) terminal.out(`Success! Deleted ${what}: ${key}\n`);
         return change;
       });
     },

@@ -37,6 +37,8 @@ import { usageCommand } from './operator-usage.ts';
 
 type AutopilotConfig = Readonly<Record<string, string | number | boolean>>;
 
+const WITHOUT_EFFECT = 'Without effect: Consul Enterprise only.';
+
 /** Flags, and the field that each one sets. */
 const CONFIG_FLAGS: readonly (readonly [FlagSpec, string])[] = [
   [flag('cleanup-dead-servers', 'bool', 'Remove dead servers.'), 'CleanupDeadServers'],
@@ -64,18 +66,9 @@ const CONFIG_FLAGS: readonly (readonly [FlagSpec, string])[] = [
     ),
     'ServerStabilizationTime',
   ],
-  [
-    flag('redundancy-zone-tag', 'string', 'Without effect: Consul Enterprise only.'),
-    'RedundancyZoneTag',
-  ],
-  [
-    flag('disable-upgrade-migration', 'bool', 'Without effect: Consul Enterprise only.'),
-    'DisableUpgradeMigration',
-  ],
-  [
-    flag('upgrade-version-tag', 'string', 'Without effect: Consul Enterprise only.'),
-    'UpgradeVersionTag',
-  ],
+  [flag('redundancy-zone-tag', 'string', WITHOUT_EFFECT), 'RedundancyZoneTag'],
+  [flag('disable-upgrade-migration', 'bool', WITHOUT_EFFECT), 'DisableUpgradeMigration'],
+  [flag('upgrade-version-tag', 'string', WITHOUT_EFFECT), 'UpgradeVersionTag'],
 ];
 
 function flag(name: string, kind: FlagSpec['kind'], help: string): FlagSpec {
@@ -272,6 +265,10 @@ async function setConfig(api: AgentApi, flags: Flags, terminal: Terminal): Promi
     throw new CommandError('Configuration could not be atomically updated, please try again');
   }
   terminal.out('Configuration updated!\n');
+  for (const [{ name, help }] of CONFIG_FLAGS) {
+    if (help !== WITHOUT_EFFECT || !flags.isOn(name)) continue;
+    terminal.err(`Warning: -${name} is stored, but has an effect only in Consul Enterprise.\n`);
+  }
   // The servers spell durations in their own way.
   const after = await look(api, '/v1/operator/autopilot/configuration');
   return judged(after, (now = {}) => difference(before, now));

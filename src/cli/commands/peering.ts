@@ -20,7 +20,7 @@ import {
   UsageError,
 } from '../command.ts';
 import { FORMAT as ANY_FORMAT, jsonForm } from '../json-output.ts';
-import { look, partOf, removeLookedAt } from '../look.ts';
+import { announcesRemoval, look, partOf, removeLookedAt } from '../look.ts';
 
 type Peering = ReplyOf<'GET /v1/peering/{name}'>;
 
@@ -201,6 +201,7 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     await attempt(`Error deleting peering for ${name}`, () =>
       api.send('DELETE /v1/peering/{name}', { name }),
     );
+    if (!announcesRemoval(flags, before)) return;
     terminal.out(`Successfully submitted peering connection, ${name}, for deletion\n`);
   });
 }

@@ -27,6 +27,7 @@ useSynchronousZlib();
 useSynchronousAge();
 
 const PATIENCE_MS = 120_000;
+const NO_ID = '11111111-1111-4111-8111-111111111111';
 
 let scene: SiteScene;
 let west: InvitedHost;
@@ -163,6 +164,88 @@ test.each(['', '-recurse '])(
     });
   },
 );
+
+test.each([
+  `acl token delete -accessor-id=${NO_ID}`,
+  `acl policy delete -id=${NO_ID}`,
+  `acl role delete -id=${NO_ID}`,
+  `acl binding-rule delete -id=${NO_ID}`,
+  'acl auth-method delete -name=nothing',
+  'config delete -kind=service-defaults -name=nothing',
+  'peering delete -name=nothing',
+])('%s -if-exists claims no deletion of nothing', async (line) => {
+  expect(await succeed(`${line} -if-exists`)).toMatchObject({
+    stdout: '',
+    stderr: 'Nothing was changed: there was nothing to remove.\n',
+  });
+});
+
+describe('a command that takes something away, but misses it', () => {
+  test('kv delete refuses a second key', async () => {
+    await succeed('kv put my/key 1');
+    const refused = await run('kv delete -recurse my folder/');
+    expect(refused).toMatchObject({ exit: 1, stderr: expect.stringContaining('Too many') });
+    await succeed('kv get my/key');
+  });
+
+  test('acl token delete says that the token may still work', async () => {
+    const { SecretID } = JSON.parse(
+      (await succeed('acl token create -json -service-identity=web')).stdout,
+    );
+    const { stderr } = await succeed(`acl token delete -accessor-id=${SecretID}`);
+    expect(stderr).toContain('may still work');
+  });
+
+  test('history erase warns unless the history of that datacenter has the name', async () => {
+    await succeed('kv put leaked/password x');
+    await succeed('config write /data/api.hcl');
+    const erased = async (flags: string) => (await succeed(`history erase -yes ${flags}`)).stderr;
+    const missed = ['-key=leaked/', '-prefix=leaked/*', '-entry=service-defaults/apii'];
+    for (const flags of [...missed, '-datacenter=west -prefix=leaked/']) {
+      expect(await erased(flags), flags).toContain('so no value is erased');
+    }
+    for (const flags of [
+      '-key=leaked/password',
+      '-prefix=leaked/',
+      '-entry=service-defaults/api',
+    ]) {
+      expect(await erased(flags), flags).toBe('');
+    }
+  });
+
+  test('history exclude warns of a pattern', async () => {
+    expect((await succeed('history exclude -yes leaked/*')).stderr).toContain('no pattern');
+    await succeed('history exclude -stop leaked/*');
+  });
+
+  test('a policy is refused for a list of datacenters, and warned of for an unknown one', async () => {
+    const line = 'acl policy create -name=placed -valid-datacenter=hub';
+    expect((await run(`${line},west`)).stderr).toContain('Repeat -valid-datacenter');
+    expect((await succeed(`${line} -valid-datacenter=west`)).stderr).toBe('');
+    const { stderr } = await succeed('acl policy update -name=placed -valid-datacenter=West');
+    expect(stderr).toContain('no known datacenter is named "West"');
+    await succeed('acl policy delete -name=placed');
+  });
+
+  test.each([
+    ['key_prefix "pw/*"', 'no pattern'],
+    ['service "db-*"', 'use service_prefix'],
+    ['key_prefix "/pw"', 'without a slash'],
+    ['key "pw/"', 'need key_prefix'],
+    ['key_prefix "pw/"', ''],
+  ])('a policy that denies %s', async (rule, advice) => {
+    const rules = `-rules='${rule} { policy = "deny" }'`;
+    const { stderr } = await succeed(`acl policy create -name=denying ${rules}`);
+    await succeed('acl policy delete -name=denying');
+    expect(stderr).toEqual(advice && expect.stringContaining(advice));
+  });
+});
+
+test('autopilot warns of a setting that only Consul Enterprise obeys', async () => {
+  const line = 'operator autopilot set-config -disable-upgrade-migration';
+  expect((await succeed(line)).stderr).toContain('-disable-upgrade-migration is stored, but');
+  expect((await succeed(`${line}=false`)).stderr).not.toContain('Warning');
+});
 
 test.each([
   ['expose ring 19000', 'reach -as=web ring 19000', 'expose -remove ring'],

@@ -11,7 +11,7 @@ import {
 } from '../../all-datacenters.ts';
 import { difference, IF_EXISTS, nothingToRemove } from '../../changes.ts';
 import type { Change, Command, PlainCommand, Terminal } from '../../command.ts';
-import { judged, look, partOf, removeLookedAt } from '../../look.ts';
+import { announcesRemoval, judged, look, partOf, removeLookedAt } from '../../look.ts';
 import { formOf } from './json-forms.ts';
 import {
   ACL_FLAGS,
@@ -120,13 +120,15 @@ interface DeleteSpec extends Spec<string> {
   readonly list: string;
   /** Whether secondary datacenters hold replicas of these objects. */
   readonly isReplicated: boolean;
+  /** The note for a deletion without `-if-exists` that the servers accept although nothing is there. */
+  readonly missing?: string;
 }
 
 /** A command that deletes the object whose ID or name `run` finds. `kind` begins a sentence. */
 export function deleting(
   disk: Disk,
   kind: string,
-  { flags = [], run, list, isReplicated, ...described }: DeleteSpec,
+  { flags = [], run, list, isReplicated, missing, ...described }: DeleteSpec,
 ): Command {
   const find = async (api: AgentApi, given: Flags, terminal: Terminal) => {
     try {
@@ -152,10 +154,13 @@ export function deleting(
       if (found.error) return nothingToRemove(given, found.error);
       const { api, key, path, before } = found;
       const named = JSON.stringify(key);
-      return removeLookedAt(given, before, async () => {
+      const change = await removeLookedAt(given, before, async () => {
         await attempt(`Error deleting ${kind.toLowerCase()} ${named}`, () => api.delete(path));
-        terminal.out(`${kind} ${named} deleted successfully\n`);
+        if (announcesRemoval(given, before))
+          terminal.out(`${kind} ${named} deleted successfully\n`);
       });
+      const isMissed = change.changed === false && !given.bool(IF_EXISTS.name);
+      return isMissed && missing !== undefined ? { ...change, note: missing } : change;
     }),
   };
 }

@@ -5,6 +5,7 @@ import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
 import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
+import { idleWarnings, validDatacenters } from './idle-rules.ts';
 import { legacyRules } from './legacy.ts';
 import {
   dataOf,
@@ -147,9 +148,13 @@ for it is agent "east-1" { policy = "read" }.`,
         return legacyRules(api, token, flags.bool('token-secret') ? 'secret' : 'accessor');
       });
       const Description = flags.string('description') ?? '';
-      const Datacenters = flags.has('valid-datacenter') ? flags.list('valid-datacenter') : null;
+      const Datacenters = flags.has('valid-datacenter') ? validDatacenters(flags) : null;
       const policy = { Name, Description, Datacenters, Rules };
-      return attempt('Failed to create new policy', () => writeRow(api, '/v1/acl/policy', policy));
+      const row = await attempt('Failed to create new policy', () =>
+        writeRow(api, '/v1/acl/policy', policy),
+      );
+      terminal.err(await idleWarnings(api, flags, Rules));
+      return row;
     },
   });
 }
@@ -170,7 +175,7 @@ function updateCommand(disk: Disk): Command {
       const given = {
         ...(flags.has('name') && { Name: flags.string('name') }),
         ...(flags.has('description') && { Description: flags.string('description') }),
-        ...(flags.has('valid-datacenter') && { Datacenters: flags.list('valid-datacenter') }),
+        ...(flags.has('valid-datacenter') && { Datacenters: validDatacenters(flags) }),
         ...(flags.has('rules') && {
           Rules: await attempt('Error loading data source', () =>
             dataOf(flags.string('rules') ?? '', disk, terminal),
@@ -182,9 +187,11 @@ function updateCommand(disk: Disk): Command {
       const before = flags.bool('no-merge')
         ? {}
         : await attempt(`Error reading policy ${named}`, () => readRow(api, path));
-      return attempt(`Error updating policy ${named}`, () =>
+      const update = await attempt(`Error updating policy ${named}`, () =>
         rewriteRow(api, path, { ...before, ...given, ID }),
       );
+      terminal.err(await idleWarnings(api, flags, given.Rules));
+      return update;
     },
   });
 }

@@ -174,6 +174,9 @@ export function tokenCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'token', 'delete'],
       list: TOKENS.list,
       isReplicated: true,
+      missing:
+        'Nothing was changed: this datacenter has no token with that accessor ID, so the token that you mean may still work. ' +
+        'Give its AccessorID, not its SecretID, and for a local token of another datacenter add -datacenter.',
       synopsis: 'Deletes a token, which stops working at once',
       examples: ['-accessor-id=3c7a10d2'],
       flags: NAMED,
