@@ -3,6 +3,7 @@
  * which objects would return, change or be lost.
  */
 
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { invitedDatacenters } from '../../federation/members/holders.ts';
 import {
@@ -15,6 +16,7 @@ import type { RestoredTables } from '../../federation/members/restoring.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
+import { isShared } from '../../model/config-entry/config-entry.ts';
 import { RestoreChange, type RestorePlan } from '../../model/federation/restore-plan.ts';
 import type { Table } from '../../state/store/table.ts';
 import * as tables from '../../state/store/tables.ts';
@@ -57,12 +59,22 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
     Warnings: [
       ...(scope === 'all' ? foreignLines(given) : []),
       ...listLine('The replicas of these shared keys go back too', shares?.holding),
-      ...(scope === 'copies'
-        ? ['The snapshot is of a secondary, so only what that had replicated is restored.']
-        : []),
+      ...(scope === 'copies' ? secondaryLines(given) : []),
       ...replicationLines(given),
     ],
   };
+}
+
+/** The restore ends the conflict for which a secondary has kept the keys that its primary has lost. */
+function secondaryLines({ datacenter, present }: Comparison): readonly string[] {
+  const save = inSentence(mobius('kv export', {}, blank('PREFIX')));
+  return [
+    'The snapshot is of a secondary, so only what that had replicated is restored.',
+    ...listLine(
+      `No keys are restored, and these replicas then lose the keys that ${datacenter} lacks. First save them there with ${save}`,
+      sharesAfterRestore(present, present).holding,
+    ),
+  ];
 }
 
 function replicationLines({ datacenter, primary, present }: Comparison): readonly string[] {
@@ -111,12 +123,16 @@ function* ownChanges(given: Comparison): Steps<readonly RestoreChange[]> {
 
 function* shared(given: Comparison): Steps<readonly RestoreChange[]> {
   const { present, snapshot, kept, scope } = given;
-  const { aclTokensTable, aclPoliciesTable } = tables;
+  const { aclTokensTable, aclPoliciesTable, configEntriesTable } = tables;
   const hex = ({ Hash }: Pick<ACLToken, 'Hash'>) => Buffer.from(Hash ?? []).toString('hex');
   const inScope = (rows: readonly ACLToken[]) =>
     listSide(aclTokensTable, scope === 'all' ? rows : rows.filter(({ Local }) => !Local));
+  const entriesOf = (reader: StoreReader) =>
+    scope === 'all'
+      ? tableSide(reader, configEntriesTable)
+      : listSide(configEntriesTable, reader.scan(configEntriesTable, '').filter(isShared));
   return [
-    yield* ofTable(given, 'config entries', tables.configEntriesTable, (row) => [
+    yield* compared('config entries', entriesOf(present), entriesOf(snapshot), (row) => [
       `${row.Kind} ${row.Name}`,
       row.ModifyIndex,
     ]),

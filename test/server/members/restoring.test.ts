@@ -189,12 +189,15 @@ describe('the plan', () => {
       token('global'),
       token('local', '', { Local: true }),
     );
+    const exports = { Kind: 'exported-services', Name: 'default', body: Buffer.of(0x80) };
+    east.put(tables.configEntriesTable, { ...exports, CreateIndex: 1, ModifyIndex: 1 });
     expect(await plan(east, await ofSecondary())).toEqual({
       Datacenter: 'east',
       Changes: [RestoreChange.of({ Kind: 'tokens', Lost: 1, LostNames: ['global ()'] })],
       Kept: [],
       Warnings: [
         'The snapshot is of a secondary, so only what that had replicated is restored.',
+        'No keys are restored, and these replicas then lose the keys that east lacks. First save them there with "mobius kv export PREFIX": "a/" in west.',
         OF_PRIMARY,
       ],
     });
