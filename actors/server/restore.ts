@@ -18,7 +18,7 @@ import { keptState, type LaterSearch, laterBackup } from '../../src/server/resto
 import * as marks from '../../src/server/restoring/marks.ts';
 import { deregisterServers, lostServers } from '../../src/server/restoring/servers.ts';
 import { askHub, forgetSecrets } from '../../src/server/restoring/site.ts';
-import { keepRemovals } from '../../src/server/restoring/sites.ts';
+import { keepRemovals, lostCopiesNotes } from '../../src/server/restoring/sites.ts';
 import { forgetUnfinished } from '../../src/server/restoring/succession.ts';
 import { keepExpulsions, type RestoreRisk } from '../../src/server/restoring/unconfirmed.ts';
 import type { World } from '../../src/world/world.ts';
@@ -231,12 +231,13 @@ class RestoreSteps {
     await writeClients(this.#world.disk, this.#request.folder, clients);
     const host = { ...this.#request, place: order?.place };
     const ofSidecars = await writeSidecars(this.#world, draft, this.made('sidecars'), host);
+    const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     const notes = [
       ...ofSidecars,
       ...(this.#made.removalNotes ?? []),
+      ...lostCopiesNotes(draft, datacenter),
       ...(this.#made.siteNotes ?? []),
     ];
-    const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     this.#made.report = { datacenter, found, atMs: timeOf(found, draft.madeAtMs), notes };
   }
 

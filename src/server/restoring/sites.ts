@@ -75,6 +75,19 @@ export async function keepRemovals(
   ].filter((note) => note !== false);
 }
 
+/**
+ * A site does not notice that the servers of its hub are new. Its status shows the copy that the lost
+ * ones had, until its next backup.
+ */
+export function lostCopiesNotes({ store }: Draft, datacenter: string): readonly string[] {
+  const names = sitesIn(store.view()).flatMap(({ name, hub }) => (hub === datacenter ? name : []));
+  if (names.length === 0) return [];
+  const backUp = inSentence(mobius('backup now', { datacenter: blank('SITE') }));
+  return [
+    `No backup has the copies that ${datacenter} kept for its sites, although their status still shows them. Run ${backUp} for each: ${listed(names)}`,
+  ];
+}
+
 /** A name with a typing error would admit the site that was meant. */
 async function removeNamed(draft: Draft, names: readonly string[]): Promise<readonly string[]> {
   const view = draft.store.view();

@@ -61,6 +61,8 @@ test('a later backup beside the restored one keeps its removals', {
     );
     return { next, notes };
   };
+  const copiesOf = (sites: string) =>
+    `No backup has the copies that hub kept for its sites, although their status still shows them. Run "mobius backup now -datacenter=SITE" for each: ${sites}`;
   const doubt = /would admit these untrusted sites.*: kiosk, plant, shop\. Add -removed-sites=/;
   await expect(restored('hub-2', [old])).rejects.toThrow(doubt);
   await expect(restored('hub-3', [old], {}, undefined, '/copies')).rejects.toThrow(doubt);
@@ -71,21 +73,25 @@ test('a later backup beside the restored one keeps its removals', {
   );
   expect((await restored('hub-6', [old], {}, ['none'])).notes).toEqual([
     expect.stringContaining(`that: kiosk, plant, shop. If one was removed after ${old.name}`),
+    copiesOf('kiosk, plant, shop'),
   ]);
   expect((await restored('hub-7', [old], {}, ['plant', 'kiosk'])).notes).toEqual([
     'These untrusted sites stay removed, as -removed-sites says: kiosk, plant',
     expect.stringContaining(`that: shop. If one was removed after ${old.name}`),
+    copiesOf('shop'),
   ]);
   // An old copy of a whole directory looks like a current one, whichever of its backups is taken.
   await expect(restored('hub-10', [first, old], {}, undefined, '/copies')).rejects.toThrow(doubt);
   await expect(restored('hub-11', [old, later])).rejects.toThrow(/made: shop\. Add -removed-sites/);
   expect((await restored('hub-8', [old, later], {}, ['none'], '/copies')).notes).toEqual([
     expect.stringContaining(`that: kiosk, shop. If one was removed after ${later.name}`),
+    copiesOf('kiosk, shop'),
   ]);
   const { next, notes } = await restored('hub-9', [old, later, damaged, renamed], {}, ['none']);
   expect(notes).toEqual([
     `These untrusted sites stay removed, as they are in ${later.name}: kiosk, plant`,
     expect.stringContaining(`that: shop. If one was removed after ${later.name}`),
+    copiesOf('shop'),
   ]);
   await next.start();
   scene.token = await scene.tokenOf(next);
