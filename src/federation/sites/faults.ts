@@ -24,7 +24,8 @@ export function rivalFault(site: string): LinkFault {
 export function refusalFault(site: string, hub: string, why: LinkRefusal): LinkFault {
   const ends = { datacenter: site, peer: hub };
   if (why === 'removed' || why === 'unknown') return found(`site.${why}`, ends);
-  return found(why === 'busy' ? 'site.copy' : 'site.not-taken', ends);
+  if (why === 'busy') return found('site.copy', ends);
+  return found('site.not-taken', { ...ends, hasOtherHub: why === 'elsewhere' });
 }
 
 export function dialFault(site: string, hub: string, address: string, error: unknown): LinkFault {

@@ -25,6 +25,7 @@ export function movedSitesWarnings(reader: StoreReader, hub: string, primary: st
   return [
     `${hub} is the hub of these untrusted sites, which move to ${primary} once ${hub} no longer answers them: ${names}. Their calls to the services of ${hub} end, and so do the shares of ${hub} with them.`,
     `The backups that ${hub} keeps of its sites do not move. First get the newest: ${fetch}. After the move, run ${choose} and ${stop}.`,
+    `If ${hub} joins again, the sites that have moved lose their link. Each then needs a new invitation, with which it can restore its data.`,
   ];
 }
 

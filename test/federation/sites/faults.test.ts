@@ -57,9 +57,15 @@ test.each<[string, LinkFault, string, string]>([
   ],
   [
     'site.not-taken',
-    refused('elsewhere'),
+    refused('later'),
     'hub answers, but takes no link of this site now.',
     'If that lasts, run "mobius federation status" in hub.',
+  ],
+  [
+    'site.not-taken',
+    refused('elsewhere'),
+    'hub answers, but takes no link of this site now.',
+    `If that lasts, run "mobius federation status" in hub. A site cannot return by itself to a former hub that was removed and has joined again. In that case, make the datacenter that is to be its hub the primary, and ${INVITE}`,
   ],
   [
     'site.certificate',

@@ -62,7 +62,7 @@ test('a site speaks of its hub, and names the way to it', { timeout: 600_000 }, 
   );
   await scene.eventually(async () =>
     expect(await atHub('federation remove -plan hub')).toMatch(
-      /sites, which move to west .*: shop\..*\n.*backups that hub keeps of its sites do not move/,
+      /sites, which move to west .*: shop\..*\n.*backups that hub keeps of its sites do not move.*\n.*If hub joins again/,
     ),
   );
 });

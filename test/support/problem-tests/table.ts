@@ -122,7 +122,7 @@ export const NOT_CURED: KindsBy = {
   "The remedy is `backup now`. The leader's next backup would end the problem too, so that would prove nothing.":
     'backup.failing backup.missing backup.old',
   'The remedy is a new invitation for a host with an empty data directory, which then is another member.': `
-    agreement.removed site.certificate site.removed site.unknown`,
+    agreement.removed site.certificate site.not-taken site.removed site.unknown`,
   "The remedy begins with a command of the peer's operators, or ends the peering as that of `peering.ended` does.": `
     peering.absent peering.certificate peering.refused peering.unreachable`,
   'The tests that produce these have agents that are set up by hand, and no command line.': `

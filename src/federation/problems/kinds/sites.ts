@@ -90,9 +90,15 @@ export const SITE_PROBLEMS = {
   'site.not-taken': problem({
     ...DIAL_FAILED,
     means: 'at a site: its hub answers, but takes no link now',
-    fields: AT_SITE,
+    /** With `hasOtherHub`, `peer` has answered that another datacenter is the hub of this site. */
+    fields: { ...AT_SITE, hasOtherHub: 'flag' },
     cause: ({ peer }) => `${peer} answers, but takes no link of this site now.`,
-    remedy: ({ peer }) => advice`If that lasts, run ${mobius('federation status')} in ${peer}.`,
+    remedy({ datacenter, peer, hasOtherHub }) {
+      const look = advice`If that lasts, run ${mobius('federation status')} in ${peer}.`;
+      return hasOtherHub
+        ? advice`${look} A site cannot return by itself to a former hub that was removed and has joined again. In that case, make the datacenter that is to be its hub the primary, and ${inviteAgain(datacenter)}`
+        : look;
+    },
   }),
   'site.certificate': problem({
     ...DIAL_FAILED,
