@@ -19,6 +19,7 @@ import { CAConfiguration, CARequest } from '../../../src/model/ca/connect-ca.ts'
 import { readVaultConfig } from '../../../src/model/ca/vault-config.ts';
 import type { OpaqueMap } from '../../../src/model/opaque.ts';
 import type { CaAllowances } from '../../../src/server/ca/vault/host.ts';
+import { VaultPki } from '../../../src/server/ca/vault/pki.ts';
 import { tokenFor, VaultToken, vaultWarnings } from '../../../src/server/ca/vault/token.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { createMemoryDisk } from '../../../src/world/memory-disk.ts';
@@ -37,6 +38,8 @@ const NOT_ALLOWED = /does not allow .* connect\.ca_allowed_paths/;
 let seen: Readonly<Record<string, unknown>>[] = [];
 /** The status of the peer's answers. */
 let statusCode = 200;
+/** The status for a look at the token, if it is another one. */
+let lookUpCode: number | undefined;
 let [plain, secure] = ['', ''];
 
 const answer: RequestListener = async (request, response) => {
@@ -45,8 +48,14 @@ const answer: RequestListener = async (request, response) => {
   const namespace = headers['x-vault-namespace'];
   // Its client gives up at any moment, and the request may arrive during the next test.
   if (url === '/v1/silent') return;
-  seen.push({ method, url, body: await text(request), client, namespace });
-  response.statusCode = statusCode;
+  const body = await text(request);
+  seen.push({ method, url, body, client, namespace });
+  const isRefused = url.endsWith('/sign/leaf-cert') && body.includes('flawed');
+  response.statusCode = isRefused
+    ? 400
+    : url.endsWith('/lookup-self')
+      ? (lookUpCode ?? statusCode)
+      : statusCode;
   const [, status, to] = /^\/v1\/(30\d)\/(.*)/.exec(url) ?? [];
   if (status)
     response.writeHead(Number(status), { Location: to === 'plain' ? plain : `/v1/${to}` });
@@ -92,6 +101,7 @@ beforeAll(async () => {
 beforeEach(() => {
   seen = [];
   statusCode = 200;
+  lookUpCode = undefined;
 });
 afterAll(() => {
   for (const server of servers) server.close();
@@ -326,6 +336,33 @@ it('the status warns while Vault refuses the token or is sealed, and not of one 
   configure('another');
   expect(vaultWarnings(deps.store, 'dc1')).toEqual([]);
 });
+
+it.each([400, 403, 404, 500])(
+  'the status warns from a refusal to sign with %i until the next leaf, and not of a bad CSR',
+  async (status) => {
+    const { deps, harness } = datacenter();
+    const Config = CAConfiguration.of({
+      Provider: 'vault',
+      Config: { Address: plain, ...PATHS, Token: 't' },
+    });
+    harness.apply(COMMAND_TYPES.ConnectCA, CARequest, CARequest.of({ Op: 'set-config', Config }));
+    const sign = (csr: string) => new VaultPki(deps, Config).signLeaf(csr).catch(() => {});
+    const warned = [
+      { kind: 'certificate.vault', cause: expect.stringContaining(`with ${status}`) },
+    ];
+    lookUpCode = 200;
+    await sign('flawed');
+    expect(vaultWarnings(deps.store, 'dc1')).toEqual([]);
+    statusCode = status;
+    await sign('good');
+    expect(vaultWarnings(deps.store, 'dc1')).toMatchObject(warned);
+    statusCode = 200;
+    await tokenFor(deps, accessOf({})).ask({ method: 'GET', path: 'other', namespace: '' });
+    expect(vaultWarnings(deps.store, 'dc1')).toMatchObject(warned);
+    await sign('good');
+    expect(vaultWarnings(deps.store, 'dc1')).toEqual([]);
+  },
+);
 
 it("the API of a whole server refuses a file that the server's configuration does not allow", async () => {
   const agent = await startAclAgent('connect { enabled = true, ca_allowed_paths = ["/vault"] }');

@@ -117,6 +117,8 @@ export const NOT_CURED: KindsBy = {
   'The remedy edits files or stops a host by hand. Its command only applies that, or names another course.': `
     agreement.primary agreement.two-primaries backup.unmirrored copy.failing datacenter.name-taken
     peering.address-closed site.copy`,
+  'The remedy is carried out in Vault, which no simulation has. Its command only sets up a lost engine again.':
+    'certificate.vault',
   'The remedy makes a certificate with `tls cert create` and reloads it, as that of `tls.expired` does.': `
     certificate.expired certificate.expiring certificate.not-yet-valid tls.name tls.refused`,
   "The remedy is `backup now`. The leader's next backup would end the problem too, so that would prove nothing.":

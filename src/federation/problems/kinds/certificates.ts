@@ -118,14 +118,14 @@ export const CERTIFICATE_PROBLEMS = {
   }),
   'certificate.vault': problem({
     means:
-      'Vault is the CA of the mesh, and was away or sealed, or refused the token, when the leader last asked it',
+      'Vault is the CA of the mesh, and was away or sealed, or refused the token or to sign, when the leader last asked it',
     health: 'warning',
     fields: { datacenter: 'name', error: 'text' },
     follows: [],
     cause: ({ datacenter, error }) =>
       `${datacenter} gets no certificates for the mesh, so calls fail when the present ones end: ${error}.`,
     remedy: ({ datacenter }) =>
-      advice`Start or unseal Vault, or give the servers of ${datacenter} a token or login that it accepts. This warning ends with the next request that Vault answers.`,
+      advice`Start or unseal Vault, or give the servers of ${datacenter} a token or login that it accepts and whose policy lets them sign. If its engine, role or issuer is gone, run ${mobius('connect ca set-config', { 'config-file': blank('FILE') })} there with the same settings. This warning ends at the latest when Vault next signs a certificate.`,
   }),
   'clock.differs': problem({
     means: 'the clocks of two datacenters are so far apart that they may refuse certificates',

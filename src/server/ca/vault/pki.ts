@@ -12,6 +12,10 @@ import {
   readVaultConfig,
   type VaultConfig,
 } from '../../../model/ca/vault-config.ts';
+import { sequence } from '../../../wire/tls/pki/der.ts';
+import { createKey } from '../../../wire/tls/pki/keys.ts';
+import { createRequest } from '../../../wire/tls/pki/request.ts';
+import { extension, OID, uriName } from '../../../wire/tls/pki/x509.ts';
 import type { AuthorityDeps } from '../authority.ts';
 import { authorityName, authorityUri, isSignedBy } from '../certificates.ts';
 import { VaultRefusal, type VaultRequest } from './request.ts';
@@ -129,10 +133,24 @@ export class VaultPki {
 
   /** The leaf, and the intermediate that has signed it. */
   async signLeaf(csr: string): Promise<readonly [string, string]> {
-    const order = { csr, ttl: seconds(this.#common.leafLifetimeMs), exclude_cn_from_sans: true };
-    const signed = await this.#post(this.#vault.intermediate, `sign/${LEAF_ROLE}`, order);
+    const signed = await this.#token.sign(this.#leafOrder(csr), () =>
+      this.#leafOrder(this.#trialRequest()),
+    );
     const { certificate, issuing_ca } = answerOf(Signed, signed).data;
     return [pemText(certificate), pemText(issuing_ca)];
+  }
+
+  #leafOrder(csr: string): VaultRequest {
+    const { path, namespace } = this.#vault.intermediate;
+    const body = { csr, ttl: seconds(this.#common.leafLifetimeMs), exclude_cn_from_sans: true };
+    return { method: 'POST', path: `${path}/sign/${LEAF_ROLE}`, namespace, body };
+  }
+
+  /** A CSR that Vault has no reason to refuse. It names no service, and its key is thrown away. */
+  #trialRequest(): string {
+    const names = sequence(uriName(authorityUri(this.#clusterId)));
+    const key = createKey(this.#deps.random);
+    return createRequest(sequence(), key, [extension(OID.subjectAltName, names)]);
   }
 
   /** Makes the issuer of this key the default one, and deletes the former one with its key. */

@@ -39,15 +39,36 @@ export class VaultToken {
   readonly #access: VaultAccess;
   #secret: Promise<string> | null = null;
   #failure = '';
+  #signingFailure = '';
 
   constructor(deps: VaultDeps, access: VaultAccess) {
     this.#deps = deps;
     this.#access = access;
   }
 
-  /** Why the latest request has shown that Vault signs nothing; `''` if it has not. */
+  /** Why Vault signs nothing, as far as the latest requests have shown; `''` if they have not. */
   get failure(): string {
-    return this.#failure;
+    return this.#failure || this.#signingFailure;
+  }
+
+  /**
+   * Asks for a leaf. A refusal counts as `failure` until the next leaf, since Vault may still answer
+   * all other requests. It may be the fault of the caller's CSR, so a `flawless` request decides.
+   */
+  async sign(request: VaultRequest, flawless: () => VaultRequest): Promise<string> {
+    try {
+      const text = await this.ask(request);
+      this.#signingFailure = '';
+      return text;
+    } catch (error) {
+      if (isOfRequest(error)) {
+        this.#signingFailure = await this.ask(flawless()).then(
+          () => '',
+          (again: unknown) => (isOfRequest(again) ? textOf(again) : ''),
+        );
+      }
+      throw error;
+    }
   }
 
   /** Resolves to the body of the answer. Logs in again if Vault no longer knows the token. */
@@ -57,9 +78,7 @@ export class VaultToken {
       this.#failure = '';
       return text;
     } catch (error) {
-      // Such a status is about one request: a caller's CSR, or a look at what may not exist.
-      const isOfRequest = error instanceof VaultRefusal && error.status < BAD_GATEWAY;
-      this.#failure = isOfRequest ? '' : textOf(error);
+      this.#failure = isOfRequest(error) ? '' : textOf(error);
       throw error;
     }
   }
@@ -144,6 +163,11 @@ export class VaultToken {
   }
 }
 
+/** Whether Vault works, and has refused one request: a caller's CSR, or a look at what may not exist. */
+function isOfRequest(error: unknown): boolean {
+  return error instanceof VaultRefusal && error.status < BAD_GATEWAY;
+}
+
 function isForbidden(error: unknown): boolean {
   return error instanceof VaultRefusal && error.status === FORBIDDEN;
 }
@@ -161,7 +185,7 @@ export function tokenFor(deps: AuthorityDeps, access: VaultAccess): VaultToken {
   return token;
 }
 
-/** Warns while Vault is away or sealed, or refuses the token of the stored settings. */
+/** Warns while Vault is away or sealed, refuses the token of the stored settings, or signs no leaf. */
 export function vaultWarnings(store: StoreSource, datacenter: string): readonly Warning[] {
   const tokens = TOKENS.get(store);
   const error = tokens?.get(JSON.stringify(storedAccess(store.view())))?.failure;
