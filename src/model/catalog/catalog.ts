@@ -143,6 +143,8 @@ export const GatewayService = record('GatewayService', {
   KeyFile: optional(str),
   SNI: optional(str),
   FromWildcard: optional(bool),
+  /** `destination` has Consul's agents route a terminating gateway to addresses, not to instances. */
+  ServiceKind: field(str, { since: '1.13', internal: true }),
   /** Consul's agents take this setting of a terminating gateway from here. */
   AutoHostRewrite: field(bool, { since: '1.19', internal: true }),
   ...RaftIndex.fields,

@@ -164,3 +164,20 @@ test('addresses are assigned manually only to services with a virtual one', asyn
   await expect(assign('::1')).rejects.toThrow('"::1" is not a valid IPv4 address');
   await expect(assign(...Array(9).fill('10.99.0.1'))).rejects.toThrow('more than 8 manual');
 });
+
+test("Consul's agents learn which links are destinations, until the service has instances", async () => {
+  await put('service-defaults', 'far', { Destination: { Addresses: ['far.test'], Port: 443 } });
+  await put('terminating-gateway', 'named', { Services: [{ Name: 'far' }, { Name: 'web' }] });
+  const destinations = async (gateway: string, MinQueryIndex = 0) => {
+    const request = { ...about(gateway), MinQueryIndex };
+    const { Services, Index } = await server.rpc.call(CATALOG_GATEWAY_SERVICES, request);
+    const links = [...(Services ?? [])].filter(({ ServiceKind }) => ServiceKind === 'destination');
+    return { names: links.map(({ Service }) => Service.Name), Index };
+  };
+  const named = await destinations('named');
+  expect(named.names).toEqual(['far']);
+  expect((await destinations('term')).names).toEqual(['far']);
+  const waiting = destinations('named', named.Index);
+  await register({ Service: 'far' });
+  expect((await waiting).names).toEqual([]);
+});

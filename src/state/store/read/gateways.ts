@@ -40,9 +40,19 @@ export function gatewayServices(
   // Config entries of services decide the protocols, and the catalog decides what `*` matches.
   const { index } = configEntries(reader);
   const result = wild ? links.flatMap((link) => resolved(reader, link, links)) : links;
+  const outside = new Set(
+    result.filter(({ GatewayKind, Service }) => isOutside(reader, GatewayKind, Service.Name)),
+  );
+  // In Consul, instances of a service take the place of its `Destination`.
+  const marked = result.map((link) =>
+    outside.has(link) && !isTypical(reader, nameKey(link.Service.Name))
+      ? { ...link, ServiceKind: 'destination' }
+      : link,
+  );
+  const followsCatalog = wild || outside.size > 0;
   return {
-    index: wild ? Math.max(index, maxIndex(reader, kindRowName(''))) : index,
-    result: result.toSorted(inOrder),
+    index: followsCatalog ? Math.max(index, maxIndex(reader, kindRowName(''))) : index,
+    result: marked.sort(inOrder),
   };
 }
 
