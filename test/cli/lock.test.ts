@@ -91,6 +91,16 @@ it.each([1, 2])('lets %i in at once', async (places) => {
   await until(async () => (await keys()) === '');
 });
 
+it.each([1, 2])('keeps one of %i places with -stale, which has no effect', async (places) => {
+  const holder = overLine('-stale', `-n=${places}`, `stale/${places}`);
+  await until(async () => holder.count('consistent') > 0);
+  expect(holder.line.answered.filter((path) => /\/kv\/.*[?&]stale/.test(path))).toEqual([]);
+  expect(holder.line.runs).toBe(true);
+  expect(holder.terminal.stderr()).toContain('-stale has no effect');
+  await run(`kv delete -recurse stale/${places}`);
+  await holder.exit;
+});
+
 it('rejects a prefix that is used for something else', async () => {
   await run('kv put lock/c/.lock x');
   expect((await run('lock lock/c true')).stderr).toBe(

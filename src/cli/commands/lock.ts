@@ -1,7 +1,7 @@
 /** `lock`: runs a program while it holds a lock or a slot of a semaphore. */
 
 import type { Claim, ClaimOptions } from '../../agent/locks/claim.ts';
-import { joinKey } from '../../agent/locks/kv-client.ts';
+import { type AskAgent, joinKey } from '../../agent/locks/kv-client.ts';
 import { Lock } from '../../agent/locks/lock.ts';
 import { LOCK_KEY, Semaphore } from '../../agent/locks/semaphore.ts';
 import { textOf } from '../../base/errors/text.ts';
@@ -102,7 +102,11 @@ async function runLocked(
   await attempt('Error querying Consul agent', () => api.send('GET /v1/agent/self'));
   const interrupted = new AbortController();
   onInterrupt(() => interrupted.abort());
-  const claim = claimOf(desired, { ...desired, ask: api.ask, clock: world.clock }, say);
+  if (flags.bool('stale'))
+    terminal.err('-stale has no effect: only the leader knows who holds a lock.\n');
+  const ask: AskAgent = (request) =>
+    api.ask({ ...request, query: { ...request.query, stale: undefined } });
+  const claim = claimOf(desired, { ...desired, ask, clock: world.clock }, say);
   say('Attempting lock acquisition');
   const held = await attempt('Lock acquisition failed', () => claim.acquire(interrupted.signal));
   if (!held) throw new CommandError('Shutdown triggered or timeout during lock acquisition');
