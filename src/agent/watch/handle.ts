@@ -1,5 +1,6 @@
 /** Passes a change that a watch has seen to its handler: a program or an HTTP server. */
 
+import { credentialsOf, shownUrl } from '../../wire/http/go-url.ts';
 import { probeHttp } from '../../wire/http/probe.ts';
 import { openRoute } from '../../wire/http/route.ts';
 import { readSystemRoots } from '../../wire/tls/system-roots.ts';
@@ -26,7 +27,9 @@ export async function handleNews(
 ): Promise<void> {
   if (handler === undefined) return;
   const named =
-    handler.kind === 'script' ? { watch_handler: handler.args.join(' ') } : { watch: handler.url };
+    handler.kind === 'script'
+      ? { watch_handler: handler.args.join(' ') }
+      : { watch: shownUrl(handler.url) };
   try {
     const output =
       handler.kind === 'script'
@@ -97,6 +100,7 @@ async function send(
           'User-Agent': ['mobius'],
           'Content-Type': ['application/json'],
           'X-Consul-Index': [index],
+          ...credentialsOf(url, handler.header),
           ...handler.header,
         },
         body: `${json}\n`,

@@ -42,6 +42,21 @@ export function readGoUrl(text: string, base?: HttpUrl): HttpUrl {
   return { ...base, pathname, search };
 }
 
+/** Without the password, as Go shows it. */
+export function shownUrl(url: string): string {
+  return url.replace(/^(\w+:\/\/[^/@:]*):[^/@]*@/, '$1:***@');
+}
+
+type Header = Readonly<Record<string, readonly string[]>>;
+
+/** The header for the user and password of a URL. As in Go, a `given` one takes its place. */
+export function credentialsOf({ username, password }: HttpUrl, given: Header): Header {
+  if (username === '' && password === '') return {};
+  if (Object.keys(given).some((name) => name.toLowerCase() === 'authorization')) return {};
+  const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
+  return { Authorization: [`Basic ${Buffer.from(pair).toString('base64')}`] };
+}
+
 function authorityOf(authority: string) {
   const at = authority.lastIndexOf('@');
   const [username = '', ...rest] = authority.slice(0, Math.max(at, 0)).split(':');

@@ -59,6 +59,20 @@ it('a server gets the JSON, its index and the configured headers', async () => {
   ]);
 });
 
+it('the user and password of the URL are sent unless a header replaces them, and are not logged', async () => {
+  const path = byHttp('/no').http_handler_config.path.replace('//', '//ann:s3cret%40@');
+  const log = createMemoryLog();
+  for (const header of [{}, { authorization: ['Bearer b'] }]) {
+    const watch = readWatch({ type: 'nodes', ...byHttp('', { path, header }) });
+    await handleNews(watch, NEWS, { world: createNodeWorld(), log }, new AbortController().signal);
+  }
+  expect(got.map(({ headers }) => headers.authorization)).toEqual([
+    `Basic ${btoa('ann:s3cret@')}`,
+    'Bearer b',
+  ]);
+  expect(log.lines[0]?.fields['watch']).toBe(path.replace('s3cret%40', '***'));
+});
+
 it('a program gets the JSON and its index', async () => {
   expect(await handle({ handler: 'cat; echo $CONSUL_INDEX' })).toEqual(['debug {"Key":"ä"}\n7\n']);
 });

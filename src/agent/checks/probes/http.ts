@@ -1,7 +1,7 @@
 /** One run of an HTTP check: a request, and the requests that follow redirects. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { type HttpUrl, readGoUrl } from '../../../wire/http/go-url.ts';
+import { credentialsOf, type HttpUrl, readGoUrl, shownUrl } from '../../../wire/http/go-url.ts';
 import { type ProbeAnswer, type ProbeRequest, probeHttp } from '../../../wire/http/probe.ts';
 import { probeHttp2 } from '../../../wire/http/probe-http2.ts';
 import { openRoute, type Route } from '../../../wire/http/route.ts';
@@ -63,11 +63,6 @@ function statusOf(code: number): ProbeResult['status'] {
   return code === 429 ? 'warning' : 'critical';
 }
 
-/** Without the password, as Go shows it. */
-function shownUrl(url: string): string {
-  return url.replace(/^(\w+:\/\/[^/@:]*):[^/@]*@/, '$1:***@');
-}
-
 async function follow(
   deps: ProbeWorld,
   run: HttpRun,
@@ -78,7 +73,7 @@ async function follow(
   let { method, body, header: given } = run;
   for (let redirects = 0; ; redirects++) {
     const route = await connect(deps, run, url, limit);
-    const header = { ...route.header, ...credentialsOf(url), ...given };
+    const header = { ...route.header, ...credentialsOf(url, given), ...given };
     const request = { method, target: route.target, host: url.host, header, body };
     const answer = await ask(deps, limit.watch(route.stream), request, outputBytesMax, limit);
     const redirected = [301, 302, 303, 307, 308].includes(answer.status);
@@ -122,15 +117,6 @@ function withoutSecrets(header: HttpRun['header']): HttpRun['header'] {
     ([name]) => !SECRET_HEADERS.includes(name.toLowerCase()),
   );
   return Object.fromEntries(kept);
-}
-
-function credentialsOf({
-  username,
-  password,
-}: HttpUrl): Readonly<Record<string, readonly string[]>> {
-  if (username === '' && password === '') return {};
-  const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
-  return { Authorization: [`Basic ${Buffer.from(pair).toString('base64')}`] };
 }
 
 async function connect(
