@@ -17,7 +17,13 @@ import {
 } from '../../src/agent/local/definitions.ts';
 import { storedRegistrations } from '../../src/agent/local/loading.ts';
 import type { CheckResult } from '../../src/agent/local/state.ts';
-import { CHECKS, FedState, SERVICES, type StoredCheck } from '../../src/agent/local/stored.ts';
+import {
+  CHECKS,
+  FedState,
+  SERVICES,
+  type StoredCheck,
+  startingResult,
+} from '../../src/agent/local/stored.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { WorkQueue } from '../../src/base/work-queue.ts';
 import { HealthCheck } from '../../src/model/catalog/health-check.ts';
@@ -108,6 +114,7 @@ class FolderStore implements LocalStore {
     );
     const found = await storedRegistrations(this.#files, this.#log, this.#heapBytes);
     const services = new Map(found.services.map((local) => [local.service.ID, local]));
+    const now = this.#clock.now();
     const fed = await this.#loadFed();
     const checks = new Map<string, LocalCheck>();
     for (const [name, stored] of found.checks) {
@@ -120,13 +127,14 @@ class FolderStore implements LocalStore {
         await this.#files.setAside(name, stored, cause);
         continue;
       }
-      const { status, output } = fed.get(id) ?? stored;
+      const { status, output } = startingResult(stored, fed.get(id), now);
       const check = HealthCheck.of({ CheckID: id, Status: status, Output: output });
       checks.set(id, { definition, check });
     }
     this.#saved = { ...EMPTY_LOCAL_VIEW, services, checks, absent: found.absent };
     this.#ports = await this.#loadPorts();
-    return { ...this.#saved, fed: [...fed.values()], sidecarPorts: new Map(this.#ports) };
+    const lasting = [...fed.values()].filter(({ expiresAtMs }) => expiresAtMs > now);
+    return { ...this.#saved, fed: lasting, sidecarPorts: new Map(this.#ports) };
   }
 
   savePorts(view: LocalView): Promise<void> {
@@ -161,14 +169,13 @@ class FolderStore implements LocalStore {
     return this.#writes.run(() => this.#writeFed(state));
   }
 
-  /** By check ID, without expired ones. */
+  /** By check ID, with the expired ones. */
   async #loadFed(): Promise<ReadonlyMap<string, FedState>> {
-    const now = this.#clock.now();
     const states = new Map<string, FedState>();
     const names = (await this.#disk.exists(this.#fed)) ? await this.#disk.list(this.#fed) : [];
     for (const name of names.filter((one) => one.endsWith('.json'))) {
       const { data } = FedState.safeParse(await this.#readOrDrop(`${this.#fed}/${name}`));
-      if (data !== undefined && data.expiresAtMs > now) states.set(data.id, data);
+      if (data !== undefined) states.set(data.id, data);
     }
     return states;
   }
@@ -201,7 +208,14 @@ class FolderStore implements LocalStore {
         await this.#files.remove(pathOf(CHECKS, id));
         continue;
       }
-      const stored: StoredCheck = { definition, status: check.Status, output: check.Output };
+      const { run } = definition;
+      const end = run.kind === 'ttl' && { expiresAtMs: this.#clock.now() + run.ttlMs };
+      const stored: StoredCheck = {
+        definition,
+        status: check.Status,
+        output: check.Output,
+        ...end,
+      };
       await this.#files.write(pathOf(CHECKS, id), stored);
     }
     for (const id of before.services.keys()) {

@@ -12,7 +12,11 @@ import {
   statusOf,
   streakAfter,
 } from '../../src/agent/checks/thresholds.ts';
-import type { CheckDefinition, CheckRun } from '../../src/agent/local/definitions.ts';
+import {
+  type CheckDefinition,
+  type CheckRun,
+  TTL_EXPIRED,
+} from '../../src/agent/local/definitions.ts';
 import type { CheckResult } from '../../src/agent/local/state.ts';
 
 /**
@@ -24,8 +28,6 @@ const FIRST_RETRY_MS = 250;
 const HURRIED_RETRY_MS = 50;
 /** Growth of the pauses: a service is detected as healthy at most a quarter later than possible. */
 const RETRY_GROWTH = 1.25;
-
-const EXPIRED = 'TTL expired';
 
 export interface Defined {
   readonly definition: CheckDefinition;
@@ -117,9 +119,9 @@ function intervalOf({ run }: CheckContext): number {
 }
 
 function expiredText(last: string): string {
-  if (last === '') return EXPIRED;
-  if (last.startsWith(EXPIRED)) return last;
-  return `${EXPIRED} (last output before timeout follows): ${last}`;
+  if (last === '') return TTL_EXPIRED;
+  if (last.startsWith(TTL_EXPIRED)) return last;
+  return `${TTL_EXPIRED} (last output before timeout follows): ${last}`;
 }
 
 const takeDefinition = s.assign(({ context, event }) =>

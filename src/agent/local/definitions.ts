@@ -48,6 +48,9 @@ export type ProbeRun = Timed &
     | { readonly kind: 'script'; readonly args: readonly string[] }
   );
 
+/** The start of the output of a TTL check whose service has not reported in time. */
+export const TTL_EXPIRED = 'TTL expired';
+
 /** How the status of a check is determined. */
 export type CheckRun =
   | ProbeRun

@@ -4,7 +4,7 @@ import * as z from 'zod/mini';
 import { NodeService } from '../../model/catalog/catalog.ts';
 import { completed } from '../../model/completed.ts';
 import type { FileKind } from '../data/checked-files.ts';
-import type { CheckDefinition, LocalService } from './definitions.ts';
+import { type CheckDefinition, type LocalService, TTL_EXPIRED } from './definitions.ts';
 
 /** The directories of these files, in the data directory. */
 export const SERVICES = 'services';
@@ -14,6 +14,8 @@ export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;
   readonly output: string;
+  /** The wall clock time at which the status of a TTL check ends. Files of 0.1.0 lack it. */
+  readonly expiresAtMs?: number;
 }
 
 /** The last result that a client sent for a TTL check, and the wall clock time at which it expires. */
@@ -24,6 +26,20 @@ export const FedState = z.object({
   expiresAtMs: z.number(),
 });
 export type FedState = z.infer<typeof FedState>;
+
+/** The result with which a check starts. A service whose TTL has ended must not pass again. */
+export function startingResult(
+  stored: StoredCheck,
+  fed: FedState | undefined,
+  nowMs: number,
+): Pick<StoredCheck, 'status' | 'output'> {
+  if (fed !== undefined && fed.expiresAtMs > nowMs) return fed;
+  const endMs = stored.expiresAtMs ?? fed?.expiresAtMs ?? Infinity;
+  const isOver = stored.definition.run.kind === 'ttl' && endMs <= nowMs;
+  return isOver && stored.status !== 'critical'
+    ? { status: 'critical', output: TTL_EXPIRED }
+    : stored;
+}
 
 /** These are the fields that every release has written. The checksum vouches for the others. */
 const having = <Content>(shape: z.core.$ZodShape) =>

@@ -117,3 +117,23 @@ it('restores the last update of a TTL check until its TTL is over', async () => 
   await simulation.settle(store.save(localView(state)));
   expect((await loaded())?.check.Status).toBe('critical');
 });
+
+it.each([false, true])(
+  'a check that was registered as passing is critical after its TTL; updated: %s',
+  async (isUpdated) => {
+    const { simulation, host } = world();
+    const described = { ...DESCRIBED, TCP: '', Interval: 0, TTL: 60e9, Status: 'passing' };
+    const own = { id: 'beat', name: 'beat', serviceId: '', token: '', origin: 'client' } as const;
+    const view = localView(withCheck(emptyLocalState('n1'), checkDefinition(described, own)));
+    await simulation.settle(storeOf(host).save(view));
+    const loaded = async () => (await simulation.settle(storeOf(host).load())).checks.get('beat');
+    await simulation.run(50_000);
+    const beat = await loaded();
+    expect(beat?.check.Status).toBe('passing');
+    if (beat && isUpdated) await simulation.settle(storeOf(host).saveFed(beat));
+    await simulation.run(50_000);
+    expect((await loaded())?.check.Status).toBe(isUpdated ? 'passing' : 'critical');
+    await simulation.run(50_000);
+    expect((await loaded())?.check).toMatchObject({ Status: 'critical', Output: 'TTL expired' });
+  },
+);
