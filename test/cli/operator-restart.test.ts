@@ -3,6 +3,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { MOBIUS_VERSION } from '../../src/base/version.ts';
 import type { CommandClient } from '../../src/cli/command.ts';
 import { restartCommand } from '../../src/cli/commands/operator-restart.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
@@ -46,7 +47,12 @@ test('a node restarts for an order of an operator, and for nothing else', async 
   expect(await nodes()).toEqual(
     expect.arrayContaining([
       expect.objectContaining({ Node: 'server', Role: 'leader', Run: '', Healthy: true }),
-      expect.objectContaining({ Node: 'app', Role: 'client', Release: '0.1.0', Healthy: true }),
+      expect.objectContaining({
+        Node: 'app',
+        Role: 'client',
+        Release: MOBIUS_VERSION,
+        Healthy: true,
+      }),
     ]),
   );
   const order = `operator/restart?node=app&run=${run}`;
