@@ -1,4 +1,4 @@
-/** Tells an operator who means to erase a secret that the given name is not the name of that secret. */
+/** Warnings for an erasure whose name matches nothing in the history, so that the secret stays there. */
 
 import { printable } from '../../base/text/printable.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
@@ -22,7 +22,7 @@ export function patternWarning(prefix: string): string {
 /** A line for standard error if the history has no change of what was erased; otherwise empty. */
 export async function unmatchedWarning(api: AgentApi, erased: Erased): Promise<string> {
   const { kind = 'key', name, prefix } = erased;
-  // The question for an ID is the one that only the agent's own datacenter answers.
+  // This read only finds the name of the agent's datacenter. With an ID, it asks no other one.
   const dc = erased.dc || (await historyOf(api, { id: '1' }))?.Local;
   // The history lists an entry of intentions by its single intentions.
   if (!dc || (kind === 'config' && name?.startsWith('service-intentions/'))) return '';
