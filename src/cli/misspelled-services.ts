@@ -44,7 +44,7 @@ async function misspellingNote(api: Api, side: Side, typed: string): Promise<str
   const mistake =
     misspelling(side, Name, services) ||
     (side === 'destination' && Name.includes('@')
-      ? misplacing(Name, services, await datacentersOf(api))
+      ? misplacing(Name, services, await datacentersOf(api, Name))
       : '');
   const otherwise = `If you do mean that name, write ${JSON.stringify(insisting)}.`;
   return mistake && printable(`${doubt}${mistake} ${otherwise}`);
@@ -67,8 +67,11 @@ export async function lookalikeWarnings(
 ): Promise<string> {
   const path = `/v1/config/service-intentions/${encodeURIComponent(destination)}`;
   const seen = await look<{ readonly Sources?: readonly Source[] }>(api, path);
+  if ('unknown' in seen) {
+    return `Warning: whether a similar caller is still allowed is not known: ${printable(seen.unknown)}\n`;
+  }
   const typed = callerText(denied);
-  return ('found' in seen ? (seen.found?.Sources ?? []) : [])
+  return (seen.found?.Sources ?? [])
     .filter(({ Action }) => Action !== 'deny')
     .flatMap(({ Name, Peer = '' }) => {
       const caller = callerText({ Name, Peer });
@@ -79,7 +82,8 @@ export async function lookalikeWarnings(
     .join('');
 }
 
-async function datacentersOf(api: Api): Promise<readonly string[]> {
+/** If the list cannot be read, what follows the `@` of `name` may be in it. */
+async function datacentersOf(api: Api, name: string): Promise<readonly string[]> {
   const seen = await look<readonly string[]>(api, '/v1/catalog/datacenters');
-  return 'found' in seen ? (seen.found ?? []) : [];
+  return 'found' in seen ? (seen.found ?? []) : name.toLowerCase().split('@').slice(-1);
 }

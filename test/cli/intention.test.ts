@@ -172,6 +172,7 @@ it('an odd name is denied if a service has it, or if the user insists', async ()
 it('does not take a catalog that it cannot read for one without the service', async () => {
   const api = { ask: () => Promise.reject(new Error('no leader')) };
   expect(await mistakeIn(api, ['Web', 'db'])).toMatch(/cannot be read.* write web\./);
+  expect(await mistakeIn(api, ['web', 'db@west'])).toMatch(/cannot be read.* write db\./);
   expect(await mistakeIn(api, ['web', 'db'])).toBe('');
 });
 

@@ -5,6 +5,8 @@ import type { ReplyOf } from '../../wire/http/api.ts';
 import type { AgentApi } from '../agent-api.ts';
 import { look } from '../look.ts';
 
+type Api = Pick<AgentApi, 'ask'>;
+
 interface Erased {
   readonly dc: string | undefined;
   readonly prefix: string | undefined;
@@ -19,25 +21,31 @@ export function patternWarning(prefix: string): string {
     : '';
 }
 
-/** A line for standard error if the history has no change of what was erased; otherwise empty. */
-export async function unmatchedWarning(api: AgentApi, erased: Erased): Promise<string> {
+/** Lines for standard error unless the history is seen to have a change of what was erased. */
+export async function unmatchedWarning(api: Api, erased: Erased): Promise<string> {
   const { kind = 'key', name, prefix } = erased;
   // This read only finds the name of the agent's datacenter. With an ID, it asks no other one.
-  const dc = erased.dc || (await historyOf(api, { id: '1' }))?.Local;
+  const own = erased.dc ? { found: { Local: erased.dc } } : await historyOf(api, { id: '1' });
+  if ('unknown' in own) return doubtOf(own.unknown);
+  const dc = own.found?.Local;
   // The history lists an entry of intentions by its single intentions.
   if (!dc || (kind === 'config' && name?.startsWith('service-intentions/'))) return '';
-  const page = await historyOf(api, { dc, kind, name, prefix, all: true });
+  const seen = await historyOf(api, { dc, kind, name, prefix, all: true });
+  if ('unknown' in seen) return doubtOf(seen.unknown);
+  const page = seen.found;
   if (page === undefined || page.Entries?.length || page.Next) return '';
-  if (page.Datacenters?.some((source) => source.Error)) return '';
+  const failure = page.Datacenters?.find((source) => source.Error)?.Error;
+  if (failure) return doubtOf(failure);
   const advice =
     patternWarning(prefix ?? '') ||
     'Check the name. The keys of a folder need -prefix, and those of another datacenter -datacenter.\n';
   return `Warning: the history of ${printable(dc)} has no change of that, so no value is erased.\n${advice}`;
 }
 
-async function historyOf(api: AgentApi, query: Record<string, string | boolean | undefined>) {
-  const seen = await look<ReplyOf<'GET /v1/history'>>(api, '/v1/history', {
-    query: { ...query, limit: '1' },
-  });
-  return 'found' in seen ? seen.found : undefined;
+function doubtOf(reason: string): string {
+  return `Warning: whether the history had a change of that is not known: ${printable(reason)}\nCheck the name with "mobius history".\n`;
+}
+
+function historyOf(api: Api, query: Record<string, string | boolean | undefined>) {
+  return look<ReplyOf<'GET /v1/history'>>(api, '/v1/history', { query: { ...query, limit: '1' } });
 }

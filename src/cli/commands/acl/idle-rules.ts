@@ -11,6 +11,8 @@ import type { AgentApi } from '../../agent-api.ts';
 import { UsageError } from '../../command.ts';
 import { look } from '../../look.ts';
 
+type Api = Pick<AgentApi, 'ask'>;
+
 /** The values of `-valid-datacenter`. No datacenter has a comma in its name. */
 export function validDatacenters(flags: Flags): readonly string[] {
   const names = flags.list('valid-datacenter');
@@ -22,17 +24,18 @@ export function validDatacenters(flags: Flags): readonly string[] {
 }
 
 /** Lines for standard error about the policy that these flags and `rules` have written. */
-export async function idleWarnings(api: AgentApi, flags: Flags, rules = ''): Promise<string> {
+export async function idleWarnings(api: Api, flags: Flags, rules = ''): Promise<string> {
   return [...(await unknownDatacenters(api, flags)), ...idleDenials(rules)]
     .map((sentence) => `Warning: ${printable(sentence)}\n`)
     .join('');
 }
 
-async function unknownDatacenters(api: AgentApi, flags: Flags): Promise<readonly string[]> {
+async function unknownDatacenters(api: Api, flags: Flags): Promise<readonly string[]> {
   const names = flags.list('valid-datacenter');
   if (names.length === 0) return [];
   const seen = await look<readonly string[]>(api, '/v1/catalog/datacenters');
-  const known = 'found' in seen ? (seen.found ?? []) : [];
+  if ('unknown' in seen) return [`whether these datacenters exist is not known: ${seen.unknown}`];
+  const known = seen.found ?? [];
   // A datacenter that is still alone writes policies for those that will join it.
   if (known.length <= 1 && known.every((name) => names.includes(name))) return [];
   return names
