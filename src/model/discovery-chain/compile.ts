@@ -12,13 +12,15 @@ import { type ChainDraft, type ChainRequest, NAMESPACE, newDraft, PARTITION } fr
 import type { ChainEntries } from './entries.ts';
 import { flattened } from './flatten.ts';
 import { requireReadableRequests } from './protocol.ts';
+import { RedirectRows } from './redirect-rows.ts';
 import { firstNode } from './router.ts';
 import { requireAllFailovers } from './size.ts';
+import { ValidParts } from './valid-parts.ts';
 import { reachable } from './walk.ts';
 
 /** Throws a `ChainError` when the entries do not form a valid chain. */
 export function compileChain(request: ChainRequest, entries: ChainEntries): CompiledDiscoveryChain {
-  const { draft, first, order } = assembled(request, entries);
+  const { draft, first, order } = assembled(newDraft(request, entries));
   requireAllFailovers(draft);
   const nodes = flattened(request.service, draft.nodes, order);
   const kept = new Set(reachable(nodes, first));
@@ -61,20 +63,48 @@ export interface ChainHead {
  * chain for its size, because servers of Consul and of earlier releases must judge a write alike.
  */
 export function checkChain(request: ChainRequest, entries: ChainEntries): ChainHead {
-  const { draft, first } = assembled(request, entries);
+  return headOf(assembled(newDraft(request, entries)));
+}
+
+/**
+ * Returns a `checkChain` for many services of the same entries. It answers and throws alike, but
+ * checks only once what their chains share.
+ */
+export function chainChecker(
+  common: Omit<ChainRequest, 'service'>,
+  entries: ChainEntries,
+): (service: string) => ChainHead {
+  const validParts = new ValidParts();
+  const redirectRows = new RedirectRows();
+  return (service) => {
+    const request = { ...common, service };
+    try {
+      const head = headOf(assembled({ ...newDraft(request, entries), validParts, redirectRows }));
+      validParts.keep(head.protocol);
+      return head;
+    } catch (error) {
+      validParts.drop();
+      if (!(error instanceof ChainError)) throw error;
+      // Only the whole chain shows which error Consul names, and whether it overlooks this one.
+      return checkChain(request, entries);
+    }
+  };
+}
+
+function headOf({ draft, first }: Assembled): ChainHead {
   return { protocol: draft.protocol, startsWith: draft.nodes.get(first)?.Type ?? '' };
 }
 
 /**
- * The protocol of a chain, and its targets without those of failover. Like `checkChain`, it merges no
- * splitters and refuses no chain for its size.
+ * The targets of a chain without those of failover. Like `checkChain`, it merges no splitters and
+ * refuses no chain for its size.
  */
 export function firstTargets(request: ChainRequest, entries: ChainEntries) {
-  const { protocol, nodes, targets } = assembled(request, entries).draft;
+  const { nodes, targets } = assembled(newDraft(request, entries)).draft;
   const spare = new Set(
     [...nodes.values()].flatMap(({ Resolver }) => Resolver?.Failover?.Targets ?? []),
   );
-  return { protocol, targets: [...targets.values()].filter(({ ID }) => !spare.has(ID)) };
+  return [...targets.values()].filter(({ ID }) => !spare.has(ID));
 }
 
 interface Assembled {
@@ -83,9 +113,8 @@ interface Assembled {
   readonly order: readonly string[];
 }
 
-function assembled(request: ChainRequest, entries: ChainEntries): Assembled {
-  if (request.service === '') throw new ChainError('serviceName is required');
-  const draft = newDraft(request, entries);
+function assembled(draft: ChainDraft): Assembled {
+  if (draft.request.service === '') throw new ChainError('serviceName is required');
   const first = firstNode(draft);
   const order = reachable(draft.nodes, first);
   requireReadableRequests(draft);

@@ -2,6 +2,8 @@
 
 import type { DiscoveryGraphNode, DiscoveryTarget } from './discovery-chain.ts';
 import type { ChainEntries } from './entries.ts';
+import { RedirectRows } from './redirect-rows.ts';
+import type { ValidParts } from './valid-parts.ts';
 
 /** Settings of the caller that override the config entries. Empty values change nothing. */
 export interface Overrides {
@@ -45,6 +47,9 @@ export interface ChainDraft {
   readonly checkedRules: Set<string>;
   /** Overrides that had an effect. */
   readonly customizedBy: Set<keyof Overrides>;
+  readonly redirectRows: RedirectRows;
+  /** Set if the chain is only checked, and may leave out what other chains have shown to be valid. */
+  readonly validParts?: ValidParts;
 }
 
 export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDraft {
@@ -58,6 +63,7 @@ export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDra
     failoverTargets: 0,
     checkedRules: new Set(),
     customizedBy: new Set(),
+    redirectRows: new RedirectRows(),
   };
 }
 

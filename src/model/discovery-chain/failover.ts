@@ -6,6 +6,7 @@ import type { ChainDraft } from './draft.ts';
 import { type Resolution, resolve } from './resolution.ts';
 import { hasTooManyFailovers } from './size.ts';
 import { retargeted, type TargetName, targetId } from './target.ts';
+import type { ValidParts } from './valid-parts.ts';
 
 /** The rule for all subsets that have no rule of their own. */
 const EVERY_SUBSET = '*';
@@ -17,11 +18,10 @@ const EVERY_SUBSET = '*';
  */
 export function failoverOf(
   draft: ChainDraft,
-  { target, resolver }: Resolution,
+  resolution: Resolution,
 ): DiscoveryResolver['Failover'] {
-  const rules = resolver?.Failover ?? {};
-  const subset = Object.hasOwn(rules, target.subset) ? target.subset : EVERY_SUBSET;
-  const rule = Object.hasOwn(rules, subset) ? rules[subset] : undefined;
+  const { target } = resolution;
+  const { subset, rule } = ruleOf(resolution);
   if (rule === undefined) return null;
   const key = JSON.stringify([subset, target.service]);
   const isChecked = draft.checkedRules.has(key);
@@ -34,6 +34,21 @@ export function failoverOf(
   draft.failoverTargets += others.length;
   if (others.length === 0) return null;
   return { Targets: others.map((one) => resolve(draft, one).id) };
+}
+
+/** Throws what `failoverOf` would throw. As in `requireValidTargets`, once for each rule is enough. */
+export function checkFailover(draft: ChainDraft, valid: ValidParts, resolution: Resolution): void {
+  const { target } = resolution;
+  const { subset, rule } = ruleOf(resolution);
+  if (rule === undefined || valid.covers(draft, ['failover', target.service, subset])) return;
+  for (const one of wantedTargets(target, rule)) resolve(draft, one);
+}
+
+/** The rule that applies to a target, and the name under which its resolver lists it. */
+function ruleOf({ target, resolver }: Resolution) {
+  const rules = resolver?.Failover ?? {};
+  const subset = Object.hasOwn(rules, target.subset) ? target.subset : EVERY_SUBSET;
+  return { subset, rule: Object.hasOwn(rules, subset) ? rules[subset] : undefined };
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Resolves names to targets: follows redirects and applies default subsets. */
 
-import type { ServiceResolverEntry } from '../config-entry/routing.ts';
+import type { ResolverRedirect, ServiceResolverEntry } from '../config-entry/routing.ts';
 import { ChainError } from './chain-error.ts';
 import type { ChainDraft } from './draft.ts';
 import { requireSameProtocol } from './protocol.ts';
+import { arrival, type Leap } from './redirect-rows.ts';
 import { addTarget, retargeted, type TargetName, targetId } from './target.ts';
 
 const CONNECT_TIMEOUT_NS = 5e9;
@@ -20,22 +21,27 @@ export interface Resolution {
 
 /** Resolves a name to its target, and adds the target to the chain. */
 export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
-  const passed: string[] = [];
+  const passed = new Set<string>();
+  const row: Leap[] = [];
   for (let target = wanted; ; ) {
     const id = targetId(target);
     if (!target.peer) requireSameProtocol(draft, target.service);
     const resolver = draft.entries.resolver(target.service);
-    const seen = passed.includes(id);
-    passed.push(id);
-    if (seen) {
-      throw new ChainError(`detected circular resolver redirect: [${passed.join(' -> ')}]`);
+    if (passed.has(id)) {
+      throw new ChainError(
+        `detected circular resolver redirect: [${[...passed, id].join(' -> ')}]`,
+      );
     }
-    const next = nextTarget(target, resolver);
+    passed.add(id);
+    const shortcut = draft.redirectRows.shortcut(draft.protocol, target.service);
+    const next = shortcut ? arrival(target, shortcut.to) : nextTarget(target, resolver);
     if (targetId(next) !== id) {
+      if (next.service !== target.service) row.push(shortcut ?? leapOf(target.service, resolver));
       target = next;
       continue;
     }
     requireSubset(target, resolver);
+    draft.redirectRows.remember(draft.protocol, row);
     const connectTimeout = connectTimeoutOf(draft, resolver);
     return {
       target,
@@ -50,20 +56,28 @@ export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
 function nextTarget(target: TargetName, resolver: ServiceResolverEntry | null): TargetName {
   if (resolver === null) return target;
   const { Redirect, DefaultSubset } = resolver;
-  if (Redirect !== null) {
-    const redirected = retargeted(target, {
-      service: Redirect.Service,
-      subset: Redirect.ServiceSubset,
-      namespace: Redirect.Namespace,
-      datacenter: Redirect.Datacenter,
-      peer: Redirect.Peer,
-    });
-    if (targetId(redirected) !== targetId(target)) return redirected;
-  }
+  const moved = redirected(target, Redirect);
+  if (targetId(moved) !== targetId(target)) return moved;
   // Consul applies the default subset to a peer's service too, which leads back to the local one.
   return target.subset === '' && !target.peer
     ? retargeted(target, { subset: DefaultSubset })
     : target;
+}
+
+function redirected(target: TargetName, redirect: ResolverRedirect | null): TargetName {
+  if (redirect === null) return target;
+  return retargeted(target, {
+    service: redirect.Service,
+    subset: redirect.ServiceSubset,
+    namespace: redirect.Namespace,
+    datacenter: redirect.Datacenter,
+    peer: redirect.Peer,
+  });
+}
+
+function leapOf(from: string, resolver: ServiceResolverEntry | null): Leap {
+  const anywhere = { service: from, subset: '', namespace: '', datacenter: '' };
+  return { from, to: redirected(anywhere, resolver?.Redirect ?? null) };
 }
 
 function requireSubset({ service, subset }: TargetName, resolver: ServiceResolverEntry | null) {

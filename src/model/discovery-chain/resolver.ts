@@ -3,12 +3,14 @@
 import type { ServiceResolverEntry } from '../config-entry/routing.ts';
 import { DiscoveryGraphNode } from './discovery-chain.ts';
 import { addNode, type ChainDraft, nodeKey } from './draft.ts';
-import { failoverOf } from './failover.ts';
+import { checkFailover, failoverOf } from './failover.ts';
 import { resolve } from './resolution.ts';
 import type { TargetName } from './target.ts';
+import type { ValidParts } from './valid-parts.ts';
 
 /** The node of a target. Nodes are shared by all routes and splits that lead to them. */
 export function resolverNode(draft: ChainDraft, wanted: TargetName): DiscoveryGraphNode {
+  if (draft.validParts !== undefined) return checkedNode(draft, draft.validParts, wanted);
   const resolution = resolve(draft, wanted);
   const { id, resolver, connectTimeout } = resolution;
   const known = draft.nodes.get(nodeKey({ Type: 'resolver', Name: id }));
@@ -27,6 +29,18 @@ export function resolverNode(draft: ChainDraft, wanted: TargetName): DiscoveryGr
   });
   addNode(draft, node);
   return node;
+}
+
+/** What stands for all resolvers in a chain that is only checked. */
+const ANY_RESOLVER = DiscoveryGraphNode.of({ Type: 'resolver' });
+
+function checkedNode(draft: ChainDraft, valid: ValidParts, wanted: TargetName): DiscoveryGraphNode {
+  const { service, subset, namespace } = wanted;
+  if (!valid.covers(draft, ['name', service, subset, namespace])) {
+    checkFailover(draft, valid, resolve(draft, wanted));
+  }
+  addNode(draft, ANY_RESOLVER);
+  return ANY_RESOLVER;
 }
 
 function changesNothing(entry: ServiceResolverEntry): boolean {

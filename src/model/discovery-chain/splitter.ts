@@ -11,7 +11,7 @@ import { targetHere } from './target.ts';
 /** A splitter whose splits have not all been followed yet. */
 interface OpenSplitter {
   readonly service: string;
-  readonly left: ServiceSplit[];
+  left: ServiceSplit[];
   readonly splits: DiscoverySplit[];
   loadBalancer: DiscoveryGraphNode['LoadBalancer'];
 }
@@ -44,12 +44,14 @@ function addSplitters(draft: ChainDraft, service: string, entry: ServiceSplitter
     if (draft.nodes.has(splitterKey(draft, name))) return;
     const splitter: OpenSplitter = {
       service: name,
-      left: [...(Splits ?? [])].reverse(),
+      left: [],
       splits: [],
       loadBalancer: null,
     };
     // Added to the chain at once, so that a splitter that leads back to itself is not opened again.
     close(draft, splitter);
+    if (draft.validParts?.covers(draft, ['splitter', name])) return;
+    splitter.left = [...(Splits ?? [])].reverse();
     stack.push(splitter);
   };
   open(service, entry);

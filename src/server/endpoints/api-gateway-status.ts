@@ -3,7 +3,7 @@
 import { bindingChanges } from '../../model/api-gateway/status.ts';
 import { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
 import { ChainError } from '../../model/discovery-chain/chain-error.ts';
-import { checkChain } from '../../model/discovery-chain/compile.ts';
+import { type ChainHead, chainChecker } from '../../model/discovery-chain/compile.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { configEntries } from '../../state/store/index.ts';
 import { chainEntries } from '../../state/store/read/chain-entries.ts';
@@ -36,16 +36,17 @@ export async function bindGateways(deps: WriteDeps, kind: string): Promise<void>
 
 function protocolsIn(view: StoreReader): (service: string) => string | Error {
   const known = new Map<string, string | Error>();
+  const check = chainChecker(ANYWHERE, chainEntries(view));
   return (service) => {
-    const protocol = known.get(service) ?? chainProtocol(view, service);
+    const protocol = known.get(service) ?? chainProtocol(check, service);
     known.set(service, protocol);
     return protocol;
   };
 }
 
-function chainProtocol(view: StoreReader, service: string): string | Error {
+function chainProtocol(check: (service: string) => ChainHead, service: string): string | Error {
   try {
-    return checkChain({ ...ANYWHERE, service }, chainEntries(view)).protocol;
+    return check(service).protocol;
   } catch (error) {
     if (error instanceof ChainError) return error;
     throw error;

@@ -68,8 +68,9 @@ export function requirePeersKnown(
  */
 export function requireSmallChain({ store }: Needs<'store'>, row: ConfigEntryRow): void {
   if (!CHAIN_KINDS.includes(row.Kind)) return;
+  const entries = chainEntries(store.view(), { kind: row.Kind, name: row.Name, row });
   try {
-    sendable(compileChain({ ...ANYWHERE, service: row.Name }, chainEntries(store.view(), row)));
+    sendable(compileChain({ ...ANYWHERE, service: row.Name }, entries));
   } catch (error) {
     if (error instanceof ChainSizeError) throw new RpcError(error.message);
     if (!(error instanceof ChainError)) throw error;

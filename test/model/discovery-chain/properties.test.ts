@@ -5,7 +5,7 @@
  */
 
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   ResolverFailover,
   ResolverRedirect,
@@ -20,7 +20,11 @@ import {
   weightSteps,
 } from '../../../src/model/config-entry/split-weights.ts';
 import { ChainError } from '../../../src/model/discovery-chain/chain-error.ts';
-import { checkChain, compileChain } from '../../../src/model/discovery-chain/compile.ts';
+import {
+  chainChecker,
+  checkChain,
+  compileChain,
+} from '../../../src/model/discovery-chain/compile.ts';
 import type { CompiledDiscoveryChain } from '../../../src/model/discovery-chain/discovery-chain.ts';
 import { type ChainRequest, NO_OVERRIDES } from '../../../src/model/discovery-chain/draft.ts';
 import { chainEntries } from './entries.ts';
@@ -123,6 +127,111 @@ test('chains are complete, have one level of splitters, and weights of 100 perce
   });
   fc.assert(property, { numRuns: RUNS });
   expect(compiled).toBeGreaterThan(RUNS / 20);
+});
+
+test('chains that are checked together get the verdicts and errors that each gets alone', () => {
+  const defaults = fc.dictionary(
+    fc.constantFrom(...SERVICES),
+    fc.record({ Protocol: fc.constantFrom('http', 'grpc', 'tcp') }),
+    { noNullPrototype: true, maxKeys: 2 },
+  );
+  const order = fc.shuffledSubarray([...SERVICES, ...SERVICES], { minLength: SERVICES.length });
+  let valid = 0;
+  const property = fc.property(entries, defaults, order, (written, own, services) => {
+    const all = chainEntries({ ...written, defaults: own });
+    const check = chainChecker(REQUEST, all);
+    const alone = services.map((one) =>
+      orRefusal(() => checkChain({ ...REQUEST, service: one }, all)),
+    );
+    expect(services.map((one) => orRefusal(() => check(one)))).toEqual(alone);
+    valid += alone.filter((verdict) => typeof verdict !== 'string').length;
+  });
+  fc.assert(property, { numRuns: RUNS / 2 });
+  expect(valid).toBeGreaterThan(RUNS / 2);
+});
+
+test('a failover that one chain overlooks, because two targets have one name, breaks another', () => {
+  const half = (Service: string, ServiceSubset = '') =>
+    ServiceSplit.of({ Service, ServiceSubset, Weight: 50 });
+  const check = chainChecker(
+    REQUEST,
+    chainEntries({
+      splitters: { web: { Splits: [half('a', 'v1'), half('v1.a')] } },
+      resolvers: {
+        a: { Subsets: { v1: ResolverSubset.of({}) } },
+        'v1.a': { Failover: { '*': ResolverFailover.of({ Service: 'b', ServiceSubset: 'none' }) } },
+      },
+      proxies: { Config: { protocol: 'http' } },
+    }),
+  );
+  expect(check('web').startsWith).toBe('splitter');
+  expect(() => check('v1.a')).toThrow('does not have a subset named "none"');
+});
+
+test('a large splitter or failover rule is read once, however many chains lead to it', () => {
+  const names = (prefix: string, length: number) =>
+    Array.from({ length }, (_, at) => `${prefix}${at}`);
+  const to = (Service: string) =>
+    ServiceRoute.of({ Destination: RouteDestination.of({ Service }) });
+  const routed = names('routed', 100);
+  const all = chainEntries({
+    routers: Object.fromEntries(routed.map((name) => [name, { Routes: [to('web'), to('db')] }])),
+    splitters: { web: { Splits: names('s', 500).map((Service) => ServiceSplit.of({ Service })) } },
+    resolvers: {
+      db: { Failover: { '*': ResolverFailover.of({ Datacenters: names('dc', 500) }) } },
+    },
+    proxies: { Config: { protocol: 'http' } },
+  });
+  const resolver = vi.spyOn(all, 'resolver');
+  const check = chainChecker(REQUEST, all);
+  for (const name of routed) expect(check(name).startsWith).toBe('router');
+  expect(resolver).toHaveBeenCalledTimes(routed.length + 500 + 1 + 500);
+});
+
+/** `r0` is redirected to `r1`, and so on. */
+function rowOf(redirects: readonly Partial<ResolverRedirect>[]) {
+  const Subsets = { v1: ResolverSubset.of({}) };
+  const links = redirects.map((to, at) => {
+    return [`r${at}`, { Redirect: ResolverRedirect.of({ ...to, Service: `r${at + 1}` }) }] as const;
+  });
+  return { ...Object.fromEntries(links), [`r${redirects.length}`]: { Subsets } };
+}
+
+test('targets that enter one long row of redirects end where each ends alone', () => {
+  const rarely = (value: string) => fc.constantFrom(value, ...Array.from({ length: 9 }, () => ''));
+  const link = fc.record({
+    ServiceSubset: subset,
+    Datacenter: rarely('far'),
+    Peer: rarely('shop'),
+  });
+  const entrance = fc.record({ Service: fc.nat(12).map((at) => `r${at}`), Datacenter: datacenter });
+  const row = fc.array(link, { minLength: 12, maxLength: 20 });
+  const property = fc.property(row, fc.array(entrance, { minLength: 2 }), (links, entrances) => {
+    const endsOf = (some: typeof entrances) => {
+      const Targets = some.map((one) => ({ ...one, ServiceSubset: '', Peer: '' }));
+      const web = { Failover: { '*': ResolverFailover.of({ Targets }) } };
+      const chain = compileChain(REQUEST, chainEntries({ resolvers: { ...rowOf(links), web } }));
+      return chain.Nodes?.[chain.StartNode]?.Resolver?.Failover?.Targets;
+    };
+    expect(endsOf(entrances)).toEqual(entrances.flatMap((one) => endsOf([one])));
+  });
+  fc.assert(property, { numRuns: 200 });
+});
+
+test('a long row of redirects is walked once, and still needs the protocol of each chain', () => {
+  const length = 300;
+  const Datacenters = Array.from({ length }, (_, at) => `dc${at}`);
+  const toRow = { Failover: { '*': ResolverFailover.of({ Service: 'r0', Datacenters }) } };
+  const all = chainEntries({
+    resolvers: { ...rowOf(Array.from({ length }, () => ({}))), web: toRow, a: toRow, b: toRow },
+    defaults: { b: { Protocol: 'http' } },
+  });
+  const resolver = vi.spyOn(all, 'resolver');
+  const check = chainChecker(REQUEST, all);
+  check('web');
+  check('a');
+  expect(resolver.mock.calls.length).toBeLessThan(6 * length);
+  expect(() => check('b')).toThrow('inconsistent protocols');
 });
 
 test('splitters with endless nesting are rejected, at any depth', () => {

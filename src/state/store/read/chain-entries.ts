@@ -50,11 +50,18 @@ export function followedEntries(reader: StoreReader): ChainEntries {
 /** Settings that determine where traffic goes. */
 const ELSEWHERE = /^(Redirect|Failover)\b/;
 
-/** `written`: an entry that is not stored yet, and takes the place of the one with its kind and name. */
-export function chainEntries(reader: StoreReader, written?: ConfigEntryRow): ChainEntries {
+/** An entry as it was before a write, or will be after one; `null` if there is none. */
+export interface OtherEntry {
+  readonly kind: string;
+  readonly name: string;
+  readonly row: ConfigEntryRow | null;
+}
+
+/** `other` takes the place of the stored entry with its kind and name. */
+export function chainEntries(reader: StoreReader, other?: OtherEntry): ChainEntries {
   const entry = <Entry>(kind: string, name: string, read: (row: ConfigEntryRow) => Entry) => {
-    const isWritten = written?.Kind === kind && nameKey(written.Name) === nameKey(name);
-    const row = isWritten ? written : configEntry(reader, kind, name).result;
+    const isOther = other?.kind === kind && nameKey(other.name) === nameKey(name);
+    const row = isOther ? other.row : configEntry(reader, kind, name).result;
     return row === null ? null : read(row);
   };
   return {

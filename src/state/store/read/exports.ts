@@ -134,12 +134,20 @@ export function bundlesFor(reader: StoreReader, service: string): Indexed<readon
   };
 }
 
-/** Why the chain of a service cannot be exported, in Consul's words; `null` if it can. */
-export function exportedChainViolation(reader: StoreReader, service: string): string | null {
+/**
+ * Why the chain of a service cannot be exported, in Consul's words; `null` if it can. `harmless` has
+ * the services that earlier calls for the same entries have passed, and gets those of this one.
+ */
+export function exportedChainViolation(
+  reader: StoreReader,
+  service: string,
+  harmless = new Set<string>(),
+): string | null {
   const contains = `peer exported service ${JSON.stringify(service)} contains`;
   const names = new Set([service]);
   // The set grows during the loop.
   for (const name of names) {
+    if (harmless.has(name)) continue;
     const { Redirect, Failover } = chainEntries(reader).resolver(name) ?? {};
     if (Redirect?.Datacenter) return `${contains} cross-datacenter resolver redirect`;
     if (Redirect?.Peer) return `${contains} cross-peer resolver redirect`;
@@ -150,5 +158,6 @@ export function exportedChainViolation(reader: StoreReader, service: string): st
     const rows = CHAIN_KINDS.flatMap((kind) => configEntry(reader, kind, name).result ?? []);
     for (const linked of rows.flatMap(linkedServices)) names.add(linked);
   }
+  for (const name of names) harmless.add(name);
   return null;
 }

@@ -3,8 +3,9 @@
 import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts';
 import type { IngressGatewayEntry } from '../../../model/config-entry/gateway-entries.ts';
 import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
-import { type ChainHead, checkChain } from '../../../model/discovery-chain/compile.ts';
-import { type ChainRequest, NO_OVERRIDES } from '../../../model/discovery-chain/draft.ts';
+import { type ChainHead, chainChecker } from '../../../model/discovery-chain/compile.ts';
+import { NO_OVERRIDES } from '../../../model/discovery-chain/draft.ts';
+import type { ChainEntries } from '../../../model/discovery-chain/entries.ts';
 import { linkedServices } from '../../../model/discovery-chain/links.ts';
 import { isHttpLike, protocolOf } from '../../../model/discovery-chain/protocol.ts';
 import type { ServiceIntentions } from '../../../model/intention/intention.ts';
@@ -41,9 +42,8 @@ interface Affected {
  */
 export function refuseBrokenChains(tx: Transaction, kind: string, name: string): void {
   const { services, gateways, intentions } = affectedBy(tx, kind, name);
-  const heads = new Map<string, ChainHead>();
-  for (const service of services) heads.set(service, headOf(tx, service));
   const entries = chainEntries(tx);
+  const heads = headsOf(services, entries);
   // The chain of any other service is a default resolver, which is always valid.
   const spoken = (service: string): ChainHead =>
     heads.get(service) ?? { protocol: protocolOf(entries, service), startsWith: 'resolver' };
@@ -52,10 +52,10 @@ export function refuseBrokenChains(tx: Transaction, kind: string, name: string):
   for (const entry of intentions) refusePermissions(entry, spoken);
 }
 
-function headOf(tx: Transaction, service: string): ChainHead {
-  const request: ChainRequest = { ...ANYWHERE, service };
+function headsOf(services: Iterable<string>, entries: ChainEntries): Map<string, ChainHead> {
+  const check = chainChecker(ANYWHERE, entries);
   try {
-    return checkChain(request, chainEntries(tx));
+    return new Map([...services].map((service) => [service, check(service)]));
   } catch (error) {
     if (error instanceof ChainError) refuse(error.message);
     throw error;

@@ -3,8 +3,9 @@
 import { EXPORTED_SERVICES } from '../../../model/config-entry/config-entry.ts';
 import { EXPORTS_NAME } from '../../../model/config-entry/exported-services.ts';
 import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
-import { firstTargets } from '../../../model/discovery-chain/compile.ts';
+import { chainChecker, firstTargets } from '../../../model/discovery-chain/compile.ts';
 import { PARTITION } from '../../../model/discovery-chain/draft.ts';
+import type { ChainEntries } from '../../../model/discovery-chain/entries.ts';
 import { isHttpLike } from '../../../model/discovery-chain/protocol.ts';
 import { chainEntries } from '../read/chain-entries.ts';
 import { CHAIN_KINDS, consumersOf, exportedChainViolation } from '../read/exports.ts';
@@ -14,6 +15,7 @@ import { ANYWHERE, affectedBy } from './chain-rules.ts';
 import { quoted, refuse } from './errors.ts';
 
 const KINDS = [...CHAIN_KINDS, 'service-defaults', 'proxy-defaults'];
+const AS_FOR_PEERS = { ...ANYWHERE, partition: PARTITION };
 
 /**
  * Call it before the write, and its result after it. In a secondary only the exports are checked:
@@ -30,40 +32,52 @@ export function exportCheck(tx: Transaction, kind: string, name: string): () => 
   const hasExports = configEntry(tx, EXPORTED_SERVICES, EXPORTS_NAME).result !== null;
   if (!hasExports || !KINDS.includes(kind) || joinedPrimary(tx)) return () => {};
   const services = [...affectedBy(tx, kind, name).services].filter(isExported);
-  const before = new Map(services.map((service) => [service, answering(tx, service)?.targets]));
+  const before = chainEntries(tx, { kind, name, row: configEntry(tx, kind, name).result });
   return () => {
     refuseLeaving(tx, services);
-    for (const [service, known] of before) {
-      const now = answering(tx, service);
-      if (known === undefined || now === undefined || isHttpLike(now.protocol)) continue;
-      const [, added] = [...now.targets].find(([identity]) => !known.has(identity)) ?? [];
-      if (added === undefined) continue;
-      refuse(
-        `peer exported service ${quoted(service)} uses protocol=${quoted(now.protocol)} ` +
-          `and cannot introduce new discovery chain targets like ${quoted(added)}`,
-      );
-    }
+    refuseNewTargets(services, before, chainEntries(tx));
   };
 }
 
-function refuseLeaving(tx: Transaction, services: readonly string[]): void {
+function refuseNewTargets(
+  services: readonly string[],
+  before: ChainEntries,
+  after: ChainEntries,
+): void {
+  const check = chainChecker(AS_FOR_PEERS, after);
   for (const service of services) {
-    const violation = exportedChainViolation(tx, service);
+    const protocol = unlessBroken(() => check(service).protocol);
+    if (protocol === undefined || isHttpLike(protocol)) continue;
+    const known = unlessBroken(() => answering(before, service));
+    if (known === undefined) continue;
+    const [, added] = [...answering(after, service)].find(([one]) => !known.has(one)) ?? [];
+    if (added === undefined) continue;
+    refuse(
+      `peer exported service ${quoted(service)} uses protocol=${quoted(protocol)} ` +
+        `and cannot introduce new discovery chain targets like ${quoted(added)}`,
+    );
+  }
+}
+
+function refuseLeaving(tx: Transaction, services: readonly string[]): void {
+  const harmless = new Set<string>();
+  for (const service of services) {
+    const violation = exportedChainViolation(tx, service, harmless);
     if (violation !== null) refuse(violation);
   }
 }
 
 /** The targets whose certificates a caller over TCP gets, by their identities; not those of failover. */
-function answering(tx: Transaction, service: string) {
+function answering(entries: ChainEntries, service: string): ReadonlyMap<string, string> {
+  const targets = firstTargets({ ...AS_FOR_PEERS, service }, entries);
+  return new Map(targets.map(({ Datacenter, Service, ID }) => [`${Datacenter}/${Service}`, ID]));
+}
+
+/** A write that repairs a chain is allowed, and one that breaks it is refused elsewhere. */
+function unlessBroken<Result>(read: () => Result): Result | undefined {
   try {
-    const request = { ...ANYWHERE, partition: PARTITION, service };
-    const { protocol, targets: first } = firstTargets(request, chainEntries(tx));
-    const targets = new Map(
-      first.map(({ Datacenter, Service, ID }) => [`${Datacenter}/${Service}`, ID]),
-    );
-    return { protocol, targets };
+    return read();
   } catch (error) {
-    // A write that repairs a chain is allowed, and one that breaks it is refused elsewhere.
     if (error instanceof ChainError) return undefined;
     throw error;
   }
