@@ -1,22 +1,45 @@
 // Builds earlier releases from the history of this repository, with the packages that it has now.
+// Each test names the release that it needs, since it relies on what that one has or lacks.
 
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { INSTALLED, type Peer } from './peers/find.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** The commits of the releases. The first has no `start`, the third adds backups and spokes, and the last sites. */
 export const RELEASES = ['449ac89', '58d3023a', '18dcdde0', 'dff5078a'] as const;
+export type Release = (typeof RELEASES)[number];
 
-/** Returns the path of the program, which is built below `folder`. */
-export function buildRelease(commit: string, folder: string): string {
-  const [tree, archive] = [join(folder, commit), join(folder, `${commit}.tar`)];
-  mkdirSync(tree, { recursive: true });
-  execFileSync('git', ['archive', `--output=${archive}`, commit, '--', ':!test'], { cwd: ROOT });
-  execFileSync('tar', ['-xf', archive], { cwd: tree });
-  symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'));
-  execFileSync(process.execPath, ['src/build.mjs'], { cwd: tree });
-  return join(tree, 'dist/main.js');
+/** The program of a release. It is missing only in a clone that lacks the commit. */
+export function earlierMobiusPeer(commit: Release): Peer {
+  const { status } = spawnSync('git', ['cat-file', '-e', commit], { cwd: ROOT });
+  return status === 0 ? { path: programOf(commit) } : { missing: `this clone lacks ${commit}` };
+}
+
+/** The path of the program of a release, which is built when it is first needed. */
+export function programOf(commit: Release): string {
+  const dist = join(INSTALLED, `mobius-${commit}`, 'dist');
+  if (!existsSync(dist)) build(commit, dist);
+  return join(dist, 'main.js');
+}
+
+function build(commit: Release, dist: string): void {
+  mkdirSync(join(dist, '..'), { recursive: true });
+  const tree = mkdtempSync(`${dist}-sources-`);
+  try {
+    const archive = join(tree, 'sources.tar');
+    execFileSync('git', ['archive', `--output=${archive}`, commit, '--', ':!test'], { cwd: ROOT });
+    execFileSync('tar', ['-xf', archive], { cwd: tree });
+    symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'));
+    execFileSync(process.execPath, ['src/build.mjs'], { cwd: tree });
+    // Another run may have built the same release meanwhile.
+    if (existsSync(dist)) return;
+    renameSync(join(tree, 'package.json'), join(dist, '../package.json'));
+    renameSync(join(tree, 'dist'), dist);
+  } finally {
+    rmSync(tree, { recursive: true, force: true });
+  }
 }

@@ -34,7 +34,7 @@ export const LISTED_SKIPS: readonly ListedSkip[] = [
   },
   {
     tests: /an earlier mobius/,
-    why: 'it needs a build of an earlier release',
+    why: 'a shallow clone lacks the commits of earlier releases',
   },
   {
     tests: /^programs\/terraform-provider\./,

@@ -3,7 +3,8 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { afterEach, describe, expect, test } from 'vitest';
 import { leadsTo, readChain } from '../../support/protocols/certificate-chain.ts';
-import { earlierMobiusPeer, pathOr, todaysConsulPeer } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr, todaysConsulPeer } from '../peers/find.ts';
 import { figure } from '../program.ts';
 import { Host, MOBIUS, programFor } from '../programs/host.ts';
 import { type Command, MovingDatacenter, type Node } from '../programs/moving-datacenter.ts';
@@ -14,7 +15,7 @@ const WRITE_PACE_MS = 50;
 
 const consul = pathOr('the move from Consul and back', todaysConsulPeer());
 const vault = consul && programFor('the move from Consul with Vault as CA', 'vault');
-const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer());
+const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer('449ac89'));
 const CONSUL: Command = [consul ?? ''];
 const WEB = { Name: 'web', Port: 80, Tags: ['v1'], Check: { TTL: '1h' } };
 const LIMIT = { timeout: 900_000 };

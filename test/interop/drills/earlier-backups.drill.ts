@@ -3,11 +3,12 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr } from '../peers/find.ts';
 import { killProgram, NETWORK, until } from '../program.ts';
 import { Hosts, READY_MS } from '../started-nodes.ts';
 
-const earlier = pathOr('backups of an earlier release', earlierMobiusPeer()) ?? '';
+const earlier = pathOr('backups of an earlier release', earlierMobiusPeer('18dcdde0')) ?? '';
 const hosts = new Hosts();
 afterAll(() => hosts.close());
 

@@ -1,11 +1,12 @@
 // Untrusted sites in a federation in which a release without sites leads a datacenter.
 
 import { afterAll, expect, test } from 'vitest';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr } from '../peers/find.ts';
 import { killProgram, NETWORK, until } from '../program.ts';
 import { Hosts, READY_MS } from '../started-nodes.ts';
 
-const earlier = pathOr('sites under an earlier release', earlierMobiusPeer()) ?? '';
+const earlier = pathOr('sites under an earlier release', earlierMobiusPeer('18dcdde0')) ?? '';
 const hosts = new Hosts();
 afterAll(() => hosts.close());
 

@@ -5,32 +5,14 @@
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { newIdentity, recipientOf } from '../../../src/wire/age.ts';
-import { buildRelease, RELEASES } from '../earlier-builds.ts';
-import {
-  BUNDLE,
-  figure,
-  NETWORK,
-  type Program,
-  pause,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { programOf, RELEASES } from '../earlier-builds.ts';
+import { BUNDLE, figure, NETWORK, type Program, pause, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
 const QUICK = { autopilot: { server_stabilization_time: '2s' }, retry_interval: '1s' };
 const [STOCK_PORT, REACH_PORT] = [15_442, 15_443];
-
-const builds = temporaryFolder();
-const programs = new Map<string, string>();
-afterAll(builds.remove);
-
-function programOf(commit: (typeof RELEASES)[number]): string {
-  const program = programs.get(commit) ?? buildRelease(commit, builds.path);
-  programs.set(commit, program);
-  return program;
-}
 
 let hosts: Hosts;
 beforeEach(() => {

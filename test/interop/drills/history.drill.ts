@@ -8,7 +8,8 @@
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { History } from '../../../src/model/history/entry.ts';
-import { earlierMobiusPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { newerConsulPeer, pathOr } from '../peers/find.ts';
 import {
   figure,
   killProgram,
@@ -23,7 +24,7 @@ import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 import { wire } from './wire.ts';
 
 const consul = pathOr('a group with Consul', newerConsulPeer());
-const earlier = pathOr('a group with an earlier release', earlierMobiusPeer());
+const earlier = pathOr('a group with an earlier release', earlierMobiusPeer('18dcdde0'));
 const hosts = new Hosts();
 
 afterAll(() => hosts.close());

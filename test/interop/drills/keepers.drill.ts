@@ -4,11 +4,12 @@
 import { copyFileSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, killProgram, NETWORK, until } from '../program.ts';
 import { type Host, Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
-const earlier = pathOr('keepers and owners of two releases', earlierMobiusPeer());
+const earlier = pathOr('keepers and owners of two releases', earlierMobiusPeer('18dcdde0'));
 const WAIT = { timeout: READY_MS, interval: 500 };
 
 async function start(host: Host, program: string, flags: string) {
@@ -24,7 +25,7 @@ function keptBy(host: Host): readonly string[] {
   return existsSync(path) ? readdirSync(path).filter((name) => name.endsWith('.age')) : [];
 }
 
-test.skipIf(earlier === undefined).for(['keeper', 'owner'] as const)(
+test.skipIf(earlier === null).for(['keeper', 'owner'] as const)(
   'the %s is of an earlier release',
   { timeout: 8 * READY_MS },
   async (old) => {

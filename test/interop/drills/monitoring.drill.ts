@@ -6,12 +6,13 @@ import { createServer, get } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Load } from '../../../src/model/cluster/load.ts';
-import { debianPeer, earlierMobiusPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { debianPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, killProgram, NETWORK, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
 const prometheus = pathOr('the scrape of a federation', debianPeer('prometheus', 'prometheus'));
-const earlier = pathOr('the scrape of an earlier release', earlierMobiusPeer());
+const earlier = pathOr('the scrape of an earlier release', earlierMobiusPeer('18dcdde0'));
 const consul = pathOr('the scrape of Consul', newerConsulPeer());
 
 const at = (number: number): string => `${NETWORK}.${120 + number}.1`;

@@ -8,7 +8,8 @@ import { connect, createServer, type NetConnectOpts, type Socket } from 'node:ne
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr } from '../peers/find.ts';
 import { NETWORK, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
 
@@ -16,7 +17,7 @@ const at = (number: number): string => `${NETWORK}.${70 + number}.1`;
 const [HUB, NAT] = [at(1), at(9)];
 const OUTAGE_MS = 20_000;
 
-const earlier = pathOr('a spoke of an earlier release', earlierMobiusPeer());
+const earlier = pathOr('a spoke of an earlier release', earlierMobiusPeer('18dcdde0'));
 const hosts = new Hosts();
 const sockets = new Set<Socket>();
 const kept = (socket: Socket): Socket => {

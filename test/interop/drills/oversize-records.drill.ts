@@ -4,8 +4,8 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { cpuNs } from '../../bench/gossip/usage.ts';
-import { buildRelease } from '../earlier-builds.ts';
-import { figure, NETWORK, temporaryFolder, until } from '../program.ts';
+import { programOf } from '../earlier-builds.ts';
+import { figure, NETWORK, until } from '../program.ts';
 import { Hosts, READY_MS } from '../started-nodes.ts';
 
 const ADDRESS = `${NETWORK}.90.1`;
@@ -38,9 +38,9 @@ const REPORTS = [
 ];
 
 test('a data directory with records beyond the limits', async () => {
-  const [builds, hosts] = [temporaryFolder(), new Hosts()];
-  onTestFinished(() => hosts.close().then(builds.remove));
-  const earlier = hosts.host('hub', [], [process.execPath, buildRelease('dff5078a', builds.path)]);
+  const hosts = new Hosts();
+  onTestFinished(() => hosts.close());
+  const earlier = hosts.host('hub', [], [process.execPath, programOf('dff5078a')]);
   const before = await earlier.start(PLACE);
   const headers = { 'X-Consul-Token': earlier.managementToken() };
   const ask = async (method: string, path: string, body?: object) => {

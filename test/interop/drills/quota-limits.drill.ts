@@ -7,10 +7,11 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { HAS_NAMESPACES } from '../fault-lab.ts';
 import { call, FILLINGS, LARGE, SmallServers, withHeap } from '../filled-servers.ts';
 import { folder, removeFolder } from '../lone-server.ts';
-import { earlierMobiusPeer, NODE_LTS, nodePeer, pathOr } from '../peers/find.ts';
+import { NODE_LTS, nodePeer, pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, skipLoudly, until } from '../program.ts';
 import type { Command } from '../real-agent.ts';
 
@@ -18,7 +19,7 @@ const MIB = 2 ** 20;
 const LIMIT_MS = 120_000;
 const FILLED = { instances: LARGE, keys: FILLINGS.keys };
 const QUICK = { performance: { raft_multiplier: 1 } };
-const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer());
+const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer('18dcdde0'));
 const shipped = pathOr(`the quota on Node ${NODE_LTS}`, nodePeer(NODE_LTS));
 if (!HAS_NAMESPACES) skipLoudly('the quota in a container', 'it needs root and unshare');
 

@@ -7,12 +7,13 @@ import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { MOBIUS_VERSION } from '../../../src/base/version.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { KeyWriter } from '../key-writer.ts';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
 
-const earlier = pathOr('a node of an earlier release', earlierMobiusPeer());
+const earlier = pathOr('a node of an earlier release', earlierMobiusPeer('18dcdde0'));
 const LATER = '9.9.9';
 const [SERVICE_PORT, REACH_PORT] = [20_000 + (process.pid % 5_000), 25_000 + (process.pid % 5_000)];
 const SERVERS = ['east-1', 'east-2', 'east-3'];

@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { newerConsulPeer, pathOr } from '../peers/find.ts';
 import { killProgram, NETWORK, until } from '../program.ts';
 import { type Host, Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
@@ -12,7 +13,7 @@ const [EAST, WEST, NORTH] = [`${NETWORK}.65.1`, `${NETWORK}.66.1`, `${NETWORK}.6
 const place = (address: string): string => `-address=${address} -wan-address=${address}:8443`;
 const ROTATE = 'federation rotate -yes -gossip-key -tokens -agent-ca';
 const consul = pathOr('a rotation beside Consul', newerConsulPeer()) ?? '';
-const earlier = process.env['MOBIUS_BIN_EARLIER'] ?? '';
+const earlier = pathOr('a rotation beside an earlier release', earlierMobiusPeer('58d3023a')) ?? '';
 
 const hosts = new Hosts();
 afterAll(() => hosts.close());

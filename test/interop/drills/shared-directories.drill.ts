@@ -4,11 +4,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { prepare, VICTIMS } from '../../support/damage/trials.ts';
 import { ProcessDamageLab } from '../damage-lab.ts';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr } from '../peers/find.ts';
 import { BUNDLE } from '../program.ts';
 
 const LONG = { timeout: 1_800_000 };
-const earlier = pathOr('data directories of an earlier release', earlierMobiusPeer());
+const earlier = pathOr('data directories of an earlier release', earlierMobiusPeer('18dcdde0'));
 
 test.skipIf(earlier === null)('an earlier release shares the directories', LONG, async () => {
   const lab = await ProcessDamageLab.open();

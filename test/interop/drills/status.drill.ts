@@ -3,15 +3,15 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { playStatusRow, STATUS_ROWS, type StatusRow } from '../../support/faults/status-table.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { CHROMIUM } from '../page/browser.ts';
 import { FirstScreen } from '../page/first-screen.ts';
-import { earlierMobiusPeer } from '../peers/find.ts';
 import { figure, skipLoudly } from '../program.ts';
 import { ProcessStartedLab } from '../status-lab.ts';
 
 const NAMED_MS_MAX = 30_000;
 
-const earlier = earlierMobiusPeer();
+const earlier = earlierMobiusPeer('18dcdde0');
 const lab = new ProcessStartedLab('path' in earlier ? earlier.path : undefined);
 const screen = CHROMIUM === undefined ? undefined : new FirstScreen(lab);
 if (screen === undefined) skipLoudly('the first screen of the page', 'chromium is not on the PATH');

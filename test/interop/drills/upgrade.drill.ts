@@ -4,12 +4,13 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, type Program, pause, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 import { acceptsIdentity, forgedIn, identityOf } from '../stolen-directory.ts';
 
-const earlier = pathOr('the upgrade of three datacenters', earlierMobiusPeer());
+const earlier = pathOr('the upgrade of three datacenters', earlierMobiusPeer('58d3023a'));
 const QUICK = { autopilot: { server_stabilization_time: '2s' }, retry_interval: '1s' };
 const DATACENTERS = ['east', 'west', 'north'];
 

@@ -4,8 +4,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Site, TOKENS } from '../../support/faults/lab.ts';
 import { MAINTENANCE, playRow, ROWS, type Row } from '../../support/faults/table.ts';
+import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { CLIENT, HAS_NAMESPACES, type Peers, ProcessLab } from '../fault-lab.ts';
-import { earlierMobiusPeer, envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
+import { envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, skipLoudly } from '../program.ts';
 
 const POLL_MS = 1_000;
@@ -15,7 +16,10 @@ if (!HAS_NAMESPACES) {
 }
 const envoy = pathOr('faults behind Envoys', envoyPeer());
 const consul = pathOr('faults toward a datacenter of Consul', newerConsulPeer());
-const earlier = pathOr('faults toward a datacenter of an earlier mobius', earlierMobiusPeer());
+const earlier = pathOr(
+  'faults toward a datacenter of an earlier mobius',
+  earlierMobiusPeer('449ac89'),
+);
 
 /** Federations in namespaces of their own do not disturb each other, and mostly wait. */
 const TOGETHER = { concurrent: HAS_NAMESPACES };

@@ -20,7 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { skipLoudly } from '../program.ts';
 
 const SOURCES = fileURLToPath(new URL('.', import.meta.url));
-const INSTALLED = fileURLToPath(new URL('../.peers/', import.meta.url));
+export const INSTALLED = fileURLToPath(new URL('../.peers/', import.meta.url));
 const INSTALL_LIMIT_MS = 600_000;
 const DEBIAN_KEYS = '/usr/share/keyrings/debian-archive-keyring.gpg';
 
@@ -265,12 +265,6 @@ export function todaysConsulPeer(): Peer {
 /** The Consul of benchmarks that any release since 1.16 can run: `CONSUL_BIN_TODAY`, else `CONSUL_BIN_NEW`. */
 export function benchConsulPeer(): Peer {
   return process.env['CONSUL_BIN_TODAY'] === undefined ? newerConsulPeer() : todaysConsulPeer();
-}
-
-/** A build of an earlier release: the path of its program is in `MOBIUS_BIN_EARLIER`. */
-export function earlierMobiusPeer(): Peer {
-  const path = process.env['MOBIUS_BIN_EARLIER'];
-  return path === undefined ? { missing: 'no program in MOBIUS_BIN_EARLIER' } : { path };
 }
 
 /** A build of Terraform's provider for Consul, which no registry of the suite has. */

@@ -17,7 +17,6 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MINUTE_MS } from '../../../../src/base/time.ts';
-import { earlierMobiusPeer, pathOr } from '../../../interop/peers/find.ts';
 import { skipLoudly, temporaryFolder } from '../../../interop/program.ts';
 import { FAULTS } from '../faults/all.ts';
 import {
@@ -48,7 +47,7 @@ for (const name of options.without) {
   if (!faults.includes(name)) throw new Error(`--without takes one of ${faults.join(', ')}`);
   skipLoudly(`the fault ${name}`, '--without names it');
 }
-const earlier = pathOr('the operation upgrade', earlierMobiusPeer());
+const earlier = process.env['MOBIUS_BIN_EARLIER'] ?? null;
 if (earlier && !existsSync(earlier)) throw new Error(`MOBIUS_BIN_EARLIER: ${earlier} is missing`);
 
 const stop = new AbortController();
