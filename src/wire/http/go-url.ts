@@ -42,9 +42,9 @@ export function readGoUrl(text: string, base?: HttpUrl): HttpUrl {
   return { ...base, pathname, search };
 }
 
-/** Without the password, as Go shows it. */
+/** Without the password, as Go shows it. Both it and the user may contain an `@`. */
 export function shownUrl(url: string): string {
-  return url.replace(/^(\w+:\/\/[^/@:]*):[^/@]*@/, '$1:***@');
+  return url.replace(/^(\w+:\/\/[^/:]*):[^/]*@/, '$1:***@');
 }
 
 type Header = Readonly<Record<string, readonly string[]>>;
@@ -53,8 +53,13 @@ type Header = Readonly<Record<string, readonly string[]>>;
 export function credentialsOf({ username, password }: HttpUrl, given: Header): Header {
   if (username === '' && password === '') return {};
   if (Object.keys(given).some((name) => name.toLowerCase() === 'authorization')) return {};
-  const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
-  return { Authorization: [`Basic ${Buffer.from(pair).toString('base64')}`] };
+  return { Authorization: [`Basic ${unescaped(`${username}:${password}`).toString('base64')}`] };
+}
+
+/** The bytes need not be UTF-8, and a `%` that begins no escape stands for itself. */
+function unescaped(text: string): Buffer {
+  const pieces = text.split(/%([\da-f]{2})/i);
+  return Buffer.concat(pieces.map((piece, at) => Buffer.from(piece, at % 2 ? 'hex' : 'utf8')));
 }
 
 function authorityOf(authority: string) {

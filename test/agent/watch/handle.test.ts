@@ -73,6 +73,24 @@ it('the user and password of the URL are sent unless a header replaces them, and
   expect(log.lines[0]?.fields['watch']).toBe(path.replace('s3cret%40', '***'));
 });
 
+it.each([
+  ['ann:p%E4ss', 'ann:p\xe4ss', 'ann'],
+  ['ann:100%', 'ann:100%', 'ann'],
+  ['ann:p@ss', 'ann:p@ss', 'ann'],
+  ['ann@example.com:pass', 'ann@example.com:pass', 'ann@example.com'],
+])(
+  '%s in the URL is sent byte by byte, and its password is not logged',
+  async (written, sent, user) => {
+    const pathWith = (pair: string) =>
+      byHttp('/no').http_handler_config.path.replace('//', `//${pair}@`);
+    const log = createMemoryLog();
+    const watch = readWatch({ type: 'nodes', ...byHttp('', { path: pathWith(written) }) });
+    await handleNews(watch, NEWS, { world: createNodeWorld(), log }, new AbortController().signal);
+    expect(got.map(({ headers }) => headers.authorization)).toEqual([`Basic ${btoa(sent)}`]);
+    expect(log.lines[0]?.fields['watch']).toBe(pathWith(`${user}:***`));
+  },
+);
+
 it('a program gets the JSON and its index', async () => {
   expect(await handle({ handler: 'cat; echo $CONSUL_INDEX' })).toEqual(['debug {"Key":"ä"}\n7\n']);
 });
