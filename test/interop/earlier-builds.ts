@@ -2,7 +2,15 @@
 // Each test names the release that it needs, since it relies on what that one has or lacks.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { INSTALLED, type Peer } from './peers/find.ts';
@@ -35,6 +43,7 @@ function build(commit: Release, dist: string): void {
     execFileSync('tar', ['-xf', archive], { cwd: tree });
     symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'));
     execFileSync(process.execPath, ['src/build.mjs'], { cwd: tree });
+    chmodSync(join(tree, 'dist/main.js'), 0o755);
     // Another run may have built the same release meanwhile.
     if (existsSync(dist)) return;
     renameSync(join(tree, 'package.json'), join(dist, '../package.json'));

@@ -99,7 +99,8 @@ test('the history tells an incident in order, after all servers have restarted',
 
   const story = await hub.output(`history -since=${since}`);
   figure(story);
-  const lines = story.split('\n');
+  // A long entry goes on in indented lines.
+  const lines = story.replace(/\n +/g, ' ').split('\n');
   // The words for the lost link depend on how the first call after the cut has failed.
   const links = await ask(addressOf('hub-1'), `GET history?dc=hub&kind=link&since=${since}`, token);
   const lost = (JSON.parse(links) as History).Entries.at(-1);
