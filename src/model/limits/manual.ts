@@ -2,16 +2,31 @@
 
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { ENTRY_RECORDS } from '../config-entry/kinds.ts';
+import {
+  META_KEY_BYTES_MAX,
+  META_PAIRS_MAX,
+  META_VALUE_BYTES_MAX,
+} from '../config-entry/meta-rules.ts';
 import { type LimitedField, limitedFields, pathText } from './fields.ts';
 import { STORED_RECORDS } from './stored-records.ts';
 
 const TABLES = /(<!-- limits -->)[\s\S]*(<!-- \/limits -->)/;
 
+/** The rule for the `Meta` of config entries, which allows less than the field's own limit. */
+const ENTRY_META: ReadonlyMap<string, string> = new Map([
+  ['Meta', `${counted(META_PAIRS_MAX, 'keys')} of ${counted(META_KEY_BYTES_MAX, 'bytes')}`],
+  ['Meta[key]', counted(META_VALUE_BYTES_MAX, 'bytes')],
+]);
+
 export function withLimitTables(page: string): string {
   const sections = Array.from(STORED_RECORDS, ([name, record]) =>
-    [`### ${headingOf(name)}`, '', '| At most | Fields |', '| --- | --- |', ...rows(record)].join(
-      '\n',
-    ),
+    [
+      `### ${headingOf(name)}`,
+      '',
+      '| At most | Fields |',
+      '| --- | --- |',
+      ...rows(name, record),
+    ].join('\n'),
   );
   return page.replace(TABLES, (_, begin, end) => [begin, ...sections, end].join('\n\n'));
 }
@@ -22,10 +37,13 @@ function headingOf(name: string): string {
 }
 
 /** One row for each limit, with all fields that have it. */
-function rows(record: Codec<unknown>): readonly string[] {
+function rows(name: string, record: Codec<unknown>): readonly string[] {
+  const isEntry = ENTRY_RECORDS.has(name);
   const byWords = new Map<string, string[]>();
   for (const field of limitedFields(record)) {
-    const words = wordsOf(field);
+    // The leader writes the status of a gateway or route. One that a caller sends is dropped unchecked.
+    if (field.path[0] === 'Status' && isEntry) continue;
+    const words = (isEntry && ENTRY_META.get(pathText(field.path))) || wordsOf(field);
     byWords.set(words, [...(byWords.get(words) ?? []), `\`${pathText(field.path)}\``]);
   }
   return Array.from(byWords, ([words, paths]) => `| ${words} | ${paths.join(', ')} |`);
