@@ -86,6 +86,21 @@ export const DATACENTER_FLAGS: readonly FlagSpec[] = [
   { name: 'stale', kind: 'bool', help: 'Let any server answer reads. Writes need the leader.' },
 ];
 
+/** The help of `-datacenter` for the commands that take it, as Consul's do, but ask no other datacenter. */
+const NO_OTHER_DATACENTER = {
+  ignored: 'Without effect: only the agent is asked.',
+  refused: 'Only that of the agent: each datacenter has its own peerings.',
+} as const;
+
+/** The same flags, with a help that says what becomes of the name of another datacenter. */
+export function otherDatacenters(
+  fate: keyof typeof NO_OTHER_DATACENTER,
+  flags: readonly FlagSpec[],
+): readonly FlagSpec[] {
+  const help = NO_OTHER_DATACENTER[fate];
+  return flags.map((flag) => (flag.name === 'datacenter' ? { ...flag, help } : flag));
+}
+
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */
 export interface AgentApi {
   readonly connection: Connection;

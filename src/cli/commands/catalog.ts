@@ -7,6 +7,7 @@ import {
   type AgentApi,
   attempt,
   DATACENTER_FLAGS,
+  otherDatacenters,
   withAgentApi,
 } from '../agent-api.ts';
 import {
@@ -65,7 +66,7 @@ function datacenters(disk: Disk): Command {
     group: 'Services',
     examples: [''],
     parameters: '',
-    flags: [...AGENT_FLAGS, ...DATACENTER_FLAGS],
+    flags: [...AGENT_FLAGS, ...otherDatacenters('ignored', DATACENTER_FLAGS)],
     json: jsonForm('A list of the names, the nearest datacenter first.', {}),
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const names = await attempt('Error listing datacenters', () =>

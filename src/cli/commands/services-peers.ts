@@ -7,6 +7,7 @@ import {
   type AgentApi,
   attempt,
   DATACENTER_FLAGS,
+  otherDatacenters,
   withAgentApi,
 } from '../agent-api.ts';
 import { columns } from '../columns.ts';
@@ -91,7 +92,7 @@ function listCommand(disk: Disk, way: 'exported' | 'imported'): Command {
     parameters: '',
     flags: [
       ...AGENT_FLAGS,
-      ...DATACENTER_FLAGS,
+      ...otherDatacenters('refused', DATACENTER_FLAGS),
       { name: 'filter', kind: 'string', help: 'Filter over the services.' },
     ],
     json: jsonForm<string>('A list with one object for each service.', {

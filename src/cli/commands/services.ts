@@ -16,6 +16,7 @@ import {
   attempt,
   attemptWithAgent,
   DATACENTER_FLAGS,
+  otherDatacenters,
   withAgentApi,
 } from '../agent-api.ts';
 import { difference, IF_EXISTS, ONLY_SHOWN, together, UNCHANGED } from '../changes.ts';
@@ -28,7 +29,7 @@ import { peerServiceCommands } from './services-peers.ts';
 type FileWorld = Pick<World, 'disk' | 'network' | 'clock'>;
 
 export function serviceCommands(world: FileWorld, hostname: string): readonly Command[] {
-  const flags = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
+  const flags = [...AGENT_FLAGS, ...otherDatacenters('ignored', DATACENTER_FLAGS)];
   const inFiles = (paths: readonly string[], terminal: Terminal) =>
     servicesInFiles(paths, terminal, world, hostname);
   return [

@@ -2,7 +2,7 @@
 
 import { translateRules } from '../../../acl/translate.ts';
 import type { Disk } from '../../../world/world.ts';
-import { attempt, withAgentApi } from '../../agent-api.ts';
+import { attempt, otherDatacenters, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
 import { authMethodCommands } from './auth-method.ts';
 import { bindingRuleCommands } from './binding-rule.ts';
@@ -80,7 +80,7 @@ function agentTokenCommand(disk: Disk): Command {
     examples: ['replication "$REPLICATION_TOKEN"'],
     parameters: 'TYPE TOKEN',
     argumentKind: 'pair',
-    flags: ACL_FLAGS,
+    flags: otherDatacenters('ignored', ACL_FLAGS),
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const [type = '', token, ...more] = flags.rest;
       const name = Object.hasOwn(AGENT_TOKENS, type) ? AGENT_TOKENS[type] : undefined;

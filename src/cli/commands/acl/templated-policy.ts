@@ -3,7 +3,7 @@
 import { POLICY_TEMPLATES } from '../../../acl/templates.ts';
 import { apart, blank, commandLine, mobius } from '../../../base/shell/command.ts';
 import type { Disk } from '../../../world/world.ts';
-import { attempt, withAgentApi } from '../../agent-api.ts';
+import { attempt, otherDatacenters, withAgentApi } from '../../agent-api.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { printing } from './commands.ts';
 import { formOf } from './json-forms.ts';
@@ -54,7 +54,7 @@ const SHAPE: Shape = {
 };
 
 export function templatedPolicyCommands(disk: Disk): readonly Command[] {
-  return [
+  const commands: readonly Command[] = [
     {
       path: ['acl', 'templated-policy', 'list'],
       does: 'reads secrets',
@@ -111,4 +111,5 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
       },
     }),
   ];
+  return commands.map((one) => ({ ...one, flags: otherDatacenters('ignored', one.flags) }));
 }
