@@ -5,7 +5,8 @@ import type { DiscoveryResolver } from './discovery-chain.ts';
 import type { ChainDraft } from './draft.ts';
 import { type Resolution, resolve } from './resolution.ts';
 import { hasTooManyFailovers } from './size.ts';
-import { retargeted, type TargetName, targetId } from './target.ts';
+import { retargeted, targetId } from './target.ts';
+import type { TargetName } from './target-name.ts';
 import type { ValidParts } from './valid-parts.ts';
 
 /** The rule for all subsets that have no rule of their own. */

@@ -3,7 +3,7 @@
  * splits, failover targets or chains may enter one row, and only the first of them walks it.
  */
 
-import type { TargetName } from './target.ts';
+import type { TargetName } from './target-name.ts';
 
 /** The most redirects of a row that is always walked, so that errors name each step as Consul's do. */
 const SHORT_ROW_MAX = 8;

@@ -5,7 +5,8 @@ import { ChainError } from './chain-error.ts';
 import type { ChainDraft } from './draft.ts';
 import { requireSameProtocol } from './protocol.ts';
 import { arrival, type Leap } from './redirect-rows.ts';
-import { addTarget, retargeted, type TargetName, targetId } from './target.ts';
+import { addTarget, retargeted, targetId } from './target.ts';
+import type { TargetName } from './target-name.ts';
 
 const CONNECT_TIMEOUT_NS = 5e9;
 

@@ -5,7 +5,7 @@ import { DiscoveryGraphNode } from './discovery-chain.ts';
 import { addNode, type ChainDraft, nodeKey } from './draft.ts';
 import { checkFailover, failoverOf } from './failover.ts';
 import { resolve } from './resolution.ts';
-import type { TargetName } from './target.ts';
+import type { TargetName } from './target-name.ts';
 import type { ValidParts } from './valid-parts.ts';
 
 /** The node of a target. Nodes are shared by all routes and splits that lead to them. */

@@ -4,16 +4,7 @@ import type { ServiceResolverEntry } from '../config-entry/routing.ts';
 import { ChainError } from './chain-error.ts';
 import { DiscoveryTarget } from './discovery-chain.ts';
 import { type ChainDraft, NAMESPACE, PARTITION } from './draft.ts';
-
-/** The parts that identify a target. An empty subset means all instances. */
-export interface TargetName {
-  readonly service: string;
-  readonly subset: string;
-  readonly namespace: string;
-  readonly datacenter: string;
-  /** In place of the subset and the datacenter. */
-  readonly peer?: string;
-}
+import type { TargetName } from './target-name.ts';
 
 /** The instances of a service in the datacenter that the chain is evaluated for. */
 export function targetHere(
