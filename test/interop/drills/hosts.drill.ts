@@ -56,7 +56,7 @@ test('a host whose name was invited again is told that it is no member', async (
 
 test('a datacenter grows by its remedy, and a full disk takes its tolerance', async () => {
   const { Remedy } = await lab.shown('west-1', 'spare.server', /^east has one server/);
-  const invite = /"(mobius [^"]+)" there/.exec(Remedy)?.[1] ?? '';
+  const invite = /"(mobius [^"]+)" in east/.exec(Remedy)?.[1] ?? '';
   const elsewhere = await lab.run('west-1', invite.replace('NAME', 'east-2'));
   expect(elsewhere.text).toContain('run this on a host of east');
   await lab.output('east-3', 'mkdir data && mount -t tmpfs -o size=200m small data');
