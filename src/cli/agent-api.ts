@@ -88,7 +88,7 @@ export const DATACENTER_FLAGS: readonly FlagSpec[] = [
 
 /** The help of `-datacenter` for the commands that take it, as Consul's do, but ask no other datacenter. */
 const NO_OTHER_DATACENTER = {
-  ignored: 'Without effect: only the agent is asked.',
+  ignored: 'This command asks only the agent, and no other datacenter.',
   refused: 'Only that of the agent: each datacenter has its own peerings.',
 } as const;
 
@@ -97,8 +97,8 @@ export function otherDatacenters(
   fate: keyof typeof NO_OTHER_DATACENTER,
   flags: readonly FlagSpec[],
 ): readonly FlagSpec[] {
-  const help = NO_OTHER_DATACENTER[fate];
-  return flags.map((flag) => (flag.name === 'datacenter' ? { ...flag, help } : flag));
+  const changes = { help: NO_OTHER_DATACENTER[fate], isIgnored: fate === 'ignored' };
+  return flags.map((flag) => (flag.name === 'datacenter' ? { ...flag, ...changes } : flag));
 }
 
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */

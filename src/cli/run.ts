@@ -57,6 +57,7 @@ export async function runCommandLine(
   try {
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
+    warnOfIdleFlags(command, flags, terminal);
     const exitCode = await runCommand(command, flags, terminal);
     // Afterwards, because some commands refuse such arguments.
     if (cutOff === '') warnOfStrays(command, flags, terminal);
@@ -112,6 +113,12 @@ function ignoredFlagsWarning(command: Command, rest: readonly string[]): string 
     `Warning: this command takes no arguments, and ignores the flags after one: ${ignored.join(', ')}. ` +
     'Remove the argument, or join it to its flag with "=".\n'
   );
+}
+
+function warnOfIdleFlags(command: Command, flags: Flags, terminal: Terminal): void {
+  for (const { name, help, isIgnored } of command.flags) {
+    if (isIgnored && flags.has(name)) terminal.err(`Warning: -${name} is ignored here. ${help}\n`);
+  }
 }
 
 /** A command that runs until it is stopped refuses stray arguments, or warns of them at its start. */

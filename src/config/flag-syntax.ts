@@ -12,6 +12,8 @@ export interface FlagSpec {
   readonly help: string;
   /** The default that the help text shows; the command itself applies it. */
   readonly fallback?: string;
+  /** Whether it is only taken for Consul's scripts. Whoever gives it is warned, with its `help`. */
+  readonly isIgnored?: boolean;
 }
 
 export type FlagValue = string | boolean | number | readonly string[];

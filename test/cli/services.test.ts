@@ -92,6 +92,14 @@ it('warns that it leaves out a check which belongs to no service', async () => {
   });
 });
 
+it('warns that it registers at the agent, whatever datacenter is named', async () => {
+  expect(await run('services register -datacenter=west -name=near')).toEqual({
+    exit: 0,
+    stdout: 'Registered service: near\n',
+    stderr: expect.stringMatching(/^Warning: -datacenter is ignored here\. .* only the agent/),
+  });
+});
+
 it('points to -id if a service is named in place of a file', async () => {
   expect(await run('services deregister web')).toMatchObject({
     exit: 1,
