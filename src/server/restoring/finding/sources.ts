@@ -162,9 +162,10 @@ function keeperAt(
   const tickets = new Map<string, string>();
   const call = async (request: Partial<TicketRequest>) => {
     const question = { Backups: TicketRequest.of(request) };
-    const { KeeperDirectory, Failure } = await ask(world, { address, host, caPem: [] }, question);
-    if (KeeperDirectory === null) throw new Error(Failure || 'its server is of an earlier release');
-    return KeeperDirectory;
+    const answer = await ask(world, { address, host, caPem: [] }, question);
+    const reply = answer.KeeperDirectory ?? answer.Shelf;
+    if (reply === null) throw new Error(answer.Failure || 'its server is of an earlier release');
+    return reply;
   };
   const listReachable = async (): Promise<Listing> => {
     const [backups, unasked] = [[] as StoredBackup[], new Set<string>()];
