@@ -126,7 +126,7 @@ export class SmallServers {
     await together(async () => {
       const at = next++;
       const { status, text } = await call(this.#hostOf(at, hosts), ...filling.write(at));
-      expect([200, 507], text).toContain(status);
+      if (status !== 200 && status !== 507) expect.fail(`${status} ${text}\n${this.#logs()}`);
       if (status === 200) answers.set(at, text);
       else refusal = text;
       return refusal === '' && next < countMax;
@@ -143,6 +143,10 @@ export class SmallServers {
       expect(status, text).toBe(200);
       return true;
     });
+  }
+
+  #logs(): string {
+    return this.programs.flatMap(({ lines }) => lines.slice(-20)).join('\n');
   }
 
   #hostOf(at: number, hosts = this.#hosts): number {
