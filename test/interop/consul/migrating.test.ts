@@ -15,7 +15,7 @@ const WRITE_PACE_MS = 50;
 
 const consul = pathOr('the move from Consul and back', todaysConsulPeer());
 const vault = consul && programFor('the move from Consul with Vault as CA', 'vault');
-const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer('449ac89'));
+const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer('18dcdde0'));
 const CONSUL: Command = [consul ?? ''];
 const WEB = { Name: 'web', Port: 80, Tags: ['v1'], Check: { TTL: '1h' } };
 const LIMIT = { timeout: 900_000 };

@@ -231,7 +231,8 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     const since = new Date(cutAtMs).toISOString();
     const story = await east.host.output(`history -since=${since}`);
     figure(story);
-    const lines = story.split('\n');
+    // A long entry goes on in indented lines.
+    const lines = story.replace(/\n +/g, ' ').split('\n');
     const { Entries }: History = JSON.parse(
       await ask(east, `GET history?kind=link&since=${since}`),
     );
@@ -243,7 +244,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
       expect(at).toBeGreaterThanOrEqual(0);
       for (const event of [
         new RegExp(`(?!${killed.name})east-\\d is the leader of east`),
-        /intention till -> stock: allow -> deny +token .*, from 127\..* #\d+$/,
+        /intention till -> stock: allow -> deny +token .*, from 127\..* \d+$/,
         new RegExp(`The server ${killed.name} has started`),
         new RegExp(` ${side} reaches (east|west)\\.`),
         /The server west-1 has started/,
@@ -331,6 +332,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
         slider.value = String(at);
         slider.dispatchEvent(new Event('input'));
       }, cutAtMs);
+    await page.getByRole('button', { name: 'Steps', exact: true }).click();
     await page.getByLabel('open each chart').check();
     const filter = page.getByLabel('Filter', { exact: true });
 
