@@ -19,22 +19,24 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** The commits of the releases. The first has no `start`, the third adds backups and spokes, and the last sites. */
 export const RELEASES = ['449ac89', '58d3023a', '18dcdde0', 'dff5078a'] as const;
-export type Release = (typeof RELEASES)[number];
+/** The last build without `federation explain`. Unlike the first release, it serves a unix socket. */
+export const BEFORE_EXPLAIN = '8480e940';
+type Build = (typeof RELEASES)[number] | typeof BEFORE_EXPLAIN;
 
 /** The program of a release. It is missing only in a clone that lacks the commit. */
-export function earlierMobiusPeer(commit: Release): Peer {
+export function earlierMobiusPeer(commit: Build): Peer {
   const { status } = spawnSync('git', ['cat-file', '-e', commit], { cwd: ROOT });
   return status === 0 ? { path: programOf(commit) } : { missing: `this clone lacks ${commit}` };
 }
 
 /** The path of the program of a release, which is built when it is first needed. */
-export function programOf(commit: Release): string {
+export function programOf(commit: Build): string {
   const dist = join(INSTALLED, `mobius-${commit}`, 'dist');
   if (!existsSync(dist)) build(commit, dist);
   return join(dist, 'main.js');
 }
 
-function build(commit: Release, dist: string): void {
+function build(commit: Build, dist: string): void {
   mkdirSync(join(dist, '..'), { recursive: true });
   const tree = mkdtempSync(`${dist}-sources-`);
   try {

@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Site, TOKENS } from '../../support/faults/lab.ts';
 import { MAINTENANCE, playRow, ROWS, type Row } from '../../support/faults/table.ts';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { BEFORE_EXPLAIN, earlierMobiusPeer } from '../earlier-builds.ts';
 import { CLIENT, HAS_NAMESPACES, type Peers, ProcessLab } from '../fault-lab.ts';
 import { envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, skipLoudly } from '../program.ts';
@@ -18,7 +18,7 @@ const envoy = pathOr('faults behind Envoys', envoyPeer());
 const consul = pathOr('faults toward a datacenter of Consul', newerConsulPeer());
 const earlier = pathOr(
   'faults toward a datacenter of an earlier mobius',
-  earlierMobiusPeer('449ac89'),
+  earlierMobiusPeer(BEFORE_EXPLAIN),
 );
 
 /** Federations in namespaces of their own do not disturb each other, and mostly wait. */
