@@ -61,8 +61,16 @@ const GROWTH_PERCENT_MIN = 10;
 /** So many symbols fill more than a page of V8's heap, 256 KiB. A new symbol is an old object at once. */
 const SYMBOLS_OVER_A_PAGE = 20_000;
 
+/**
+ * The size of the blocks from which Node cuts all buffers of less than half that size. A buffer that
+ * is kept keeps its whole block alive. With the 64 KiB of Node 26, a server that takes values of
+ * 8 KB would hold five times their size, which the quota does not count.
+ */
+const BUFFER_POOL_BYTES = 8 * 1024;
+
 export function tuneForStart(): void {
   memoryLimits();
+  Buffer.poolSize = BUFFER_POOL_BYTES;
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   // Node 20 would reject the compiled code of the build in a process that was given a larger heap.
   if (HAS_COLLECTOR_FLAGS) setFlagsFromString(NO_HEAP_SIZES);
