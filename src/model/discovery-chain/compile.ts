@@ -75,11 +75,11 @@ export function chainChecker(
   entries: ChainEntries,
 ): (service: string) => ChainHead {
   const validParts = new ValidParts();
-  const redirectRows = new RedirectRows();
+  const shared = { isOnlyChecked: true, validParts, redirectRows: new RedirectRows() };
   return (service) => {
     const request = { ...common, service };
     try {
-      const head = headOf(assembled({ ...newDraft(request, entries), validParts, redirectRows }));
+      const head = headOf(assembled({ ...newDraft(request, entries), ...shared }));
       validParts.keep(head.protocol);
       return head;
     } catch (error) {

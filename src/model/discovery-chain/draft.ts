@@ -3,7 +3,7 @@
 import type { DiscoveryGraphNode, DiscoveryTarget } from './discovery-chain.ts';
 import type { ChainEntries } from './entries.ts';
 import { RedirectRows } from './redirect-rows.ts';
-import type { ValidParts } from './valid-parts.ts';
+import { ValidParts } from './valid-parts.ts';
 
 /** Settings of the caller that override the config entries. Empty values change nothing. */
 export interface Overrides {
@@ -48,8 +48,9 @@ export interface ChainDraft {
   /** Overrides that had an effect. */
   readonly customizedBy: Set<keyof Overrides>;
   readonly redirectRows: RedirectRows;
-  /** Set if the chain is only checked, and may leave out what other chains have shown to be valid. */
-  readonly validParts?: ValidParts;
+  /** Whether the chain is only checked, and so may leave out its `validParts`. */
+  readonly isOnlyChecked: boolean;
+  readonly validParts: ValidParts;
 }
 
 export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDraft {
@@ -64,6 +65,8 @@ export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDra
     checkedRules: new Set(),
     customizedBy: new Set(),
     redirectRows: new RedirectRows(),
+    isOnlyChecked: false,
+    validParts: new ValidParts(),
   };
 }
 

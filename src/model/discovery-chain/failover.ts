@@ -7,7 +7,6 @@ import { type Resolution, resolve } from './resolution.ts';
 import { hasTooManyFailovers } from './size.ts';
 import { retargeted, targetId } from './target.ts';
 import type { TargetName } from './target-name.ts';
-import type { ValidParts } from './valid-parts.ts';
 
 /** The rule for all subsets that have no rule of their own. */
 const EVERY_SUBSET = '*';
@@ -38,10 +37,11 @@ export function failoverOf(
 }
 
 /** Throws what `failoverOf` would throw. As in `requireValidTargets`, once for each rule is enough. */
-export function checkFailover(draft: ChainDraft, valid: ValidParts, resolution: Resolution): void {
+export function checkFailover(draft: ChainDraft, resolution: Resolution): void {
   const { target } = resolution;
   const { subset, rule } = ruleOf(resolution);
-  if (rule === undefined || valid.covers(draft, ['failover', target.service, subset])) return;
+  if (rule === undefined) return;
+  if (draft.validParts.covers(draft, ['failover', target.service, subset])) return;
   for (const one of wantedTargets(target, rule)) resolve(draft, one);
 }
 

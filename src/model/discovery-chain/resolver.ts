@@ -6,11 +6,10 @@ import { addNode, type ChainDraft, nodeKey } from './draft.ts';
 import { checkFailover, failoverOf } from './failover.ts';
 import { resolve } from './resolution.ts';
 import type { TargetName } from './target-name.ts';
-import type { ValidParts } from './valid-parts.ts';
 
 /** The node of a target. Nodes are shared by all routes and splits that lead to them. */
 export function resolverNode(draft: ChainDraft, wanted: TargetName): DiscoveryGraphNode {
-  if (draft.validParts !== undefined) return checkedNode(draft, draft.validParts, wanted);
+  if (draft.isOnlyChecked) return checkedNode(draft, wanted);
   const resolution = resolve(draft, wanted);
   const { id, resolver, connectTimeout } = resolution;
   const known = draft.nodes.get(nodeKey({ Type: 'resolver', Name: id }));
@@ -34,10 +33,10 @@ export function resolverNode(draft: ChainDraft, wanted: TargetName): DiscoveryGr
 /** What stands for all resolvers in a chain that is only checked. */
 const ANY_RESOLVER = DiscoveryGraphNode.of({ Type: 'resolver' });
 
-function checkedNode(draft: ChainDraft, valid: ValidParts, wanted: TargetName): DiscoveryGraphNode {
+function checkedNode(draft: ChainDraft, wanted: TargetName): DiscoveryGraphNode {
   const { service, subset, namespace } = wanted;
-  if (!valid.covers(draft, ['name', service, subset, namespace])) {
-    checkFailover(draft, valid, resolve(draft, wanted));
+  if (!draft.validParts.covers(draft, ['name', service, subset, namespace])) {
+    checkFailover(draft, resolve(draft, wanted));
   }
   addNode(draft, ANY_RESOLVER);
   return ANY_RESOLVER;

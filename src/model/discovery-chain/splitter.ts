@@ -50,7 +50,7 @@ function addSplitters(draft: ChainDraft, service: string, entry: ServiceSplitter
     };
     // Added to the chain at once, so that a splitter that leads back to itself is not opened again.
     close(draft, splitter);
-    if (draft.validParts?.covers(draft, ['splitter', name])) return;
+    if (draft.isOnlyChecked && draft.validParts.covers(draft, ['splitter', name])) return;
     splitter.left = [...(Splits ?? [])].reverse();
     stack.push(splitter);
   };
