@@ -12,7 +12,7 @@ export interface FlagSpec {
   readonly help: string;
   /** The default that the help text shows; the command itself applies it. */
   readonly fallback?: string;
-  /** Whether it is only taken for Consul's scripts. Whoever gives it is warned, with its `help`. */
+  /** Whether the command ignores the flag. Giving it prints a warning that includes `help`. */
   readonly isIgnored?: boolean;
 }
 
