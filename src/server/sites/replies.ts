@@ -20,7 +20,10 @@ import { MsgpackReader } from '../../wire/msgpack/reader.ts';
 const DECODED_BYTES_MAX = 32 * 1024 * 1024;
 /** JSON needs up to this many more bytes for a character that it escapes. */
 const ESCAPE_BYTES = 5;
-const ESCAPED = new Set(Buffer.from('"\\<>&\x7f'));
+/** By the code of a character, 1 if JSON escapes it. Every character of a reply is looked up here. */
+const IS_ESCAPED = Uint8Array.from({ length: 0xa0 }, (_, code) =>
+  Number(code < 0x20 || code >= 0x7f || '"\\<>&'.includes(String.fromCharCode(code))),
+);
 /** The fields whose bytes are shown as text: a config entry, and a value in the history. */
 const SHOWN_AS_TEXT = ['body', 'Bytes'];
 /** Indenting makes a piece of text for each character. */
@@ -32,30 +35,40 @@ const REPORTS = /^(Operator|Site)\.|^Backup\.(Status|Order|SetProofKeys)$/;
 export function replyOfSite(site: string, method: RpcMethod<unknown, unknown>, bytes: Uint8Array) {
   const reader = new MsgpackReader(bytes, 0, undefined, DECODED_BYTES_MAX).within(REQUEST_LIMITS);
   const reply = method.reply.decode(reader);
-  chargeEscapes(reader, reply, '');
+  reader.charge(escapesIn(reply, '') * ESCAPE_BYTES);
   if (method.name === HISTORY_READ.name) chargeVersions(reader, reply as HistoryPage);
   if (method.name === OPERATOR_FEDERATION_METRICS.name)
     return ownMetrics(reply as readonly ScrapedDatacenter[], site);
   return REPORTS.test(method.name) ? underOwnName(defused(reply, site), site) : reply;
 }
 
-function chargeEscapes(reader: MsgpackReader, value: unknown, field: string): void {
-  const isBytes = value instanceof Uint8Array;
-  if (typeof value === 'string' || (isBytes && SHOWN_AS_TEXT.includes(field))) {
-    let escapes = 0;
-    for (let at = 0; at < value.length; at += 1) {
-      const code = typeof value === 'string' ? value.charCodeAt(at) : (value[at] ?? 0);
-      if (code < 0x20 || (code < 0xa0 && (code >= 0x80 || ESCAPED.has(code)))) escapes += 1;
-    }
-    if (escapes > 0) reader.charge(escapes * ESCAPE_BYTES);
+/**
+ * Counts the characters that JSON escapes. It visits each field of a list of 100,000 keys without a
+ * pause, so it allocates nothing.
+ */
+function escapesIn(value: unknown, field: string): number {
+  if (typeof value === 'string') return escapesInText(value);
+  if (typeof value !== 'object' || value === null) return 0;
+  let escapes = 0;
+  if (value instanceof Uint8Array) {
+    if (SHOWN_AS_TEXT.includes(field)) for (const code of value) escapes += escapeOf(code);
   } else if (Array.isArray(value)) {
-    for (const one of value) chargeEscapes(reader, one, field);
-  } else if (typeof value === 'object' && value !== null && !isBytes) {
-    for (const [key, one] of Object.entries(value)) {
-      chargeEscapes(reader, key, '');
-      chargeEscapes(reader, one, key);
-    }
+    for (const one of value) escapes += escapesIn(one, field);
+  } else {
+    const fields = value as Readonly<Record<string, unknown>>;
+    for (const key in fields) escapes += escapesInText(key) + escapesIn(fields[key], key);
   }
+  return escapes;
+}
+
+function escapesInText(text: string): number {
+  let escapes = 0;
+  for (let at = 0; at < text.length; at += 1) escapes += escapeOf(text.charCodeAt(at));
+  return escapes;
+}
+
+function escapeOf(code: number): number {
+  return code < IS_ESCAPED.length ? (IS_ESCAPED[code] ?? 0) : 0;
 }
 
 /** The values of keys stay bytes. All others are msgpack or JSON, and are shown indented. */
