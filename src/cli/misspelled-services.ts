@@ -68,7 +68,7 @@ export async function lookalikeWarnings(
   const path = `/v1/config/service-intentions/${encodeURIComponent(destination)}`;
   const seen = await look<{ readonly Sources?: readonly Source[] }>(api, path);
   if ('unknown' in seen) {
-    return `Warning: whether a similar caller is still allowed is not known: ${printable(seen.unknown)}\n`;
+    return `Warning: whether a similar caller is still allowed is not known: ${printable(seen.unknown)}\nCheck the allowed callers with "mobius intention list".\n`;
   }
   const typed = callerText(denied);
   return (seen.found?.Sources ?? [])

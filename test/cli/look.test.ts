@@ -14,6 +14,8 @@ test.each([
   ['a policy for a datacenter', () => idleWarnings(api, flags)],
   ['an erasure here', () => unmatchedWarning(api, { dc: undefined, prefix: 'leaked/' })],
   ['an erasure elsewhere', () => unmatchedWarning(api, { dc: 'west', prefix: 'leaked/' })],
-])('%s says what it could not check', async (_, warn) => {
-  expect(await warn()).toMatch(/^Warning: whether .* is not known: no leader\n/);
+])('%s says what it could not check, and how to check it', async (_, warn) => {
+  expect(await warn()).toMatch(
+    /^Warning: whether .* is not known: no leader[.\n].* "mobius .*"\.\n$/,
+  );
 });

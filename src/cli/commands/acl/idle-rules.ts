@@ -34,7 +34,11 @@ async function unknownDatacenters(api: Api, flags: Flags): Promise<readonly stri
   const names = flags.list('valid-datacenter');
   if (names.length === 0) return [];
   const seen = await look<readonly string[]>(api, '/v1/catalog/datacenters');
-  if ('unknown' in seen) return [`whether these datacenters exist is not known: ${seen.unknown}`];
+  if ('unknown' in seen) {
+    return [
+      `whether these datacenters exist is not known: ${seen.unknown}. Compare their names with "mobius catalog datacenters".`,
+    ];
+  }
   const known = seen.found ?? [];
   // A datacenter that is still alone writes policies for those that will join it.
   if (known.length <= 1 && known.every((name) => names.includes(name))) return [];
