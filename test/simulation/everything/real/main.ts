@@ -10,13 +10,15 @@
  *     --story           print the story of each seed while it happens
  *     --logs DIRECTORY  write the log of each host of a failing seed there; with --story, of all seeds
  *
- * With `MOBIUS_BIN_EARLIER`, the hosts of every even seed begin with that program, and are upgraded.
+ * The hosts of every even seed begin with the release 18dcdde0, and are upgraded.
  */
 
-import { existsSync, mkdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MINUTE_MS } from '../../../../src/base/time.ts';
+import { earlierMobiusPeer } from '../../../interop/earlier-builds.ts';
+import { pathOr } from '../../../interop/peers/find.ts';
 import { skipLoudly, temporaryFolder } from '../../../interop/program.ts';
 import { FAULTS } from '../faults/all.ts';
 import {
@@ -47,8 +49,7 @@ for (const name of options.without) {
   if (!faults.includes(name)) throw new Error(`--without takes one of ${faults.join(', ')}`);
   skipLoudly(`the fault ${name}`, '--without names it');
 }
-const earlier = process.env['MOBIUS_BIN_EARLIER'] ?? null;
-if (earlier && !existsSync(earlier)) throw new Error(`MOBIUS_BIN_EARLIER: ${earlier} is missing`);
+const earlier = pathOr('the operation upgrade', earlierMobiusPeer('18dcdde0'));
 
 const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
@@ -79,7 +80,7 @@ try {
   if (rehearsal.violation !== undefined) throw new Error(rehearsal.violation);
   for (const seed of seeds) {
     if (stop.signal.aborted) break;
-    const first = earlier && seed % 2 === 0 ? resolve(earlier) : undefined;
+    const first = earlier && seed % 2 === 0 ? earlier : undefined;
     const order = { ...usual, seed, isRehearsal: false, earlier: first };
     if (options.story) say(`seed ${seed}:`);
     const result = await playSeed(order, (line) => options.story && say(line), stop.signal);
