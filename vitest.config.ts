@@ -15,7 +15,7 @@ const LONG = FILES.filter(isLong);
 const SHORT = FILES.filter((file) => !LONG.includes(file));
 
 /** Beside real processes, simulations get only the time that those leave. */
-const LONG_LIMITS = { testTimeout: 600_000, hookTimeout: 600_000 };
+export const LONG_LIMITS = { testTimeout: 600_000, hookTimeout: 600_000 };
 
 const withOwnModules = (name: string, files: readonly string[], limits = {}) => ({
   extends: true as const,

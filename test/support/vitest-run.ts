@@ -12,6 +12,8 @@ export interface TestResult {
   /** The number after `seed` in the name. */
   readonly seed: number | undefined;
   readonly failure: string | undefined;
+  /** Whether it has failed by running out of time, which a busy machine is enough to cause. */
+  readonly isTimedOut: boolean;
 }
 
 export interface FileRun {
@@ -20,6 +22,9 @@ export interface FileRun {
   /** Why the run failed although no test did: the file does not load, or a promise was rejected. */
   readonly trouble: string | undefined;
 }
+
+/** The report has only the stack of an error, and vitest gives a timeout the stack of this one. */
+const TIMEOUT_STACK = 'Error: STACK_TRACE_ERROR';
 
 interface JsonReport {
   readonly testResults: readonly {
@@ -65,7 +70,12 @@ function testsIn({ testResults }: JsonReport): readonly TestResult[] {
     .map(({ fullName, status, failureMessages }) => {
       const seed = /seed (\d+)/.exec(fullName)?.[1];
       const failure = status === 'failed' ? failureMessages.join('\n') : undefined;
-      return { name: fullName, seed: seed === undefined ? undefined : Number(seed), failure };
+      return {
+        name: fullName,
+        seed: seed === undefined ? undefined : Number(seed),
+        failure,
+        isTimedOut: failure?.startsWith(TIMEOUT_STACK) ?? false,
+      };
     });
 }
 

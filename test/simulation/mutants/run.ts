@@ -69,7 +69,7 @@ async function inRaftGroups(bug: PlantedBug, seeds: Seeds): Promise<Find | undef
   return failures.sort((a, b) => a.seed - b.seed)[0];
 }
 
-/** Only a test that fails has found the bug: a file that does not load proves nothing. */
+/** Only a test that fails has found the bug. A timeout, or a file that does not load, proves nothing. */
 async function inTests(bug: PlantedBug, file: string, seeds?: Seeds): Promise<Find | undefined> {
   const named = bug.test === undefined ? [] : ['-t', bug.test.replace(/[^\w ]/g, '\\$&')];
   const { tests, trouble } = await runTestFile(
@@ -82,7 +82,9 @@ async function inTests(bug: PlantedBug, file: string, seeds?: Seeds): Promise<Fi
     },
   );
   const failed = tests.find(({ failure }) => failure !== undefined);
-  if (failed !== undefined) {
+  if (failed?.isTimedOut) {
+    process.stdout.write(`${bug.name}: "${failed.name}" has run out of time\n`);
+  } else if (failed !== undefined) {
     return { seed: failed.seed, message: `${failed.name}: ${failed.failure}` };
   }
   if (trouble !== undefined || tests.length === 0) {

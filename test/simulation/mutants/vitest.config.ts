@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
-import usual from '../../../vitest.config.ts';
+import usual, { LONG_LIMITS } from '../../../vitest.config.ts';
 import { ROOT } from '../../support/bundle.ts';
 import { plantedBugs, withBug } from './bugs.ts';
 
@@ -23,4 +23,4 @@ const plant: Plugin = {
 
 const { projects: _, ...test } = usual.test ?? {};
 
-export default defineConfig({ root: ROOT, plugins: [plant], test });
+export default defineConfig({ root: ROOT, plugins: [plant], test: { ...test, ...LONG_LIMITS } });
