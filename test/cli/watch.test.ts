@@ -78,6 +78,15 @@ it('calls a program at once and after each change, until it is interrupted', asy
   expect(await result()).toMatchObject({ code: 0, err: '' });
 });
 
+it('warns that events are those of the agent, whatever datacenter is named', async () => {
+  expect(await watch('-type=event', '-datacenter=west').result()).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^Warning: -datacenter is ignored here\. .* its own datacenter/),
+  });
+  expect(await watch('-type=event').result()).toMatchObject({ code: 0, err: '' });
+  expect(await watch('-type=nodes', '-datacenter=dc1').result()).toMatchObject({ err: '' });
+});
+
 it.each([
   [[], 'Watch type must be specified'],
   [['-type=key'], 'Must specify a single key to watch'],

@@ -14,6 +14,8 @@ import { type Listed, warnIfHidden } from '../hidden-lists.ts';
 /** If a program writes more, only its last bytes are shown. */
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 const TEXTS = ['key', 'prefix', 'name', 'service', 'state', 'filter'] as const;
+const ONLY_OWN_EVENTS =
+  'Warning: -datacenter is ignored here. An agent gets only the events of its own datacenter.\n';
 
 const FLAGS: readonly FlagSpec[] = [
   ...AGENT_FLAGS,
@@ -75,6 +77,7 @@ and its nodes.`,
       const stop = new AbortController();
       onInterrupt(() => stop.abort());
       const watch = watchOf(flags);
+      if (watch.type === 'event' && flags.has('datacenter')) terminal.err(ONLY_OWN_EVENTS);
       return usingAgent({ flags, terminal, disk: world.disk }, (api) =>
         run(api, watch, flags, { world, terminal, stop }),
       );
