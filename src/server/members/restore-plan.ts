@@ -71,7 +71,7 @@ function secondaryLines({ datacenter, present }: Comparison): readonly string[] 
   return [
     'The snapshot is of a secondary, so only what that had replicated is restored.',
     ...listLine(
-      `No keys are restored, and these replicas then lose the keys that ${datacenter} lacks. First save them there with ${save}`,
+      `No keys are restored, and these replicas then go back to the keys and values of ${datacenter}. First save them there with ${save}`,
       sharesAfterRestore(present, present).holding,
     ),
   ];

@@ -197,7 +197,7 @@ describe('the plan', () => {
       Kept: [],
       Warnings: [
         'The snapshot is of a secondary, so only what that had replicated is restored.',
-        'No keys are restored, and these replicas then lose the keys that east lacks. First save them there with "mobius kv export PREFIX": "a/" in west.',
+        'No keys are restored, and these replicas then go back to the keys and values of east. First save them there with "mobius kv export PREFIX": "a/" in west.',
         OF_PRIMARY,
       ],
     });

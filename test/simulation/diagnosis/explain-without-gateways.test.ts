@@ -94,7 +94,7 @@ describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 600_00
     expect(remedy).toMatch(
       /"mobius snapshot save west.snap" in west, .*restore west.snap" in east/,
     );
-    expect(remedy).toMatch(/west loses the shared keys that east lacks.*"mobius kv export PREFIX"/);
+    expect(remedy).toMatch(/shared keys and values of east.*"mobius kv export PREFIX"/);
     await east.restoreSnapshot(await west.saveSnapshot());
     await explained('');
   });
