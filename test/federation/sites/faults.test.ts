@@ -23,7 +23,7 @@ import { NOON_MS } from '../../server/shares/datacenter.ts';
 import { endOf, Leader } from '../../server/sites/leader.ts';
 
 const INVITE =
-  'run "mobius federation invite -untrusted shop" there, after "mobius federation remove shop" if it still lists this site. To keep the data of this site, run "mobius backup now" here. Then stop the site, move its data directory away, and run "mobius start -join=INVITATION -restore=DIRECTORY -node=NODE", with the directory backups in the old one and the same node name.';
+  'run "mobius federation invite -untrusted shop" there, after "mobius federation remove shop" if it still lists this site. To keep the data of this site, run "mobius backup now" here. Then stop the site, move its data directory away, and run "mobius start -join=INVITATION -restore=DIRECTORY -node=NODE", with the directory backups in the old one and the same node name. Its tokens end with that, and its backups need a new recovery key to be copied again.';
 const refused = (why: Parameters<typeof refusalFault>[2]) => refusalFault('shop', 'hub', why);
 const dialed = (error: unknown) => dialFault('shop', 'hub', '10.0.0.1:8443', error);
 const OFFLINE = offlineFault('shop');

@@ -17,7 +17,7 @@ function inviteAgain(site: string): Remedy {
     restore: blank('DIRECTORY'),
     node: blank('NODE'),
   });
-  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', {}, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one and the same node name.`;
+  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', {}, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one and the same node name. Its tokens end with that, and its backups need a new recovery key to be copied again.`;
 }
 
 export const SITE_PROBLEMS = {
