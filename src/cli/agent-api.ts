@@ -92,13 +92,19 @@ const NO_OTHER_DATACENTER = {
   refused: 'Only that of the agent: each datacenter has its own peerings.',
 } as const;
 
+/** The help of `-stale` for the commands that ignore `-datacenter`. */
+const NO_LEADER = 'This command reads nothing from the leader.';
+
 /** The same flags, with a help that says what becomes of the name of another datacenter. */
 export function otherDatacenters(
   fate: keyof typeof NO_OTHER_DATACENTER,
   flags: readonly FlagSpec[],
 ): readonly FlagSpec[] {
-  const changes = { help: NO_OTHER_DATACENTER[fate], isIgnored: fate === 'ignored' };
-  return flags.map((flag) => (flag.name === 'datacenter' ? { ...flag, ...changes } : flag));
+  const isIgnored = fate === 'ignored';
+  return flags.map((flag) => {
+    if (flag.name === 'datacenter') return { ...flag, help: NO_OTHER_DATACENTER[fate], isIgnored };
+    return flag.name === 'stale' && isIgnored ? { ...flag, help: NO_LEADER, isIgnored } : flag;
+  });
 }
 
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */

@@ -92,6 +92,11 @@ it('warns that it leaves out a check which belongs to no service', async () => {
   });
 });
 
+it('warns that -stale changes nothing about a registration', async () => {
+  const { exit, stderr } = await run('services register -stale -name=fresh');
+  expect([exit, stderr]).toEqual([0, expect.stringMatching(/^Warning: -stale is ignored here\./)]);
+});
+
 it('warns that it registers at the agent, whatever datacenter is named', async () => {
   expect(await run('services register -datacenter=west -name=near')).toEqual({
     exit: 0,

@@ -132,6 +132,13 @@ const GENERAL = [
 ];
 
 describe('troubleshoot upstreams', () => {
+  it('warns of a flag that only an agent would use', async () => {
+    expect(await run('upstreams -datacenter=west')).toMatchObject({
+      exit: 0,
+      stderr: 'Warning: -datacenter is ignored here. This command asks only the Envoy.',
+    });
+  });
+
   it('lists upstreams with ports of their own, and those of a transparent proxy', async () => {
     const { stdout } = await run('upstreams');
     expect(stdout.split('\n').slice(0, 11)).toEqual([

@@ -43,7 +43,8 @@ const ENVOY_FLAGS: readonly FlagSpec[] = [
   ...[...AGENT_FLAGS, ...DATACENTER_FLAGS].map(({ name, kind }) => ({
     name,
     kind,
-    help: 'Without effect: only the Envoy is asked.',
+    help: 'This command asks only the Envoy.',
+    isIgnored: true,
   })),
 ];
 
