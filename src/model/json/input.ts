@@ -221,6 +221,24 @@ export function list<T>(item: JsonInput<T>, goType = '[]'): JsonInput<readonly T
   };
 }
 
+/**
+ * A list that is counted before its items are read. A body has room for 260,000 empty objects, and
+ * building their records would hold the agent for a second before any token is looked at.
+ */
+export function counted<T>(
+  items: JsonInput<T>,
+  violation: (count: number) => string | null,
+): JsonInput<T> {
+  return {
+    ...items,
+    read(value, path) {
+      const excess = isList(value) ? violation(value.length) : null;
+      if (excess !== null) throw new JsonDecodeError(excess);
+      return items.read(value, path);
+    },
+  };
+}
+
 export function map<T>(item: JsonInput<T>): JsonInput<Readonly<Record<string, T>> | null> {
   return {
     shape: { kind: 'map', item: item.shape ?? ANY },

@@ -115,6 +115,13 @@ describe('Go durations', () => {
 });
 
 describe('JSON input', () => {
+  it('refuses a counted list by its length, before it reads an item', () => {
+    const texts = read.counted(read.list(read.str), (count) => (count > 2 ? `has ${count}` : null));
+    expect(read.decodeJson(texts, '["a","b"]')).toEqual(['a', 'b']);
+    expect(read.decodeJson(texts, 'null')).toBeNull();
+    expect(() => read.decodeJson(texts, '[1,2,3]')).toThrow(new JsonDecodeError('has 3'));
+  });
+
   const service = read.object(
     { Service: read.str, Port: read.int, Tags: read.list(read.str) },
     { name: 'NodeService', unknown: 'refuse' },

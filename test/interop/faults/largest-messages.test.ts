@@ -47,9 +47,10 @@ describe.each(Object.entries(PROTOCOLS))('%s', (_, { messages, listeners, answer
 });
 
 it.each([
-  ['RPC', 'a map just within the limits'],
-  ['HTTP', 'the most checks'],
-])('%s: others are served between eight of %s', async (protocol, name) => {
+  ['RPC', 'a map just within the limits', 'Permission denied'],
+  ['HTTP', 'the most checks', 'at most 8192 checks'],
+  ['HTTP', 'checks just within the limits', 'Permission denied'],
+])('%s: others are served between eight of %s', async (protocol, name, refusal) => {
   const { messages = {}, listeners = {} } = PROTOCOLS[protocol] ?? {};
   const [message, [listener]] = [messages[name]?.(), Object.values(listeners)];
   const caller = lab.callers[protocol === 'RPC' ? 'a client agent' : 'no certificate'];
@@ -59,7 +60,7 @@ it.each([
   const ms = await lab.start.longestDelay(answers);
   figure(`eight of ${name}: ${Math.round(ms)} ms`);
   // Those beyond the memory for open requests are dropped.
-  expect((await answers).join()).toContain('Permission denied');
+  expect((await answers).join()).toContain(refusal);
   expect(ms).toBeLessThan(2 * DELAY_MS_MAX);
 });
 

@@ -357,6 +357,11 @@ const api = protocol<string>({
     'JSON of empty objects': () =>
       http('PUT /v1/catalog/register', s.jsonList('{"Checks":[', '{}', ']}', BODY)),
     'the most checks': () => registration(s.jsonList('"Checks":[', '{}', ']', 780_000)),
+    'the most checks of a service': () =>
+      http(
+        'PUT /v1/agent/service/register',
+        `{"Name":"web",${s.jsonList('"Checks":[', '{}', ']', 780_000)}}`,
+      ),
     'checks just within the limits': () =>
       registration(`"Checks":${JSON.stringify(times(8_192, (at) => ({ Name: `c${at}` })))}`),
     'the most tags': () =>
@@ -377,6 +382,7 @@ const api = protocol<string>({
   answers: {
     'JSON of empty objects': /^HTTP\/1.1 400/,
     'the most checks': /at most 8192 checks/,
+    'the most checks of a service': /Checks is too long: .* at most 256/,
     'checks just within the limits': /^HTTP\/1.1 200/,
   },
   listeners: {
