@@ -60,13 +60,26 @@ function withLater<T extends object>(value: T): T & WithLater {
 
 /** The paths of all later fields in a decoded value: `Sources[0].Permissions[1].JWT`. */
 export function laterPaths(value: unknown, path = ''): readonly string[] {
+  if (!hasLater(value)) return [];
   if (Array.isArray(value)) return value.flatMap((one, at) => laterPaths(one, `${path}[${at}]`));
-  if (!isMap(value as MsgpackAny)) return [];
   const below = (name: string): string => (path === '' ? name : `${path}.${name}`);
   return Object.entries(value as object).flatMap(([name, one]) =>
-    // Users' maps of texts may have a key of this name.
-    name === 'later' && isMap(one) ? Object.keys(one).map(below) : laterPaths(one, below(name)),
+    isLater(name, one) ? Object.keys(one).map(below) : laterPaths(one, below(name)),
   );
+}
+
+/** Hardly any value has later fields, and one may have thousands of records. So this builds no paths. */
+function hasLater(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(hasLater);
+  const fields = value as MsgpackAny;
+  if (!isMap(fields)) return false;
+  for (const name in fields) if (isLater(name, fields[name]) || hasLater(fields[name])) return true;
+  return false;
+}
+
+/** Users' maps of texts may have a key of this name. */
+function isLater(name: string, value: unknown): boolean {
+  return name === 'later' && isMap(value as MsgpackAny);
 }
 
 export function saysNothing(value: MsgpackAny): boolean {
