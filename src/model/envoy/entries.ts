@@ -4,9 +4,9 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { decode } from '../../wire/msgpack/schema.ts';
 import type { AccessLogs } from '../config-entry/access-logs.ts';
 import type { ConfigEntryRow } from '../config-entry/config-entry.ts';
+import { decodedBody } from '../config-entry/decoded.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry/defaults.ts';
 import {
   IngressGatewayEntry,
@@ -50,43 +50,47 @@ import {
 export function entryViolation({ Kind, body }: ConfigEntryRow): Violation {
   switch (Kind) {
     case 'service-intentions':
-      return aboutEach('Sources', decode(ServiceIntentions, body).Sources, ({ Permissions }) =>
+      return aboutEach('Sources', decodedBody(ServiceIntentions, body).Sources, ({ Permissions }) =>
         aboutEach('.Permissions', Permissions, permissionViolation),
       );
     case 'service-router':
       return aboutEach(
         'Routes',
-        decode(ServiceRouterEntry, body).Routes,
+        decodedBody(ServiceRouterEntry, body).Routes,
         (route) =>
           routeViolation(route) ?? about('.Destination', targetViolation(route.Destination)),
       );
     case 'service-splitter':
       return aboutEach(
         'Splits',
-        decode(ServiceSplitterEntry, body).Splits,
+        decodedBody(ServiceSplitterEntry, body).Splits,
         (split) => headersViolation(split) ?? targetViolation(split),
       );
     case 'service-resolver':
-      return resolverViolation(decode(ServiceResolverEntry, body));
+      return resolverViolation(decodedBody(ServiceResolverEntry, body));
     case 'service-defaults':
       return about(
         'ExternalSNI',
-        serverNameViolation(decode(ServiceDefaultsEntry, body).ExternalSNI),
+        serverNameViolation(decodedBody(ServiceDefaultsEntry, body).ExternalSNI),
       );
     case 'proxy-defaults': {
-      const { AccessLogs: logs, Config } = decode(ProxyDefaultsEntry, body);
+      const { AccessLogs: logs, Config } = decodedBody(ProxyDefaultsEntry, body);
       return logFormatViolation(logs) ?? destinationsViolation(Config);
     }
     case 'ingress-gateway':
       return aboutEach(
         'Listeners',
-        decode(IngressGatewayEntry, body).Listeners,
+        decodedBody(IngressGatewayEntry, body).Listeners,
         ({ Port, Services }) =>
           about('.Port', portViolation(Port)) ??
           aboutEach('.Services', Services, publishedViolation),
       );
     case 'terminating-gateway':
-      return aboutEach('Services', decode(TerminatingGatewayEntry, body).Services, linkViolation);
+      return aboutEach(
+        'Services',
+        decodedBody(TerminatingGatewayEntry, body).Services,
+        linkViolation,
+      );
     default:
       return null;
   }

@@ -2,6 +2,7 @@
 
 import { joinedErrors } from '../../base/errors/joined.ts';
 import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry/config-entry.ts';
+import { decodedBody } from '../../model/config-entry/decoded.ts';
 import { gatewayModeViolation } from '../../model/config-entry/defaults-rules.ts';
 import { EDGE_KINDS } from '../../model/config-entry/edge.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
@@ -24,7 +25,6 @@ import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/stor
 import { chainEntries } from '../../state/store/read/chain-entries.ts';
 import { CHAIN_KINDS } from '../../state/store/read/exports.ts';
 import { ANYWHERE } from '../../state/store/write/chain-rules.ts';
-import { decode } from '../../wire/msgpack/schema.ts';
 import { hasPeerSource, misreadingViolation } from '../peering/older-members.ts';
 import type { Needs } from './deps.ts';
 
@@ -86,16 +86,16 @@ export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): vo
 }
 
 export function warnOfSecretKeys({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
-  const text = row.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, row.body));
+  const text = row.Kind === JWT_PROVIDER && keySetWarning(decodedBody(JwtProviderEntry, row.body));
   if (text) log.warn(text, { kind: row.Kind, name: row.Name });
 }
 
 export function callersOf({ Kind, body }: ConfigEntryRow): readonly Caller[] {
-  return (Kind === SERVICE_INTENTIONS && decode(ServiceIntentions, body).Sources) || [];
+  return (Kind === SERVICE_INTENTIONS && decodedBody(ServiceIntentions, body).Sources) || [];
 }
 
 export function jwtProvidersOf({ Kind, body }: ConfigEntryRow): readonly string[] {
-  return Kind === SERVICE_INTENTIONS ? providersOfEntry(decode(ServiceIntentions, body)) : [];
+  return Kind === SERVICE_INTENTIONS ? providersOfEntry(decodedBody(ServiceIntentions, body)) : [];
 }
 
 /** An intention that names an unknown provider would deny, and Consul could not replicate it. */

@@ -9,11 +9,12 @@ import type { Warning } from '../../federation/status/warnings.ts';
 import { warning } from '../../federation/status/warnings.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
+import { decodedBody } from '../../model/config-entry/decoded.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { configEntries, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import type { StoreView } from '../../state/store/view.ts';
-import { decode, encode } from '../../wire/msgpack/schema.ts';
+import { encode } from '../../wire/msgpack/schema.ts';
 
 const BEFORE_PEERS = /^(0\.|1\.(\d|1[0-2])\.)/;
 /**
@@ -30,7 +31,7 @@ export function hasPeerSource({ Kind, body }: ConfigEntryRow): boolean {
   if (Kind !== SERVICE_INTENTIONS) return false;
   const namesPeer =
     NAMES_PEER.get(body) ??
-    (decode(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
+    (decodedBody(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
   NAMES_PEER.set(body, namesPeer);
   return namesPeer;
 }
@@ -82,7 +83,7 @@ function isAskedWithPeers(entries: readonly ConfigEntryRow[], wan: Iterable<Memb
 }
 
 function limitsPeer({ Kind, body }: ConfigEntryRow): boolean {
-  const sources = Kind === SERVICE_INTENTIONS ? decode(ServiceIntentions, body).Sources : null;
+  const sources = Kind === SERVICE_INTENTIONS ? decodedBody(ServiceIntentions, body).Sources : null;
   return (sources ?? []).some(({ Peer, Action }) => Peer !== '' && Action !== 'allow');
 }
 
@@ -99,7 +100,7 @@ export function entriesFor(
   if (kinds.has('exported-services') && isAskedWithPeers(entries, wan)) return entries;
   return entries.flatMap((row) => {
     if (!hasPeerSource(row)) return [row];
-    const entry = decode(ServiceIntentions, row.body);
+    const entry = decodedBody(ServiceIntentions, row.body);
     const Sources = (entry.Sources ?? []).filter(({ Peer }) => Peer === '');
     const body = encode(ServiceIntentions, { ...entry, Sources });
     return Sources.length === 0 ? [] : [{ ...row, body }];

@@ -2,6 +2,7 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts';
+import { decodedBody } from '../../../model/config-entry/decoded.ts';
 import { DefaultsEntry } from '../../../model/config-entry/defaults.ts';
 import { IngressGatewayEntry } from '../../../model/config-entry/gateway-entries.ts';
 import { laterSettings } from '../../../model/config-entry/kinds.ts';
@@ -14,7 +15,6 @@ import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
 import type { ChainEntries } from '../../../model/discovery-chain/entries.ts';
 import { ServiceIntentions } from '../../../model/intention/intention.ts';
 import type { Codec } from '../../../wire/msgpack/codec.ts';
-import { decode } from '../../../wire/msgpack/schema.ts';
 import { nameKey } from '../table.ts';
 import type { StoreReader } from '../view.ts';
 import { configEntry } from './small-tables.ts';
@@ -89,7 +89,7 @@ function onceFor<Made>(make: (row: ConfigEntryRow) => Made): (row: ConfigEntryRo
 
 function decodedEntry<Entry>(codec: Codec<Entry>, { Kind, Name, body }: ConfigEntryRow): Entry {
   try {
-    return decode(codec, body);
+    return decodedBody(codec, body);
   } catch (cause) {
     throw new ChainError(`${Kind} ${JSON.stringify(Name)} cannot be read: ${textOf(cause)}`, {
       cause,
