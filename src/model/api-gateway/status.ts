@@ -99,6 +99,11 @@ export function withStoredStatus(
   return entry === undefined ? row : { ...row, body: encode(codec, { ...entry, Status }) };
 }
 
+/** What a client has written of an entry: its body without the status, which the leader writes. */
+export function withoutStatus(Kind: string, body: Uint8Array): Uint8Array {
+  return withStoredStatus({ Kind, Name: '', CreateIndex: 0, ModifyIndex: 0, body }, null).body;
+}
+
 /**
  * The writes that bring each status up to date, and leave a `bound-api-gateway` entry for exactly
  * the gateways that exist.

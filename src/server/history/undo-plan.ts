@@ -3,6 +3,7 @@
  * decides for each whether it is put back or kept.
  */
 
+import { withoutStatus } from '../../model/api-gateway/status.ts';
 import {
   type ConfigEntryRow,
   configEntryRow,
@@ -198,13 +199,17 @@ function intentionIn(entry: ServiceIntentions | null, { name, service }: Past): 
 
 const EMPTY = new Uint8Array(0);
 
-function isSame(kind: string, a: Version | null, b: Version | null): boolean {
+/** The bytes of a version, without what the servers add by themselves. An undo does not put that back. */
+function writtenOf({ kind, name }: Past, { Bytes }: Version): Uint8Array {
+  const bytes = Bytes ?? EMPTY;
+  if (kind === 'intention') return meaningOf(decode(SourceIntention, bytes));
+  return kind === 'config' ? withoutStatus(entryNamed(name).Kind, bytes) : bytes;
+}
+
+function isSame(past: Past, a: Version | null, b: Version | null): boolean {
   if (a === null || b === null) return a === b;
   if (a.Withheld !== '' || b.Withheld !== '') return a.Index === b.Index;
-  const [x, y] = [a, b].map(({ Bytes }) =>
-    kind === 'intention' ? meaningOf(decode(SourceIntention, Bytes ?? EMPTY)) : (Bytes ?? EMPTY),
-  );
-  return a.Flags === b.Flags && sameBytes(x ?? EMPTY, y ?? EMPTY);
+  return a.Flags === b.Flags && sameBytes(writtenOf(past, a), writtenOf(past, b));
 }
 
 const WITHHELD: Readonly<Record<string, string>> = {
@@ -235,7 +240,7 @@ export function stepFor(
     ...{ action, reason, isForcible, index },
     ...past,
   });
-  if (isSame(past.kind, Old, version)) return step('none');
+  if (isSame(past, Old, version)) return step('none');
   const origin = originOf(past, stored, primary);
   if (origin !== undefined) return step('keep', `it is a copy: undo the change in ${origin}`);
   if (Old !== null && Old.Withheld !== '') {
@@ -250,7 +255,7 @@ export function stepFor(
   if (isHeld && past.isLock && Old === null) {
     return step('keep', 'a session holds its lock, which a deletion would break');
   }
-  const isAsLeft = isSame(past.kind, New, version);
+  const isAsLeft = isSame(past, New, version);
   const conflict = isHeld
     ? 'a session holds its lock'
     : conflictOf(past, request, version, isAsLeft);
@@ -285,7 +290,7 @@ export function entryNameOf({ service }: Past): string {
 /** Whether an intention is now as the earlier version of its entry has it. */
 export function isAsInEntry(past: Past, { first }: Past, stored: StoreReader): boolean {
   const entry = first.Old?.Bytes ? decode(ServiceIntentions, first.Old.Bytes) : null;
-  return isSame(past.kind, intentionIn(entry, past), presentOf(past, stored).version);
+  return isSame(past, intentionIn(entry, past), presentOf(past, stored).version);
 }
 
 /**

@@ -340,3 +340,39 @@ describe('a config entry', () => {
     },
   );
 });
+
+describe('a route of an API gateway', () => {
+  const Status = { Conditions: [{ Type: 'Accepted', Status: 'False' }] };
+
+  /** A route is written with each parent in turn, and then `next` is written over the last. */
+  async function undone(parents: readonly string[], next: object) {
+    const { server, undo } = await setUp();
+    const set = (Name: string, more: object = {}) =>
+      server.config('upsert', 'tcp-route', 'db', { Parents: [{ Name }], ...more });
+    const stored = () => configEntry(server.view, 'tcp-route', 'db').result;
+    for (const parent of parents) set(parent);
+    const Index = stored()?.ModifyIndex ?? 0;
+    set(parents.at(-1) ?? '', next);
+    const { Refusal } = await undo({ Index });
+    const row = stored();
+    return { Refusal, fields: row && configEntryFields(row) };
+  }
+
+  it('is put back although the leader has written its status since', async () => {
+    expect(await undone(['edge', 'egde'], { Status })).toMatchObject({
+      Refusal: '',
+      fields: { Parents: [{ Name: 'edge' }] },
+    });
+  });
+
+  it('is deleted if the change has created it', async () => {
+    expect(await undone(['egde'], { Status })).toEqual({ Refusal: '', fields: null });
+  });
+
+  it('is kept if somebody has changed more than its status', async () => {
+    expect(await undone(['edge', 'egde'], { Status, Meta: { by: 'ops' } })).toMatchObject({
+      Refusal: expect.stringContaining('it was written since'),
+      fields: { Parents: [{ Name: 'egde' }] },
+    });
+  });
+});
