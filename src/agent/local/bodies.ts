@@ -1,12 +1,10 @@
 /** Request bodies of the agent's own services and checks. */
 
-import { AgentServiceRegistration } from '../../model/catalog/agent-registration.ts';
 import { ConnectProxyConfig, NodeService } from '../../model/catalog/catalog.ts';
 import { CheckDescription } from '../../model/catalog/check-description.ts';
 import {
   any,
   bool,
-  counted,
   type InputOf,
   into,
   type JsonInput,
@@ -16,7 +14,6 @@ import {
   str,
 } from '../../model/json/input.ts';
 import { inputFields, inputOf } from '../../model/json/record-input.ts';
-import { countViolation } from '../../model/limits/violation.ts';
 import { without } from '../../model/record.ts';
 
 const CHECK_FIELDS = inputFields(CheckDescription);
@@ -84,9 +81,7 @@ function serviceInput<Check>(
 
 export const serviceRegistrationInput = serviceInput(
   into(serviceCheckInput, nullIfEmpty),
-  counted(list(serviceCheckInput), (count) =>
-    countViolation(AgentServiceRegistration.fields.Checks, count, 'Checks'),
-  ),
+  list(serviceCheckInput),
   'refuse values',
 );
 

@@ -56,15 +56,6 @@ export const RegisterRequest = record('RegisterRequest', {
 });
 export type RegisterRequest = TypeOf<typeof RegisterRequest>;
 
-/** The most checks in a registration. Every server applies it in one step, and answers nothing else meanwhile. */
-const CHECKS_MAX = 8_192;
-
-/** Why a registration with so many checks is refused; `null` if it is not. */
-export function checkCountViolation(count: number): string | null {
-  if (count <= CHECKS_MAX) return null;
-  return `a registration may have at most ${CHECKS_MAX} checks: send several`;
-}
-
 /** `ServiceID` takes precedence over `CheckID`; without either, the node is removed. */
 export const DeregisterRequest = record('DeregisterRequest', {
   Datacenter: str,

@@ -47,9 +47,33 @@ export type InputShape =
 
 export type InputOf<I> = I extends JsonInput<infer T> ? T : never;
 
+/**
+ * Each object in a list may become a record with dozens of fields, before any token is looked at. A
+ * body has room for 260,000 empty ones, which would hold the agent for a second. The limit is for
+ * the whole body, so that it covers every list, also nested ones.
+ */
+export const LISTED_OBJECTS_MAX = 32_768;
+
 /** Reads a request body. The message of a JsonDecodeError follows `Request decode failed: `. */
 export function decodeJson<T>(input: JsonInput<T>, body: string): T {
-  return input.read(parseJson(body), '');
+  const value = parseJson(body);
+  const count = listedObjectsIn(value);
+  if (count > LISTED_OBJECTS_MAX) {
+    throw new JsonDecodeError(
+      `its lists have ${count} objects together, and may have at most ${LISTED_OBJECTS_MAX}: send several requests`,
+    );
+  }
+  return input.read(value, '');
+}
+
+function listedObjectsIn(value: JsonValue): number {
+  let count = 0;
+  if (isList(value)) {
+    for (const one of value) count += (one instanceof Map ? 1 : 0) + listedObjectsIn(one);
+  } else if (value instanceof Map) {
+    for (const one of value.values()) count += listedObjectsIn(one);
+  }
+  return count;
 }
 
 /**
@@ -218,24 +242,6 @@ export function list<T>(item: JsonInput<T>, goType = '[]'): JsonInput<readonly T
     loosen: (value) => lenientList(value).map((one) => loosened(item, one)),
     prune: (value, path, unknown) =>
       isList(value) ? value.map((one, at) => pruned(item, one, `${path}[${at}]`, unknown)) : value,
-  };
-}
-
-/**
- * A list that is counted before its items are read. A body has room for 260,000 empty objects, and
- * building their records would hold the agent for a second before any token is looked at.
- */
-export function counted<T>(
-  items: JsonInput<T>,
-  violation: (count: number) => string | null,
-): JsonInput<T> {
-  return {
-    ...items,
-    read(value, path) {
-      const excess = isList(value) ? violation(value.length) : null;
-      if (excess !== null) throw new JsonDecodeError(excess);
-      return items.read(value, path);
-    },
   };
 }
 

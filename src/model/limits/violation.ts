@@ -33,13 +33,6 @@ export function limitViolation(codec: Codec<unknown>, value: unknown, name = '')
   return `${`${name}${excess.path}`.replace(/^\./, '')} ${excess.words}`;
 }
 
-/** As `limitViolation`, for a list of which only the length is known yet. */
-export function countViolation(list: Codec<unknown>, count: number, name: string): string | null {
-  const limit = limitOf(list);
-  if (limit?.kind !== 'list' || count <= limit.countMax) return null;
-  return `${name} ${tooLong(count, limit.countMax, 'items').words}`;
-}
-
 function checkOf(codec: Codec<unknown>): Check | null {
   const known = CHECKS.get(codec);
   if (known !== undefined) return known;

@@ -1,11 +1,7 @@
 /** Checks and completes a registration before it is written to the log. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import {
-  checkCountViolation,
-  type NodeService,
-  type RegisterRequest,
-} from '../../model/catalog/catalog.ts';
+import type { NodeService, RegisterRequest } from '../../model/catalog/catalog.ts';
 import {
   type HealthCheck,
   type HealthCheckDefinition,
@@ -18,6 +14,9 @@ import { RpcError } from '../../rpc/method.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { Needs } from './deps.ts';
 
+/** Every server applies a registration in one step, during which it answers nothing else. */
+const CHECKS_MAX = 8_192;
+
 /** The registration as it will be written. Throws an RpcError with Consul's text. */
 export function preparedRegistration(request: RegisterRequest): RegisterRequest {
   refuseBadNode(request);
@@ -26,8 +25,9 @@ export function preparedRegistration(request: RegisterRequest): RegisterRequest 
   }
   const checks = [...(request.Checks ?? [])];
   if (request.Check !== null) checks.push(request.Check);
-  const excess = checkCountViolation(checks.length);
-  if (excess !== null) throw new RpcError(excess);
+  if (checks.length > CHECKS_MAX) {
+    throw new RpcError(`a registration may have at most ${CHECKS_MAX} checks: send several`);
+  }
   for (const part of [request, request.Service ?? request, ...checks]) refusePeer(part);
   return {
     ...request,

@@ -48,7 +48,8 @@ describe.each(Object.entries(PROTOCOLS))('%s', (_, { messages, listeners, answer
 
 it.each([
   ['RPC', 'a map just within the limits', 'Permission denied'],
-  ['HTTP', 'the most checks', 'at most 8192 checks'],
+  ['HTTP', 'the most checks', 'may have at most 32768'],
+  ['HTTP', 'the most checks that are read', 'Permission denied'],
   ['HTTP', 'checks just within the limits', 'Permission denied'],
 ])('%s: others are served between eight of %s', async (protocol, name, refusal) => {
   const { messages = {}, listeners = {} } = PROTOCOLS[protocol] ?? {};

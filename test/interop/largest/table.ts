@@ -3,6 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
+import { LISTED_OBJECTS_MAX } from '../../../src/model/json/input.ts';
 import { MESSAGE_TYPE } from '../../../src/wire/gossip/messages.ts';
 import { compress } from '../../../src/wire/gossip/packet.ts';
 import { NONCE_BYTES, seal } from '../../../src/wire/gossip/seal.ts';
@@ -352,6 +353,8 @@ const routes = (bytes: number): string =>
   );
 const filtered = (filter: string) => http(`GET /v1/catalog/nodes?filter=${filter}`);
 
+const TOO_MANY_OBJECTS = /^HTTP\/1.1 400.*objects together, and may have at most 32768/s;
+
 const api = protocol<string>({
   messages: {
     'JSON of empty objects': () =>
@@ -362,6 +365,10 @@ const api = protocol<string>({
         'PUT /v1/agent/service/register',
         `{"Name":"web",${s.jsonList('"Checks":[', '{}', ']', 780_000)}}`,
       ),
+    'the most upstreams': () =>
+      registration(s.jsonList('"Service":{"Proxy":{"Upstreams":[', '{}', ']}}', 780_000)),
+    'the most checks that are read': () =>
+      registration(`"Checks":${JSON.stringify(times(LISTED_OBJECTS_MAX, () => ({})))}`),
     'checks just within the limits': () =>
       registration(`"Checks":${JSON.stringify(times(8_192, (at) => ({ Name: `c${at}` })))}`),
     'the most tags': () =>
@@ -381,8 +388,10 @@ const api = protocol<string>({
   },
   answers: {
     'JSON of empty objects': /^HTTP\/1.1 400/,
-    'the most checks': /at most 8192 checks/,
-    'the most checks of a service': /Checks is too long: .* at most 256/,
+    'the most checks': TOO_MANY_OBJECTS,
+    'the most checks of a service': TOO_MANY_OBJECTS,
+    'the most upstreams': TOO_MANY_OBJECTS,
+    'the most checks that are read': /at most 8192 checks/,
     'checks just within the limits': /^HTTP\/1.1 200/,
   },
   listeners: {

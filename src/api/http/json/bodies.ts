@@ -2,13 +2,8 @@
 
 import { JsonNumber } from '../../../base/json/parse.ts';
 import { NS_PER_SECOND } from '../../../base/time.ts';
+import { DeregisterRequest, RegisterRequest } from '../../../model/catalog/catalog.ts';
 import {
-  checkCountViolation,
-  DeregisterRequest,
-  RegisterRequest,
-} from '../../../model/catalog/catalog.ts';
-import {
-  counted,
   duration,
   type InputOf,
   into,
@@ -23,12 +18,9 @@ import { Session } from '../../../model/kv/session.ts';
 /** Clients may also send the token in this nested object. */
 const WriteRequest = object({ Token: str }, { name: 'WriteRequest', unknown: 'refuse' });
 
-const REGISTER_FIELDS = inputFields(RegisterRequest);
-const Checks = counted(REGISTER_FIELDS.Checks, checkCountViolation);
-
 export const registerInput = into(
   object(
-    { ...REGISTER_FIELDS, Checks, WriteRequest },
+    { ...inputFields(RegisterRequest), WriteRequest },
     { name: 'RegisterRequest', unknown: 'refuse' },
   ),
   ({ WriteRequest: { Token }, ...read }) =>
