@@ -46,7 +46,10 @@ export const RAFT_KEYS = {
   ),
   raft_snapshot_interval: duration(
     '30s',
-    atStart(RAFT, 'how often `raft_snapshot_threshold` is checked'),
+    atStart(
+      RAFT,
+      '`raft_snapshot_threshold` is checked after a random wait between this and twice this',
+    ),
     { plan: 'raft.snapshotIntervalMs', debug: 'RaftSnapshotInterval', defaultIf: 'zero' },
   ),
   raft_trailing_logs: int(
