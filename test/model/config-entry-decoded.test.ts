@@ -1,7 +1,7 @@
 /** Goal: the checks of one write share one decoded entry, and never get that of another. */
 
 import { expect, it } from 'vitest';
-import { decodedBody } from '../../src/model/config-entry/decoded.ts';
+import { decodedEntryBody } from '../../src/model/config-entry/decoded.ts';
 import { ServiceIntentions } from '../../src/model/intention/intention.ts';
 import { MalformedError } from '../../src/wire/msgpack/reader.ts';
 import { encode, str, struct } from '../../src/wire/msgpack/schema.ts';
@@ -10,26 +10,26 @@ const bodyOf = (Name: string) => encode(ServiceIntentions, ServiceIntentions.of(
 
 it('decodes a body once while no other is read', () => {
   const body = bodyOf('web');
-  expect(decodedBody(ServiceIntentions, body)).toBe(decodedBody(ServiceIntentions, body));
+  expect(decodedEntryBody(ServiceIntentions, body)).toBe(decodedEntryBody(ServiceIntentions, body));
 });
 
 it('remembers the last body only', () => {
   const [web, db] = [bodyOf('web'), bodyOf('db')];
-  const first = decodedBody(ServiceIntentions, web);
-  expect(decodedBody(ServiceIntentions, db).Name).toBe('db');
-  const again = decodedBody(ServiceIntentions, web);
+  const first = decodedEntryBody(ServiceIntentions, web);
+  expect(decodedEntryBody(ServiceIntentions, db).Name).toBe('db');
+  const again = decodedEntryBody(ServiceIntentions, web);
   expect(again).toEqual(first);
   expect(again).not.toBe(first);
 });
 
 it('decodes the same body anew for another record', () => {
   const body = bodyOf('web');
-  decodedBody(ServiceIntentions, body);
-  expect(decodedBody(struct({ Name: str }), body)).toEqual({ Name: 'web' });
+  decodedEntryBody(ServiceIntentions, body);
+  expect(decodedEntryBody(struct({ Name: str }), body)).toEqual({ Name: 'web' });
 });
 
 it('throws for a malformed body each time', () => {
   const body = encode(str, 'no entry');
-  expect(() => decodedBody(ServiceIntentions, body)).toThrow(MalformedError);
-  expect(() => decodedBody(ServiceIntentions, body)).toThrow(MalformedError);
+  expect(() => decodedEntryBody(ServiceIntentions, body)).toThrow(MalformedError);
+  expect(() => decodedEntryBody(ServiceIntentions, body)).toThrow(MalformedError);
 });

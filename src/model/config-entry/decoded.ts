@@ -11,7 +11,7 @@ import { decode } from '../../wire/msgpack/schema.ts';
 let last = new WeakMap<Uint8Array, { readonly codec: unknown; readonly entry: unknown }>();
 
 /** Callers share the result, and must not change it. */
-export function decodedBody<Entry>(codec: Codec<Entry>, body: Uint8Array): Entry {
+export function decodedEntryBody<Entry>(codec: Codec<Entry>, body: Uint8Array): Entry {
   const known = last.get(body);
   if (known?.codec === codec) return known.entry as Entry;
   const entry = decode(codec, body);

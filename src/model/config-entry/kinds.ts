@@ -20,7 +20,7 @@ import { isDefaultTenancy } from '../json/default-tenancy.ts';
 import { BOOKKEEPING, isMap, laterPaths, saysNothing } from '../later-fields.ts';
 import type { Limited } from '../limits/limit.ts';
 import { type ConfigEntryRow, configEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
-import { decodedBody } from './decoded.ts';
+import { decodedEntryBody } from './decoded.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './defaults.ts';
 import { proxyDefaultsViolation, serviceDefaultsViolation } from './defaults-rules.ts';
 import { EDGE_KINDS } from './edge.ts';
@@ -64,13 +64,13 @@ function kind<Entry extends AnyEntry>(
   violationOf: (entry: Entry) => string | null | undefined,
 ): readonly [string, EntryKind] {
   const prepare = (body: Uint8Array): PreparedEntry => {
-    const entry = { ...normalized(decodedBody(codec, body)), Kind };
+    const entry = { ...normalized(decodedEntryBody(codec, body)), Kind };
     const violation = violationOf(entry) ?? metaViolation(entry.Meta);
     if (violation !== null) return { ok: false, violation };
     return { ok: true, body: encode(codec, entry) };
   };
   const unknown = (body: Uint8Array): readonly string[] => {
-    const entry = decodedBody(codec, body);
+    const entry = decodedEntryBody(codec, body);
     if (EDGE_KINDS.has(Kind)) return laterPaths(entry);
     const written = encode(codec, entry);
     const kept = Kind === 'service-intentions' ? laterPaths(entry) : [];

@@ -4,7 +4,7 @@ import { serverOfMember } from '../cluster/consul-tags.ts';
 import type { Member } from '../cluster/member.ts';
 import { type IntentionPermission, ServiceIntentions } from '../intention/intention.ts';
 import { type ConfigEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
-import { decodedBody } from './decoded.ts';
+import { decodedEntryBody } from './decoded.ts';
 import { DefaultsEntry } from './defaults.ts';
 import { EDGE_KINDS } from './edge.ts';
 import { ServiceResolverEntry } from './routing.ts';
@@ -73,14 +73,16 @@ export function featureOfKind(kind: string): MeshFeature | undefined {
 
 export function featureOfEntry({ Kind, body }: ConfigEntryRow): MeshFeature | undefined {
   if (Kind === 'service-resolver') {
-    const rules = Object.values(decodedBody(ServiceResolverEntry, body).Failover ?? {});
+    const rules = Object.values(decodedEntryBody(ServiceResolverEntry, body).Failover ?? {});
     return rules.some(({ Targets }) => Targets?.length) ? FAILOVER_TARGETS : undefined;
   }
   if (Kind === 'service-defaults' || Kind === 'proxy-defaults') {
-    return decodedBody(DefaultsEntry, body).MutualTLSMode === 'permissive' ? PERMISSIVE : undefined;
+    return decodedEntryBody(DefaultsEntry, body).MutualTLSMode === 'permissive'
+      ? PERMISSIVE
+      : undefined;
   }
   if (Kind !== 'service-intentions') return featureOfKind(Kind);
-  const sources = decodedBody(ServiceIntentions, body).Sources ?? [];
+  const sources = decodedEntryBody(ServiceIntentions, body).Sources ?? [];
   return featureOfRules(sources.flatMap(({ Permissions }) => Permissions ?? []));
 }
 

@@ -6,7 +6,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import type { AccessLogs } from '../config-entry/access-logs.ts';
 import type { ConfigEntryRow } from '../config-entry/config-entry.ts';
-import { decodedBody } from '../config-entry/decoded.ts';
+import { decodedEntryBody } from '../config-entry/decoded.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry/defaults.ts';
 import {
   IngressGatewayEntry,
@@ -50,37 +50,39 @@ import {
 export function entryViolation({ Kind, body }: ConfigEntryRow): Violation {
   switch (Kind) {
     case 'service-intentions':
-      return aboutEach('Sources', decodedBody(ServiceIntentions, body).Sources, ({ Permissions }) =>
-        aboutEach('.Permissions', Permissions, permissionViolation),
+      return aboutEach(
+        'Sources',
+        decodedEntryBody(ServiceIntentions, body).Sources,
+        ({ Permissions }) => aboutEach('.Permissions', Permissions, permissionViolation),
       );
     case 'service-router':
       return aboutEach(
         'Routes',
-        decodedBody(ServiceRouterEntry, body).Routes,
+        decodedEntryBody(ServiceRouterEntry, body).Routes,
         (route) =>
           routeViolation(route) ?? about('.Destination', targetViolation(route.Destination)),
       );
     case 'service-splitter':
       return aboutEach(
         'Splits',
-        decodedBody(ServiceSplitterEntry, body).Splits,
+        decodedEntryBody(ServiceSplitterEntry, body).Splits,
         (split) => headersViolation(split) ?? targetViolation(split),
       );
     case 'service-resolver':
-      return resolverViolation(decodedBody(ServiceResolverEntry, body));
+      return resolverViolation(decodedEntryBody(ServiceResolverEntry, body));
     case 'service-defaults':
       return about(
         'ExternalSNI',
-        serverNameViolation(decodedBody(ServiceDefaultsEntry, body).ExternalSNI),
+        serverNameViolation(decodedEntryBody(ServiceDefaultsEntry, body).ExternalSNI),
       );
     case 'proxy-defaults': {
-      const { AccessLogs: logs, Config } = decodedBody(ProxyDefaultsEntry, body);
+      const { AccessLogs: logs, Config } = decodedEntryBody(ProxyDefaultsEntry, body);
       return logFormatViolation(logs) ?? destinationsViolation(Config);
     }
     case 'ingress-gateway':
       return aboutEach(
         'Listeners',
-        decodedBody(IngressGatewayEntry, body).Listeners,
+        decodedEntryBody(IngressGatewayEntry, body).Listeners,
         ({ Port, Services }) =>
           about('.Port', portViolation(Port)) ??
           aboutEach('.Services', Services, publishedViolation),
@@ -88,7 +90,7 @@ export function entryViolation({ Kind, body }: ConfigEntryRow): Violation {
     case 'terminating-gateway':
       return aboutEach(
         'Services',
-        decodedBody(TerminatingGatewayEntry, body).Services,
+        decodedEntryBody(TerminatingGatewayEntry, body).Services,
         linkViolation,
       );
     default:

@@ -2,7 +2,7 @@
 
 import { joinedErrors } from '../../base/errors/joined.ts';
 import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry/config-entry.ts';
-import { decodedBody } from '../../model/config-entry/decoded.ts';
+import { decodedEntryBody } from '../../model/config-entry/decoded.ts';
 import { gatewayModeViolation } from '../../model/config-entry/defaults-rules.ts';
 import { EDGE_KINDS } from '../../model/config-entry/edge.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
@@ -86,16 +86,19 @@ export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): vo
 }
 
 export function warnOfSecretKeys({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
-  const text = row.Kind === JWT_PROVIDER && keySetWarning(decodedBody(JwtProviderEntry, row.body));
+  const text =
+    row.Kind === JWT_PROVIDER && keySetWarning(decodedEntryBody(JwtProviderEntry, row.body));
   if (text) log.warn(text, { kind: row.Kind, name: row.Name });
 }
 
 export function callersOf({ Kind, body }: ConfigEntryRow): readonly Caller[] {
-  return (Kind === SERVICE_INTENTIONS && decodedBody(ServiceIntentions, body).Sources) || [];
+  return (Kind === SERVICE_INTENTIONS && decodedEntryBody(ServiceIntentions, body).Sources) || [];
 }
 
 export function jwtProvidersOf({ Kind, body }: ConfigEntryRow): readonly string[] {
-  return Kind === SERVICE_INTENTIONS ? providersOfEntry(decodedBody(ServiceIntentions, body)) : [];
+  return Kind === SERVICE_INTENTIONS
+    ? providersOfEntry(decodedEntryBody(ServiceIntentions, body))
+    : [];
 }
 
 /** An intention that names an unknown provider would deny, and Consul could not replicate it. */

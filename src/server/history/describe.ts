@@ -15,7 +15,7 @@ import { Node, NodeService } from '../../model/catalog/catalog.ts';
 import { checkSentence } from '../../model/catalog/check-words.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
 import { type ConfigEntryRow, configEntryBody } from '../../model/config-entry/config-entry.ts';
-import { decodedBody } from '../../model/config-entry/decoded.ts';
+import { decodedEntryBody } from '../../model/config-entry/decoded.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
 import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
 import type { StoredChange, Version } from '../../model/history/change.ts';
@@ -127,7 +127,8 @@ export function entryVersion(row: ConfigEntryRow | null | undefined): Version | 
   const isSecretEntry =
     row.Kind === 'inline-certificate' ||
     bufferOf(row.body).includes(PRIVATE_KEY) ||
-    (row.Kind === JWT_PROVIDER && keySetWarning(decodedBody(JwtProviderEntry, row.body)) !== null);
+    (row.Kind === JWT_PROVIDER &&
+      keySetWarning(decodedEntryBody(JwtProviderEntry, row.body)) !== null);
   if (isSecretEntry) return secretOf(row.ModifyIndex);
   return versionOf(configEntryBody({ ...row, CreateIndex: 0, ModifyIndex: 0 }), row.ModifyIndex);
 }
@@ -140,7 +141,9 @@ const entry: Describer<ConfigEntryRow> = (before, after) => {
   if (whole.Old?.Bytes && whole.New?.Bytes && sameBytes(whole.Old.Bytes, whole.New.Bytes))
     return [];
   if (Kind !== 'service-intentions') return [whole];
-  const [old, now] = [before, after].map((row) => row && decodedBody(ServiceIntentions, row.body));
+  const [old, now] = [before, after].map(
+    (row) => row && decodedEntryBody(ServiceIntentions, row.body),
+  );
   const sources = intentions(Name, old, now);
   return sameBytes(restOf(old), restOf(now)) ? sources : [whole, ...sources];
 };

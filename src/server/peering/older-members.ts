@@ -9,7 +9,7 @@ import type { Warning } from '../../federation/status/warnings.ts';
 import { warning } from '../../federation/status/warnings.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
-import { decodedBody } from '../../model/config-entry/decoded.ts';
+import { decodedEntryBody } from '../../model/config-entry/decoded.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { configEntries, SERVICE_INTENTIONS } from '../../state/store/index.ts';
@@ -31,7 +31,7 @@ export function hasPeerSource({ Kind, body }: ConfigEntryRow): boolean {
   if (Kind !== SERVICE_INTENTIONS) return false;
   const namesPeer =
     NAMES_PEER.get(body) ??
-    (decodedBody(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
+    (decodedEntryBody(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
   NAMES_PEER.set(body, namesPeer);
   return namesPeer;
 }
@@ -83,7 +83,8 @@ function isAskedWithPeers(entries: readonly ConfigEntryRow[], wan: Iterable<Memb
 }
 
 function limitsPeer({ Kind, body }: ConfigEntryRow): boolean {
-  const sources = Kind === SERVICE_INTENTIONS ? decodedBody(ServiceIntentions, body).Sources : null;
+  const sources =
+    Kind === SERVICE_INTENTIONS ? decodedEntryBody(ServiceIntentions, body).Sources : null;
   return (sources ?? []).some(({ Peer, Action }) => Peer !== '' && Action !== 'allow');
 }
 
@@ -100,7 +101,7 @@ export function entriesFor(
   if (kinds.has('exported-services') && isAskedWithPeers(entries, wan)) return entries;
   return entries.flatMap((row) => {
     if (!hasPeerSource(row)) return [row];
-    const entry = decodedBody(ServiceIntentions, row.body);
+    const entry = decodedEntryBody(ServiceIntentions, row.body);
     const Sources = (entry.Sources ?? []).filter(({ Peer }) => Peer === '');
     const body = encode(ServiceIntentions, { ...entry, Sources });
     return Sources.length === 0 ? [] : [{ ...row, body }];

@@ -2,7 +2,7 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts';
-import { decodedBody } from '../../../model/config-entry/decoded.ts';
+import { decodedEntryBody } from '../../../model/config-entry/decoded.ts';
 import { DefaultsEntry } from '../../../model/config-entry/defaults.ts';
 import { IngressGatewayEntry } from '../../../model/config-entry/gateway-entries.ts';
 import { laterSettings } from '../../../model/config-entry/kinds.ts';
@@ -89,7 +89,7 @@ function onceFor<Made>(make: (row: ConfigEntryRow) => Made): (row: ConfigEntryRo
 
 function decodedEntry<Entry>(codec: Codec<Entry>, { Kind, Name, body }: ConfigEntryRow): Entry {
   try {
-    return decodedBody(codec, body);
+    return decodedEntryBody(codec, body);
   } catch (cause) {
     throw new ChainError(`${Kind} ${JSON.stringify(Name)} cannot be read: ${textOf(cause)}`, {
       cause,
