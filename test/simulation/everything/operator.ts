@@ -59,11 +59,27 @@ export async function insist(scene: Scene, place: Place, line: Line, isDoneAlrea
   return last as Outcome;
 }
 
-/** Repeats a first `start`, such as one with `-join`, until the node is ready. */
-export async function setUp(scene: Scene, node: Node, flags: readonly string[]) {
+/** Gets a new invitation each time, and returns it as the flag `-join`. */
+export type Invite = () => Promise<string>;
+
+export function inviting(scene: Scene, inviter: Datacenter, line: Line): Invite {
+  return async () => `-join=${(await insist(scene, inviter, line)).stdout.trim()}`;
+}
+
+/**
+ * Repeats a first `start` until the node is ready. `invite` is what has made the `-join` among the
+ * flags, if there is one.
+ */
+export async function setUp(scene: Scene, node: Node, flags: readonly string[], invite?: Invite) {
   let [stdout, stderr, last] = ['', '', flags];
+  let mayRenew = true;
   scene.newcomer = node;
   await scene.until(`The start of ${node.name}`, async () => {
+    if (invite !== undefined && mayRenew && isExpiredByClock(scene, stderr)) {
+      mayRenew = false;
+      const join = await invite();
+      last = last.map((flag) => (flag.startsWith('-join=') ? join : flag));
+    }
     const named = withNamedBackup(node.datacenter, last, stderr) ?? last;
     const filled = withConsent(withRemovedSites(scene, named, stderr), stderr);
     last = filled;
@@ -78,6 +94,14 @@ export async function setUp(scene: Scene, node: Node, flags: readonly string[]) 
   });
   scene.newcomer = undefined;
   return stdout;
+}
+
+/**
+ * An invitation that was made by a clock hours behind has expired as soon as that clock is right.
+ * The refusal says to get a new one. Without a jump of a clock, none may expire within a play.
+ */
+function isExpiredByClock({ played }: Scene, refusal: string): boolean {
+  return played.includes('clockJump') && /the invitation expired at .*get a new one/.test(refusal);
 }
 
 /** A restore that is in doubt offers backups. The operator names the one that is known to be right. */

@@ -2,7 +2,7 @@
 
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { answerOf, ask, insist, nodeAt, setUp } from '../operator.ts';
+import { answerOf, ask, inviting, nodeAt, setUp } from '../operator.ts';
 import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 
 /** Each node costs time. */
@@ -101,8 +101,8 @@ export async function addNode(scene: Scene, datacenter: Datacenter, role: Node['
 }
 
 async function redeem(scene: Scene, node: Node, inviter: Datacenter, words: readonly string[]) {
-  const { stdout } = await insist(scene, inviter, ['federation invite', ...words]);
+  const invite = inviting(scene, inviter, ['federation invite', ...words]);
+  const join = await invite();
   const dialsOut = node.datacenter.kind === 'spoke' && node.role === 'server';
-  const flags = [...node.place, ...(dialsOut ? ['-dial-out'] : []), `-join=${stdout.trim()}`];
-  await setUp(scene, node, flags);
+  await setUp(scene, node, [...node.place, ...(dialsOut ? ['-dial-out'] : []), join], invite);
 }

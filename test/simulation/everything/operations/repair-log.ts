@@ -2,7 +2,7 @@
 
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { insist, setUp } from '../operator.ts';
+import { type Invite, inviting, setUp } from '../operator.ts';
 import { type Scene, serversOf, Violation } from '../scene.ts';
 import { backUpNow } from './back-up.ts';
 import { replace } from './replace.ts';
@@ -60,6 +60,7 @@ async function paste(scene: Scene, node: Node, refusal: string, isAlone: boolean
   const { datacenter, host } = node;
   const commands = refusal.split('\n').filter((line) => line.startsWith('  '));
   let inPlaceOfJoin = '';
+  let invite: Invite | undefined;
   for (const [program, ...words] of commands.map((line) => line.trim().split(' '))) {
     const [first = '', second = '', ...rest] = words;
     if (program === 'mv') {
@@ -69,11 +70,11 @@ async function paste(scene: Scene, node: Node, refusal: string, isAlone: boolean
       const flags = [second, ...rest].filter((flag) => !/^-(data-dir|config-file)=/.test(flag));
       const filled = flags.map((flag) => flag.replace(/^-join=@.*/, inPlaceOfJoin));
       const isLast = scene.members.length === 1 && datacenter === scene.primary;
-      await setUp(scene, node, isLast && isAlone ? [...filled, '-force'] : filled);
+      await setUp(scene, node, isLast && isAlone ? [...filled, '-force'] : filled, invite);
       return;
     } else if (!isAlone) {
-      const { stdout } = await insist(scene, datacenter, [`${first} ${second}`, ...rest]);
-      inPlaceOfJoin = `-join=${stdout.trim()}`;
+      invite = inviting(scene, datacenter, [`${first} ${second}`, ...rest]);
+      inPlaceOfJoin = await invite();
     }
   }
   throw new Violation(`The refusal of ${node.name} has no command that starts it:\n${refusal}`);

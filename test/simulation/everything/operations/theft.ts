@@ -6,7 +6,7 @@
 import { checkWrites } from '../checks/writes.ts';
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { attempt, demand, insist, nodeAt, setUp } from '../operator.ts';
+import { attempt, demand, insist, inviting, nodeAt, setUp } from '../operator.ts';
 import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 import { backUpNow, sendCopies } from './back-up.ts';
 import { operatorToken } from './join.ts';
@@ -33,10 +33,11 @@ async function bringBack(scene: Scene, site: Datacenter): Promise<void> {
     lost !== first || printed.includes(`has a permit for ${used}, but`);
   const startAgain = async () => {
     await insist(scene, hub, ['federation remove', '-yes', name]);
-    const { stdout } = await insist(scene, hub, ['federation invite', '-untrusted', name]);
+    const invite = inviting(scene, hub, ['federation invite', '-untrusted', name]);
+    const join = await invite();
     const flags = await flagsFor(scene, node);
     await refusesOldTicket(scene, node, loot.recoveryKey);
-    printed = await setUp(scene, node, [...flags, `-join=${stdout.trim()}`]);
+    printed = await setUp(scene, node, [...flags, join], invite);
     site.token = await operatorToken(scene, node);
     scene.losses.push({ datacenter: site, fromMs, untilMs: scene.stage.nowMs() });
   };
