@@ -99,9 +99,13 @@ export class CheckedFiles {
     await this.#tried(this.#spare(name), this.#writeSpare(name, text));
   }
 
+  /** The file and its spare copy stay gone when this resolves, also if the power fails. */
   async remove(name: string): Promise<void> {
-    await this.#disk.remove(this.#spare(name));
-    await this.#disk.remove(this.path(name));
+    for (const path of [this.#spare(name), this.path(name)]) {
+      if (!(await this.#disk.exists(path))) continue;
+      await this.#disk.remove(path);
+      await this.#disk.syncDirectory(dirname(path));
+    }
   }
 
   /** Takes the file out of use, and logs how to bring it back. */

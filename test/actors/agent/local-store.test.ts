@@ -59,6 +59,20 @@ it('restores registrations after a power failure', async () => {
   expect([empty.services.size, empty.checks.size]).toEqual([0, 0]);
 });
 
+it('does not bring back after a power failure what was deregistered', async () => {
+  for (let seed = 0; seed < 20; seed += 1) {
+    const simulation = createSimulation({ seed });
+    const host = simulation.host({ name: 'n1', addresses: ['10.0.0.1'] });
+    const store = storeOf(host);
+    await simulation.settle(store.save(localView(full)));
+    await simulation.settle(store.save(localView(emptyLocalState('n1'))));
+    host.crash();
+    const log = createMemoryLog();
+    const loaded = await simulation.settle(storeOf(host, log).load());
+    expect([loaded.services.size, loaded.checks.size, log.lines]).toEqual([0, 0, []]);
+  }
+});
+
 it('names a registration that cannot be repaired, and sets its checks aside', async () => {
   const { simulation, host } = world();
   const log = createMemoryLog();
