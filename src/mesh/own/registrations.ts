@@ -12,6 +12,7 @@ import { serviceRegistrationInput } from '../../agent/local/bodies.ts';
 import type { LocalService, LocalView, Registration } from '../../agent/local/definitions.ts';
 import { registrationOf } from '../../agent/local/registration.ts';
 import { sidecarId } from '../../agent/local/sidecar.ts';
+import { sameValue } from '../../base/same-value.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import {
   isSocket,
@@ -121,6 +122,28 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
       if (definition.serviceId !== id || definition.run.kind !== 'tcp') continue;
       const run = { ...definition.run, address: checkedAt(address, Port) };
       checks.set(checkId, { ...check, definition: { ...definition, run } });
+    }
+  }
+  return { ...view, services, checks };
+}
+
+/**
+ * Gives the stored parts of each `expose` the token of its sidecar. Each part has a file of its own,
+ * so a crash during a renewal leaves some with a token that is gone, and only the sidecar would
+ * notice that. A service that somebody has replaced since keeps its token, and so do its checks.
+ */
+export function withSidecarTokens(view: LocalView): LocalView {
+  const [services, checks] = [new Map(view.services), new Map(view.checks)];
+  for (const { token, ...own } of registeredSidecars(view)) {
+    if (own.Kind !== 'expose') continue;
+    const made = exposedRegistration(own, { address: '', port: own.SidecarPort }, token);
+    const parent = view.services.get(own.Service);
+    const isAsMade = parent !== undefined && sameValue(parent.service, made.service.service);
+    if (isAsMade && parent.token !== token) services.set(own.Service, { ...parent, token });
+    for (const { id } of [...(isAsMade ? made.checks : []), ...(made.sidecar?.checks ?? [])]) {
+      const check = view.checks.get(id);
+      if (check === undefined || check.definition.token === token) continue;
+      checks.set(id, { ...check, definition: { ...check.definition, token } });
     }
   }
   return { ...view, services, checks };
