@@ -128,25 +128,36 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
 }
 
 /**
- * Gives the stored parts of each `expose` the token of its sidecar. Each part has a file of its own,
- * so a crash during a renewal leaves some with a token that is gone, and only the sidecar would
- * notice that. A service that somebody has replaced since keeps its token, and so do its checks.
+ * Gives the stored parts of each `expose` the token of its sidecar, as a renewal does. Each part has
+ * a file of its own, so a crash during a renewal leaves some with a token that is gone, and only the
+ * sidecar would notice that. A service that somebody has replaced keeps its token, as do its checks.
  */
 export function withSidecarTokens(view: LocalView): LocalView {
   const [services, checks] = [new Map(view.services), new Map(view.checks)];
+  const tokens = new Map<string, string>();
   for (const { token, ...own } of registeredSidecars(view)) {
     if (own.Kind !== 'expose') continue;
-    const made = exposedRegistration(own, { address: '', port: own.SidecarPort }, token);
-    const parent = view.services.get(own.Service);
-    const isAsMade = parent !== undefined && sameValue(parent.service, made.service.service);
-    if (isAsMade && parent.token !== token) services.set(own.Service, { ...parent, token });
-    for (const { id } of [...(isAsMade ? made.checks : []), ...(made.sidecar?.checks ?? [])]) {
-      const check = view.checks.get(id);
-      if (check === undefined || check.definition.token === token) continue;
-      checks.set(id, { ...check, definition: { ...check.definition, token } });
-    }
+    tokens.set(own.ID, token);
+    if (isAsExposed(view, own)) tokens.set(own.Service, token);
+  }
+  for (const [id, local] of view.services) {
+    const token = tokens.get(id) ?? local.token;
+    if (token !== local.token) services.set(id, { ...local, token });
+  }
+  for (const [id, { definition, check }] of view.checks) {
+    const token = tokens.get(definition.serviceId) ?? definition.token;
+    if (token !== definition.token) checks.set(id, { definition: { ...definition, token }, check });
   }
   return { ...view, services, checks };
+}
+
+/** Whether the service behind a sidecar is still the one that `expose` has registered. */
+function isAsExposed({ services, checks }: LocalView, own: OwnSidecar): boolean {
+  const made = exposedRegistration(own, { address: '', port: own.SidecarPort }, '');
+  return (
+    sameValue(services.get(own.Service)?.service, made.service.service) &&
+    made.checks.every(({ id, name }) => checks.get(id)?.definition.name === name)
+  );
 }
 
 export function reachRegistration(

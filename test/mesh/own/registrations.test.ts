@@ -22,7 +22,7 @@ const exposed = (token: string, Host = '', Port = 8080) =>
 async function torn({ service, checks, sidecar }: Registration): Promise<LocalView> {
   if (sidecar === null) throw new Error('an expose has a sidecar');
   const renewed = { ...sidecar.service, token: 'new' };
-  const all = [...checks, ...sidecar.checks];
+  const all = [...checks, ...(sidecar.checks ?? [])];
   const view = {
     ...EMPTY_LOCAL_VIEW,
     services: new Map([service, renewed].map((one) => [one.service.ID, one])),
@@ -62,5 +62,27 @@ it('leaves its token to a service that somebody has replaced', async () => {
   expect(tokensIn(withSidecarTokens(await torn({ ...made, service })))).toMatchObject({
     stock: 'theirs',
     'service:stock': 'theirs',
+  });
+});
+
+it('leaves its token to a service that differs only in its check', async () => {
+  const made = exposed('theirs');
+  const checks = made.checks.map((one) => ({ ...one, name: 'Their own' }));
+  expect(tokensIn(withSidecarTokens(await torn({ ...made, checks })))).toMatchObject({
+    stock: 'theirs',
+    'service:stock': 'theirs',
+  });
+});
+
+it('heals a check that was added to the service, and none of the node', async () => {
+  const made = exposed('gone');
+  const checks = made.checks.flatMap((one) => [
+    one,
+    { ...one, id: 'added' },
+    { ...one, id: 'disk', serviceId: '', token: 'theirs' },
+  ]);
+  expect(tokensIn(withSidecarTokens(await torn({ ...made, checks })))).toMatchObject({
+    added: 'new',
+    disk: 'theirs',
   });
 });
