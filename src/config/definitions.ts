@@ -8,7 +8,8 @@ import { checkRegistrationInput, serviceFileInput } from '../agent/local/bodies.
 import type { ServiceDescription, SidecarDescription } from '../agent/local/described-service.ts';
 import { durationViolation, parseGoDuration } from '../base/go/duration.ts';
 import { JsonNumber, type JsonValue } from '../base/json/parse.ts';
-import type { InputOf, InputShape } from '../model/json/input.ts';
+import type { InputOf } from '../model/json/input.ts';
+import type { InputShape } from '../model/json/input-shape.ts';
 import { type ConfigIssue, fileIssue, valueIssue } from './issues.ts';
 import { isObject, notList, notMap, unconvertible } from './type-words.ts';
 

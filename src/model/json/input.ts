@@ -9,6 +9,8 @@ import { durationViolation, parseGoDuration } from '../../base/go/duration.ts';
 import { JsonDecodeError, JsonNumber, type JsonValue, parseJson } from '../../base/json/parse.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { type GoTime, goTimeFromUnixMs, ZERO_TIME } from '../../wire/msgpack/time.ts';
+import { entriesViolation } from './entries.ts';
+import type { InputShape } from './input-shape.ts';
 import {
   lenientBool,
   lenientFloat,
@@ -34,46 +36,14 @@ export interface JsonInput<T> {
   readonly shape?: InputShape;
 }
 
-export type InputShape =
-  | { readonly kind: 'text' | 'truth' | 'whole' | 'fraction' | 'duration' | 'any' }
-  | { readonly kind: 'list' | 'map'; readonly item: InputShape }
-  | {
-      readonly kind: 'object';
-      readonly name: string;
-      readonly fields: Readonly<Record<string, { readonly shape?: InputShape }>>;
-      /** The field for any spelling of its key; `later`: only later versions have it. */
-      fieldOf(key: string): InputShape | 'later' | undefined;
-    };
-
 export type InputOf<I> = I extends JsonInput<infer T> ? T : never;
-
-/**
- * Each object in a list may become a record with dozens of fields, before any token is looked at. A
- * body has room for 260,000 empty ones, which would hold the agent for a second. The limit is for
- * the whole body, so that it covers every list, also nested ones.
- */
-export const LISTED_OBJECTS_MAX = 32_768;
 
 /** Reads a request body. The message of a JsonDecodeError follows `Request decode failed: `. */
 export function decodeJson<T>(input: JsonInput<T>, body: string): T {
   const value = parseJson(body);
-  const count = listedObjectsIn(value);
-  if (count > LISTED_OBJECTS_MAX) {
-    throw new JsonDecodeError(
-      `its lists have ${count} objects together, and may have at most ${LISTED_OBJECTS_MAX}: send several requests`,
-    );
-  }
+  const excess = entriesViolation(value, input.shape ?? ANY);
+  if (excess !== null) throw new JsonDecodeError(excess);
   return input.read(value, '');
-}
-
-function listedObjectsIn(value: JsonValue): number {
-  let count = 0;
-  if (isList(value)) {
-    for (const one of value) count += (one instanceof Map ? 1 : 0) + listedObjectsIn(one);
-  } else if (value instanceof Map) {
-    for (const one of value.values()) count += listedObjectsIn(one);
-  }
-  return count;
 }
 
 /**

@@ -115,25 +115,6 @@ describe('Go durations', () => {
 });
 
 describe('JSON input', () => {
-  const objects = (count: number) => `[${Array(count).fill('{}').join()}]`;
-  const half = objects(read.LISTED_OBJECTS_MAX / 2);
-
-  it.each([
-    ['one list', objects(32_769)],
-    ['two lists', `{"a":${half},"b":{"c":${objects(16_385)}}}`],
-    ['nested lists', `[{"a":${half},"b":${half}}]`],
-  ])('refuses too many objects in %s, before it reads one', (_, body) => {
-    expect(() => read.decodeJson(read.str, body)).toThrow(
-      'its lists have 32769 objects together, and may have at most 32768',
-    );
-  });
-
-  it('reads the most objects, and does not count texts', () => {
-    expect(read.decodeJson(read.any, objects(read.LISTED_OBJECTS_MAX))).toHaveLength(32_768);
-    const texts = Array(40_000).fill('a');
-    expect(read.decodeJson(read.list(read.str), JSON.stringify(texts))).toEqual(texts);
-  });
-
   const service = read.object(
     { Service: read.str, Port: read.int, Tags: read.list(read.str) },
     { name: 'NodeService', unknown: 'refuse' },

@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { LISTED_OBJECTS_MAX } from '../../../src/model/json/input.ts';
+import { BODY_ENTRIES_MAX } from '../../../src/model/json/entries.ts';
 import { MESSAGE_TYPE } from '../../../src/wire/gossip/messages.ts';
 import { compress } from '../../../src/wire/gossip/packet.ts';
 import { NONCE_BYTES, seal } from '../../../src/wire/gossip/seal.ts';
@@ -353,7 +353,7 @@ const routes = (bytes: number): string =>
   );
 const filtered = (filter: string) => http(`GET /v1/catalog/nodes?filter=${filter}`);
 
-const TOO_MANY_OBJECTS = /^HTTP\/1.1 400.*objects together, and may have at most 32768/s;
+const TOO_MANY_OBJECTS = /^HTTP\/1.1 400.*may have at most 32768 objects in lists/s;
 
 const api = protocol<string>({
   messages: {
@@ -368,7 +368,7 @@ const api = protocol<string>({
     'the most upstreams': () =>
       registration(s.jsonList('"Service":{"Proxy":{"Upstreams":[', '{}', ']}}', 780_000)),
     'the most checks that are read': () =>
-      registration(`"Checks":${JSON.stringify(times(LISTED_OBJECTS_MAX, () => ({})))}`),
+      registration(`"Checks":${JSON.stringify(times(BODY_ENTRIES_MAX, () => ({})))}`),
     'checks just within the limits': () =>
       registration(`"Checks":${JSON.stringify(times(8_192, (at) => ({ Name: `c${at}` })))}`),
     'the most tags': () =>

@@ -1,6 +1,6 @@
 /** The OpenAPI 3.1 document, derived from the descriptions of the operations. */
 
-import type { InputShape } from '../../../model/json/input.ts';
+import type { InputShape } from '../../../model/json/input-shape.ts';
 import { type JsonSchema, orNull, schemaOf } from '../../../model/json/schema.ts';
 import type { ApiRoute, Content, PlacedOperation } from '../operation.ts';
 import type { Parameter } from '../parameters.ts';
