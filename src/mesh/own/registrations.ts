@@ -128,9 +128,11 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
 }
 
 /**
- * Gives the stored parts of each `expose` the token of its sidecar, as a renewal does. Each part has
- * a file of its own, so a crash during a renewal leaves some with a token that is gone, and only the
- * sidecar would notice that. A service that somebody has replaced keeps its token, as do its checks.
+ * Repairs a renewal of tokens that a crash has interrupted. An exposed service, its sidecar and their
+ * checks are stored in separate files, so some of them may still have the deleted token. A renewal
+ * starts only when the sidecar's token is refused, so all of them get the sidecar's token here.
+ *
+ * If somebody has registered the service anew, that service and its checks keep their own tokens.
  */
 export function withSidecarTokens(view: LocalView): LocalView {
   const [services, checks] = [new Map(view.services), new Map(view.checks)];
