@@ -9,7 +9,12 @@
 
 import { createHash } from 'node:crypto';
 import { serviceRegistrationInput } from '../../agent/local/bodies.ts';
-import type { LocalService, LocalView, Registration } from '../../agent/local/definitions.ts';
+import type {
+  CheckDefinition,
+  LocalService,
+  LocalView,
+  Registration,
+} from '../../agent/local/definitions.ts';
 import { registrationOf } from '../../agent/local/registration.ts';
 import { sidecarId } from '../../agent/local/sidecar.ts';
 import { sameValue } from '../../base/same-value.ts';
@@ -132,34 +137,40 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
  * checks are stored in separate files, so some of them may still have the deleted token. A renewal
  * starts only when the sidecar's token is refused, so all of them get the sidecar's token here.
  *
- * If somebody has registered the service anew, that service and its checks keep their own tokens.
+ * What somebody else has added or replaced keeps its own token. An alias check reads the catalog with
+ * its token, and would show its owner whatever the sidecar may read.
  */
 export function withSidecarTokens(view: LocalView): LocalView {
   const [services, checks] = [new Map(view.services), new Map(view.checks)];
-  const tokens = new Map<string, string>();
-  for (const { token, ...own } of registeredSidecars(view)) {
-    if (own.Kind !== 'expose') continue;
-    tokens.set(own.ID, token);
-    if (isAsExposed(view, own)) tokens.set(own.Service, token);
-  }
-  for (const [id, local] of view.services) {
-    const token = tokens.get(id) ?? local.token;
-    if (token !== local.token) services.set(id, { ...local, token });
-  }
-  for (const [id, { definition, check }] of view.checks) {
-    const token = tokens.get(definition.serviceId) ?? definition.token;
-    if (token !== definition.token) checks.set(id, { definition: { ...definition, token }, check });
+  for (const sidecar of view.services.values()) {
+    if (sidecar.runBy !== 'agent' || sidecar.service.Kind !== 'connect-proxy') continue;
+    const { token } = sidecar;
+    const address = String(sidecar.service.Proxy.Config?.['bind_address']);
+    const at = { address, port: sidecar.service.Port };
+    const made = exposedRegistration(described(sidecar), at, token);
+    const parent = view.services.get(made.service.service.ID);
+    const isOurs = parent !== undefined && isAsExposed(view, parent, made);
+    if (isOurs && parent.token !== token) services.set(parent.service.ID, { ...parent, token });
+    for (const one of [...(isOurs ? made.checks : []), ...(made.sidecar?.checks ?? [])]) {
+      const stored = view.checks.get(one.id);
+      if (stored === undefined || !isSameCheck(stored.definition, one)) continue;
+      if (stored.definition.token === token) continue;
+      checks.set(one.id, { ...stored, definition: { ...stored.definition, token } });
+    }
   }
   return { ...view, services, checks };
 }
 
-/** Whether the service behind a sidecar is still the one that `expose` has registered. */
-function isAsExposed({ services, checks }: LocalView, own: OwnSidecar): boolean {
-  const made = exposedRegistration(own, { address: '', port: own.SidecarPort }, '');
+/** Whether `parent` is still the service that `expose` has made. Its check may have been removed. */
+function isAsExposed({ checks }: LocalView, parent: LocalService, made: Registration): boolean {
   return (
-    sameValue(services.get(own.Service)?.service, made.service.service) &&
-    made.checks.every(({ id, name }) => checks.get(id)?.definition.name === name)
+    sameValue(parent.service, made.service.service) &&
+    made.checks.every((one) => isSameCheck(checks.get(one.id)?.definition ?? one, one))
   );
+}
+
+function isSameCheck(one: CheckDefinition, other: CheckDefinition): boolean {
+  return sameValue({ ...one, token: '' }, { ...other, token: '' });
 }
 
 export function reachRegistration(
@@ -248,20 +259,21 @@ export function reachSettings({
 }
 
 /**
- * Returns the current registration of the sidecar `id` with its token replaced, so that it can be
- * registered again; `undefined` if the sidecar is gone.
+ * Returns what must be registered again to give the sidecar `id` a new token; `undefined` if the
+ * sidecar is gone. Its service and the checks of both get the new token only if they have the old one.
  */
 export function withToken(view: LocalView, id: string, token: string): Registration | undefined {
-  const part = (local: LocalService) => ({
-    service: { ...local, token },
-    checks: [...view.checks.values()]
-      .map(({ definition }) => ({ ...definition, token }))
-      .filter(({ serviceId, run }) => serviceId === local.service.ID && run.kind !== 'proxy'),
-  });
   const own = view.services.get(id);
   if (own?.runBy !== 'agent') return undefined;
+  const part = (local: LocalService) => ({
+    service: local.token === own.token ? { ...local, token } : local,
+    checks: Array.from(view.checks.values(), ({ definition }) => definition)
+      .filter(({ serviceId, run }) => serviceId === local.service.ID && run.kind !== 'proxy')
+      .flatMap((check) => (check.token === own.token ? { ...check, token } : [])),
+  });
   const parent = view.services.get(own.service.Proxy.DestinationServiceID);
-  return parent?.token === own.token
-    ? { ...part(parent), sidecar: part(own) }
+  const outer = parent && part(parent);
+  return outer && (outer.service !== parent || outer.checks.length > 0)
+    ? { ...outer, sidecar: part(own) }
     : { ...part(own), sidecar: null };
 }

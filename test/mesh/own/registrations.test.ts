@@ -1,13 +1,21 @@
-/** Goal: a crash in the middle of a token's renewal leaves no part of an `expose` without a token. */
+/**
+ * Goal: the renewal of a token reaches every part of an `expose`, also if a crash interrupts it, and
+ * nothing that belongs to somebody else.
+ */
 
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { createLocalStore } from '../../../actors/agent/local-store.ts';
 import {
+  type CheckDefinition,
   EMPTY_LOCAL_VIEW,
   type LocalView,
   type Registration,
 } from '../../../src/agent/local/definitions.ts';
-import { exposedRegistration, withSidecarTokens } from '../../../src/mesh/own/registrations.ts';
+import {
+  exposedRegistration,
+  withSidecarTokens,
+  withToken,
+} from '../../../src/mesh/own/registrations.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
@@ -74,15 +82,73 @@ it('leaves its token to a service that differs only in its check', async () => {
   });
 });
 
-it('heals a check that was added to the service, and none of the node', async () => {
-  const made = exposed('gone');
-  const checks = made.checks.flatMap((one) => [
-    one,
-    { ...one, id: 'added' },
-    { ...one, id: 'disk', serviceId: '', token: 'theirs' },
-  ]);
-  expect(tokensIn(withSidecarTokens(await torn({ ...made, checks })))).toMatchObject({
-    added: 'new',
-    disk: 'theirs',
+it('heals a service whose check was removed', async () => {
+  const view = await torn({ ...exposed('gone'), checks: [] });
+  expect(tokensIn(withSidecarTokens(view))).toMatchObject({ stock: 'new' });
+});
+
+/** An alias check shows its owner what its token may read. */
+function aliasLike(check: CheckDefinition, id = check.id): CheckDefinition {
+  const run = { kind: 'alias', node: 'vault-1', service: 'payroll' } as const;
+  return { ...check, id, run, token: 'theirs' };
+}
+
+function withChecks(made: Registration, change: (check: CheckDefinition) => CheckDefinition[]) {
+  const { checks, sidecar } = made;
+  return {
+    ...made,
+    checks: checks.flatMap(change),
+    sidecar: sidecar && { ...sidecar, checks: (sidecar.checks ?? []).flatMap(change) },
+  };
+}
+
+const besideEach = (check: CheckDefinition) => [check, aliasLike(check, `beside ${check.id}`)];
+
+it('leaves their tokens to the checks that somebody has added', async () => {
+  const view = await torn(withChecks(exposed('gone'), besideEach));
+  expect(tokensIn(withSidecarTokens(view))).toMatchObject({
+    'service:stock': 'new',
+    'beside service:stock': 'theirs',
+    [`service:${SIDECAR}:1`]: 'new',
+    [`beside service:${SIDECAR}:1`]: 'theirs',
+  });
+});
+
+it('leaves their tokens to checks that have only the IDs and names of its own', async () => {
+  const view = await torn(withChecks(exposed('gone'), (check) => [aliasLike(check)]));
+  expect(tokensIn(withSidecarTokens(view))).toMatchObject({
+    'service:stock': 'theirs',
+    [`service:${SIDECAR}:1`]: 'theirs',
+    [`service:${SIDECAR}:2`]: 'theirs',
+  });
+});
+
+describe('a renewal', () => {
+  /** The tokens of what is registered again, when the sidecar's token `new` is replaced. */
+  async function renewed(made: Registration) {
+    const again = withToken(await torn(made), SIDECAR, 'newer');
+    return Object.fromEntries(
+      [again, again?.sidecar].flatMap((part) => [
+        ...(part ? [[part.service.service.ID, part.service.token]] : []),
+        ...(part?.checks ?? []).map(({ id, token }) => [id, token]),
+      ]),
+    );
+  }
+  const ALL = {
+    stock: 'newer',
+    'service:stock': 'newer',
+    [SIDECAR]: 'newer',
+    [`service:${SIDECAR}:1`]: 'newer',
+    [`service:${SIDECAR}:2`]: 'newer',
+  };
+
+  it('leaves out the checks that have tokens of their own', async () => {
+    expect(await renewed(withChecks(exposed('new'), besideEach))).toEqual(ALL);
+  });
+
+  it('includes the check of a service that was registered anew with another token', async () => {
+    const made = exposed('new');
+    const service = { ...made.service, token: 'theirs' };
+    expect(await renewed({ ...made, service })).toEqual({ ...ALL, stock: 'theirs' });
   });
 });
