@@ -137,8 +137,8 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
  * checks are stored in separate files, so some of them may still have the deleted token. A renewal
  * starts only when the sidecar's token is refused, so all of them get the sidecar's token here.
  *
- * What somebody else has added or replaced keeps its own token. An alias check reads the catalog with
- * its token, and would show its owner whatever the sidecar may read.
+ * Whatever differs from what `expose` makes is somebody else's, and keeps its own token. An alias check
+ * reads the catalog with its token, and would show its owner whatever the sidecar may read.
  */
 export function withSidecarTokens(view: LocalView): LocalView {
   const [services, checks] = [new Map(view.services), new Map(view.checks)];
@@ -266,14 +266,14 @@ export function withToken(view: LocalView, id: string, token: string): Registrat
   const own = view.services.get(id);
   if (own?.runBy !== 'agent') return undefined;
   const part = (local: LocalService) => ({
-    service: local.token === own.token ? { ...local, token } : local,
+    service: { ...local, token },
     checks: Array.from(view.checks.values(), ({ definition }) => definition)
       .filter(({ serviceId, run }) => serviceId === local.service.ID && run.kind !== 'proxy')
       .flatMap((check) => (check.token === own.token ? { ...check, token } : [])),
   });
   const parent = view.services.get(own.service.Proxy.DestinationServiceID);
-  const outer = parent && part(parent);
-  return outer && (outer.service !== parent || outer.checks.length > 0)
-    ? { ...outer, sidecar: part(own) }
+  // A service with another token stays out: if the catalog refused it, the whole renewal would fail.
+  return parent?.token === own.token
+    ? { ...part(parent), sidecar: part(own) }
     : { ...part(own), sidecar: null };
 }

@@ -134,21 +134,23 @@ describe('a renewal', () => {
       ]),
     );
   }
-  const ALL = {
-    stock: 'newer',
-    'service:stock': 'newer',
+  const OF_SIDECAR = {
     [SIDECAR]: 'newer',
     [`service:${SIDECAR}:1`]: 'newer',
     [`service:${SIDECAR}:2`]: 'newer',
   };
 
   it('leaves out the checks that have tokens of their own', async () => {
-    expect(await renewed(withChecks(exposed('new'), besideEach))).toEqual(ALL);
+    expect(await renewed(withChecks(exposed('new'), besideEach))).toEqual({
+      ...OF_SIDECAR,
+      stock: 'newer',
+      'service:stock': 'newer',
+    });
   });
 
-  it('includes the check of a service that was registered anew with another token', async () => {
+  it('does not depend on a service that was registered anew with another token', async () => {
     const made = exposed('new');
     const service = { ...made.service, token: 'theirs' };
-    expect(await renewed({ ...made, service })).toEqual({ ...ALL, stock: 'theirs' });
+    expect(await renewed({ ...made, service })).toEqual(OF_SIDECAR);
   });
 });
