@@ -7,6 +7,10 @@ import type { Host, Undo } from '../stage.ts';
 
 const suffering = new WeakSet<Host>();
 
+export function hasFault({ host }: Node): boolean {
+  return suffering.has(host);
+}
+
 type Begun = readonly [text: string, end: Undo, inEffect?: Promise<void>];
 
 /** A fault of one host that `mayHaveIt`. A node that is joining or being restored is preferred. */

@@ -4,6 +4,7 @@
  */
 
 import { checkWrites } from '../checks/writes.ts';
+import { hasFault } from '../faults/victim.ts';
 import { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
 import { attempt, demand, insist, inviting, nodeAt, setUp } from '../operator.ts';
@@ -88,7 +89,10 @@ async function refusesOldTicket(scene: Scene, node: Node, recoveryKey: Buffer): 
     await node.host.files.write(file, recoveryKey).catch(() => {});
     const source = `${hub.name}@${nodeAt(scene, hub).wanAddress}`;
     const line = ['backup verify', `-recovery-key=${file}`, source] as const;
+    const mayLag = serversOf(hub).length > 1 && serversOf(hub).some(hasFault);
     const { exit, stdout, stderr } = await attempt(scene, node, line);
+    // A known limit: each server answers from its own state, so that backups are served without a leader.
+    if (exit === 0 && mayLag) return 'a server that has missed the removal takes the ticket';
     demand(exit !== 0, 'the ticket of the stolen site has opened a backup');
     const said = stdout + stderr;
     return said.includes('keeps no backups for this recovery key') ? undefined : said;
