@@ -22,7 +22,8 @@ export async function followRemedy(scene: Scene, problem: Shown): Promise<boolea
   // What a site has reported has its remedy in the status of that site.
   if (site !== undefined && problem.at.datacenter !== site) {
     for (const own of await problemsAt(scene, nodeAt(scene, site))) {
-      if (own.Kind === problem.Kind && (await followRemedy(scene, own))) return true;
+      const isMeant = own.Kind === problem.Kind || problem.Kind === 'site.unhealthy';
+      if (isMeant && (await followRemedy(scene, own))) return true;
     }
   }
   let hasCommand = false;
