@@ -137,8 +137,8 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
  * checks are stored in separate files, so some of them may still have the deleted token. A renewal
  * starts only when the sidecar's token is refused, so all of them get the sidecar's token here.
  *
- * Whatever differs from what `expose` makes is somebody else's, and keeps its own token. An alias check
- * reads the catalog with its token, and would show its owner whatever the sidecar may read.
+ * A service or check that a user has added or changed keeps its own token. An alias check reads the
+ * catalog with its token, so with the sidecar's it would show that user all that the sidecar may read.
  */
 export function withSidecarTokens(view: LocalView): LocalView {
   const [services, checks] = [new Map(view.services), new Map(view.checks)];

@@ -1,6 +1,6 @@
 /**
- * Goal: the renewal of a token reaches every part of an `expose`, also if a crash interrupts it, and
- * nothing that belongs to somebody else.
+ * Goal: the renewal of a token reaches every part of an `expose`, also if a crash interrupts it.
+ * Services and checks that users have registered with other tokens keep those tokens.
  */
 
 import { describe, expect, it } from 'vitest';
