@@ -6,7 +6,6 @@ import {
   configEntryRow,
 } from '../../../src/model/config-entry/config-entry.ts';
 import { ENTRY_RECORDS } from '../../../src/model/config-entry/kinds.ts';
-import { decodeJson } from '../../../src/model/json/input.ts';
 import { inputOf } from '../../../src/model/json/record-input.ts';
 import type { RecordCodec } from '../../../src/model/record.ts';
 import { CONFIG_ENTRY_APPLY } from '../../../src/rpc/methods/config-entry.ts';
@@ -16,7 +15,7 @@ import { type Answered, ROOT } from '../../support/acl/acl-agent.ts';
 import { testCertificate } from '../../support/protocols/tls-files.ts';
 import type { Json, SampleObject } from './cases.ts';
 import type { Names, Server } from './server.ts';
-import { answered, pathOf, type Subject } from './subject.ts';
+import { answered, pathOf, readUnlimited, type Subject } from './subject.ts';
 
 const { certPem, keyPem } = testCertificate('web');
 
@@ -161,7 +160,7 @@ function applied(server: Server, value: Json, Kind: string): Promise<Answered> {
     RecordCodec<object>,
     'zero'
   > as RecordCodec<object>;
-  const entry = decodeJson(inputOf(record), JSON.stringify(value));
+  const entry = readUnlimited(inputOf(record), value);
   const Entry = configEntryRow(encode(record, entry), Kind);
   const sent = encode(ConfigEntryRequest, {
     Kind,

@@ -1,6 +1,8 @@
 /** What the test must be told about a stored record. Its fields come from its description. */
 
 import { textOf } from '../../../src/base/errors/text.ts';
+import { parseJson } from '../../../src/base/json/parse.ts';
+import type { JsonInput } from '../../../src/model/json/input.ts';
 import type { Answered } from '../../support/acl/acl-agent.ts';
 import type { Json, SampleObject } from './cases.ts';
 import type { Names, Server } from './server.ts';
@@ -28,6 +30,11 @@ export interface Subject {
 }
 
 export const pathOf = encodeURIComponent;
+
+/** Reads a value for the way `beyond`, where the limit of an HTTP body does not apply. */
+export function readUnlimited<T>(input: JsonInput<T>, value: Json): T {
+  return input.read(parseJson(JSON.stringify(value)), '');
+}
 
 /** The outcome of a write that is no HTTP request, in the form of one. */
 export function answered(write: Promise<unknown>): Promise<Answered> {

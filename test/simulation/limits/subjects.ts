@@ -7,12 +7,11 @@ import {
 } from '../../../src/agent/local/bodies.ts';
 import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
 import { registrationOf } from '../../../src/agent/local/registration.ts';
-import { decodeJson } from '../../../src/model/json/input.ts';
 import { type Answered, ROOT } from '../../support/acl/acl-agent.ts';
 import { type Json, jsonOf, type SampleObject } from './cases.ts';
 import { ENTRY_SUBJECTS, entryNames, KEYS } from './entries.ts';
 import type { Server } from './server.ts';
-import { answered, pathOf, type Subject, type Way } from './subject.ts';
+import { answered, pathOf, readUnlimited, type Subject, type Way } from './subject.ts';
 
 const PROXY: SampleObject = {
   DestinationServiceName: 'web',
@@ -69,7 +68,7 @@ const serviceOfAgent: Subject = {
     way === 'limited'
       ? server.write('PUT /v1/agent/service/register', value)
       : asStored(server, () => {
-          const body = decodeJson(serviceRegistrationInput, JSON.stringify(value));
+          const body = readUnlimited(serviceRegistrationInput, value);
           return server.context.local.registerService(registrationOf(body, ROOT, 'client'), 'keep');
         }),
   change: (server, value) => flap(server, first(value['Check'], 'CheckID') ?? 'c0'),
@@ -87,7 +86,7 @@ const checkOfAgent: Subject = {
     way === 'limited'
       ? server.write('PUT /v1/agent/check/register', value)
       : asStored(server, () => {
-          const body = decodeJson(checkRegistrationInput, JSON.stringify(value));
+          const body = readUnlimited(checkRegistrationInput, value);
           const known = { id: body.ID, name: body.Name, serviceId: '', token: ROOT };
           const check = checkDefinition(body, { ...known, origin: 'client' });
           return server.context.local.registerCheck(check);
