@@ -1,5 +1,6 @@
 /** Binds the pusher to the local store and the servers of the secondaries. */
 
+import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import { federationPusherMachine, gatewayText } from '../../machines/leader/federation-pusher.ts';
 import type { PushTarget } from '../../machines/leader/push-targets.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -26,9 +27,6 @@ export interface FederationPusherDeps {
   /** The primary's identity and history; `null` if it has no record of them. */
   readonly stamp: () => Promise<PrimaryStamp | null>;
 }
-
-/** The answer of Consul servers to a push. */
-const NO_METHOD = "can't find method";
 
 export function createFederationPusherActor(
   deps: FederationPusherDeps,
@@ -83,7 +81,7 @@ async function push(
         server: server.node,
         error: text,
       });
-      if (text.includes(NO_METHOD)) return true;
+      if (isUnknownMethod(text)) return true;
     }
   }
   return false;

@@ -1,5 +1,6 @@
 /** Asks the agent to compare or repair the data of its servers, and words the answers. */
 
+import { isUnknownMethod } from '../rpc/errors.ts';
 import { printable } from '../base/text/printable.ts';
 import {
   COMPARISON_LIMIT_MS,
@@ -29,7 +30,7 @@ async function request(api: AgentApi, method: 'GET' | 'PUT', path: string, query
   const { status, body } = await api.ask({ method, path, query, timeoutMs: COMPARISON_LIMIT_MS });
   const text = body.toString('utf8');
   if (status === 200) return JSON.parse(text);
-  if (status !== 404 && !text.includes("can't find")) throw new UnexpectedStatusError(status, text);
+  if (status !== 404 && !isUnknownMethod(text)) throw new UnexpectedStatusError(status, text);
   throw new CannotCompareError(
     'This agent or its servers run Consul or an earlier release, which cannot compare. Run the command on a server of this release.',
   );

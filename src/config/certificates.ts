@@ -4,6 +4,7 @@
  * would fail.
  */
 
+import { splitCertificates } from '../base/text/pem-certificates.ts';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { afterSentence, mobius } from '../base/shell/command.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
@@ -106,19 +107,12 @@ function federationIssues(
  * during the handshake.
  */
 function isIssued(certificate: X509Certificate, material: TlsMaterial): boolean {
-  const several = (material.identity?.certPem.match(/BEGIN CERTIFICATE/g) ?? []).length > 1;
+  const several = splitCertificates(material.identity?.certPem ?? '').length > 1;
   if (several) return true;
-  return material.caPem
-    .flatMap(
-      (pem) =>
-        pem.match(
-          /-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g,
-        ) ?? [],
-    )
-    .some((pem) => {
-      const ca = readCertificate(pem);
-      return ca !== undefined && certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
-    });
+  return material.caPem.flatMap(splitCertificates).some((pem) => {
+    const ca = readCertificate(pem);
+    return ca !== undefined && certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
+  });
 }
 
 function caName(plan: AgentPlan): string {

@@ -4,7 +4,7 @@
  * Node's `allowPartialTrustChain` would do for clients, but its servers drop that option.
  */
 
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+import { replaceCertificates } from '../base/text/pem-certificates.ts';
 
 const SEQUENCE = 0x30;
 /** The purposes that an anchor is trusted for, with their object identifiers in DER. */
@@ -15,7 +15,7 @@ const PURPOSES: ReadonlyMap<string, Buffer> = new Map([
 
 /** The value of Node's option `ca` that trusts every certificate of these PEM texts. */
 export function trustAnchors(caPem: readonly string[]): string[] {
-  return caPem.map((text) => text.replace(CERTIFICATE, asAnchor));
+  return caPem.map((text) => replaceCertificates(text, asAnchor));
 }
 
 function asAnchor(pem: string): string {
@@ -30,7 +30,7 @@ function asAnchor(pem: string): string {
     const lines = Buffer.concat([raw, trust])
       .toString('base64')
       .replace(/.{1,64}/g, '$&\n');
-    return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`;
+    return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
   } catch {
     // Node reports a damaged certificate when it makes the context.
     return pem;

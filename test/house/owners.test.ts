@@ -64,6 +64,19 @@ describe('the source', () => {
       'Return this state from each run as the memory of periodicDuty (actors/leader/periodic-duty.ts), or give the duty a chart of its own',
     ).toEqual([]);
   });
+
+  it('needs each of its exceptions', () => {
+    const listUnused = (exceptions: object, names: readonly string[]) =>
+      Object.keys(exceptions).filter((name) => !names.includes(name));
+    const valueNames = found.values.map(({ name }) => name);
+    const lockNames = found.locks.map(({ name }) => name);
+    const unused = [
+      ...listUnused(SHARED_VALUES, valueNames),
+      ...listUnused(LOCKS, lockNames),
+      ...listUnused(CLOSURE_STATE, found.closures),
+    ];
+    expect(unused, 'Delete these entries of owners/exceptions.ts').toEqual([]);
+  });
 });
 
 describe('in a sample', () => {

@@ -3,6 +3,7 @@
  * that cannot be had is noted as missing, and the others are collected all the same.
  */
 
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { filesSince } from '../../agent/recording/ring.ts';
 import { withoutSecrets } from '../../agent/recording/scrub.ts';
 import type { Recording } from '../../model/cluster/recording.ts';
@@ -171,7 +172,7 @@ async function addHistory(collection: Collection): Promise<void> {
 function reasonOf(error: unknown): unknown {
   const isUnknown =
     error instanceof UnexpectedStatusError &&
-    (error.status === 404 || error.message.includes("can't find method"));
+    (error.status === 404 || isUnknownMethod(error.message));
   return isUnknown ? NO_RECORDER : error;
 }
 

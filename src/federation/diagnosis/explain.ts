@@ -3,6 +3,7 @@
  * the other (`survey.ts`), and passes both results to `verdict.ts`, which names the cause.
  */
 
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Explanation, Survey } from '../../model/federation/federation-explain.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
@@ -97,7 +98,7 @@ async function ask(deps: ExplainDeps, datacenter: string, to: string): Promise<S
     return { survey: found };
   } catch (error) {
     const text = textOf(error);
-    if (/can't find (method|service)/.test(text)) return { unasked: 'unsupported' };
+    if (isUnknownMethod(text)) return { unasked: 'unsupported' };
     return { unasked: 'failed', error: text };
   } finally {
     reaching.end();

@@ -8,6 +8,7 @@
  * (`passes.ts`).
  */
 
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
@@ -15,7 +16,6 @@ import { DOMAIN } from '../joining/authority.ts';
 import { digestOf } from './digest.ts';
 import { hasPass } from './pass-uris.ts';
 
-const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 // Linear: it is anchored, and has one repetition.
 const ROLE_NAME = new RegExp(`^DNS:(server|client)\\.([a-z0-9-]+)\\.${DOMAIN}$`);
 
@@ -97,7 +97,7 @@ const PARSED = new WeakMap<readonly string[], readonly Authority[]>();
 function authoritiesIn(pems: readonly string[]): readonly Authority[] {
   const known =
     PARSED.get(pems) ??
-    (pems.join('\n').match(CERTIFICATE_BLOCK) ?? []).map((block) => {
+    splitCertificates(pems.join('\n')).map((block) => {
       const certificate = new X509Certificate(block);
       return { certificate, key: digestOf(spkiIn(certificate)) };
     });

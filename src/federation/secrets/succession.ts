@@ -7,6 +7,7 @@
  * from which it fetches the new secrets.
  */
 
+import { replaceCertificates, splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import type { RecordOf } from '../../state/rows/row.ts';
 import type { ROWS } from '../../state/rows/table.ts';
@@ -26,8 +27,6 @@ import type { SharedSecrets } from './shared-secrets.ts';
  */
 export const CHAIN_MAX = 16;
 
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/g;
-
 /** A datacenter's CA with its key. */
 export type Authority = RecordOf<typeof ROWS.authority>;
 
@@ -38,7 +37,7 @@ export function successorOf(
 ): Authority {
   const former = [...(old.former ?? []), pinOf(old.certPem)];
   const made = createAuthority(datacenter, making, former.length + 1);
-  const chain = [endorse(made.certPem, old, making), ...certificatesIn(old.chainPem ?? '')];
+  const chain = [endorse(made.certPem, old, making), ...splitCertificates(old.chainPem ?? '')];
   return { ...made, chainPem: chain.slice(0, CHAIN_MAX).join(''), former, madeFor: rotation };
 }
 
@@ -64,13 +63,9 @@ export function presentAuthority(facts: SharedSecrets, certPem: string): string 
  * Replaces each CA certificate in a PEM text by its latest successor, if a rotation has made one.
  */
 export function presentTrust(facts: SharedSecrets, trustedPem: string): string {
-  return trustedPem.replace(CERTIFICATE, (certPem) => presentAuthority(facts, certPem));
+  return replaceCertificates(trustedPem, (certPem) => presentAuthority(facts, certPem));
 }
 
 export function isIssuedBy(certPem: string, authorityPem: string): boolean {
   return new X509Certificate(certPem).verify(new X509Certificate(authorityPem).publicKey);
-}
-
-function certificatesIn(text: string): readonly string[] {
-  return text.match(CERTIFICATE) ?? [];
 }

@@ -3,6 +3,7 @@
  * warns before they do.
  */
 
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import { DAY_MS } from '../../base/time.ts';
 import type { CARoot } from '../../model/ca/connect-ca.ts';
@@ -17,8 +18,6 @@ const WARNING_MS = 30 * DAY_MS;
 const CRITICAL_MS = 7 * DAY_MS;
 /** A certificate that lives less than this is warned of in the last quarter of its life. */
 const LONG_LIFE_MS = 4 * WARNING_MS;
-
-const PEM = /-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g;
 
 export type CertificateKind = 'server' | 'ca' | 'mesh-root' | 'mesh-intermediate';
 
@@ -81,7 +80,7 @@ export function meshLifetimes(roots: readonly CARoot[], place: 'primary' | 'seco
 
 /** A malformed certificate is left out: the start and each reload refuse those that are used. */
 function certificatesIn(pem: string): readonly X509Certificate[] {
-  return (pem.match(PEM) ?? []).flatMap((text) => {
+  return splitCertificates(pem).flatMap((text) => {
     try {
       return [new X509Certificate(text)];
     } catch {

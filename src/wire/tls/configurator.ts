@@ -4,6 +4,7 @@
  * replaced while running (reload); existing connections keep the old ones.
  */
 
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import type {
   TlsClientOptions,
@@ -351,11 +352,7 @@ export class TlsConfigurator {
 
 /** SHA-256 of the certificates in a PEM text, lower-case hex. */
 export function fingerprintsOf(pem: string): readonly string[] {
-  const blocks =
-    pem.match(
-      /-----BEGIN CERTIFICATE-----(?:(?!-----BEGIN CERT)[\s\S])*?-----END CERTIFICATE-----/g,
-    ) ?? [];
-  return blocks.map((block) =>
+  return splitCertificates(pem).map((block) =>
     new X509Certificate(block).fingerprint256.replaceAll(':', '').toLowerCase(),
   );
 }

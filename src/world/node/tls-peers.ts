@@ -1,5 +1,6 @@
 /** What the certificates of a TLS peer say. */
 
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import type {
   DetailedPeerCertificate,
@@ -10,8 +11,6 @@ import type { CertificateSummary, PeerCertificate } from '../world.ts';
 
 /** Limit of certificates from a leaf to its root; no chain that verifies is longer. */
 const CHAIN_MAX = 100;
-
-const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 export interface VerifiedPeer {
   readonly certificate: PeerCertificate;
@@ -52,7 +51,7 @@ export function readPeer(
 
 /** When the next of the certificates in these texts expires, in Unix milliseconds. */
 export function nextExpiryOf(pems: readonly string[]): number {
-  const ends = (pems.join('\n').match(CERTIFICATE_BLOCK) ?? []).map((block) => {
+  const ends = splitCertificates(pems.join('\n')).map((block) => {
     try {
       return Date.parse(new X509Certificate(block).validTo);
     } catch {
@@ -95,7 +94,7 @@ function namesOf(certificate: NodeCertificate, kind: 'DNS:' | 'URI:'): readonly 
 function rootOf(chain: readonly DetailedPeerCertificate[], caPem: readonly string[]) {
   const last = chain.at(-1);
   if (last?.issuerCertificate === last) return last;
-  const trusted = (caPem.join('\n').match(CERTIFICATE_BLOCK) ?? []).flatMap((block) => {
+  const trusted = splitCertificates(caPem.join('\n')).flatMap((block) => {
     try {
       return new X509Certificate(block);
     } catch {

@@ -68,7 +68,4 @@ export const LOCKS: Reasons = {
 export const CLOSURE_STATE: Reasons = {
   'actors/server/change-log.ts: new Comparison':
     'it holds the last state of every item that is compared, which is too large to copy or show each second',
-  'actors/assembly/history-parts.ts: copier': 'it is the HistoryCopier of the next entry',
-  'actors/assembly/history-parts.ts: new HistoryCopier':
-    'it remembers only which servers it has asked; a restart asks them again, and copies nothing twice',
 };

@@ -1,5 +1,6 @@
 /** `/v1/internal/acl/why`, a route of our own: why a token may or may not do something. */
 
+import { unknownMethodText } from '../../../rpc/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { ACLExplainRequest, type ACLExplanation, type ACLReason } from '../../../model/acl/rpc.ts';
 import * as input from '../../../model/json/input.ts';
@@ -91,7 +92,7 @@ async function why(
   if (Path === '') {
     if (Method === '') throw prefixedBadRequest('Missing Method');
     const answer = await ask({ Method, Name }).catch((error: unknown) => {
-      const isUnknown = textOf(error).includes(`can't find method ${Method}`);
+      const isUnknown = textOf(error).includes(unknownMethodText(Method));
       throw isUnknown ? badRequest(textOf(error)) : error;
     });
     return answered({ ...about, refused: answer.Refused, status: 0, explanations: [answer] });

@@ -1,5 +1,6 @@
 /** `/v1/federation/explain`: walks the way between two datacenters now. */
 
+import { isUnknownMethod } from '../../../rpc/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { remedyText } from '../../../base/shell/remedy.ts';
 import { found } from '../../../federation/problems/found.ts';
@@ -138,5 +139,5 @@ function ofPeering({ from, to }: Explanation, peering: Peering): Explanation {
 }
 
 function worded(error: unknown): unknown {
-  return textOf(error).includes("can't find method") ? new HttpError(501, NOT_OURS) : error;
+  return isUnknownMethod(textOf(error)) ? new HttpError(501, NOT_OURS) : error;
 }

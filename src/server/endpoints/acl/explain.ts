@@ -5,6 +5,7 @@
  * may see.
  */
 
+import { unknownMethodText } from '../../../rpc/errors.ts';
 import type { Authorizer, Right } from '../../../acl/authorizer.ts';
 import { isRight } from '../../../acl/authorizer.ts';
 import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
@@ -48,7 +49,7 @@ export function explainEndpoints(
       }
       const served = byName.get(request.Method);
       if (request.Method !== '' && served === undefined) {
-        throw new RpcError(`rpc: can't find method ${request.Method}`);
+        throw new RpcError(unknownMethodText(request.Method));
       }
       const call = served === undefined ? {} : callOf(served, request);
       const may = request.AccessorID === '' ? questions.plain : await acls.resolve(request.Token);

@@ -1,12 +1,11 @@
 /** Renews a certificate that a CA has issued. */
 
+import { splitCertificates } from '../../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import { DAY_MS } from '../../../base/time.ts';
 import { signAgain } from './certificate.ts';
 import { PkiError } from './pki-error.ts';
 import { type Issued, type Making, readCa } from './x509.ts';
-
-const FIRST_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\r?\n?/;
 
 export function validityOf({ validFrom, validTo }: X509Certificate) {
   return { notBeforeMs: Date.parse(validFrom), notAfterMs: Date.parse(validTo) };
@@ -22,7 +21,7 @@ export function renewCertificate(
   ca: Issued,
   { random, nowMs }: Making,
 ) {
-  const [block] = FIRST_CERTIFICATE.exec(text) ?? [];
+  const [block] = splitCertificates(text);
   if (block === undefined)
     throw new PkiError('it holds no certificate in PEM form, saved as UTF-8');
   // The result is written as a public file.
