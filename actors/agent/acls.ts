@@ -5,6 +5,7 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
+import { ANONYMOUS_SECRET } from '../../src/acl/builtin.ts';
 import { DiagnosisTokens } from '../../src/acl/diagnosis-rights.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { accessorIn, StoreTokens } from '../../src/acl/store-tokens.ts';
@@ -42,6 +43,7 @@ export function storedAcls({ plan, role, world, log, managed }: Foundation, stor
     diagnosis: new DiagnosisTokens(store, world.clock, () => managed?.record.agentToken),
     usesStoredTokens: () => role.isPrimary || role.replicatesTokens,
     isStored: (secret: string) => own.has(secret),
+    hasOwnTurns: (secret: string) => secret !== ANONYMOUS_SECRET && own.has(secret),
     settings: { keyListPolicy },
     defaultPolicy,
   };
@@ -124,8 +126,10 @@ function onceCaughtUp(
  * The same for the routes of this agent: requests wait until the tokens have been read from its
  * disk.
  */
-export function restoredGuard(deps: ReadDeps, { resolve, tokenOf }: ServerAcls): TokenResolver {
+export function restoredGuard(deps: ReadDeps, acls: ServerAcls): TokenResolver {
+  const { resolve, tokenOf } = acls;
   return {
+    hasOwnTurns: (secret) => acls.hasOwnTurns?.(secret) ?? false,
     accessorOf: (secret) => accessorIn(deps.store.view(), secret),
     tokenOf,
     async resolve(secret) {

@@ -15,6 +15,8 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { codeOf } from '../../src/world/errors.ts';
 import type { LoadMeter } from '../../src/world/load/meter.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
+import { findFairQueue } from '../../src/world/queue/fair-queue.ts';
+import { createClientJob } from '../../src/world/queue/job.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { closeAll, listenersSpec } from './listeners.ts';
 
@@ -51,7 +53,8 @@ export async function dnsListener(
     desk.responder = responderFor({ ...plan, dns });
   };
   const answer: Respond = (question, client) => desk.responder.answer(question, client);
-  const respond = timed(context, base.load ? metered(base.load, context, answer) : answer);
+  const counted = base.load ? metered(base.load, context, answer) : answer;
+  const respond = timed(context, queueQuestions(context, counted));
   const warn = limitedWarnings(context.log, world.clock);
   const refused = (from: string, why: string): void =>
     warn(`Closed the TCP connection of a client: ${why}`, from, { from });
@@ -82,6 +85,14 @@ export function dnsContext(base: Foundation, http: HttpContext): DnsContext {
     metrics: base.metrics,
     log: base.log.child('dns'),
   };
+}
+
+/** Answers each question in a turn of its address. One for which there is no room gets no answer. */
+function queueQuestions({ world }: DnsContext, respond: Respond): Respond {
+  const queue = findFairQueue(world.clock);
+  const drop = () => null;
+  return (question, client) =>
+    queue.admit(createClientJob('', client.address), () => respond(question, client), drop);
 }
 
 /** Measures the duration of questions, under Consul's names. */

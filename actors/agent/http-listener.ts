@@ -70,6 +70,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
       oldNames: plan.telemetry.oldNames,
       node: context.agent.own.node,
     }),
+    hasOwnTurns: context.acls?.hasOwnTurns,
     metering: deps.load && { meter: deps.load, defaultToken: () => context.agent.defaultToken() },
     connectionsPerClientMax: () => deps.limits().httpMaxConnsPerClient,
     headerBytesMax: plan.http.headerBytesMax,

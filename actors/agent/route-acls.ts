@@ -6,7 +6,7 @@ import type { RpcCaller } from '../../src/rpc/method.ts';
 import { RemoteTokens } from '../../src/rpc/tokens/remote-tokens.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 
-export type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf' | 'tokenOf'>;
+export type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf' | 'tokenOf' | 'hasOwnTurns'>;
 
 /** The token resolver for routes that the agent answers itself; none without ACLs. */
 export function agentAcls(
@@ -34,5 +34,7 @@ export function agentAcls(
   const accessorOf: HttpAcls['accessorOf'] = (secret) =>
     ofThisAgent(secret) ? '' : (decides.accessorOf?.(secret) ?? '');
   const tokenOf = (secret: string) => decides.tokenOf?.(secret) ?? null;
-  return { acls: { resolve, accessorOf, tokenOf, tokens, defaultPolicy } };
+  // A client agent passes most tokens on unchecked. An invented one only gets a short refusal.
+  const hasOwnTurns = server?.hasOwnTurns ?? (() => true);
+  return { acls: { resolve, accessorOf, tokenOf, hasOwnTurns, tokens, defaultPolicy } };
 }

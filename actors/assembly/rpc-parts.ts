@@ -57,6 +57,7 @@ export function serverRpcParts(
     wrap,
     unknownField: unknownFieldLog(base.log.child('rpc')),
     admit: (method, remote) => limit.admit(method, remote),
+    hasOwnTurns: acls?.hasOwnTurns,
     isServerAt: (address) =>
       isServerAt(base.views, raft.consensus.view().configuration.servers, address),
     dispatch: (served, request, origin) => {

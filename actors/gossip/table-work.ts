@@ -110,7 +110,7 @@ export class TableWork {
 
   #queue(steps: Steps<void>): void {
     const run = async (): Promise<void> => {
-      const turns = new Turns(this.#clock);
+      const turns = new Turns(this.#clock, 'raft or gossip');
       await turns.next();
       while (steps.next().done !== true) if (turns.over) await turns.next();
     };

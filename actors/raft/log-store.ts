@@ -277,7 +277,7 @@ export class LogStore {
     const segment = this.#segments.at(-1) as Segment;
     const salt = decodeSegmentHeader(bytes)?.salt ?? 0;
     let place: FramePlace = { offset: SEGMENT_HEADER_BYTES, number: 0, salt };
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, 'raft or gossip');
     while (place.offset < bytes.length) {
       const frame = decodeFrame(bytes, place);
       if (!frame.ok) return { ...place, torn: frame.torn, reason: frame.reason };

@@ -129,3 +129,6 @@ export function unknownMethodText(name: string): string {
 export function isUnknownMethod(text: string): boolean {
   return text.includes("rpc: can't find ");
 }
+
+/** The refusal of a request for which the fair queue has no room. Agents repeat the call. */
+export const OVERLOADED = `${SERVER_RATE_EXCEEDED}: this server gets more requests than it can answer in time`;

@@ -9,6 +9,7 @@
 import type { QueryMeta, QueryOptions } from '../model/blocks.ts';
 import type { Consensus } from '../state/consensus.ts';
 import type { StoreSource } from '../state/store/store.ts';
+import { findFairQueue } from '../world/queue/fair-queue.ts';
 import type { Clock, Endpoint, TlsHandshake } from '../world/world.ts';
 import type { CallControl, RpcPool } from './client/pool.ts';
 import type { RpcOrigin } from './method.ts';
@@ -96,7 +97,7 @@ export class FollowerReads {
     const isAlone = this.#next === undefined;
     this.#next ??= this.#batch(leader);
     if (!isAlone || LISTS.has(method)) this.#next.waitsForDisk = true;
-    const index = await this.#next.index;
+    const index = await findFairQueue(this.#deps.clock).resumeAfter(this.#next.index);
     if (index === 0) return undefined;
     const trial = new Trial(origin);
     try {

@@ -6,6 +6,7 @@
 import { textOf } from '../base/errors/text.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import { caught } from '../world/maybe-promise.ts';
+import { findFairQueue } from '../world/queue/fair-queue.ts';
 import { WaitController } from '../world/signals.ts';
 import type { Clock, Random } from '../world/world.ts';
 import { type CallReport, didNotGetThrough } from './call-report.ts';
@@ -370,6 +371,8 @@ export class RpcForwarder implements RpcCaller {
   ): Promise<Reply> {
     const { clock, random } = this.#options;
     const holdMs = this.#options.holdTimeoutMs ?? HOLD_TIMEOUT_MS;
+    const queue = findFairQueue(clock);
+    const job = queue.current;
     let until: number | undefined;
     for (;;) {
       const beganAt = clock.monotonic();
@@ -388,6 +391,8 @@ export class RpcForwarder implements RpcCaller {
       // busy to accept the leader's connection.
       const leftMs = this.#awaitsLeader() ? until - clock.monotonic() : 0;
       await this.#pause(leftMs + jitterMs, origin.signal);
+      const turn = queue.awaitTurn(job);
+      if (turn !== undefined) await turn;
     }
   }
 

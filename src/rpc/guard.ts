@@ -10,15 +10,13 @@ import { accessorIn } from '../acl/store-tokens.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { after } from '../world/maybe-promise.ts';
+import { findFairQueue } from '../world/queue/fair-queue.ts';
 import { WaitController } from '../world/signals.ts';
-import { inTurns, type Steps } from '../world/turns.ts';
+import { atOnceOrInTurns, type Steps } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
 import { FilteredAnswers, type RightsWatch } from './changed-rights.ts';
 import { RpcError, type RpcOrigin, type ServedMethod } from './method.ts';
 import type { Demand, NeedsSettings } from './needs.ts';
-
-/** Number of rows that are filtered at once. Longer lists are filtered in turns. */
-const SHORT_LIST_MAX = 100;
 
 const RIGHTS_CHANGED = new Error('the rights of the token have changed');
 
@@ -56,7 +54,9 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
         ? guard.resolve(tokenOf(request))
         : pending.then(() => guard.resolve(tokenOf(request)));
     if (resolved instanceof Promise)
-      return resolved.then((may) => permitted(request, demands, may));
+      return findFairQueue(deps.clock)
+        .resumeAfter(resolved)
+        .then((may) => permitted(request, demands, may));
     return permitted(request, demands, resolved);
   }
 
@@ -109,9 +109,11 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
   async function awaited(request: unknown, origin: RpcOrigin, may: Authorizer, indexMin: number) {
     const atOnce = { ...(request as object), MinQueryIndex: 0 };
     if (indexMin > minQueryIndexOf(request)) return answer(atOnce, origin, may);
-    const whole = await (needs.shown === undefined
-      ? handle(request, origin)
-      : unlessRightsChange(request, origin, may));
+    const pending =
+      needs.shown === undefined
+        ? handle(request, origin)
+        : unlessRightsChange(request, origin, may);
+    const whole = await findFairQueue(deps.clock).resumeAfter(Promise.resolve(pending));
     // The token may have lost rights during the blocking query.
     if (whole !== RIGHTS_CHANGED) return shown(request, origin, whole, await allowed(request));
     // Notes whether the old rights hid something: the client may have its answer from another server.
@@ -146,7 +148,7 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     if (may === null || needs.shown === undefined) return reply;
     const seen = visiblePart(request, reply, may);
     if (seen === reply) return seen;
-    return after(isSteps(seen) ? finished(seen, deps.clock, origin) : seen, (part) => {
+    return after(isSteps(seen) ? atOnceOrInTurns(seen, deps.clock, origin) : seen, (part) => {
       if (part === reply) return part;
       filtered.note(tokenOf(request), may);
       origin.filtered?.();
@@ -169,15 +171,6 @@ function contains(value: unknown, text: string): boolean {
 
 function isSteps(shown: unknown): shown is Steps<unknown> {
   return typeof shown === 'object' && shown !== null && 'next' in shown;
-}
-
-/** Long lists are filtered only while the client is connected. */
-function finished<T>(steps: Steps<T>, clock: Clock, origin: RpcOrigin): T | Promise<T> {
-  for (let row = 0; row < SHORT_LIST_MAX; row += 1) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-  return inTurns(steps, clock, origin.signal);
 }
 
 function tokenOf(request: unknown): string {

@@ -1,17 +1,16 @@
 /**
  * Splits long work into turns of about a millisecond, so that other tasks on the event loop run in
- * between. A snapshot of a million keys is encoded and decoded without delaying heartbeats.
+ * between. Each later turn waits in the fair queue. A snapshot of a million keys is
+ * encoded and decoded without delaying heartbeats.
  */
 
+import { pause } from './pause.ts';
+import { findFairQueue } from './queue/fair-queue.ts';
+import type { Job } from './queue/job.ts';
 import type { Clock } from './world.ts';
 
 /** Length of one turn, after which other tasks run. */
 export const TURN_MS = 1;
-/**
- * Length of the first turn while other long work is waiting. Without this limit, twenty clients
- * that request long lists at the same time would block the loop for twenty turns.
- */
-const SHORT_TURN_MS = TURN_MS / 8;
 /**
  * Bytes that are processed between two checks of the clock: a small part of a turn, even in cold
  * code.
@@ -21,29 +20,34 @@ const PIECE_BYTES = 4_096;
 /** Long work that yields after each step. A step takes well below a millisecond. */
 export type Steps<T> = Generator<undefined, T>;
 
-/** Callbacks of long work that waits for its next turn, by clock. */
-const QUEUES = new WeakMap<Clock, (() => void)[]>();
+/** Whose work it is. That of raft and gossip goes on in each round of the event loop, past the queue. */
+type Owner = Job | 'raft or gossip';
+
+/** Whoever waits for long work. Its signal is read only if the work takes several turns. */
+export interface Abortable {
+  readonly signal: Pick<AbortSignal, 'throwIfAborted'>;
+}
 
 export class Turns {
   readonly #clock: Clock;
+  readonly #owner: Owner;
   #beganMs: number;
-  #lengthMs: number;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, owner: Owner = findFairQueue(clock).current) {
     this.#clock = clock;
+    this.#owner = owner;
     this.#beganMs = clock.monotonic();
-    this.#lengthMs = (QUEUES.get(clock)?.length ?? 0) > 0 ? SHORT_TURN_MS : TURN_MS;
   }
 
   /** Whether the turn is over. Check it between steps of a millisecond or less. */
   get over(): boolean {
-    return this.#clock.monotonic() - this.#beganMs >= this.#lengthMs;
+    return this.#clock.monotonic() - this.#beganMs >= TURN_MS;
   }
 
   /** Resolves when other tasks have run, and starts a new turn. */
   async next(): Promise<void> {
-    await queued(this.#clock);
-    this.#lengthMs = TURN_MS;
+    if (this.#owner === 'raft or gossip') await pause(this.#clock, 0);
+    else await findFairQueue(this.#clock).yieldTurn(this.#owner);
     this.#beganMs = this.#clock.monotonic();
   }
 }
@@ -56,18 +60,39 @@ export async function inTurns<T>(steps: Steps<T>, clock: Clock, signal?: AbortSi
   return atOnceOrInTurns(steps, clock, signal);
 }
 
-/** The same, but work that takes only one turn returns or throws without a promise. */
-export function atOnceOrInTurns<T>(
+/** The same for work that no request has begun, such as what a peer has sent. Its first turn may wait too. */
+export async function runInTurnsOf<T>(
+  job: Job,
   steps: Steps<T>,
   clock: Clock,
   signal?: AbortSignal,
+): Promise<T> {
+  const turn = findFairQueue(clock).awaitTurn(job);
+  if (turn !== undefined) {
+    await turn;
+    signal?.throwIfAborted();
+  }
+  return atOnceOrInTurns(steps, clock, signal);
+}
+
+/** Like `inTurns`, but work that takes only one turn returns or throws without a promise. */
+export function atOnceOrInTurns<T>(
+  steps: Steps<T>,
+  clock: Clock,
+  by?: AbortSignal | Abortable,
 ): T | Promise<T> {
   const turns = new Turns(clock);
   const step = runTurn(steps, turns);
-  return step.done === true ? step.value : inLaterTurns(steps, turns, signal);
+  return step.done === true
+    ? step.value
+    : inLaterTurns(steps, turns, by && 'signal' in by ? by.signal : by);
 }
 
-async function inLaterTurns<T>(steps: Steps<T>, turns: Turns, signal?: AbortSignal): Promise<T> {
+async function inLaterTurns<T>(
+  steps: Steps<T>,
+  turns: Turns,
+  signal?: Abortable['signal'],
+): Promise<T> {
   for (;;) {
     await turns.next();
     signal?.throwIfAborted();
@@ -84,17 +109,6 @@ function runTurn<T>(steps: Steps<T>, turns: Turns): IteratorResult<undefined, T>
   }
 }
 
-/** A message of this size can take long to decode, although it is within all limits. */
-export const LARGE_MESSAGE_BYTES = 128 * 1024;
-
-/**
- * For work that cannot be split, such as decoding a large message: resolves in a turn of its own. If
- * many such messages arrive together, other requests are then served between them.
- */
-export function ownTurn(clock: Clock): Promise<void> {
-  return queued(clock);
-}
-
 /** Runs all steps without a pause. */
 export function atOnce<T>(steps: Steps<T>): T {
   for (;;) {
@@ -103,29 +117,13 @@ export function atOnce<T>(steps: Steps<T>): T {
   }
 }
 
-/**
- * Resolves when no other long work runs in the same turn of the event loop, because many pieces of
- * it together would block the loop for too long.
- */
-function queued(clock: Clock): Promise<void> {
-  return new Promise((resolve) => {
-    const queue = QUEUES.get(clock) ?? [];
-    QUEUES.set(clock, queue);
-    queue.push(resolve);
-    const goOn = (): void => {
-      queue.shift()?.();
-      if (queue.length > 0) clock.setTimeout(goOn, 0);
-    };
-    if (queue.length === 1) clock.setTimeout(goOn, 0);
-  });
-}
-
 /** Yields the same bytes in small pieces, and pauses after each turn. */
 export async function* paced(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   clock: Clock,
+  owner?: Owner,
 ): AsyncGenerator<Uint8Array> {
-  const turns = new Turns(clock);
+  const turns = new Turns(clock, owner);
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
       if (turns.over) await turns.next();

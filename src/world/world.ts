@@ -51,7 +51,10 @@ export interface Clock {
   /** Calls `fn` once, `timeoutMs` from now. Timers due at the same time fire in order of arming. */
   setTimeout(fn: (...args: unknown[]) => void, timeoutMs: number): TimerId;
   clearTimeout(id: TimerId): void;
-  /** Calls `fn` when no microtask is left, before any other event. Absent: use a microtask. */
+  /**
+   * Calls `fn` when no microtask is left, before any other event. A simulated clock lacks it: use a
+   * microtask then. The fair queue measures work only on a clock that has it.
+   */
   readonly afterMicrotasks?: (fn: () => void) => void;
 }
 

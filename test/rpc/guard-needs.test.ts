@@ -10,6 +10,7 @@ import { any } from '../../src/wire/msgpack/schema.ts';
 import { AclStore, errorOf, granted, refusalOf, uuid } from '../acl/builders.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
 import { settle } from '../support/world/stream-pair.ts';
+import { WorkingClock } from '../support/world/working-clock.ts';
 
 interface Request {
   readonly Token?: string;
@@ -169,12 +170,12 @@ describe('after the handler', () => {
     }
   });
 
-  it('a hundred rows or more are filtered in turns', async () => {
-    const { now, call } = method(filtering(), [A]);
-    now.reply = { Keys: [...'b'.repeat(99)] };
-    expect(call()).toEqual({ Keys: [] });
-    now.reply = { Keys: [...'b'.repeat(100)] };
-    await expect(call()).resolves.toEqual({ Keys: [] });
+  it('rows are filtered in turns if that takes long', async () => {
+    const quick = method(filtering(), [A]);
+    const slow = method(filtering(), [A], { clock: new WorkingClock() });
+    for (const { now } of [quick, slow]) now.reply = { Keys: [...'b'.repeat(20)] };
+    expect(quick.call()).toEqual({ Keys: [] });
+    await expect(slow.call()).resolves.toEqual({ Keys: [] });
   });
 
   it('a reply that is refused as a whole names the right', async () => {

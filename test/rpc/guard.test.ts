@@ -58,12 +58,16 @@ describe('a method with declared permissions', () => {
 });
 
 describe('a list of which the caller may see a part', () => {
-  function listed(Keys: readonly string[], signal: AbortSignal): unknown {
+  function listed(
+    Keys: readonly string[],
+    signal: AbortSignal,
+    clock: ManualClock = new WorkingClock(),
+  ): unknown {
     const rules = parseRules('key_prefix "a" { policy = "read" }');
     const authorizer = new PolicyAuthorizer([rules], 'deny');
     const deps = {
       store: new StoreHarness().store,
-      clock: new WorkingClock(),
+      clock,
       rights: UNCHANGING,
       untilCurrent: () => null,
     };
@@ -73,7 +77,7 @@ describe('a list of which the caller may see a part', () => {
   }
 
   it('is filtered without a promise if it is short', () => {
-    expect(listed(['a', 'b'], ORIGIN.signal)).toMatchObject({ Keys: ['a'] });
+    expect(listed(['a', 'b'], ORIGIN.signal, new ManualClock())).toMatchObject({ Keys: ['a'] });
   });
 
   it('is filtered only while the client is connected if it is long', async () => {

@@ -1,9 +1,8 @@
 // A server with many agents takes their work in turns, and refuses what would wait too long.
 
 import { expect, test } from 'vitest';
-import { SERVER_RATE_EXCEEDED } from '../../src/rpc/errors.ts';
+import { OVERLOADED, SERVER_RATE_EXCEEDED } from '../../src/rpc/errors.ts';
 import { withHops } from '../../src/rpc/hops.ts';
-import { OVERLOADED } from '../../src/rpc/server/conversation.ts';
 import { Intake } from '../../src/rpc/server/intake.ts';
 import { NO_ROOM } from '../../src/rpc/server/request-room.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
@@ -11,30 +10,13 @@ import { HandshakeQueue } from '../../src/server/port/handshake-queue.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
 import { encodeRequest } from '../../src/wire/rpc/headers.ts';
 import { encodeHeader, FLAG, FRAME } from '../../src/wire/yamux/frames.ts';
-import type { TimerId } from '../../src/world/world.ts';
+import { ROUND_MS } from '../../src/world/queue/fair-queue.ts';
 import { ECHO, type EchoArgs, echo, echoMethods } from '../support/protocols/rpc-fixture.ts';
-import { ManualClock } from '../support/world/manual-clock.ts';
 import { collect, settle, streamPair } from '../support/world/stream-pair.ts';
+import { TurnClock } from '../support/world/turn-clock.ts';
 
-/** Each call of `turn` is one turn of the event loop. */
-class TurnClock extends ManualClock {
-  #next: (() => void)[] = [];
-
-  override setTimeout(fn: () => void, timeoutMs: number): TimerId {
-    if (timeoutMs > 0) return super.setTimeout(fn, timeoutMs);
-    this.#next.push(fn);
-    return -1;
-  }
-
-  get isIdle(): boolean {
-    return this.#next.length === 0;
-  }
-
-  async turn(): Promise<void> {
-    for (const fn of this.#next.splice(0)) fn();
-    await settle();
-  }
-}
+/** So 32 requests fill a round. */
+const REQUEST_MS = ROUND_MS / 32;
 
 /** A server at which `count` agents each have sent a request in the same turn. */
 async function crowd(count: number, isServerAt = () => false) {
@@ -48,6 +30,7 @@ async function crowd(count: number, isServerAt = () => false) {
     dispatch: async (_, request, { signal }) => {
       const { Text, MinQueryIndex } = request as EchoArgs;
       handled.push(Text);
+      clock.work(REQUEST_MS);
       if (MinQueryIndex > 0) await new Promise(() => blocked.push(signal));
       return { Text: '', Server: '' };
     },
@@ -75,9 +58,11 @@ async function crowd(count: number, isServerAt = () => false) {
   return { clock, handled, blocked, agents, connect, send };
 }
 
-test('a few agents are all served at once', async () => {
+test('a few agents are never refused, however long they have waited', async () => {
   const { handled, clock } = await crowd(100);
-  expect([handled.length, clock.isIdle]).toEqual([100, true]);
+  await clock.advance(3_001);
+  await clock.finish();
+  expect(handled).toHaveLength(100);
 });
 
 test.each([150, 1_500])('of %i agents, 32 are served in a turn, in order', async (count) => {
@@ -93,19 +78,21 @@ test.each([150, 1_500])('of %i agents, 32 are served in a turn, in order', async
 });
 
 test('a call that a server has forwarded goes first', async () => {
-  const { handled, connect, send } = await crowd(200);
+  const { clock, handled, connect, send } = await crowd(200);
   send(connect(), 'forwarded', withHops(1, 1));
   await settle();
-  expect(handled.slice(32)).toEqual(['forwarded']);
+  await clock.turn();
+  expect(handled[32]).toBe('forwarded');
 });
 
 test('so does a call from the address of a server, which Consul does not mark', async () => {
   let isServer = false;
-  const { handled, connect, send } = await crowd(200, () => isServer);
+  const { clock, handled, connect, send } = await crowd(200, () => isServer);
   isServer = true;
   send(connect(), 'of Consul');
   await settle();
-  expect(handled.slice(32)).toEqual(['of Consul']);
+  await clock.turn();
+  expect(handled[32]).toBe('of Consul');
 });
 
 test('what has waited for seconds is not done, and gets the error that agents retry', async () => {
@@ -125,14 +112,14 @@ test('the request of an agent that has left is not done', async () => {
   expect(handled.at(-1)).toBe('agent 198');
 });
 
-test('a blocking query that is given up while it waits for its turn does not block', async () => {
+test('a blocking query that is given up while it waits for its turn is not begun', async () => {
   const { clock, blocked, connect, send } = await crowd(200);
   const [leaving, staying] = [connect(), connect()];
   for (const agent of [leaving, staying]) send(agent, 'watch', 1, 7);
   leaving.near.write(encodeHeader(FRAME.windowUpdate, FLAG.fin, 1, 0));
   await settle();
   while (!clock.isIdle) await clock.turn();
-  expect(blocked.map(({ aborted }) => aborted)).toEqual([true, false]);
+  expect(blocked.map(({ aborted }) => aborted)).toEqual([false]);
 });
 
 test('a full queue refuses at once', () => {

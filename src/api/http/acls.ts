@@ -11,6 +11,8 @@ export interface HttpAcls {
   accessorOf?(secret: string): string | Promise<string>;
   /** For the audit stream; `null` if the token is unknown. May reject. */
   tokenOf?(secret: string): ACLToken | null | Promise<ACLToken | null>;
+  /** Whether a token has turns of its own in the fair queue. Absent: none has. */
+  readonly hasOwnTurns?: (secret: string) => boolean;
   readonly tokens: AgentTokens;
   /** Whether connections that match no intention are allowed. */
   readonly defaultPolicy: 'allow' | 'deny';

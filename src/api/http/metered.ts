@@ -21,6 +21,12 @@ interface Sent {
 const WRITES = ['PUT', 'POST', 'DELETE'];
 const BLOCKS = /(?:^|&)(?:index=0*[1-9]|hash=[^&])/;
 
+/** Returns the token of a request whose parameters have not been parsed yet; empty if it has none. */
+export function readSentToken(headers: Sent['headers'], search: string): string {
+  const query = (search.includes('token=') && parseQuery(search)) || NO_QUERY;
+  return requestToken({ query, headers });
+}
+
 /** `route` is the path of the route, which has no name of a key or service. */
 export function beginMetered(
   { meter, defaultToken }: Metering,
@@ -28,8 +34,7 @@ export function beginMetered(
   route: string,
   search: string,
 ): MeteredCall {
-  const query = (search.includes('token=') && parseQuery(search)) || NO_QUERY;
-  const token = requestToken({ query, headers }) || defaultToken();
+  const token = readSentToken(headers, search) || defaultToken();
   // The operation of a read is the path alone, since a joined text would be hashed each time.
   const operation =
     method === 'GET' ? route : `${WRITES.includes(method) ? method : 'OTHER'} ${route}`;

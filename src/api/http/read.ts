@@ -8,6 +8,7 @@ import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import { NOTHING } from '../../rpc/needs.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { Clock } from '../../world/world.ts';
 import type { CacheRequest, Fetch } from './agent-cache.ts';
 import { cachedFor } from './cache-rights.ts';
@@ -101,7 +102,9 @@ async function answerCached<Request extends QueryOptions, Reply extends QueryMet
   request: Request,
   options: ReadOptions,
 ): Promise<HttpAnswer> {
-  const { reply, headers } = await askCache(http, context, read, request, options);
+  const { reply, headers } = await findFairQueue(context.clock).resumeAfter(
+    askCache(http, context, read, request, options),
+  );
   const all = Object.assign(headersOf(reply, read, request), headers);
   return read.answer(reply, all, context.clock, http, context);
 }

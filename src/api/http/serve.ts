@@ -19,7 +19,7 @@ import {
 } from '../../rpc/errors.ts';
 import { findSilentParty, UNCONFIRMED_HEADER } from '../../rpc/outcome.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
-import { LARGE_MESSAGE_BYTES, ownTurn } from '../../world/turns.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { Clock } from '../../world/world.ts';
 import type { HttpGuards } from './guards.ts';
 import { invalidInputStatus } from './invalid-input.ts';
@@ -36,6 +36,7 @@ import {
 import { beginMetered, endMetered, type Metering, pauseMetered } from './metered.ts';
 import { ignoredParameters, withIgnored } from './parameters.ts';
 import { NO_QUERY, parseQuery, percentBytes, percentDecode, type Query } from './query.ts';
+import { answerInTurn, type Queueing } from './queued.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
 import { refuseOtherScopes } from './scopes.ts';
 import { onDisconnect } from './wait.ts';
@@ -46,13 +47,11 @@ export interface RawRequest extends Omit<HttpRequest, 'path' | 'sentPath' | 'que
   readonly target: string;
 }
 
-export interface ServeOptions {
+export interface ServeOptions extends Queueing {
   /** Default policy of the ACL system, sent in a header of each API response. */
   readonly aclDefaultPolicy: 'allow' | 'deny';
   /** Settings of the operator; absent: none. */
   readonly guards?: HttpGuards;
-  /** With it, large bodies are handed to their handlers one in each turn of the event loop. */
-  readonly world?: { readonly clock: Clock };
   /** Set if the listener uses TLS. */
   readonly tls?: unknown;
   /**
@@ -135,9 +134,11 @@ function servePath<Context>(
   };
   const fail = (error: unknown): HttpAnswer => finish(failure(raw, route.path, error, options));
   try {
-    const answer = isApi
-      ? answerApi(raw, path, search, route, context, options)
-      : route.handler(new PathRequest(raw, path, NO_QUERY), context);
+    const answer = answerInTurn(options, raw, search, call, () =>
+      isApi
+        ? answerApi(raw, path, search, route, context, options)
+        : route.handler(new PathRequest(raw, path, NO_QUERY), context),
+    );
     if (!(answer instanceof Promise)) return finish(answer);
     if (call !== undefined) pauseMetered(call, search);
     return answer.then(finish, fail);
@@ -151,6 +152,9 @@ const UNKNOWN_FIELD = /(?:unknown field|invalid config key|unsupported parameter
 
 /** Printable ASCII without escapes or segments to remove, like nearly all paths. */
 const PLAIN_PATH = /^(?:\/[!-$&-\-0-~][!-$&-.0-~]*)+\/?$/;
+
+/** A body of this size can take much time and memory to decode, although it is within all limits. */
+const LARGE_BODY_BYTES = 128 * 1024;
 
 const KEYS_PATH = '/v1/kv/';
 
@@ -335,14 +339,13 @@ class PathRequest implements HttpRequest {
   }
 
   body(limit?: BodyLimit): Promise<Buffer> {
-    const [body, clock] = [this.#raw.body(limit), this.#clock];
-    const mayBeLarge = (this.#raw.contentLength ?? LARGE_MESSAGE_BYTES) >= LARGE_MESSAGE_BYTES;
-    if (clock === undefined || !mayBeLarge) return body;
-    return body.then(async (whole) => {
-      if (whole.length < LARGE_MESSAGE_BYTES) return whole;
-      await ownTurn(clock);
-      // It may have lost its place among the open requests meanwhile.
-      this.#raw.signal.throwIfAborted();
+    const arrived = this.#raw.body(limit);
+    if (this.#clock === undefined) return arrived;
+    const body = findFairQueue(this.#clock).resumeAfter(arrived);
+    if ((this.#raw.contentLength ?? LARGE_BODY_BYTES) < LARGE_BODY_BYTES) return body;
+    return body.then((whole) => {
+      // It may have lost its place among the open requests while it waited for its turn.
+      if (whole.length >= LARGE_BODY_BYTES) this.#raw.signal.throwIfAborted();
       return whole;
     });
   }

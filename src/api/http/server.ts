@@ -46,10 +46,7 @@ export async function openServer(options: ServerOptions, serve: Serve): Promise<
     dateLine: createDateLine(clock),
     clock,
     inTurn: (run: () => void) => wakeQueue(clock).inTurn(run),
-    batch: new RequestBatch(
-      (run) => clock.setTimeout(run, 0),
-      () => clock.monotonic(),
-    ),
+    batch: new RequestBatch((run) => clock.setTimeout(run, 0)),
   };
   const acceptor: ApiAcceptor = {
     connected: (socket) => clients.count(socket),

@@ -12,15 +12,13 @@ import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
-import { pause } from '../../world/pause.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
+import type { Job } from '../../world/queue/job.ts';
 import { WaitController } from '../../world/signals.ts';
-import { Turns } from '../../world/turns.ts';
 import type { Clock, TimerId } from '../../world/world.ts';
 import type { HttpRequest } from './message.ts';
 import { onClosing, onDisconnect } from './wait.ts';
 
-/** Clients that are answered in one turn of the event loop; together they take 2 to 3 ms. */
-export const ANSWERED_PER_TURN = 100;
 /** A query has timed out if it took this part of its time: timers may fire a little early. */
 const TIMED_OUT_PART = 0.99;
 
@@ -107,12 +105,14 @@ function fieldsText(request: QueryOptions): string {
 
 /** A client that waits. */
 class Member<Reply> {
+  readonly job: Job;
   readonly resolve: (reply: Reply) => void;
   readonly reject: (error: unknown) => void;
   timer: TimerId | undefined;
   stopWatching = (): void => {};
 
-  constructor(resolve: Member<Reply>['resolve'], reject: Member<Reply>['reject']) {
+  constructor(job: Job, resolve: Member<Reply>['resolve'], reject: Member<Reply>['reject']) {
+    this.job = job;
     this.resolve = resolve;
     this.reject = reject;
   }
@@ -136,10 +136,11 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
 
   join(http: HttpRequest, timeMs: number): Promise<Reply> {
     return new Promise((resolve, reject) => {
-      const member = new Member(resolve, reject);
+      const member = new Member(findFairQueue(this.#deps.clock).current, resolve, reject);
       this.#members.add(member);
       member.timer = this.#deps.clock.setTimeout(() => {
-        if (this.#remove(member)) this.#answer([member]);
+        if (!this.#remove(member)) return;
+        findFairQueue(this.#deps.clock).resume(member.job, () => this.#readAgain(resolve, reject));
       }, timeMs);
       member.stopWatching = onDisconnect(http, () => {
         this.#remove(member);
@@ -162,7 +163,7 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
       if (!closing.aborted && first !== undefined && this.#remove(first)) first.reject(error);
     }
     stopWatching();
-    if (this.#members.size > 0) await this.#answerAll();
+    if (this.#members.size > 0) this.#answerAll();
   }
 
   /**
@@ -182,30 +183,24 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
     }
   }
 
-  /** Timers are cleared after the last response, because no client waits for that. */
-  async #answerAll(): Promise<void> {
-    const members = [...this.#members];
-    this.#members.clear();
-    for (let from = 0; from < members.length; from += ANSWERED_PER_TURN) {
-      this.#answer(members.slice(from, from + ANSWERED_PER_TURN));
-      await pause(this.#deps.clock, 0);
-    }
-    const turns = new Turns(this.#deps.clock);
-    for (const member of members) {
-      this.#release(member);
-      if (turns.over) await turns.next();
-    }
+  /** All members share one read. Each gets its reply in a turn of its own, in which it is encoded. */
+  #answerAll(): void {
+    const queue = findFairQueue(this.#deps.clock);
+    const settleAll = (settle: (member: Member<Reply>) => void): void => {
+      for (const member of [...this.#members]) {
+        queue.resume(member.job, () => {
+          if (this.#remove(member)) settle(member);
+        });
+      }
+    };
+    this.#readAgain(
+      (reply) => settleAll((member) => member.resolve(reply)),
+      (error) => settleAll((member) => member.reject(error)),
+    );
   }
 
-  /** Answers with what is read now. */
-  #answer(members: readonly Member<Reply>[]): void {
+  #readAgain(resolve: Member<Reply>['resolve'], reject: Member<Reply>['reject']): void {
     const { method, request } = this.#question;
-    const resolve = (reply: Reply): void => {
-      for (const member of members) member.resolve(reply);
-    };
-    const reject = (error: unknown): void => {
-      for (const member of members) member.reject(error);
-    };
     const current = { ...request, MinQueryIndex: 0 };
     void caught(() => after(askBy(this.#deps.rpc, method, current), resolve), reject);
   }

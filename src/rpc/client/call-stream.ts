@@ -18,6 +18,14 @@ export interface RpcAnswer {
   readonly body: Buffer | readonly Buffer[];
 }
 
+/** A shorter body takes hardly longer to decode than to queue. */
+const COSTLY_BODY_BYTES = 4 * 1024;
+
+/** Whether decoding this response should wait for a turn of its caller. */
+export function isCostlyToDecode<Reply>(codec: Codec<Reply>, { body }: RpcAnswer): boolean {
+  return codec !== UNDECODED && (!Buffer.isBuffer(body) || body.length >= COSTLY_BODY_BYTES);
+}
+
 /** Decodes the body. Throws or rejects with the codec's error if it is malformed. */
 export function decodedAnswer<Reply>(
   codec: Codec<Reply>,

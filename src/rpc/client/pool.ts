@@ -9,6 +9,7 @@ import { encode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import { endpointText } from '../../world/errors.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { Clock, Network, PeerCertificate, TimerId } from '../../world/world.ts';
 import { callerPathOf, hasPath } from '../caller-path.ts';
 import type { Dialer } from '../dialer.ts';
@@ -24,7 +25,7 @@ import { withHops } from '../hops.ts';
 import { RpcError, type RpcMethod, routeOf } from '../method.ts';
 import { UnconfirmedError } from '../outcome.ts';
 import type { RpcServerEntry } from '../router-view.ts';
-import { CallStream, decodedAnswer, type RpcAnswer } from './call-stream.ts';
+import { CallStream, decodedAnswer, isCostlyToDecode, type RpcAnswer } from './call-stream.ts';
 import { callInGrpc } from './grpc-form.ts';
 
 /** A session without calls is closed after this (server agents; Consul). */
@@ -140,6 +141,8 @@ export class RpcPool {
       throw new RpcError(`the server ${server.node} is too old to know the data of peers`);
     }
     const timeoutMs = this.#timeoutOf(method, request);
+    const queue = findFairQueue(this.#options.clock);
+    const job = queue.current;
     const pooled = this.#idleAt(server) ?? (await this.#acquire(server));
     if (options.control?.cancelled) {
       this.#giveBack(pooled);
@@ -163,6 +166,12 @@ export class RpcPool {
       throw new RpcError(`${MAKING_CALL}${answer.error}`);
     }
     this.#giveBack(pooled);
+    if (isCostlyToDecode(method.reply, answer)) {
+      // The stream may carry another call meanwhile.
+      if (options.control !== undefined) options.control.abandon = () => {};
+      const turn = queue.awaitTurn(job);
+      if (turn !== undefined) await turn;
+    }
     try {
       return await decodedAnswer(method.reply, answer, this.#options.clock);
     } catch (error) {

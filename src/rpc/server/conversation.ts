@@ -24,16 +24,16 @@ import { VALUE_BYTES_MAX, type ValueFailure, ValueSplitter } from '../../wire/rp
 import type { LoadMeter, MeteredCall } from '../../world/load/meter.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import { WaitController } from '../../world/signals.ts';
-import { LARGE_MESSAGE_BYTES, ownTurn } from '../../world/turns.ts';
-import type { ByteStream, Clock, Endpoint, TlsHandshake } from '../../world/world.ts';
+import type { ByteStream, Endpoint, TlsHandshake } from '../../world/world.ts';
 import { WritePace } from '../../world/write-pace.ts';
 import { hasPath, pathThrough, setCallerPath } from '../caller-path.ts';
-import { SERVER_RATE_EXCEEDED } from '../errors.ts';
+import { OVERLOADED } from '../errors.ts';
 import { hopsOf } from '../hops.ts';
 import { withKeptEncodings } from '../kept-encoding.ts';
 import { encodedSlices } from '../long-values.ts';
 import { type LimitedMethod, type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
 import { EncodedReply } from '../passed-on.ts';
+import { CallTurns, type CallTurnsOptions } from './call-turns.ts';
 import { callerKey, tokenIn } from './metered.ts';
 import type { RpcRegistry } from './registry.ts';
 import { NO_ROOM, type RequestRoom } from './request-room.ts';
@@ -46,26 +46,22 @@ const PIPELINED_BYTES_MAX = 65_536;
 /** A header has the name of a method and a number. */
 const HEADER_BYTES_MAX = 65_536;
 
-export const OVERLOADED = `${SERVER_RATE_EXCEEDED}: this server gets more requests than it can answer in time`;
+/** A request of this size waits for a turn before it is decoded. */
+const LARGE_REQUEST_BYTES = 16 * 1024;
 
 /** Without a reason, `abort` would create this error, with its stack, for each stream. */
 const CALLER_LEFT: unknown = AbortSignal.abort().reason;
 
 type Slices = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-export interface ConversationOptions {
+export interface ConversationOptions extends CallTurnsOptions {
   readonly registry: RpcRegistry;
-  readonly clock: Clock;
   /** The size limit of a request, if it is lower than that of any value. */
   readonly bodyBytesMax?: number;
   /** Called with the method's name before a request is decoded. Throws to reject the request. */
   readonly admit?: (method: LimitedMethod, remote: Endpoint) => void;
-  /** Whether there is time for a request; absent: there always is. */
-  readonly inTurn?: (
-    header: PathHeader,
-    bodyBytes: number,
-    remote: Endpoint,
-  ) => boolean | Promise<boolean>;
+  /** Whether a limit on the caller's rate lets a request pass; absent: there is none. */
+  readonly inTurn?: () => boolean | Promise<boolean>;
   readonly unknownField?: UnknownFieldLog;
   /** Shared by all conversations; absent: no limit but that of one request. */
   readonly room?: RequestRoom;
@@ -100,6 +96,7 @@ class Conversation {
   readonly #stream: ByteStream;
   readonly #options: ConversationOptions;
   readonly #splitter: ValueSplitter;
+  readonly #turns: CallTurns;
   #abort = new WaitController();
   #header: PathHeader | undefined;
   #busy = false;
@@ -120,6 +117,7 @@ class Conversation {
   constructor(stream: ByteStream, options: ConversationOptions) {
     this.#stream = stream;
     this.#options = options;
+    this.#turns = new CallTurns(options, stream);
     this.#splitter = new ValueSplitter(
       { value: (bytes) => this.#value(bytes), failed: (reason) => this.#foreign(reason) },
       HEADER_BYTES_MAX,
@@ -190,17 +188,22 @@ class Conversation {
     this.#header = undefined;
     this.#busy = true;
     this.#splitter.limit(HEADER_BYTES_MAX);
-    const usual = this.#options.inTurn?.(header, bytes.length, this.#stream.remote) ?? true;
-    const turn = bytes.length >= LARGE_MESSAGE_BYTES ? this.#ownTurn(usual, bytes.length) : usual;
+    const usual = this.#options.inTurn?.() ?? true;
+    const isLarge = bytes.length >= LARGE_REQUEST_BYTES;
+    const turn = isLarge ? this.#awaitDecoding(usual, header, bytes.length) : usual;
     void (turn === true ? this.#answer(header, bytes) : this.#answerLater(turn, header, bytes));
     return false;
   }
 
   /** While it waits, the request counts like an incomplete one. */
-  async #ownTurn(usual: boolean | Promise<boolean>, bytes: number): Promise<boolean> {
+  async #awaitDecoding(
+    usual: boolean | Promise<boolean>,
+    header: PathHeader,
+    bytes: number,
+  ): Promise<boolean> {
     this.#waitingBytes = bytes;
     const isAdmitted = usual === true || (await usual);
-    if (isAdmitted) await ownTurn(this.#options.clock);
+    if (isAdmitted) await this.#turns.awaitDecoding(header);
     this.#waitingBytes = 0;
     if (!this.#over) this.#hold(this.#splitter.heldBytes);
     return isAdmitted;
@@ -273,11 +276,7 @@ class Conversation {
     let reply: unknown;
     try {
       working?.(1);
-      const pending = this.#options.dispatch(
-        found.served,
-        request,
-        this.#originOf(header, found.served),
-      );
+      const pending = this.#dispatchInTurn(header, found.served, request);
       metered?.pause();
       if (this.#blockingQuery) metered?.wait();
       reply = await pending;
@@ -301,6 +300,18 @@ class Conversation {
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
     else whenRoom(this.#stream, say);
+  }
+
+  #dispatchInTurn(header: PathHeader, served: ServedMethod, request: unknown): unknown {
+    const origin = this.#originOf(header, served);
+    const call = {
+      header,
+      method: served.method,
+      token: tokenIn(request),
+      meter: this.#metered,
+      signal: origin.signal,
+    };
+    return this.#turns.admit(call, () => this.#options.dispatch(served, request, origin));
   }
 
   #beginMetered({ method }: ServedMethod, bytes: number): MeteredCall | undefined {

@@ -1,7 +1,8 @@
 /**
- * Lets only a little of the agents' work into each turn of the event loop. Sockets are served in
+ * Lets only a few of the agents' TLS handshakes into each turn of the event loop. Sockets are served in
  * the order in which they become ready, so a heartbeat of raft or a probe of gossip would otherwise
- * wait for thousands of handshakes and requests. What waits too long is refused before any work.
+ * wait for thousands of them. What waits too long is refused before any work. The fair queue cannot
+ * pace handshakes, since their work is done in the sockets, where it cannot be measured.
  */
 
 import type { Clock } from '../../world/world.ts';

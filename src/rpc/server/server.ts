@@ -8,12 +8,9 @@ import { UnfinishedMessages } from '../../wire/grpc/budget.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import { pause } from '../../world/pause.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
-import { hopsOf } from '../hops.ts';
 import type { RpcOrigin, ServedMethod } from '../method.ts';
 import { type ConversationOptions, serveConversation } from './conversation.ts';
-import { Intake, type IntakeRules } from './intake.ts';
 import { RpcRegistry } from './registry.ts';
-import { requestKind } from './request-limit.ts';
 import { RequestRoom, STREAM_BYTES } from './request-room.ts';
 
 /**
@@ -25,12 +22,8 @@ const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
 /** A caller without a certificate sends at most a certificate request and a JWT, or a certificate. */
 const INSECURE_BYTES_MAX = 64 * 1024;
 
-/** With more sessions than this, the requests of agents take turns with raft and gossip. */
-const FEW_SESSIONS_MAX = 128;
-/** Agents repeat a refused call only within 7 s of its start (`performance.rpc_hold_timeout`). */
-const REQUEST_INTAKE: IntakeRules = { eachTurn: 32, waitingMax: 32_768, waitMsMax: 3_000 };
-/** Longer requests do not wait, because only decoded ones count for the memory limit. */
-const WAITING_BYTES_MAX = 4 * 1024;
+/** With more sessions than this, an agent whose call has waited for seconds is sent elsewhere. */
+const CROWD_SESSIONS = 128;
 /** How often a server that stops looks whether its last requests are answered. */
 const DRAIN_LOOK_MS = 5;
 
@@ -47,6 +40,7 @@ export interface RpcServerOptions {
   readonly metering?: ConversationOptions['metering'];
   /** Whether a server has this address. Consul's do not mark the calls that they forward. */
   readonly isServerAt?: (address: string) => boolean;
+  readonly hasOwnTurns?: ConversationOptions['hasOwnTurns'];
   /** Default: a part of the heap. */
   readonly room?: RequestRoom;
   /** Answers a request, or forwards it. Default: calls the method's own handler. */
@@ -74,7 +68,7 @@ export class RpcServer {
   readonly #clock: Clock;
   readonly #checks: Pick<ConversationOptions, 'admit' | 'unknownField' | 'metering'>;
   readonly #dispatch: NonNullable<RpcServerOptions['dispatch']>;
-  readonly #intake: Intake;
+  readonly #hasOwnTurns: RpcServerOptions['hasOwnTurns'];
   readonly #isServerAt: RpcServerOptions['isServerAt'];
   readonly #sessions = new Set<YamuxSession>();
   readonly #singles = new Set<ByteStream>();
@@ -89,7 +83,7 @@ export class RpcServer {
     this.insecureRegistry = new RpcRegistry(options.insecureMethods, options.wrap);
     this.room = options.room ?? new RequestRoom();
     this.#clock = options.clock;
-    this.#intake = new Intake(options.clock, REQUEST_INTAKE);
+    this.#hasOwnTurns = options.hasOwnTurns;
     const { admit, unknownField, metering } = options;
     this.#checks = { metering, ...(admit && { admit }), ...(unknownField && { unknownField }) };
     this.#dispatch =
@@ -192,21 +186,14 @@ export class RpcServer {
     };
   }
 
-  /** The calls of servers and of operators go first. */
-  readonly #inTurn: NonNullable<ConversationOptions['inTurn']> = (header, bodyBytes, remote) => {
-    if (this.#sessions.size <= FEW_SESSIONS_MAX || bodyBytes > WAITING_BYTES_MAX) return true;
-    const found = this.registry.lookup(header.ServiceMethod);
-    const isExempt = found.found && requestKind(found.served.method) === 'exempt';
-    if (hopsOf(header.Seq) > 0 || isExempt) return true;
-    return this.#isServerAt?.(remote.address) || this.#intake.enter();
-  };
-
   #optionsWith(more: Partial<ConversationOptions>): ConversationOptions {
     return {
       registry: this.registry,
       clock: this.#clock,
       room: this.room,
-      inTurn: this.#inTurn,
+      hasOwnTurns: this.#hasOwnTurns,
+      isServerAt: this.#isServerAt,
+      isCrowded: () => this.#sessions.size > CROWD_SESSIONS,
       ...this.#checks,
       dispatch: this.#dispatch,
       working: (delta) => {

@@ -133,6 +133,8 @@ export interface BootstrapReset {
 }
 
 export interface ServerAcls extends Guard {
+  /** Whether a token has turns of its own in the fair queue. Absent: none has. */
+  readonly hasOwnTurns?: (secret: string) => boolean;
   /** The token of a request with this secret; `null` if it is unknown or has expired. */
   tokenOf(secret: string): ACLToken | null | Promise<ACLToken | null>;
   /** False in a secondary that does not copy tokens: its servers each have a cache of them. */

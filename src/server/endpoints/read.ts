@@ -17,6 +17,7 @@ import {
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { after } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import { sharedWait } from '../../world/shared-wait.ts';
 import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
 import type { ConsensusAccess, ReadDeps } from './deps.ts';
@@ -63,7 +64,7 @@ export function answerRead<T extends object>(
     return answerLater(unready, deps, options, origin, read, keeping);
   }
   const { index, result } = currentAnswer(deps, origin, read, keeping);
-  return after(result, (found) => withMeta(deps, found, index));
+  return after(resumeInTurn(deps, result), (found) => withMeta(deps, found, index));
 }
 
 /** The same read of a store that has nothing but the imports of the peer. */
@@ -91,7 +92,12 @@ async function answerLater<T extends object>(
     options.MinQueryIndex > 0
       ? await changedAnswer(deps, options, origin, read, keeping)
       : currentAnswer(deps, origin, read, keeping);
-  return withMeta(deps, await result, index);
+  return withMeta(deps, await resumeInTurn(deps, result), index);
+}
+
+/** Many requests may wait for one cached result, and each of them then encodes it. */
+function resumeInTurn<T>({ clock }: ReadDeps, result: T | Promise<T>): T | Promise<T> {
+  return result instanceof Promise ? findFairQueue(clock).resumeAfter(result) : result;
 }
 
 function withMeta<T extends object>(deps: ReadDeps, result: T, index: number): T & QueryMeta {
@@ -162,7 +168,7 @@ function finished<T extends object>(
   { clock }: ReadDeps,
   origin?: RpcOrigin,
 ): T | Promise<T> {
-  return isSteps(found) ? atOnceOrInTurns(found, clock, origin?.signal) : found;
+  return isSteps(found) ? atOnceOrInTurns(found, clock, origin) : found;
 }
 
 function waitOf(
@@ -192,7 +198,12 @@ export async function readable(deps: ReadDeps, wanted: Consistency): Promise<voi
 }
 
 /** The same; `null` if the store can be read at once, which is nearly always the case. */
-export function untilReadable(
+export function untilReadable(deps: ReadDeps, wanted: Consistency): Promise<void> | null {
+  const pending = awaitConsistency(deps, wanted);
+  return pending && findFairQueue(deps.clock).resumeAfter(pending);
+}
+
+function awaitConsistency(
   deps: ReadDeps,
   { RequireConsistent, AllowStale }: Consistency,
 ): Promise<void> | null {
@@ -246,7 +257,7 @@ async function restored({ clock, consensus }: ReadDeps): Promise<void> {
  * must first confirm their leadership with the other servers.
  */
 export async function leadingCurrent(deps: ReadDeps): Promise<void> {
-  if (!deps.consensus.holdsLease()) await verified(deps);
+  if (!deps.consensus.holdsLease()) await findFairQueue(deps.clock).resumeAfter(verified(deps));
 }
 
 function verified({ clock, consensus }: ReadDeps): Promise<void> {

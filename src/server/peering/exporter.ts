@@ -13,6 +13,8 @@ import { caRoots } from '../../state/store/read/small-tables.ts';
 import { type StoreReader, WatchingReader } from '../../state/store/view.ts';
 import { WatchSet } from '../../state/store/watch.ts';
 import { soon } from '../../world/microtask.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
+import { createRemoteJob } from '../../world/queue/job.ts';
 import { Turns } from '../../world/turns.ts';
 import type { TimerId } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
@@ -152,7 +154,10 @@ export class Exporter {
 
   async #sendDue(): Promise<void> {
     const { clock, link, progressed } = this.#options;
-    const turns = new Turns(clock);
+    const job = createRemoteJob(this.#options.peer);
+    const turn = findFairQueue(clock).awaitTurn(job);
+    if (turn !== undefined) await turn;
+    const turns = new Turns(clock, job);
     for (const resource of this.#due) {
       const isFull =
         this.#unanswered.size >= UNANSWERED.countMax ||

@@ -19,6 +19,7 @@ import { nodesTable, type ServiceRow, servicesTable } from '../../state/store/ta
 import { StoreError } from '../../state/store/transaction.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { serviceKey } from '../../state/store/write/keys.ts';
+import { createRemoteJob } from '../../world/queue/job.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import { withoutVirtual } from './exported.ts';
@@ -51,12 +52,12 @@ export function importsOf({ store, peer }: ImportTarget): StoreReader {
 
 /** Writes all items, many at a time. `write` returns nothing for an item that needs no command. */
 async function writeEach<Item>(
-  { clock, signal }: ImportTarget,
+  { clock, signal, peer }: ImportTarget,
   items: Iterable<Item>,
   write: (item: Item) => Promise<unknown> | undefined,
   bytesOf: (item: Item) => number,
 ): Promise<void> {
-  const turns = new Turns(clock);
+  const turns = new Turns(clock, createRemoteJob(peer));
   let open: Promise<unknown>[] = [];
   let openBytes = 0;
   for (const item of items) {
@@ -233,7 +234,7 @@ export async function removeUnlisted(
   target: ImportTarget,
   listed: ReadonlySet<string>,
 ): Promise<void> {
-  const turns = new Turns(target.clock);
+  const turns = new Turns(target.clock, createRemoteJob(target.peer));
   const gone: Removal[] = [];
   for (const { node, service } of importsOf(target).rows(servicesTable)) {
     if (!listed.has(nameKey(service.Service))) gone.push({ Node: node, ServiceID: service.ID });

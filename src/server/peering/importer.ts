@@ -10,7 +10,8 @@ import { dials, isLive, type Peering } from '../../model/peering/peering.ts';
 import { peeringByName, trustBundles } from '../../state/store/read/peering.ts';
 import { nameKey } from '../../state/store/table.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { inTurns, type Steps } from '../../world/turns.ts';
+import { createRemoteJob, type Job } from '../../world/queue/job.ts';
+import { runInTurnsOf, type Steps } from '../../world/turns.ts';
 import { excerpt } from './faults.ts';
 import type { PeerAccount } from './import-room.ts';
 import { ImportSizes } from './import-sizes.ts';
@@ -70,6 +71,7 @@ export class Importer {
   readonly #waiting = new Map<string, Response>();
   readonly #account: PeerAccount;
   readonly #sizes: ImportSizes;
+  readonly #job: Job;
   #isStarted = false;
   #isStoring = false;
   #refusedRoots: Response | undefined;
@@ -82,6 +84,7 @@ export class Importer {
   constructor(options: ImporterOptions) {
     this.#options = options;
     this.#account = options.account;
+    this.#job = createRemoteJob(options.peer);
     this.#sizes = new ImportSizes(this.#account);
   }
 
@@ -138,9 +141,9 @@ export class Importer {
       // The previous stream may have left commands in the Raft log, which must be applied before
       // imports are counted.
       await barrier();
-      await inTurns(this.#sizes.measure(importsOf(this.#options)), clock, signal);
+      await runInTurnsOf(this.#job, this.#sizes.measure(importsOf(this.#options)), clock, signal);
       await account.oneAtATime(() =>
-        inTurns(account.countAbsentPeers(store.view()), clock, signal),
+        runInTurnsOf(this.#job, account.countAbsentPeers(store.view()), clock, signal),
       );
       this.#isStarted = true;
     }
@@ -189,7 +192,7 @@ export class Importer {
     const { clock, signal } = this.#options;
     const services = new Map<string, readonly Instance[]>();
     const unread = new Map<string, string>();
-    await inTurns(this.#read(batch, services, unread), clock, signal);
+    await runInTurnsOf(this.#job, this.#read(batch, services, unread), clock, signal);
     const before = importsOf(this.#options);
     const refused = await importServices(this.#options, services);
     await this.#recount(services.keys(), before);
@@ -221,7 +224,12 @@ export class Importer {
 
   #recount(keys: Iterable<string>, before: StoreReader): Promise<void> {
     const { clock, signal } = this.#options;
-    return inTurns(this.#sizes.recount(keys, before, importsOf(this.#options)), clock, signal);
+    return runInTurnsOf(
+      this.#job,
+      this.#sizes.recount(keys, before, importsOf(this.#options)),
+      clock,
+      signal,
+    );
   }
 
   async #storeOther(response: Response): Promise<void> {

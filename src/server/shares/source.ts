@@ -25,6 +25,7 @@ import { systemMetadataTable } from '../../state/store/tables.ts';
 import { wakeQueue } from '../../state/store/wake-turns.ts';
 import { WatchSet } from '../../state/store/watch.ts';
 import { pauseUnless } from '../../world/pause.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { RequestChange } from '../record-change.ts';
 import { Feed, type FeedDeps } from './feed.ts';
 import type { ShareChanges } from './owner.ts';
@@ -236,7 +237,8 @@ export class ShareSource {
     const woken = new Promise<void>((resolve) => {
       wake = () => resolve();
     });
-    const wakeInTurn = (): void => queue.inTurn(wake);
+    const job = findFairQueue(clock).current;
+    const wakeInTurn = (): void => queue.inTurn(wake, job);
     const lists = shares.map(({ prefix }) => this.#feedOf(prefix).waiting.add(wakeInTurn));
     const watches = new WatchSet();
     watches.key(systemMetadataTable.slot, ROWS.shares.name);

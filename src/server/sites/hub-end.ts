@@ -161,6 +161,7 @@ export class HubEnd implements LinkServer {
     serveConversation(stream, {
       registry: this.#registry,
       clock,
+      site: this.#site,
       room: this.#room,
       bodyBytesMax: LINK_LIMITS.requestBytes,
       held: (delta) => {

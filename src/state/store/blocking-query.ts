@@ -4,6 +4,7 @@
  * part of up to 1/16.
  */
 
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { Clock, Random } from '../../world/world.ts';
 import type { StoreSource } from './store.ts';
 import { type StoreReader, WatchingReader } from './view.ts';
@@ -83,11 +84,16 @@ export async function blockingQuery<T>(
   if (options.minQueryIndex <= 0) return query(store.view(), read);
   const { restores } = store.view();
   const deadline = new Deadline(deps, options);
+  const turns = findFairQueue(deps.clock);
+  const job = turns.current;
   try {
     for (;;) {
       const found = newsOrWatches(store, options, read);
       if (!(found instanceof WatchSet)) return found;
       await deadline.wait((wake) => watchInTurn(deps, found, wake));
+      // A query that was woken has its turn already. Many may also reach their deadline together.
+      const turn = turns.awaitTurn(job);
+      if (turn !== undefined) await turn;
       if (deadline.passed || store.view().restores !== restores) return query(store.view(), read);
     }
   } finally {
@@ -112,10 +118,11 @@ function newsOrWatches<T>(
 /** Returns the function that ends the watch, and leaves the queue. */
 function watchInTurn({ store, clock }: BlockingDeps, watches: WatchSet, wake: () => void) {
   const queue = wakeQueue(clock);
+  const job = findFairQueue(clock).current;
   const unwatch = store.watch(
     watches,
-    () => queue.inTurn(wake),
-    () => queue.rationed(wake),
+    () => queue.inTurn(wake, job),
+    () => queue.rationed(wake, job),
   );
   return (): void => {
     unwatch();

@@ -99,9 +99,9 @@ class FollowedLists {
         this.#keep(asked, { view: asked.view.number, items: step.value, rows })?.memo.clear();
         return step.value.slice();
       }
-      // Before the first pause, so that no change is missed.
+      // If the store has changed during an earlier pause, the list is kept only at its next read.
       if (rows === FEW_ROWS_MAX) this.#follow();
-      if (rows >= FEW_ROWS_MAX) yield;
+      yield;
     }
   }
 

@@ -1,14 +1,12 @@
 /**
  * A change may wake thousands of readers, and each of them runs its query and writes a response.
- * They are woken in small groups, so that the writer gets its response first and other clients are
- * served in between.
+ * The writer gets its response first. Then each reader takes its turn in the fair queue.
  */
 
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
+import { type Job, OWN_JOB } from '../../world/queue/job.ts';
 import { fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock } from '../../world/world.ts';
-
-/** Readers that are woken in one turn; each may read a list and write its JSON for 2 ms. */
-export const WOKEN_PER_TURN = 10;
 
 /**
  * Readers of missing keys that are woken for a write near their key: this many at once, then at
@@ -16,12 +14,19 @@ export const WOKEN_PER_TURN = 10;
  */
 export const NEAR_WAKES = { burst: 1_000, rate: 5 };
 
+interface Reader {
+  readonly job: Job;
+  /** Absent once the reader has left, so that the queue keeps nothing of its request. */
+  wake: (() => void) | undefined;
+}
+
 class WakeQueue {
   readonly #clock: Clock;
-  /** Sets, so that an entry is gone once it was called or cancelled. */
-  readonly #due = new Set<() => void>();
-  readonly #near = new Set<() => void>();
-  #turning = false;
+  /** An entry is gone once it was called or cancelled. */
+  readonly #due = new Map<() => void, Reader>();
+  readonly #near = new Map<() => void, Job>();
+  /** The readers that wait until the writer has been answered. */
+  #behindWriter: Reader[] = [];
   #nearPaused = false;
   #bucket = fullBucket(NEAR_WAKES);
 
@@ -29,43 +34,47 @@ class WakeQueue {
     this.#clock = clock;
   }
 
-  /** Calls `wake` soon, in order of the calls, with at most `WOKEN_PER_TURN` in one turn. */
-  inTurn(wake: () => void): void {
-    this.#due.add(wake);
-    if (this.#turning) return;
-    this.#turning = true;
+  /** Calls `wake` soon, in a turn of its job. */
+  inTurn(wake: () => void, job = OWN_JOB): void {
+    if (this.#due.has(wake)) return;
+    const reader = { job, wake };
+    this.#due.set(wake, reader);
+    if (this.#behindWriter.push(reader) > 1) return;
     // The writer gets its response one turn after the change of the store. Readers start after it.
-    this.#clock.setTimeout(() => this.#clock.setTimeout(() => this.#turn(), 0), 0);
+    this.#clock.setTimeout(() => this.#clock.setTimeout(() => this.#release(), 0), 0);
   }
 
   /** The same, once `NEAR_WAKES` permits it. */
-  rationed(wake: () => void): void {
-    this.#near.add(wake);
+  rationed(wake: () => void, job = OWN_JOB): void {
+    this.#near.set(wake, job);
     if (!this.#nearPaused) this.#releaseNear();
   }
 
   cancel(wake: () => void): void {
+    const reader = this.#due.get(wake);
+    if (reader !== undefined) reader.wake = undefined;
     this.#due.delete(wake);
     this.#near.delete(wake);
   }
 
-  #turn(): void {
-    // The next turn is scheduled first, because a reader may throw.
-    this.#turning = this.#due.size > WOKEN_PER_TURN;
-    if (this.#turning) this.#clock.setTimeout(() => this.#turn(), 0);
-    let left = Math.min(WOKEN_PER_TURN, this.#due.size);
-    for (const wake of this.#due) {
-      if (left-- === 0) return;
-      this.#due.delete(wake);
-      wake();
-    }
+  #release(): void {
+    const queue = findFairQueue(this.#clock);
+    const readers = this.#behindWriter;
+    this.#behindWriter = [];
+    for (const reader of readers) queue.resume(reader.job, () => this.#wake(reader));
+  }
+
+  #wake({ wake }: Reader): void {
+    if (wake === undefined) return;
+    this.#due.delete(wake);
+    wake();
   }
 
   #releaseNear(): void {
     this.#nearPaused = false;
-    for (const wake of this.#near) {
+    for (const [wake, job] of this.#near) {
       this.#near.delete(wake);
-      this.inTurn(wake);
+      this.inTurn(wake, job);
       const { bucket, waitMs } = takeToken(this.#bucket, NEAR_WAKES, this.#clock.monotonic());
       this.#bucket = bucket;
       if (waitMs === 0) continue;

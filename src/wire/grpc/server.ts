@@ -3,6 +3,8 @@
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { Http2ServerOptions } from '../../world/http2-types.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
+import { createClientJob } from '../../world/queue/job.ts';
 import type {
   ByteStream,
   Clock,
@@ -179,7 +181,10 @@ class OpenCall implements GrpcStream {
     exchange.listen({
       data: (chunk) => this.#read(chunk),
       end: () => {
-        if (!this.signal.aborted) this.requestsEnded();
+        // A call with one request is answered now. Its token, if it has one, has not been checked yet.
+        findFairQueue(clock).resume(createClientJob('', remote.address), () => {
+          if (!this.signal.aborted) this.requestsEnded();
+        });
       },
       drain: () => this.drained(),
       // Only now: an ended call takes memory until the peer has read all of its response.

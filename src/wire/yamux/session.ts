@@ -7,7 +7,7 @@
  * of a stream before they accept the next one.
  */
 
-import { soon } from '../../world/microtask.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { ByteStream, Clock, Endpoint, TimerId, TlsHandshake } from '../../world/world.ts';
 import { encodeHeader, FLAG, FRAME, FrameParser, GO_AWAY, type YamuxHeader } from './frames.ts';
 import { type StreamPort, YamuxStream } from './stream.ts';
@@ -375,7 +375,7 @@ export class YamuxSession implements StreamPort {
     if (this.#flushing || this.#blocked || this.#over) return;
     this.#flushing = true;
     // Replies to requests that arrived together are ready after different numbers of microtasks.
-    (this.#options.clock.afterMicrotasks ?? soon)(() => {
+    findFairQueue(this.#options.clock).afterPieces(() => {
       this.#flushing = false;
       this.#flush();
     });

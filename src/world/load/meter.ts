@@ -9,6 +9,7 @@
 
 import { shortened } from '../../base/text/detached.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import type { JobMeter } from '../queue/job.ts';
 import { TURN_MS } from '../turns.ts';
 import type { Clock } from '../world.ts';
 import { HeavyHitters } from './heavy-hitters.ts';
@@ -77,15 +78,17 @@ export class LoadMeter {
 
 /**
  * One request. Its CPU time is the time for which the thread works on it without a pause: from its
- * beginning or `resume`, until `pause` or `end`.
+ * beginning or `resume`, until `pause` or `end`. The fair queue adds the time of its other turns.
  */
-export class MeteredCall {
+export class MeteredCall implements JobMeter {
   token: string;
   readonly caller: string;
   readonly operation: string;
   readonly #meter: LoadMeter;
   #bytes: number;
+  /** The time that is not in the meter yet, and the time that is. */
   #cpuMs = 0;
+  #reportedMs = 0;
   /** When it last read the monotonic clock. Metrics use it, and save a reading. */
   lastMs: number;
   #isRunning = true;
@@ -99,6 +102,16 @@ export class MeteredCall {
     this.#meter = meter;
     this.#bytes = bytes;
     this.lastMs = meter.clock.monotonic();
+  }
+
+  get countedMs(): number {
+    return this.#reportedMs + this.#cpuMs;
+  }
+
+  /** A costly request shows in the report while it runs. */
+  addTime(ms: number): void {
+    this.#cpuMs += Math.max(ms, 0);
+    if (this.#cpuMs >= TURN_MS) this.#count(0);
   }
 
   pause(): void {
@@ -159,6 +172,7 @@ export class MeteredCall {
     total.requests += requests;
     total.bytes += bytes;
     total.cpuMs += cpuMs;
+    this.#reportedMs += cpuMs;
     this.#requests = 0;
     this.#bytes = 0;
     this.#cpuMs = 0;

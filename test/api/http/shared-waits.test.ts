@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Authorizer } from '../../../src/acl/authorizer.ts';
 import type { HttpRequest } from '../../../src/api/http/message.ts';
-import { ANSWERED_PER_TURN, SharedWaits } from '../../../src/api/http/shared-waits.ts';
+import { SharedWaits } from '../../../src/api/http/shared-waits.ts';
 import { KeyRequest } from '../../../src/model/kv/kv.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { KVS_GET } from '../../../src/rpc/methods/kvs.ts';
@@ -81,7 +81,7 @@ const clientsOf = (fixture: Fixture, count: number) =>
 describe('clients that wait for the same change', () => {
   it('share one query, and are all answered after the change', async () => {
     const fixture = new Fixture();
-    const clients = clientsOf(fixture, 2.5 * ANSWERED_PER_TURN);
+    const clients = clientsOf(fixture, 250);
     await fixture.clock.advance(1_000);
     expect(fixture.sent.length).toBe(1);
     await fixture.change(6);
@@ -91,7 +91,7 @@ describe('clients that wait for the same change', () => {
 
   it('may disconnect before their turn, even if its read then fails', async () => {
     const fixture = new Fixture();
-    const clients = clientsOf(fixture, ANSWERED_PER_TURN + 2);
+    const clients = clientsOf(fixture, 3);
     fixture.read = () => {
       clients.at(-1)?.gone.abort();
       return Promise.reject(new Error('no leader'));

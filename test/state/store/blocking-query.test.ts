@@ -16,9 +16,10 @@ import {
 import { kvGet, kvList } from '../../../src/state/store/read/kv.ts';
 import { federationState } from '../../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../../src/state/store/view.ts';
-import { WOKEN_PER_TURN } from '../../../src/state/store/wake-turns.ts';
+import { ROUND_MS } from '../../../src/world/queue/fair-queue.ts';
 import { once, StoreHarness } from '../../support/store/store-harness.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
+import { TurnClock } from '../../support/world/turn-clock.ts';
 
 const random = { bytes: (n: number) => new Uint8Array(n), uint32: () => 0, float: () => 0 };
 
@@ -268,28 +269,25 @@ describe('a blocking query', () => {
   });
 
   it('is answered after the writer, some queries at a time, with the latest state', async () => {
+    const IN_A_ROUND = 8;
     const store = populated();
-    const clock = new ManualClock();
-    const read: StoreQuery<unknown> = (r) => kvGet(r, 'b');
-    const all = Array.from({ length: 2 * WOKEN_PER_TURN + 1 }, () => block(store, clock, read));
+    const clock = new TurnClock();
+    const read: StoreQuery<unknown> = (r) => {
+      clock.work(ROUND_MS / IN_A_ROUND);
+      return kvGet(r, 'b');
+    };
+    const all = Array.from({ length: 2 * IN_A_ROUND + 1 }, () => block(store, clock, read));
     const indexes = () => all.flatMap(({ answer }) => (answer === null ? [] : [answer.index]));
-    await settle(clock);
+    await clock.finish();
     store.kv('set', 'b', { text: 'y' });
-    await Promise.resolve();
+    // The round in which the writer is answered.
+    await clock.turn();
     expect(indexes()).toEqual([]);
-    const inTurns: number[] = [];
-    clock.setTimeout(() => {
-      // The turn in which the writer is answered.
-      inTurns.push(indexes().length);
-      clock.setTimeout(() => {
-        // After the first batch, and before the second.
-        inTurns.push(indexes().length);
-        store.kv('set', 'b', { text: 'z' });
-      }, 0);
-    }, 0);
-    await settle(clock);
-    expect(inTurns).toEqual([0, WOKEN_PER_TURN]);
+    await clock.turn();
+    expect(indexes()).toHaveLength(IN_A_ROUND);
+    store.kv('set', 'b', { text: 'z' });
+    await clock.finish();
     const [first, second] = [store.index - 1, store.index];
-    expect(indexes()).toEqual(all.map((_, at) => (at < WOKEN_PER_TURN ? first : second)));
+    expect(indexes()).toEqual(all.map((_, at) => (at < IN_A_ROUND ? first : second)));
   });
 });

@@ -25,11 +25,13 @@ import {
   sessionById,
 } from '../../../src/state/store/read/small-tables.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
-import { NEAR_WAKES, WOKEN_PER_TURN, wakeQueue } from '../../../src/state/store/wake-turns.ts';
+import { NEAR_WAKES, wakeQueue } from '../../../src/state/store/wake-turns.ts';
 import { WatchSet } from '../../../src/state/store/watch.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
+import { ROUND_MS } from '../../../src/world/queue/fair-queue.ts';
 import { StoreHarness, sessionId } from '../../support/store/store-harness.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
+import { TurnClock } from '../../support/world/turn-clock.ts';
 
 setFlagsFromString('--expose-gc');
 const gc = runInNewContext('gc') as () => void;
@@ -90,17 +92,17 @@ describe('memory', () => {
   });
 
   it('the queue keeps no reader that was woken or has left, while others still wait', async () => {
-    const entries = Array.from({ length: 3 * WOKEN_PER_TURN }, () => new WeakRef(() => {}));
-    const timers: (() => void)[] = [];
-    const stepped = wakeQueue({ setTimeout: (fn: () => void) => timers.push(fn) } as never);
+    const clock = new TurnClock();
+    const entries = Array.from({ length: 3 }, () => new WeakRef(() => clock.work(ROUND_MS)));
+    const stepped = wakeQueue(clock);
     for (const entry of entries) stepped.inTurn(entry.deref() as () => void);
-    for (const _ of ['writer', 'first turn']) timers.shift()?.();
+    for (const _ of ['writer', 'first turn']) await clock.turn();
     const left = entries.at(-1) as WeakRef<() => void>;
     stepped.cancel(left.deref() as () => void);
     expect(await isCollected(entries[0] as WeakRef<object>)).toBe(true);
     expect(left.deref()).toBeUndefined();
-    expect(entries[WOKEN_PER_TURN]?.deref()).toBeDefined();
-    expect(timers).toHaveLength(1);
+    expect(entries[1]?.deref()).toBeDefined();
+    expect(clock.isIdle).toBe(false);
   });
 });
 

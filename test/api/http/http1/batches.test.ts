@@ -6,12 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Serve } from '../../../../src/api/http/exchange.ts';
 import { Http1Connection } from '../../../../src/api/http/http1/connection.ts';
-import {
-  BATCH_MAX,
-  BATCHES_PER_TURN,
-  BUSY_MS_MAX,
-  RequestBatch,
-} from '../../../../src/api/http/http1/request-batch.ts';
+import { BATCH_MAX, RequestBatch } from '../../../../src/api/http/http1/request-batch.ts';
 import { type HttpAnswer, textAnswer } from '../../../../src/api/http/message.ts';
 
 const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
@@ -22,18 +17,14 @@ class Server {
   readonly events: string[] = [];
   readonly due: (() => void)[] = [];
   date = '';
-  nowMs = 0;
   endTurn = (): void => {};
   answer: Serve['answer'] = ({ target }) => {
     this.events.push(`handled ${target}`);
     return textAnswer(200, target);
   };
-  readonly #batch = new RequestBatch(
-    (run) => {
-      this.endTurn = run;
-    },
-    () => this.nowMs,
-  );
+  readonly #batch = new RequestBatch((run) => {
+    this.endTurn = run;
+  });
 
   connect() {
     const received: string[] = [];
@@ -105,35 +96,13 @@ describe('requests of one turn', () => {
     expect(client.received).toHaveLength(1);
   });
 
-  it.each([500, 5_000])('are spread over turns, in order, if %i arrive at once', (count) => {
+  it('are handed on in order, if many arrive at once', () => {
     const server = new Server();
-    const handled = () => server.events.splice(0).filter((event) => event.startsWith('handled'));
-    const paths = Array.from({ length: count }, (_, at) => `/${at}`);
+    const paths = Array.from({ length: 500 }, (_, at) => `/${at}`);
     for (const path of paths) server.connect().send(get(path));
     server.endTurn();
-    const all = handled();
-    expect(all).toHaveLength(1 + BATCHES_PER_TURN * BATCH_MAX);
-    server.connect().send(get('/late'));
-    while (all.length <= count) {
-      server.endTurn();
-      const turn = handled();
-      expect(turn).toHaveLength(Math.min(BATCHES_PER_TURN * BATCH_MAX, count + 1 - all.length));
-      all.push(...turn);
-    }
-    expect(all).toEqual([...paths, '/late'].map((path) => `handled ${path}`));
-  });
-
-  it('are fewer if each takes long', () => {
-    const server = new Server();
-    server.answer = () => {
-      server.nowMs += BUSY_MS_MAX / 5;
-      return textAnswer(200, 'slow');
-    };
-    for (let left = 51; left > 0; left--) server.connect().send(get('/list'));
-    for (let turn = 1; turn <= 10; turn++) {
-      server.endTurn();
-      expect(server.events).toHaveLength(1 + 5 * turn);
-    }
+    const handled = server.events.filter((event) => event.startsWith('handled'));
+    expect(handled).toEqual(paths.map((path) => `handled ${path}`));
   });
 
   it.each(['client', 'server'])('are answered if the %s ends the connection', (side) => {
