@@ -1,7 +1,7 @@
 /** Binds the state machine to its store: the store is written only from here. */
 
 import { withFastPath } from '../machines/fast-path.ts';
-import { fsmFastPath, fsmMachine } from '../machines/fsm.ts';
+import { type Batch, fsmFastPath, fsmMachine } from '../machines/fsm.ts';
 import type { Message } from '../machines/messages.ts';
 import type { Post } from '../machines/routes.ts';
 import { isFatal } from '../src/base/errors/fatal.ts';
@@ -25,6 +25,9 @@ export interface FsmDeps {
   readonly clock: Clock;
 }
 
+/** After applying entries for this long, the state machine lets other work run. */
+export const SLICE_MS = 10;
+
 const RESTORING = 'the state is being restored';
 
 /**
@@ -47,28 +50,48 @@ export function createFsmActor(deps: FsmDeps): typeof fsmMachine {
     workedMs = 0;
     clock.setTimeout(() => post.send('raft', message), 0);
   };
+  /** `ended` gets what is left. It is called before raft hears of the entries, and can send more. */
+  const applySlice = (
+    batches: readonly Batch[],
+    limitMs: number,
+    ended?: (rest: readonly Batch[]) => void,
+  ): void => {
+    const beganMs = clock.monotonic();
+    const shouldPause = (): boolean => clock.monotonic() - beganMs >= limitMs;
+    const { reports, rest } = applyUntilPause(deps, batches, shouldPause);
+    // A pause lets other events in anyway, and a delayed report could be overtaken by the next one.
+    const isFinal = rest.length === 0 && reports.length === 1 && Number.isFinite(limitMs);
+    workedMs = isFinal ? workedMs + clock.monotonic() - beganMs : 0;
+    ended?.(rest);
+    for (const message of reports) report(message);
+  };
   const machine = fsmMachine.provide({
     actions: {
       startEmpty: () => {
         if (startedBefore) fsm.reset();
         startedBefore = true;
       },
-      applyBatches: (_, { batches }) => {
-        for (const { entries, throughIndex } of batches) {
-          const beganMs = clock.monotonic();
-          const { responses, effects } = fsm.apply(entries, throughIndex);
-          workedMs += clock.monotonic() - beganMs;
-          for (const delay of effects.lockDelays) lockDelays.begin(delay);
-          report({ type: 'entries.applied', throughIndex, responses });
+      applyBatches: ({ self }, { batches }) =>
+        applySlice(batches, SLICE_MS, (rest) => {
+          if (rest.length > 0) tell(self, { type: 'slice.ended', rest });
+        }),
+      resumeBatches: ({ self }, { batches }) =>
+        applySlice(batches, SLICE_MS, (rest) => tell(self, { type: 'slice.ended', rest })),
+      finishBatches: (_, { batches }) => applySlice(batches, Number.POSITIVE_INFINITY),
+      pause: ({ self }) => void clock.setTimeout(() => tell(self, { type: 'pause.ended' }), 0),
+      freeze: (_, { replies }) => {
+        for (const reply of replies) {
+          const { index, chunks } = fsm.freeze();
+          answer(reply, {
+            index,
+            chunks: paced(chunks, clock, 'raft or gossip'),
+            release: () => {},
+          });
         }
-      },
-      freeze: (_, { reply }) => {
-        const { index, chunks } = fsm.freeze();
-        answer(reply, { index, chunks: paced(chunks, clock), release: () => {} });
       },
       refuseFreeze: (_, { reply }) => refuse(reply, new Error(RESTORING)),
       restore: ({ self }, { index, chunks }) => {
-        fsm.restore(paced(objectOf(chunks), clock), index).then(
+        fsm.restore(paced(objectOf(chunks), clock, 'raft or gossip'), index).then(
           () => tell(self, { type: 'restore.done' }),
           (error: unknown) => tell(self, { type: 'restore.failed', error: toError(error) }),
         );
@@ -93,4 +116,28 @@ export function createFsmActor(deps: FsmDeps): typeof fsmMachine {
     },
   });
   return withFastPath(machine, fsmFastPath);
+}
+
+/** Returns the messages for raft, and the entries that are left. */
+function applyUntilPause(
+  { fsm, lockDelays }: FsmDeps,
+  batches: readonly Batch[],
+  shouldPause: () => boolean,
+): { readonly reports: readonly Message<'entries.applied'>[]; readonly rest: readonly Batch[] } {
+  const reports: Message<'entries.applied'>[] = [];
+  for (const { entries, throughIndex } of batches) {
+    const { responses, effects } = fsm.apply(entries, throughIndex, shouldPause);
+    for (const delay of effects.lockDelays) lockDelays.begin(delay);
+    const pausedAfter =
+      responses.length < entries.length ? entries[responses.length - 1] : undefined;
+    reports.push({
+      type: 'entries.applied',
+      throughIndex: pausedAfter?.index ?? throughIndex,
+      responses,
+    });
+    if (pausedAfter === undefined) continue;
+    const left = { entries: entries.slice(responses.length), throughIndex };
+    return { reports, rest: [left, ...batches.slice(reports.length)] };
+  }
+  return { reports, rest: [] };
 }

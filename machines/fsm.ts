@@ -2,6 +2,9 @@
  * The replicated state machine as an actor. It applies committed batches at once and answers each;
  * readers then see the new version of the state. Snapshots are frozen views that are read without
  * blocking it. A restore replaces the whole state; batches that raft commits during a restore wait.
+ *
+ * A costly batch is applied in slices, with pauses for other work. Raft names a snapshot after the last
+ * entry that it has handed over, so a snapshot waits until the batch is complete.
  */
 
 import { type SnapshotFrom, setup } from 'xstate';
@@ -24,8 +27,10 @@ interface RestoreRequest {
   readonly reply: Reply<null>;
 }
 
-/** How a restore ended. */
+/** How a slice of entries, a pause or a restore ended. */
 type FsmInternalEvent =
+  | { readonly type: 'slice.ended'; readonly rest: readonly Batch[] }
+  | { readonly type: 'pause.ended' }
   | { readonly type: 'restore.done' }
   | { readonly type: 'restore.failed'; readonly error: Error };
 
@@ -37,7 +42,10 @@ export type FsmEvent =
   | FsmInternalEvent;
 
 export interface FsmContext {
+  /** The entries that wait for the end of a pause or of a restore. */
   readonly waiting: readonly Batch[];
+  /** The snapshots that wait for the end of a batch. */
+  readonly freezes: readonly Reply<StateSnapshot>[];
   readonly restoring: RestoreRequest | null;
 }
 
@@ -51,13 +59,22 @@ function withWaiting(waiting: readonly Batch[], batch: Batch): readonly Batch[] 
 
 const s = setup({
   types: { context: {} as FsmContext, events: {} as FsmEvent },
+  guards: {
+    isBatchComplete: ({ event }) => event.type === 'slice.ended' && event.rest.length === 0,
+  },
   actions: {
     /** Clears the state of an earlier run: raft sends all entries again. */
     startEmpty: () => {},
-    /** Apply the batches in order, and answer each. */
+    /** Apply the batches in order, and answer each. If time runs out, send `slice.ended`. */
     applyBatches: (_, _params: { readonly batches: readonly Batch[] }) => {},
+    /** The same, but send `slice.ended` also if nothing is left. */
+    resumeBatches: (_, _params: { readonly batches: readonly Batch[] }) => {},
+    /** Apply the batches without a pause. */
+    finishBatches: (_, _params: { readonly batches: readonly Batch[] }) => {},
+    /** Send `pause.ended` when other work has run. */
+    pause: () => {},
     /** Answer with the current state. */
-    freeze: (_, _params: { readonly reply: Reply<StateSnapshot> }) => {},
+    freeze: (_, _params: { readonly replies: readonly Reply<StateSnapshot>[] }) => {},
     refuseFreeze: (_, _params: { readonly reply: Reply<StateSnapshot> }) => {},
     /** Read the chunks, then send `restore.done` or `restore.failed`. */
     restore: (
@@ -84,6 +101,13 @@ const begin = s.assign(({ event }) =>
   event.type === 'state.restore' ? { restoring: restoreOf(event) } : {},
 );
 const end = s.assign(() => ({ restoring: null, waiting: [] }));
+const keepRest = s.assign(({ event }) =>
+  event.type === 'slice.ended' ? { waiting: event.rest } : {},
+);
+const postponeFreeze = s.assign(({ context, event }) =>
+  event.type === 'state.freeze' ? { freezes: [...context.freezes, event.reply] } : {},
+);
+const forgetBatch = s.assign(() => ({ waiting: [], freezes: [] }));
 
 function batchOf({ entries, throughIndex }: Message<'entries.committed'>): Batch {
   return { entries, throughIndex };
@@ -98,12 +122,19 @@ const applyWaiting = {
   params: ({ context }: { readonly context: FsmContext }) => ({ batches: context.waiting }),
 } as const;
 
+const finishWaiting = { type: 'finishBatches', params: applyWaiting.params } as const;
+
+const freezePostponed = {
+  type: 'freeze',
+  params: ({ context }: { readonly context: FsmContext }) => ({ replies: context.freezes }),
+} as const;
+
 export const fsmMachine = s.createMachine({
   id: 'fsm',
   description:
     'Applies the entries that raft has committed to the store, and makes and restores snapshots of it.',
   options: { maxIterations: 1000 },
-  context: { waiting: [], restoring: null },
+  context: { waiting: [], freezes: [], restoring: null },
   entry: 'startEmpty',
   initial: 'serving',
   states: {
@@ -116,13 +147,49 @@ export const fsmMachine = s.createMachine({
             params: ({ event }) => ({ batches: [batchOf(event)] }),
           },
         },
+        'slice.ended': { target: 'pausing', actions: [keepRest, 'pause'] },
         'state.freeze': {
-          actions: { type: 'freeze', params: ({ event }) => ({ reply: event.reply }) },
+          actions: { type: 'freeze', params: ({ event }) => ({ replies: [event.reply] }) },
         },
         'state.adopt': { actions: { type: 'adopt', params: ({ event }) => event } },
         'state.restore': {
           target: 'restoring',
           actions: [begin, { type: 'restore', params: ({ event }) => restoreOf(event) }],
+        },
+      },
+    },
+    pausing: {
+      description:
+        'It lets other work run between the entries of a costly batch, while snapshots wait.',
+      tags: ['routine'],
+      on: {
+        'pause.ended': { actions: { type: 'resumeBatches', params: applyWaiting.params } },
+        'slice.ended': [
+          { guard: 'isBatchComplete', target: 'serving', actions: [freezePostponed, forgetBatch] },
+          { actions: [keepRest, 'pause'] },
+        ],
+        'state.freeze': { actions: postponeFreeze },
+        // The other state is brought up to the last applied entry, and the rest of the batch follows.
+        'state.adopt': { actions: { type: 'adopt', params: ({ event }) => event } },
+        // Only a recovery from peers.json sends a batch before the last one is answered.
+        'entries.committed': {
+          target: 'serving',
+          actions: [
+            finishWaiting,
+            freezePostponed,
+            forgetBatch,
+            { type: 'applyBatches', params: ({ event }) => ({ batches: [batchOf(event)] }) },
+          ],
+        },
+        'state.restore': {
+          target: 'restoring',
+          actions: [
+            finishWaiting,
+            freezePostponed,
+            forgetBatch,
+            begin,
+            { type: 'restore', params: ({ event }) => restoreOf(event) },
+          ],
         },
       },
     },

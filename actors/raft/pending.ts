@@ -23,7 +23,7 @@ export class PendingReplies {
     for (const reply of replies) this.#waiting.push({ index: index++, reply });
   }
 
-  /** The commands that the state machine is applying now. Their responses come next. */
+  /** The commands that the state machine is applying now. Their responses come next, maybe in parts. */
   applying(indexes: readonly number[]): void {
     this.#applying = indexes;
   }
@@ -31,6 +31,7 @@ export class PendingReplies {
   /** Answers all callers up to `throughIndex`: commands with their response, others with null. */
   applied(throughIndex: number, responses: readonly unknown[]): void {
     const indexes = this.#applying;
+    this.#applying = indexes.slice(responses.length);
     let at = 0;
     while (this.#head < this.#waiting.length) {
       const { index, reply } = this.#waiting[this.#head] as Waiting;

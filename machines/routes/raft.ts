@@ -61,7 +61,7 @@ export interface RaftMessages {
     readonly entries: readonly CommittedEntry[];
     readonly throughIndex: number;
   };
-  /** One response for each entry; `Error` values are responses. */
+  /** One response for each entry; `Error` values are responses. A costly batch is reported in parts. */
   'entries.applied': { readonly throughIndex: number; readonly responses: readonly unknown[] };
   /** Freeze the state; sent after all `entries.committed` that it must include. */
   'state.freeze': { readonly reply: Reply<StateSnapshot> };

@@ -57,7 +57,7 @@ export interface FsmObserver {
 }
 
 export interface AppliedBatch {
-  /** One for each entry, in order. */
+  /** One for each entry that was applied, in order. */
   readonly responses: readonly FsmResponse[];
   readonly effects: Effects;
 }
@@ -110,14 +110,32 @@ export class Fsm {
    * Applies a batch and publishes one view of the result, the state of `throughIndex`. Throws a
    * `FatalCommandError` for a command that cannot be decoded, and for one of an unknown type that
    * must not be skipped.
+   *
+   * If `shouldPause` says so between two entries, the batch ends there. The view is then the exact state
+   * of the last entry that was applied, and has its index.
    */
-  apply(entries: readonly LogCommand[], throughIndex = 0): AppliedBatch {
-    const responses = entries.map((entry) => {
-      const response = this.#applyEntry(entry);
+  apply(
+    entries: readonly LogCommand[],
+    throughIndex = 0,
+    shouldPause?: () => boolean,
+  ): AppliedBatch {
+    const responses: FsmResponse[] = [];
+    for (const entry of entries) {
+      responses.push(this.#applyEntry(entry));
       this.#changedAt = entry.index;
       if (this.#recent.size > 0) this.#keepRecent(entry);
-      return response;
-    });
+      if (responses.length < entries.length && shouldPause?.()) {
+        return this.#publish(entries.slice(0, responses.length), entry.index, responses);
+      }
+    }
+    return this.#publish(entries, throughIndex, responses);
+  }
+
+  #publish(
+    entries: readonly LogCommand[],
+    throughIndex: number,
+    responses: readonly FsmResponse[],
+  ): AppliedBatch {
     if (this.#unknown.size > 0) this.#logUnknown('the Raft log');
     const through = Math.max(throughIndex, entries.at(-1)?.index ?? 0);
     if (through > this.#observed) {
