@@ -13,6 +13,14 @@ const OWN_MODULES = FILES.filter((file) => readFileSync(file, 'utf8').includes('
 
 const LONG = FILES.filter(isLong);
 const SHORT = FILES.filter((file) => !LONG.includes(file));
+const SIMULATIONS = LONG.filter((file) => file.startsWith('test/simulation/'));
+const OTHER_LONG = LONG.filter((file) => !SIMULATIONS.includes(file));
+
+/** This saves simulations about a quarter of their time; `typescript-hooks.mjs` says why. */
+const IMPORTED_BY_NODE = {
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  execArgv: ['--import=./test/support/typescript-hooks.mjs', '--enable-source-maps'],
+};
 
 /** Beside real processes, simulations get only the time that those leave. */
 export const LONG_LIMITS = { testTimeout: 600_000, hookTimeout: 600_000 };
@@ -58,7 +66,8 @@ export default defineConfig({
       withOwnModules('short, own modules', SHORT),
       withOwnModules('long, own modules', LONG, LONG_LIMITS),
       sharingModules('short', SHORT),
-      sharingModules('long', LONG, LONG_LIMITS),
+      sharingModules('long', OTHER_LONG, LONG_LIMITS),
+      sharingModules('long, simulations', SIMULATIONS, { ...LONG_LIMITS, ...IMPORTED_BY_NODE }),
     ],
   },
 });

@@ -1,0 +1,46 @@
+/**
+ * Lets Node import TypeScript by itself, for the simulations. Vitest's own loader turns each use of
+ * an imported name into the call of a getter, and tsx sets the name of every function each time it
+ * is created. Both cost much in code that runs millions of times.
+ */
+
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { register } from 'node:module';
+import { basename } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { isMainThread } from 'node:worker_threads';
+import { transform } from 'esbuild';
+
+/** Translating the sources would take most of the time of a run of one file. */
+const CACHE = fileURLToPath(new URL('../../node_modules/.cache/typescript/', import.meta.url));
+
+// Node loads this file a second time, in the thread that runs the hooks.
+if (isMainThread) {
+  mkdirSync(CACHE, { recursive: true });
+  register(import.meta.url);
+}
+
+export async function load(url, context, loadOtherwise) {
+  if (!new URL(url).pathname.endsWith('.ts')) return loadOtherwise(url, context);
+  return { format: 'module', source: await translate(fileURLToPath(url)), shortCircuit: true };
+}
+
+async function translate(path) {
+  const source = readFileSync(path, 'utf8');
+  const options = {
+    loader: 'ts',
+    target: 'node20.20',
+    sourcefile: basename(path),
+    sourcemap: 'inline',
+    sourcesContent: false,
+  };
+  const key = createHash('sha256').update(JSON.stringify(options)).update(source).digest('hex');
+  const cached = CACHE + key;
+  if (existsSync(cached)) return readFileSync(cached, 'utf8');
+  const { code } = await transform(source, options);
+  // Another worker must never read half a file.
+  writeFileSync(`${cached}.${process.pid}`, code);
+  renameSync(`${cached}.${process.pid}`, cached);
+  return code;
+}
