@@ -15,6 +15,7 @@ import {
   notJoinedFault,
   withoutGateways,
 } from '../../src/federation/links/faults.ts';
+import { ProbeRound } from '../../src/federation/links/probe-round.ts';
 import { Prober } from '../../src/federation/links/prober.ts';
 import type { Link, LinksView } from '../../src/federation/links/view.ts';
 import type { Fault } from '../../src/federation/problems/found.ts';
@@ -137,8 +138,7 @@ class LinkBinding {
   readonly #deps: LinkDeps;
   readonly #ends: Pick<Dialed, 'from' | 'to'>;
   #answersUnjoined = false;
-  /** Probes in progress that began after the last answer. */
-  #probes = { count: 0 };
+  #round = new ProbeRound();
 
   constructor(deps: LinkDeps, { from, to }: LinkContext, self: AnyActorRef) {
     this.self = self;
@@ -149,7 +149,7 @@ class LinkBinding {
       pool: deps.pool,
       clock: deps.clock,
       answered: (answer) => {
-        this.#probes = { count: 0 };
+        this.#round = new ProbeRound();
         this.#tell({ type: 'answered', answer });
       },
       lost: () => this.#tell({ type: 'connection.lost' }),
@@ -165,21 +165,21 @@ class LinkBinding {
   }
 
   get probes(): number {
-    return this.#probes.count;
+    return this.#round.runningCount;
   }
 
   gainsBy(overlap: Overlap): boolean {
-    if (overlap !== 'to try other paths') return overlap === 'to notice a return';
+    if (overlap === 'to notice a return') return true;
+    if (overlap === 'to try another server') return this.#round.hasIdleServer(this.#servers());
     const { local = [], remote = [] } = this.#deps.gateways?.(this.#ends.to) ?? {};
     const hasChoice = [this.#servers(), local, remote].some(({ length }) => length > 1);
     return hasChoice || this.probes < PROBES_OF_ONE_WAY;
   }
 
   async probe(turn: number): Promise<void> {
-    const probes = this.#probes;
-    probes.count += 1;
-    const servers = this.#servers();
-    const server = servers[turn % servers.length];
+    const round = this.#round;
+    const server = round.chooseServer(this.#servers());
+    round.begin(server?.node);
     try {
       if (server === undefined) await this.#probeUnjoined(turn);
       else await this.prober.probe(server);
@@ -187,7 +187,7 @@ class LinkBinding {
       this.#answersUnjoined = false;
       this.#tell({ type: 'probe.failed', fault: this.#faultOf(error, server) });
     } finally {
-      probes.count -= 1;
+      round.end(server?.node);
     }
   }
 

@@ -105,8 +105,8 @@ const s = setup({
     /** Answered by `connection.busy`, or not at all. */
     lookForBytes: () => {},
     /**
-     * Dials the server at this place in the order of calls: `answered` or `probe.failed`. It may be
-     * left out while another probe is in progress.
+     * Dials the next server in the order of calls: `answered` or `probe.failed`. It may be left out
+     * while another probe is in progress.
      */
     probe: (_, _params: { readonly turn: number; readonly overlap: Overlap }) => {},
     /** Answered by `audit.finished`. */
@@ -157,7 +157,9 @@ const probe = (overlapOf: (context: LinkContext) => Overlap) => [
 ];
 const probeOtherPath = probe(() => 'to try other paths');
 /** A host that TCP reaches has the earlier handshake. If it is busy, more would keep it so. */
-const probeAgain = probe(({ fault }) => (fault?.hop === 'tcp' ? 'to notice a return' : 'never'));
+const probeAgain = probe(({ fault }) =>
+  fault?.hop === 'tcp' ? 'to notice a return' : 'to try another server',
+);
 /** Earlier probes may hang on the old way until their time is over. */
 const probeNewPath = probe(() => 'to notice a return');
 const note = s.assign(({ context, event }) => {

@@ -36,7 +36,7 @@ export interface LinkContext extends LinkInput {
 }
 
 /** Why a probe would begin before the earlier ones have ended. */
-export type Overlap = 'to try other paths' | 'to notice a return' | 'never';
+export type Overlap = 'to try other paths' | 'to notice a return' | 'to try another server';
 
 export type LinkEvent =
   /** The local gateways have changed between the direct way and a relay. */
