@@ -39,6 +39,7 @@ import {
 } from './method.ts';
 import { goesBackInTime, isOutdatedReply } from './outdated-replies.ts';
 import { passedOn } from './passed-on.ts';
+import { callRemoteServers } from './remote-servers.ts';
 import { type RouterView, type RpcServerEntry, remoteServers } from './router-view.ts';
 import type { RpcRegistry } from './server/registry.ts';
 
@@ -50,8 +51,6 @@ const JITTER_DIVISOR = 16;
  * An attempt that reaches no server fails within the hold time plus this: two dials that time out.
  */
 const UNSERVED_MS = 30_000;
-/** Other servers of a remote datacenter are tried only this long, so that timeouts do not add up. */
-const OTHER_SERVERS_MS = 2_000;
 
 export interface ForwarderOptions {
   readonly role: 'server' | 'client';
@@ -239,11 +238,7 @@ export class RpcForwarder implements RpcCaller {
     return route.datacenter === '' ? view.datacenter : route.datacenter;
   }
 
-  /**
-   * Calls one server of a remote datacenter, and returns its response unchanged. If that server
-   * refuses the connection, the call goes to the next one: gossip shows a server as alive for some
-   * time after it has stopped.
-   */
+  /** Calls a server of a remote datacenter, and returns its response unchanged. */
   #toDatacenter<Request, Reply>(
     name: string,
     view: RouterView,
@@ -258,16 +253,17 @@ export class RpcForwarder implements RpcCaller {
     this.#options.leaves?.(name);
     const { clock, pool, leaving } = this.#options;
     const sent = leaving?.(request) ?? request;
-    const untilMs = clock.monotonic() + OTHER_SERVERS_MS;
-    const call = (to: RpcServerEntry, tried: readonly RpcServerEntry[]): Promise<Reply> =>
-      this.#callServer(to, method, sent, origin).catch((error: unknown) => {
-        const next = servers.find((one) => !tried.includes(one) && !pool.lacks(one, method));
-        const mayHelp = mayConnectSoon(error) && faultOf(error) === 'server';
-        const isLate = origin.signal.aborted || clock.monotonic() >= untilMs;
-        if (next === undefined || !mayHelp || isLate) throw error;
-        return call(next, [...tried, next]);
-      });
-    return call(server, [server]);
+    const { signal } = origin;
+    // The count of hops tells the next server not to wait for a leader again.
+    const hops = Math.max(origin.hops ?? 0, HELD_HOPS_MAX);
+    return callRemoteServers({
+      clock,
+      signal,
+      first: server,
+      findOther: (tried) => servers.find((one) => !tried.includes(one) && !pool.lacks(one, method)),
+      send: (to, hasWaited) =>
+        this.#callServer(to, method, sent, hasWaited ? { signal, hops } : origin),
+    });
   }
 
   /**

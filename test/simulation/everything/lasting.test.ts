@@ -45,7 +45,7 @@ async function expectCoreToWork(seed: number, leaderFaults: readonly LastingFaul
 }
 
 // Every fourth seed is set up by hand.
-test.each(seeds([4], [1, 2, 3, 27010203]))('seed %i: drawn faults stay', LONG, (seed) =>
+test.each(seeds([4], [1, 2, 3, 27010203, 27010212]))('seed %i: drawn faults stay', LONG, (seed) =>
   expectCoreToWork(seed, []),
 );
 
