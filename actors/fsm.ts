@@ -28,6 +28,9 @@ export interface FsmDeps {
 /** After applying entries for this long, the state machine lets other work run. */
 export const SLICE_MS = 10;
 
+/** A frozen state is only checksummed and written, which is quick for so many bytes. */
+const FROZEN_PIECE_BYTES = 256 * 1024;
+
 const RESTORING = 'the state is being restored';
 
 /**
@@ -84,7 +87,7 @@ export function createFsmActor(deps: FsmDeps): typeof fsmMachine {
           const { index, chunks } = fsm.freeze();
           answer(reply, {
             index,
-            chunks: paced(chunks, clock, 'raft or gossip'),
+            chunks: paced(chunks, clock, 'raft or gossip', FROZEN_PIECE_BYTES),
             release: () => {},
           });
         }

@@ -15,6 +15,7 @@
 
 import { crc32 } from 'node:zlib';
 import type { LogPoint } from '../../machines/raft/log-view.ts';
+import { joinCrc32 } from '../../src/wire/crc32-join.ts';
 import { struct, tryDecode, u64 } from '../../src/wire/msgpack/schema.ts';
 import { type MsgpackWriter, writtenParts } from '../../src/wire/msgpack/writer.ts';
 import { LogEntry } from '../../src/wire/raft/log-entry.ts';
@@ -47,6 +48,11 @@ const RECORD_HEADER_BYTES = 9;
 const SECTOR_BYTES = 512;
 /** A sector with at most this many set bits is nearly empty: one flipped bit may empty it. */
 const STRAY_BITS_MAX = 1;
+/** A part of this size is read only once for the checksums of its record and its frame. */
+const LARGE_PART_BYTES = 16 * 1024;
+
+/** The checksums of the large parts of one frame. */
+type PartChecksums = Map<Uint8Array, number>;
 
 const Reset = struct({ Index: u64, Term: u64 });
 
@@ -88,9 +94,10 @@ export interface FramePlace {
 
 /** The frame in parts, so that large entries are not copied. */
 export function encodeFrame(records: readonly LogRecord[], place: FramePlace): Uint8Array[] {
+  const known: PartChecksums = new Map();
   const parts = writtenParts((writer) => {
     writer.bytes(BLANK_FRAME_HEADER);
-    for (const record of records) writeRecord(writer, record);
+    for (const record of records) writeRecord(writer, record, known);
     writer.byte(FRAME_END);
   });
   const [first, ...others] = parts as [Buffer, ...Uint8Array[]];
@@ -100,18 +107,18 @@ export function encodeFrame(records: readonly LogRecord[], place: FramePlace): U
   first.writeUInt32BE(place.number, 8);
   const payloadOffset = place.offset + FRAME_HEADER_BYTES;
   first.writeUInt32BE(emptyBehindHeader(payload, payloadOffset, STRAY_BITS_MAX), 12);
-  first.writeUInt32BE(checksumOf(payload), 16);
+  first.writeUInt32BE(checksumOf(payload, known), 16);
   first.writeUInt32BE(crc32(first.subarray(0, 20), place.salt), 20);
   return parts;
 }
 
-function writeRecord(writer: MsgpackWriter, record: LogRecord): void {
+function writeRecord(writer: MsgpackWriter, record: LogRecord, known: PartChecksums): void {
   const body = writtenParts((inner) => {
     if (record.kind === 'entry') LogEntry.encode(inner, record.entry);
     else Reset.encode(inner, { Index: record.at.index, Term: record.at.term });
   });
   writer.u32(lengthOf(body));
-  writer.u32(checksumOf(body));
+  writer.u32(checksumOf(body, known));
   writer.byte(record.kind === 'entry' ? 0 : 1);
   for (const part of body) writer.bytes(part);
 }
@@ -120,8 +127,13 @@ export function lengthOf(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
-function checksumOf(parts: readonly Uint8Array[]): number {
-  return parts.reduce((checksum, part) => crc32(part, checksum), 0);
+function checksumOf(parts: readonly Uint8Array[], known: PartChecksums): number {
+  return parts.reduce((checksum, part) => {
+    if (part.length < LARGE_PART_BYTES) return crc32(part, checksum);
+    const own = known.get(part) ?? crc32(part);
+    known.set(part, own);
+    return joinCrc32(checksum, own, part.length);
+  }, 0);
 }
 
 /** The records of an intact frame, one by one. Returns why the next one cannot be read, if so. */

@@ -122,12 +122,13 @@ export async function* paced(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   clock: Clock,
   owner?: Owner,
+  pieceBytes = PIECE_BYTES,
 ): AsyncGenerator<Uint8Array> {
   const turns = new Turns(clock, owner);
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
+    for (let at = 0; at < chunk.length; at += pieceBytes) {
       if (turns.over) await turns.next();
-      yield chunk.subarray(at, at + PIECE_BYTES);
+      yield chunk.subarray(at, at + pieceBytes);
     }
   }
 }

@@ -71,10 +71,22 @@ function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
+/** The store keeps a value of this size as it is, so it comes again as the old value of the next write. */
+const REMEMBERED_BYTES_MIN = 128 * 1024;
+const WITHOUT_PRIVATE_KEY = new WeakSet<Uint8Array>();
+
+function containsPrivateKey(value: Uint8Array): boolean {
+  const isLarge = value.length >= REMEMBERED_BYTES_MIN;
+  if (isLarge && WITHOUT_PRIVATE_KEY.has(value)) return false;
+  if (bufferOf(value).includes(PRIVATE_KEY)) return true;
+  if (isLarge) WITHOUT_PRIVATE_KEY.add(value);
+  return false;
+}
+
 /** What can be told to be a secret: a private key in PEM, or the secret of a stored token. */
 function isSecret(value: Uint8Array, stored: StoreReader): boolean {
   if (value.length < UUID_LENGTH) return false;
-  if (value.length > UUID_LENGTH + 2) return bufferOf(value).includes(PRIVATE_KEY);
+  if (value.length > UUID_LENGTH + 2) return containsPrivateKey(value);
   const text = bufferOf(value).toString('latin1').trim();
   return stored.first(tables.aclTokensTable, text) !== undefined;
 }

@@ -48,14 +48,16 @@ const ENCODED = { encode: (writer: MsgpackWriter, bytes: Uint8Array) => writer.b
 
 /** Encodes a view, slice by slice. The view is immutable, so writes can go on in the meantime. */
 export function* writeState(view: StoreView, pending: PendingChunks): Generator<Uint8Array> {
-  const writer = new MsgpackWriter();
+  const writer = new MsgpackWriter(undefined, 'borrowed');
   const write: WriteRecord = (type, codec, value) => {
     writer.bytes(Uint8Array.of(type));
     codec.encode(writer, value);
   };
   SnapshotHeader.encode(writer, { LastIndex: lastIndex(view) });
   for (const _ of writeRecords(view, pending, write)) {
-    if (writer.length >= SLICE_BYTES) {
+    // Only a large value makes a slice so long. It is passed on as it lies in the store, without a copy.
+    if (writer.length >= 2 * SLICE_BYTES) yield* writer.takeParts();
+    else if (writer.length >= SLICE_BYTES) {
       yield writer.finish();
       writer.reset();
     }
