@@ -3,7 +3,7 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { type ServedMethod, serve } from '../../src/rpc/method.ts';
 import { STATUS_SURVEY } from '../../src/rpc/methods/status.ts';
-import { type SurveyDeps, surveyVoters } from '../../src/server/autopilot/survey.ts';
+import { type SurveyDeps, shareSurveys } from '../../src/server/autopilot/survey.ts';
 import { createBetterLeaderActor } from '../leader/better-leader.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -31,7 +31,7 @@ export function surveyEndpoint(
   rpc: ServerRpcParts,
 ): ServedMethod {
   const deps = surveyDeps(base, raft, rpc);
-  return serve(STATUS_SURVEY, () => surveyVoters(deps));
+  return serve(STATUS_SURVEY, shareSurveys(deps));
 }
 
 function surveyDeps(base: Foundation, raft: ConsensusParts, { pool }: ServerRpcParts): SurveyDeps {

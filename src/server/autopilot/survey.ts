@@ -30,7 +30,7 @@ export interface SurveyDeps {
 }
 
 /** Makes the survey of this server. */
-export function surveyVoters(deps: SurveyDeps): Promise<Survey> {
+function surveyVoters(deps: SurveyDeps): Promise<Survey> {
   return keepAnswers(
     deps
       .voters()
@@ -38,6 +38,21 @@ export function surveyVoters(deps: SurveyDeps): Promise<Survey> {
         within(deps.clock, CONTACT_LIMIT_MS, (signal) => contactVoter(deps, voter, signal)),
       ),
   );
+}
+
+/** Any caller may ask for a survey without a token, so those that ask at the same time share one. */
+export function shareSurveys(deps: SurveyDeps): () => Promise<Survey> {
+  let running: Promise<Survey> | undefined;
+  const forget = (): void => {
+    running = undefined;
+  };
+  return () => {
+    if (running === undefined) {
+      running = surveyVoters(deps);
+      running.then(forget, forget);
+    }
+    return running;
+  };
 }
 
 /** Makes the leader's survey, and collects those of its followers if one of them may be better. */
