@@ -1,6 +1,7 @@
 /** The parts with which any agent makes calls: dialer, connection pool and router. */
 
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import { AnswerRoom } from '../../src/rpc/client/answer-room.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
 import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
@@ -29,7 +30,7 @@ export function clientRpcParts(base: Foundation): RpcParts {
 }
 
 export function poolOf(
-  { plan: { datacenter }, world, views }: Foundation,
+  { plan: { datacenter }, world, views, memory }: Foundation,
   dialer: Dialer,
 ): RpcPool {
   const tagsOf = ({ node, datacenter: dc }: RpcServerEntry) =>
@@ -42,7 +43,8 @@ export function poolOf(
   const predatesPeers = (server: RpcServerEntry): boolean =>
     /^(0|1\.(\d|1[0-2]))\./.test(tagsOf(server)?.['build'] ?? '');
   const { clock, network } = world;
-  return new RpcPool({ dialer, clock, network, datacenter, lacks, predatesPeers });
+  const answerRoom = memory && new AnswerRoom(memory.limits.totalBytes);
+  return new RpcPool({ dialer, clock, network, datacenter, lacks, predatesPeers, answerRoom });
 }
 
 export function dialerOf(base: Foundation, picker: FailoverPicker | undefined): Dialer {

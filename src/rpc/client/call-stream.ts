@@ -8,9 +8,7 @@ import type { ByteStream, Clock } from '../../world/world.ts';
 import { STREAM_EOF } from '../errors.ts';
 import { decodedInTurns } from '../long-values.ts';
 import { EncodedReply, UNDECODED } from '../passed-on.ts';
-
-/** The largest response: a list of some million keys. The bytes are held outside V8's heap. */
-const ANSWER_BYTES_MAX = 1024 * 1024 * 1024;
+import { ANSWER_BYTES_MAX, type AnswerRoom } from './answer-room.ts';
 
 /** A response: the error text, '' for success, and the undecoded body, in pieces if it is long. */
 export interface RpcAnswer {
@@ -44,22 +42,34 @@ interface Pending {
 export class CallStream {
   readonly #stream: ByteStream;
   readonly #splitter: ValueSplitter;
+  readonly #room: AnswerRoom | undefined;
+  readonly #holder = { end: () => this.#fail(new Error(this.#room?.describeTooMany())) };
+  #heldBytes = 0;
   #pending: Pending | undefined;
   #header: ResponseHeader | undefined;
   #failure: Error | undefined;
 
-  constructor(stream: ByteStream, answerBytesMax = ANSWER_BYTES_MAX) {
+  /** `limit` is the size of the largest answer, or the memory that several streams share. */
+  constructor(stream: ByteStream, limit: number | AnswerRoom = ANSWER_BYTES_MAX) {
+    const room = typeof limit === 'number' ? undefined : limit;
+    this.#room = room;
     this.#stream = stream;
     this.#splitter = new ValueSplitter(
       {
         value: (bytes) => this.#value(bytes),
         longValue: (pieces) => this.#value(pieces),
-        failed: (reason) => this.#fail(new Error(`answer is ${reason}`)),
+        failed: (reason) => {
+          const text = reason === 'too large' ? room?.describeTooLarge() : undefined;
+          this.#fail(new Error(text ?? `answer is ${reason}`));
+        },
       },
-      answerBytesMax,
+      typeof limit === 'number' ? limit : limit.answerBytesMax,
     );
     stream.listen({
-      data: (chunk) => this.#splitter.feed(chunk),
+      data: (chunk) => {
+        this.#splitter.feed(chunk);
+        if (this.#failure === undefined) this.#hold(this.#splitter.heldBytes);
+      },
       end: () => this.#fail(new Error(STREAM_EOF)),
       closed: (error) => this.#fail(new Error(STREAM_EOF, error && { cause: error })),
     });
@@ -115,7 +125,14 @@ export class CallStream {
     return true;
   }
 
+  #hold(bytes: number): void {
+    if (bytes === this.#heldBytes) return;
+    this.#heldBytes = bytes;
+    this.#room?.arriving.hold(this.#holder, bytes);
+  }
+
   #fail(error: Error): void {
+    this.#hold(0);
     if (this.#failure !== undefined) return;
     this.#failure = error;
     this.#pending?.reject(error);

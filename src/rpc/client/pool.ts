@@ -25,6 +25,7 @@ import { withHops } from '../hops.ts';
 import { RpcError, type RpcMethod, routeOf } from '../method.ts';
 import { UnconfirmedError } from '../outcome.ts';
 import type { RpcServerEntry } from '../router-view.ts';
+import type { AnswerRoom } from './answer-room.ts';
 import { CallStream, decodedAnswer, isCostlyToDecode, type RpcAnswer } from './call-stream.ts';
 import { callInGrpc } from './grpc-form.ts';
 
@@ -55,6 +56,8 @@ export interface PoolOptions {
   readonly network?: Pick<Network, 'http2Client'>;
   /** Whether the server is older than cluster peering: it would ignore the name of a peer. */
   readonly predatesPeers?: (server: RpcServerEntry) => boolean;
+  /** Absent: answers are limited as on the largest host. */
+  readonly answerRoom?: AnswerRoom | undefined;
   readonly clientTimeoutMs?: number;
   readonly holdTimeoutMs?: number;
 }
@@ -325,7 +328,8 @@ export class RpcPool {
       const idle = this.#idleStream(session);
       if (idle !== undefined) return { session, stream: idle };
       try {
-        return { session, stream: new CallStream(await session.session.openStream()) };
+        const opened = await session.session.openStream();
+        return { session, stream: new CallStream(opened, this.#options.answerRoom) };
       } catch (error) {
         const gone = !session.session.open;
         if (gone) this.#retire(session);
