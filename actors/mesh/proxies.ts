@@ -18,6 +18,7 @@ import type { Omission } from '../../src/mesh/xds/envoy.ts';
 import { servable } from '../../src/mesh/xds/servable.ts';
 import type { NodeService } from '../../src/model/catalog/catalog.ts';
 import type { ExposePath } from '../../src/model/catalog/service-parts.ts';
+import type { Steps } from '../../src/world/turns.ts';
 import type { TimerId } from '../../src/world/world.ts';
 import type { NoteProblem } from './proxy-problems.ts';
 import { createProxyWatchActor } from './proxy-watch.ts';
@@ -83,13 +84,7 @@ export class Proxies {
         if (registration === undefined || watch === undefined) throw new Error(`no proxy ${id}`);
         return watch(registration, { ...deps, ...deps.callsOf(id), checkPaths }, listener);
       },
-      publish: (id, make) => {
-        const proxy = this.#proxies.get(id);
-        if (proxy === undefined) return;
-        const resources = this.#made(id, proxy, make);
-        proxy.resources = resources;
-        for (const follower of [...proxy.followers]) follower(resources);
-      },
+      publish: { inSteps: (id, make) => this.#publish(id, make) },
     });
   }
 
@@ -124,10 +119,18 @@ export class Proxies {
     for (const [id, proxy] of this.#proxies) this.#end(id, proxy);
   }
 
-  #made(id: string, proxy: Proxy, make: MakeResources): ResourceSet {
+  *#publish(id: string, make: MakeResources): Steps<void> {
+    const proxy = this.#proxies.get(id);
+    if (proxy === undefined) return;
+    const resources = yield* this.#made(id, proxy, make);
+    proxy.resources = resources;
+    for (const follower of [...proxy.followers]) follower(resources);
+  }
+
+  *#made(id: string, proxy: Proxy, make: MakeResources): Steps<ResourceSet> {
     try {
       const made = servable(make());
-      const resources = encodeResources(made, proxy.resources);
+      const resources = yield* encodeResources(made, proxy.resources);
       this.#logOmissions(id, proxy, made.omissions);
       this.#deps.noteProblem?.(id, proxy, '');
       return resources;

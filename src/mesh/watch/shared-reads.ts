@@ -15,6 +15,8 @@ import { isLinkDown } from '../../rpc/router-view.ts';
 import { followQuery, paced } from '../../world/follow-query.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
+import { createProxyJob } from '../../world/queue/job.ts';
 import type { Clock } from '../../world/world.ts';
 import { DefaultsRoom } from './defaults-room.ts';
 
@@ -161,6 +163,7 @@ export class SharedReads {
       publish(next);
     };
     const turn = this.#limit.turns();
+    const job = createProxyJob();
     const room = method.name === CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG.name ? this.#room : null;
     if (room !== null) signal.addEventListener('abort', () => room.release(signal));
     let lacksRoom = false;
@@ -181,6 +184,9 @@ export class SharedReads {
         const index = state.isCutOff ? 0 : last;
         const wait = turn();
         if (wait !== undefined) await wait;
+        // A proxy may begin hundreds of reads at once, and a server answers them in this process.
+        const queued = findFairQueue(this.#clock).awaitTurn(job);
+        if (queued !== undefined) await queued.then(() => signal.throwIfAborted());
         const waiting = { MinQueryIndex: index, MaxQueryTime: WAIT_MS * NS_PER_MS };
         const answer = await this.#rpc
           .call(method, { ...request, ...waiting }, signal)

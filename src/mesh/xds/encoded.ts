@@ -2,6 +2,8 @@
 
 import { createHash } from 'node:crypto';
 import { Memo } from '../../base/memoize.ts';
+import { bytesText } from '../../base/text/bytes.ts';
+import type { Steps } from '../../world/turns.ts';
 import { encodeResource, unpooled } from './codec.ts';
 import {
   CLUSTER_TYPE,
@@ -32,6 +34,9 @@ export type ResourceSet = ReadonlyMap<string, ResourcesOfType>;
 /** Half of a SHA-256 hash, which is enough to distinguish any two contents. */
 const VERSION_BYTES = 16;
 
+/** The most bytes of all resources of one proxy. Its agent holds them three times while it sends them. */
+const CONFIGURATION_BYTES_MAX = 64 * 1024 * 1024;
+
 const ENCODED = new Memo<object, EncodedResource>();
 
 function encode(type: string, name: string, resource: object): EncodedResource {
@@ -49,22 +54,45 @@ function encode(type: string, name: string, resource: object): EncodedResource {
   });
 }
 
-/** Encodes all resources. Types that have not changed since `before` keep their map. */
-export function encodeResources(
+/**
+ * Encodes all resources, each new one in a step. Types that have not changed since `before` keep their
+ * map. Throws if the resources are too large together.
+ */
+export function* encodeResources(
   { clusters, endpoints, listeners, routes, secrets }: ProxyResources,
   before: ResourceSet = new Map(),
-): ResourceSet {
-  const set: (readonly [string, readonly EncodedResource[]])[] = [
-    [CLUSTER_TYPE, clusters.map((one) => encode(CLUSTER_TYPE, one.name, one))],
-    [ENDPOINT_TYPE, endpoints.map((one) => encode(ENDPOINT_TYPE, one.clusterName, one))],
-    [LISTENER_TYPE, listeners.map((one) => encode(LISTENER_TYPE, one.name, one))],
-    [ROUTE_TYPE, routes.map((one) => encode(ROUTE_TYPE, one.name, one))],
+  bytesMax = CONFIGURATION_BYTES_MAX,
+): Steps<ResourceSet> {
+  const types: (readonly [string, readonly Named[] | undefined])[] = [
+    [CLUSTER_TYPE, clusters],
+    [ENDPOINT_TYPE, endpoints],
+    [LISTENER_TYPE, listeners],
+    [ROUTE_TYPE, routes],
+    [SECRET_TYPE, secrets],
   ];
-  if (secrets !== undefined) {
-    set.push([SECRET_TYPE, secrets.map((one) => encode(SECRET_TYPE, one.name, one))]);
+  const set = new Map<string, ResourcesOfType>();
+  let bytes = 0;
+  for (const [type, resources] of types) {
+    if (resources === undefined) continue;
+    const list: EncodedResource[] = [];
+    for (const one of resources) {
+      const known = ENCODED.get(one, type);
+      const encoded = known ?? encode(type, 'clusterName' in one ? one.clusterName : one.name, one);
+      list.push(encoded);
+      bytes += encoded.bytes.length;
+      if (bytes > bytesMax) {
+        throw new Error(
+          `its resources have more than ${bytesText(bytesMax)} together: give it fewer upstreams, or make their routers smaller`,
+        );
+      }
+      if (known === undefined) yield;
+    }
+    set.set(type, keepEqual(before.get(type), list));
   }
-  return new Map(set.map(([type, list]) => [type, keepEqual(before.get(type), list)]));
+  return set;
 }
+
+type Named = { readonly name: string } | { readonly clusterName: string };
 
 function keepEqual(
   before: ResourcesOfType | undefined,

@@ -3,6 +3,7 @@
  * the stream are checked, and they let other work go first when handling them takes long.
  */
 
+import { createProxyJob } from '../../world/queue/job.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -46,7 +47,7 @@ export class Inbox {
   /** The first message is handled before this returns, unless it is postponed. */
   async #work(): Promise<void> {
     this.#state = 'working';
-    const turns = new Turns(this.#clock);
+    const turns = new Turns(this.#clock, createProxyJob());
     try {
       while (this.#waiting.length > 0) {
         for (const message of this.#waiting.splice(0)) {

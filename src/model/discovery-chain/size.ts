@@ -65,6 +65,11 @@ export function sendable(chain: CompiledDiscoveryChain): CompiledDiscoveryChain 
   );
 }
 
+/** About the memory that a chain takes. */
+export function estimateChainBytes(chain: CompiledDiscoveryChain): number {
+  return BYTES_MAX - roomAfter(chain, BYTES_MAX);
+}
+
 /** What `value` leaves of `room` bytes. It stops counting below zero, so `room` bounds its work. */
 function roomAfter(value: unknown, room: number): number {
   let left = room - VALUE_BYTES;

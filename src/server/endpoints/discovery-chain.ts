@@ -1,12 +1,13 @@
 /** `DiscoveryChain.Get` on a server. */
 
 import type { CompiledDiscoveryChain } from '../../model/discovery-chain/discovery-chain.ts';
+import { estimateChainBytes } from '../../model/discovery-chain/size.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
-import { discoveryChain } from '../../state/store/index.ts';
+import { discoveryChain, type StoreReader } from '../../state/store/index.ts';
 import { requireConnect } from './connect-ca.ts';
 import type { InvitingSetup, Needs, ReadDeps } from './deps.ts';
-import { answerRead } from './read.ts';
+import { answerRead, questionOf } from './read.ts';
 
 type ChainDeps = ReadDeps & Needs<'connect'> & { readonly inviting?: InvitingSetup | undefined };
 
@@ -23,10 +24,22 @@ export function discoveryChainEndpoints(deps: ChainDeps): readonly ServedMethod[
       if (texts.some(({ length }) => length > NAME_LENGTH_MAX)) {
         throw new RpcError(`the names of a chain may have at most ${NAME_LENGTH_MAX} characters`);
       }
-      return answerRead(deps, request, origin, (reader) => {
+      const read = (reader: StoreReader) => {
         const { index, result } = discoveryChain(reader, request, deps.datacenter);
         const Chain = deps.inviting ? throughGateways(result, deps.datacenter) : result;
         return { index, result: { Chain } };
+      };
+      // The proxies that call one service ask the same question, whichever agents they belong to.
+      const { EvaluateInPartition, OverrideMeshGateway, OverrideConnectTimeout } = request;
+      return answerRead(deps, request, origin, read, {
+        question: questionOf(
+          'chain',
+          texts,
+          EvaluateInPartition,
+          OverrideMeshGateway.Mode,
+          String(OverrideConnectTimeout),
+        ),
+        bytesOf: ({ Chain }) => estimateChainBytes(Chain),
       });
     }),
   ];

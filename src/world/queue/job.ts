@@ -39,3 +39,8 @@ export function createClientJob(token: string, address: string, meter?: JobMeter
 export function createRemoteJob(name: string): Job {
   return { group: 'remote', caller: name, meter: undefined };
 }
+
+/** For the configuration of one proxy. Without a name, for the reads and requests of all proxies. */
+export function createProxyJob(proxy = ''): Job {
+  return { group: 'proxies', caller: proxy, meter: undefined };
+}

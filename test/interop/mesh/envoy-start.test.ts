@@ -14,6 +14,7 @@ import { assignment, endpointAt } from '../../../src/mesh/xds/load-assignment.ts
 import { requestIn } from '../../../src/mesh/xds/request.ts';
 import { http2Options } from '../../../src/mesh/xds/sidecar/clusters.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { atOnce } from '../../../src/world/turns.ts';
 import { envoyPeer, pathOr } from '../peers/find.ts';
 import { until } from '../program.ts';
 
@@ -27,7 +28,7 @@ function clustersAt(hosts: readonly string[], timeoutMs = 1_000): ResourceSet {
   const clusters = hosts.map((_, at) => byStream(`c${at}`, timeoutMs));
   const endpoints = hosts.map((host, at) => assignment(`c${at}`, [endpointAt({ host, port: 1 })]));
   const targets = withHostNames({ clusters, endpoints }, 'STRICT_DNS');
-  return encodeResources({ ...targets, listeners: [], routes: [] });
+  return atOnce(encodeResources({ ...targets, listeners: [], routes: [] }));
 }
 
 function bootstrap(port: number): string {

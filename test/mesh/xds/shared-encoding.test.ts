@@ -7,6 +7,7 @@ import { CLUSTER_TYPE, ENDPOINT_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import { lastingResources, sidecarResources } from '../../../src/mesh/xds/sidecar/resources.ts';
 import type { SidecarState } from '../../../src/mesh/xds/sidecar/state.ts';
 import { CheckServiceNode, Node, NodeService } from '../../../src/model/catalog/catalog.ts';
+import { atOnce } from '../../../src/world/turns.ts';
 import { chain, sidecar, upstream } from './sidecar-state.ts';
 
 /** A response of the servers, shared by all watchers of the same query. */
@@ -31,7 +32,7 @@ function stateOf(port: number, nodes: readonly CheckServiceNode[]): SidecarState
 it('two proxies get the same bytes for the same instances', () => {
   const nodes = answer(9090);
   const [one, two] = [21_000, 21_001].map((port) =>
-    encodeResources(sidecarResources(stateOf(port, nodes))),
+    atOnce(encodeResources(sidecarResources(stateOf(port, nodes)))),
   );
   const [name] = one?.get(ENDPOINT_TYPE)?.keys() ?? [];
   const endpoints = one?.get(ENDPOINT_TYPE)?.get(name ?? '');
@@ -42,15 +43,32 @@ it('two proxies get the same bytes for the same instances', () => {
 it('a new instance changes only the endpoints', () => {
   const first = stateOf(21_000, answer(9090));
   const lasting = lastingResources(first);
-  const before = encodeResources(sidecarResources(first, lasting));
-  const after = encodeResources(sidecarResources(stateOf(21_000, answer(9091)), lasting), before);
+  const before = atOnce(encodeResources(sidecarResources(first, lasting)));
+  const after = atOnce(
+    encodeResources(sidecarResources(stateOf(21_000, answer(9091)), lasting), before),
+  );
   expect(after.get(CLUSTER_TYPE)).toBe(before.get(CLUSTER_TYPE));
   expect(after.get(ENDPOINT_TYPE)).not.toBe(before.get(ENDPOINT_TYPE));
 });
 
 it('a resource keeps no more memory alive than its own bytes', () => {
-  const set = encodeResources(sidecarResources(stateOf(21_000, answer(9090))));
+  const set = atOnce(encodeResources(sidecarResources(stateOf(21_000, answer(9090)))));
   const all = [...set.values()].flatMap((ofType) => [...ofType.values()]);
   expect(all.length).toBeGreaterThan(3);
   for (const { name, bytes } of all) expect(bytes.buffer.byteLength, name).toBe(bytes.length);
+});
+
+it('two proxies share the routes of one chain', () => {
+  const routed = { ...chain('api', { protocol: 'http' }), ServiceName: 'redirected' };
+  const upstreams = [upstream('api', { chain: routed })];
+  const [one, two] = [21_000, 21_001].map(
+    (port) => sidecarResources({ ...stateOf(port, []), upstreams }).routes[0],
+  );
+  expect(one).toBeDefined();
+  expect(two).toBe(one);
+});
+
+it('a configuration beyond the limit is refused', () => {
+  const steps = encodeResources(sidecarResources(stateOf(21_000, [])), undefined, 100);
+  expect(() => atOnce(steps)).toThrow('give it fewer upstreams');
 });

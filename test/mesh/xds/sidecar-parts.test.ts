@@ -9,6 +9,7 @@ import { AccessLogs } from '../../../src/model/config-entry/access-logs.ts';
 import { HttpRouteMatch, RouteDestination } from '../../../src/model/config-entry/routing.ts';
 import type { CompiledDiscoveryChain } from '../../../src/model/discovery-chain/discovery-chain.ts';
 import { DiscoveryGraphNode } from '../../../src/model/discovery-chain/discovery-chain.ts';
+import { atOnce } from '../../../src/world/turns.ts';
 import { gateway, instance } from '../../support/federation/instances.ts';
 import { chain, chainTarget, intention, sidecar, upstream } from './sidecar-state.ts';
 
@@ -24,7 +25,7 @@ function resourcesOf(parts: Partial<SidecarState>): ProxyResources {
     ...parts,
   });
   // Throws if a resource does not match its message type.
-  encodeResources(resources);
+  atOnce(encodeResources(resources));
   return resources;
 }
 

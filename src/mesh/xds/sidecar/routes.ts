@@ -3,6 +3,7 @@
  * the shares of its `service-splitter`, and the resolvers at the end.
  */
 
+import { Memo } from '../../../base/memoize.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
 import {
   changesHeaders,
@@ -36,14 +37,30 @@ import { clusterOf, isDefaultChain } from './targets.ts';
 
 const EVERYTHING: RouteMatch = { prefix: '/' };
 
+/** All proxies that call a service share the routes of its chain, and so their encoding. */
+const CONFIGURATIONS = new Memo<CompiledDiscoveryChain, RouteConfiguration>();
+
 export function sidecarRoutes({ upstreams }: SidecarState): readonly RouteConfiguration[] {
   return upstreams.flatMap((upstream) => {
     if (upstream.kind !== 'service') return [];
     const { id, chain } = upstream;
     if (!isHttp(chain.Protocol) || isDefaultChain(chain)) return [];
-    const virtualHost = { name: id, domains: ['*'], routes: routesOf(chain) };
-    return [{ name: id, virtualHosts: [virtualHost], validateClusters: { value: true } }];
+    return [CONFIGURATIONS.from(chain, id, () => describeRoutes(id, chain))];
   });
+}
+
+/** The routes are made only when they are encoded, which takes a step for each upstream. */
+function describeRoutes(name: string, chain: CompiledDiscoveryChain): RouteConfiguration {
+  let routes: readonly Route[] | undefined;
+  const virtualHost = {
+    name,
+    domains: ['*'],
+    get routes() {
+      routes ??= routesOf(chain);
+      return routes;
+    },
+  };
+  return { name, virtualHosts: [virtualHost], validateClusters: { value: true } };
 }
 
 export function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {

@@ -1,5 +1,6 @@
 /** The upstreams of a sidecar or an ingress gateway from which Envoy accepts all resources. */
 
+import type { ServiceRoute } from '../../../model/config-entry/routing.ts';
 import type {
   CompiledDiscoveryChain,
   DiscoveryGraphNode,
@@ -56,9 +57,20 @@ function sniViolation(name: string): Violation {
   return about('the server name (SNI)', serverNameViolation(name));
 }
 
+/** The chains of one service in several datacenters have the same routes. */
+const ROUTE_VIOLATIONS = new WeakMap<ServiceRoute, Violation>();
+
+function checkRouteOnce(route: ServiceRoute): Violation {
+  const known = ROUTE_VIOLATIONS.get(route);
+  if (known !== undefined) return known;
+  const violation = routeViolation(route);
+  ROUTE_VIOLATIONS.set(route, violation);
+  return violation;
+}
+
 function nodeViolation({ Routes, Splits, LoadBalancer }: DiscoveryGraphNode): Violation {
   return (
-    aboutEach('Routes', Routes, ({ Definition }) => Definition && routeViolation(Definition)) ??
+    aboutEach('Routes', Routes, ({ Definition }) => Definition && checkRouteOnce(Definition)) ??
     aboutEach('Splits', Splits, ({ Definition, Weight }) =>
       Weight < 0 ? '.Weight must not be negative' : Definition && headersViolation(Definition),
     ) ??
