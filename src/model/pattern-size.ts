@@ -55,3 +55,27 @@ export function expandedSize(expression: string, sizeOf = charactersOf): number 
   }
   return before + last;
 }
+
+/** More elements than this make a program far beyond its limit. */
+const ELEMENTS_MAX = 30_000;
+/** Ignoring case, each character of a range is looked up by itself: this many take about 50 ms. */
+const FOLDED_CHARACTERS_MAX = 300_000;
+/** No later character has another case. */
+const LAST_FOLDED_CHARACTER = 0x1e943;
+
+/**
+ * Whether compiling could take seconds, although the expression matches few characters: groups and
+ * assertions are repeated too, and wide ranges are slow if case is ignored.
+ */
+export function isSlowToCompile(expression: string): boolean {
+  // A group that captures has an instruction at each end.
+  const marked = expression.replace(/\((?!\?)|\(\?P?<\w{1,1024}>/g, '(..');
+  if (expandedSize(marked, (element) => (element === ')' ? 0 : 1)) > ELEMENTS_MAX) return true;
+  if (!/\(\?[msU]*i/.test(expression)) return false;
+  let characters = 0;
+  for (const [, hex, plain] of expression.matchAll(/-(?:\\x\{([\da-f]+)|([^-]))/giu)) {
+    const last = hex === undefined ? (plain?.codePointAt(0) ?? 0) : Number.parseInt(hex, 16);
+    characters += Math.min(last, LAST_FOLDED_CHARACTER);
+  }
+  return characters > FOLDED_CHARACTERS_MAX;
+}

@@ -4,7 +4,9 @@
  */
 
 import type { RE2JS } from 're2js';
-import { expandedSize } from './pattern-size.ts';
+import type { Steps } from '../world/turns.ts';
+import { expandedSize, isSlowToCompile } from './pattern-size.ts';
+import { PackedProgram } from './pattern-steps.ts';
 import { re2 } from './re2.lazy.ts';
 
 /** Most characters of an expression; longer ones are refused. */
@@ -17,6 +19,8 @@ export interface Pattern {
   /** Instructions of its program. */
   readonly size: number;
   matches(text: string): boolean;
+  /** The same with pauses. The steps do not keep this pattern in memory. */
+  matchInSteps(text: string): Steps<boolean>;
   /**
    * The leftmost match and its groups (`''` for a group that did not match), like Go's
    * FindStringSubmatch; `null` when nothing matches.
@@ -35,15 +39,26 @@ export function compilePattern(expression: string): Pattern {
   if (expandedSize(expression) > PROGRAM_MAX) throw tooLarge();
   const compiled = compiledOf(expression);
   if (compiled.programSize() > PROGRAM_MAX) throw tooLarge();
+  let packed: PackedProgram | undefined;
   return {
     size: compiled.programSize(),
     matches: (text) => compiled.matcher(text).find(),
+    matchInSteps: (text) => {
+      packed ??= new PackedProgram(compiled.re2().prog);
+      return packed.match(text);
+    },
     groups: (text) => {
       const matcher = compiled.matcher(text);
       if (!matcher.find()) return null;
       return Array.from({ length: matcher.groupCount() + 1 }, (_, at) => matcher.group(at) ?? '');
     },
   };
+}
+
+/** For an expression that anybody may send: it is also too large if compiling it would take long. */
+export function compileQuickPattern(expression: string): Pattern {
+  if (expression.length <= EXPRESSION_MAX && isSlowToCompile(expression)) throw tooLarge();
+  return compilePattern(expression);
 }
 
 /** Like `compilePattern`, but returns `null` for an expression that is invalid or too large. */

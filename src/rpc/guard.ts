@@ -95,6 +95,11 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     }
   }
 
+  function handleFor(may: Authorizer, request: unknown, origin: RpcOrigin): unknown {
+    if (needs.shown === undefined || !hasFilter(request)) return handle(request, origin);
+    return handle(request, { rights: may, ...origin, signal: origin.signal });
+  }
+
   function answer(request: unknown, origin: RpcOrigin, may: Authorizer | null): unknown {
     if (may === null) return handle(request, origin);
     const refused = needs.refused?.(request, may, deps.store.view()) ?? null;
@@ -102,7 +107,7 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     const indexMin = filtered.indexMin(tokenOf(request), may);
     const reply = waits(request)
       ? awaited(request, origin, may, indexMin)
-      : after(handle(request, origin), (whole) => shown(request, origin, whole, may));
+      : after(handleFor(may, request, origin), (whole) => shown(request, origin, whole, may));
     return indexMin === 0 ? reply : after(reply, (seen) => withIndexMin(seen, indexMin));
   }
 
@@ -115,9 +120,13 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
         : unlessRightsChange(request, origin, may);
     const whole = await findFairQueue(deps.clock).resumeAfter(Promise.resolve(pending));
     // The token may have lost rights during the blocking query.
-    if (whole !== RIGHTS_CHANGED) return shown(request, origin, whole, await allowed(request));
+    if (whole !== RIGHTS_CHANGED) {
+      const mayNow = await allowed(request);
+      // The filter has not been applied to the rows that the old rights hid.
+      if (mayNow === may || !hasFilter(request)) return shown(request, origin, whole, mayNow);
+    }
     // Notes whether the old rights hid something: the client may have its answer from another server.
-    await shown(request, origin, await handle(atOnce, origin), may);
+    await shown(request, origin, await handleFor(may, atOnce, origin), may);
     return answer(atOnce, origin, await allowed(request));
   }
 
@@ -129,7 +138,7 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     if (signal.aborted) left();
     signal.addEventListener('abort', left);
     try {
-      return await handle(request, { ...origin, signal: over.signal });
+      return await handleFor(may, request, { ...origin, signal: over.signal });
     } catch (error) {
       if (over.signal.reason === RIGHTS_CHANGED) return RIGHTS_CHANGED;
       throw error;
@@ -175,6 +184,10 @@ function isSteps(shown: unknown): shown is Steps<unknown> {
 
 function tokenOf(request: unknown): string {
   return (request as { readonly Token?: string } | null)?.Token ?? '';
+}
+
+function hasFilter(request: unknown): boolean {
+  return Boolean((request as { readonly Filter?: string } | null)?.Filter);
 }
 
 function minQueryIndexOf(request: unknown): number {

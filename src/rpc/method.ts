@@ -4,6 +4,7 @@
  * description.
  */
 
+import type { Authorizer } from '../acl/authorizer.ts';
 import { NS_PER_MS } from '../base/time.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
@@ -111,6 +112,8 @@ export interface RpcOrigin {
   readonly path?: string;
   /** See `Caller`. */
   readonly isDirect?: boolean;
+  /** Set by the guard for a read with a filter, which need not be applied to what these rights hide. */
+  readonly rights?: Authorizer;
   /** Called when the token's rights have removed a part of the reply. */
   filtered?(): void;
 }

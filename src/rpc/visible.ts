@@ -16,9 +16,10 @@ import type { HealthCheck } from '../model/catalog/health-check.ts';
 import type { ServiceTopology } from '../model/catalog/topology.ts';
 import type { DatacenterIndexedCheckServiceNodes } from '../model/federation/federation-state.ts';
 import { NODE_INFO_FIELDS } from '../model/filter/fields.ts';
-import { compileFilter } from '../model/filter/filter.ts';
+import { compileFilterInSteps } from '../model/filter/filter.ts';
 import type { Intention } from '../model/intention/intention.ts';
 import type { PreparedQuery } from '../model/prepared-query/prepared-query.ts';
+import { Selection } from '../state/store/selection.ts';
 import type { Steps } from '../world/turns.ts';
 import { shownRows } from './needs.ts';
 
@@ -95,14 +96,9 @@ export function* shownDump(
   may: Authorizer,
   filter = '',
 ): Steps<IndexedNodeDump> {
-  const passes = compileFilter<NodeInfo>(filter, NODE_INFO_FIELDS);
-  const Dump: NodeInfo[] = [];
-  for (const info of reply.Dump ?? []) {
-    const shown = shownNodeInfo(may, info);
-    if (shown !== null && passes(shown)) Dump.push(shown);
-    yield;
-  }
-  return { ...reply, Dump };
+  const { passes } = yield* compileFilterInSteps<NodeInfo>(filter, NODE_INFO_FIELDS);
+  const shown = Selection.of(reply.Dump ?? []).map((info) => shownNodeInfo(may, info) ?? undefined);
+  return { ...reply, Dump: yield* shown.filter(passes).collect() };
 }
 
 /**

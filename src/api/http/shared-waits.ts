@@ -8,6 +8,7 @@
  */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
+import { ObjectNumbers } from '../../base/object-numbers.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
@@ -34,20 +35,6 @@ interface Question<Request, Reply> {
   readonly request: Request;
   /** The current rights of the request's token; `null` without ACLs. */
   readonly rights: Authorizer | null;
-}
-
-/** Numbers objects, so that a text can identify them. */
-class ObjectNumbers {
-  readonly #numbers = new WeakMap<object, number>();
-  #last = 0;
-
-  of(object: object): number {
-    const known = this.#numbers.get(object);
-    if (known !== undefined) return known;
-    this.#last += 1;
-    this.#numbers.set(object, this.#last);
-    return this.#last;
-  }
 }
 
 export class SharedWaits {

@@ -1,14 +1,20 @@
 /** Turns a filter expression into a predicate over values of a known shape. */
 
 import { detached } from '../../base/text/detached.ts';
+import type { Steps } from '../../world/turns.ts';
 import type { FieldShape, ObjectShape } from './fields.ts';
 import { FilterError, type FilterTree, type MatchOperator, parseFilter } from './parse.ts';
-import { filterPatterns } from './patterns.ts';
-import { FilterWork, FilterWorkError, SEARCHED_PER_STEP } from './work.ts';
+import { compileFilterPatterns, FilterPattern } from './patterns.ts';
+import { UnfinishedTest } from './unfinished.ts';
+import { FilterWork, FilterWorkError, NEEDS_PAUSES, SEARCHED_PER_STEP } from './work.ts';
 
 export type Predicate<T> = (value: T) => boolean;
 
 const PREFIX = 'Failed to create boolean expression evaluator: ';
+/** So few terms without regular expressions take about as long as a check of rights. */
+const TRIVIAL_TERMS_MAX = 8;
+/** A filter with more terms pauses between them, since each may walk through long lists. */
+const UNPAUSED_TERMS_MAX = 256;
 
 /**
  * Compiles an expression; an empty one matches all. Throws a FilterError with Consul's message. The
@@ -16,13 +22,100 @@ const PREFIX = 'Failed to create boolean expression evaluator: ';
  */
 export function compileFilter<T>(expression: string, shape: ObjectShape): Predicate<T> {
   if (expression === '') return () => true;
+  const steps = compileWhole(expression, shape);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  const { test, work } = step.value;
+  return (value) => {
+    work.nextRecord();
+    return test(value);
+  };
+}
+
+export interface PausingFilter<T> {
+  /** Throws an `UnfinishedTest` for a record that needs pauses. `Selection.collect` handles that. */
+  readonly passes: Predicate<T>;
+  /** Whether it is cheap for any record. */
+  readonly isTrivial: boolean;
+}
+
+/** Like `compileFilter`, for the filter of a caller: neither compiling nor testing holds up the thread. */
+export function* compileFilterInSteps<T>(
+  expression: string,
+  shape: ObjectShape,
+): Steps<PausingFilter<T>> {
+  if (expression === '') return { passes: () => true, isTrivial: true };
+  const filter = yield* compileWhole(expression, shape);
+  const isTrivial = filter.patterns.size === 0 && filter.terms <= TRIVIAL_TERMS_MAX;
+  return { passes: (value) => testOrPause(filter, value), isTrivial };
+}
+
+interface CompiledFilter extends Shared {
+  readonly tree: FilterTree;
+  readonly shape: ObjectShape;
+  readonly test: Test;
+  readonly terms: number;
+  /** The result of a test with pauses. The next call, which follows without a pause, takes it. */
+  verdict: boolean | undefined;
+}
+
+function testOrPause(filter: CompiledFilter, value: unknown): boolean {
+  const { work, verdict } = filter;
+  filter.verdict = undefined;
+  if (verdict !== undefined) return verdict;
+  work.nextRecord();
+  work.isAttempt = true;
   try {
-    const work = new FilterWork();
-    const test = compile(parsed(expression), shape, { work, patterns: filterPatterns(work) });
-    return (value) => {
-      work.nextRecord();
-      return test(value);
-    };
+    if (filter.terms <= UNPAUSED_TERMS_MAX) return filter.test(value);
+  } catch (error) {
+    if (error !== NEEDS_PAUSES) throw error;
+  } finally {
+    work.isAttempt = false;
+  }
+  throw new UnfinishedTest(findVerdict(filter, value));
+}
+
+function* findVerdict(filter: CompiledFilter, value: unknown): Steps<void> {
+  filter.work.nextRecord();
+  filter.verdict = yield* testInSteps(filter, filter.tree, value);
+}
+
+function* testInSteps(filter: CompiledFilter, tree: FilterTree, value: unknown): Steps<boolean> {
+  if (tree.kind === 'not') return !(yield* testInSteps(filter, tree.of, value));
+  if (tree.kind === 'match') return yield* testTermInSteps(filter, tree, value);
+  const decisive = tree.kind === 'or';
+  for (const term of tree.terms) {
+    if ((yield* testInSteps(filter, term, value)) === decisive) return decisive;
+  }
+  return !decisive;
+}
+
+function* testTermInSteps(filter: CompiledFilter, term: Term, value: unknown): Steps<boolean> {
+  yield;
+  const pattern = filter.patterns.get(term);
+  if (pattern === undefined) return filter.tests.get(term)?.(value) === true;
+  // A term passes if any of its texts does, so a test that passes none is shown all of them.
+  const texts: string[] = [];
+  const collect = (text: string): boolean => {
+    texts.push(text);
+    return false;
+  };
+  const match = { work: filter.work, passesText: collect, ...term };
+  if (along(term.selector, 0, filter.shape, match)(value)) return true;
+  for (const text of texts) {
+    if ((yield* pattern.matchInSteps(text)) === (term.operator === 'Matches')) return true;
+    yield;
+  }
+  return false;
+}
+
+function* compileWhole(expression: string, shape: ObjectShape): Steps<CompiledFilter> {
+  try {
+    const shared: Shared = { work: new FilterWork(), patterns: new Map(), tests: new Map() };
+    const tree = parsed(expression);
+    const test = compile(tree, shape, shared);
+    yield* compileFilterPatterns(shared.patterns.values());
+    return { tree, shape, test, terms: shared.tests.size, verdict: undefined, ...shared };
   } catch (error) {
     if (!(error instanceof FilterError)) throw error;
     throw new FilterError(PREFIX + error.message, { cause: error });
@@ -62,7 +155,8 @@ type Test = (value: unknown) => boolean;
 
 /** What all terms of a filter share. */
 interface Shared {
-  readonly patterns: ReturnType<typeof filterPatterns>;
+  readonly patterns: Map<Term, FilterPattern>;
+  readonly tests: Map<Term, Test>;
   readonly work: FilterWork;
 }
 
@@ -81,11 +175,29 @@ function compile(tree: FilterTree, shape: ObjectShape, shared: Shared): Test {
       return (value) => !inner(value);
     }
     case 'match':
-      return along(tree.selector, 0, shape, { ...shared, ...tree });
+      return compileTerm(tree, shape, shared);
   }
 }
 
-type Match = Extract<FilterTree, { kind: 'match' }> & Shared;
+type Term = Extract<FilterTree, { kind: 'match' }>;
+
+interface Match extends Term {
+  readonly work: FilterWork;
+  /** The test of a term with a regular expression. */
+  readonly passesText: ((text: string) => boolean) | undefined;
+}
+
+function compileTerm(term: Term, shape: ObjectShape, { work, patterns, tests }: Shared): Test {
+  const { operator } = term;
+  const hasPattern = operator === 'Matches' || operator === 'Not Matches';
+  const pattern = hasPattern ? new FilterPattern(term.value, work) : undefined;
+  const passesText =
+    pattern && ((text: string) => pattern.matches(text) === (operator === 'Matches'));
+  const test = along(term.selector, 0, shape, { work, passesText, ...term });
+  if (pattern !== undefined) patterns.set(term, pattern);
+  tests.set(term, test);
+  return test;
+}
 
 /** Compiles the selector from step `at` on. The test takes the value at which that step starts. */
 function along(selector: readonly string[], at: number, shape: FieldShape, match: Match): Test {
@@ -162,14 +274,9 @@ function textTest(match: Match): Test {
       return contains;
     case 'Not In':
       return (value) => !contains(value);
-    case 'Matches': {
-      const matches = match.patterns(wanted);
-      return (value) => matches(typeof value === 'string' ? value : '');
-    }
-    case 'Not Matches': {
-      const matches = match.patterns(wanted);
-      return (value) => !matches(typeof value === 'string' ? value : '');
-    }
+    case 'Matches':
+    case 'Not Matches':
+      return (value) => match.passesText?.(typeof value === 'string' ? value : '') === true;
     default:
       throw badOperator(match);
   }

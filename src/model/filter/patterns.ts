@@ -4,9 +4,10 @@
  */
 
 import { detached } from '../../base/text/detached.ts';
-import { compilePattern, type Pattern } from '../pattern.ts';
+import type { Steps } from '../../world/turns.ts';
+import { compileQuickPattern, type Pattern } from '../pattern.ts';
 import { FilterError } from './parse.ts';
-import type { FilterWork } from './work.ts';
+import { type FilterWork, NEEDS_PAUSES } from './work.ts';
 
 /** Sizes are instructions, of about 150 bytes each. All of one filter must fit into the cache. */
 const FILTER_SIZE_MAX = 100_000;
@@ -26,23 +27,54 @@ interface Compiled {
 const cache = new Map<string, Compiled>();
 let cachedSize = 0;
 
-/** Makes the tests of one filter. The function throws a FilterError. */
-export function filterPatterns(work: FilterWork): (source: string) => (text: string) => boolean {
+/** One regular expression of a filter. */
+export class FilterPattern {
+  readonly #source: string;
+  readonly #work: FilterWork;
+  #compiled: Compiled | undefined;
+
+  constructor(source: string, work: FilterWork) {
+    this.#source = source;
+    this.#work = work;
+  }
+
+  /** Returns its size. Throws a FilterError. */
+  compile(): number {
+    this.#compiled = compiledOf(this.#source);
+    return this.#compiled.size;
+  }
+
+  matches(text: string): boolean {
+    return this.#prepareFor(text).matches(text);
+  }
+
+  matchInSteps(text: string): Steps<boolean> {
+    return this.#prepareFor(text).matchInSteps(text);
+  }
+
+  #prepareFor(text: string): Pattern {
+    while (!this.#compiled?.pattern) {
+      if (this.#work.isAttempt) throw NEEDS_PAUSES;
+      this.compile();
+    }
+    const { pattern } = this.#compiled;
+    this.#work.take(pattern.size * text.length);
+    return pattern;
+  }
+}
+
+/** Compiles the expressions of one filter, each in a step. Throws a FilterError. */
+export function* compileFilterPatterns(patterns: Iterable<FilterPattern>): Steps<void> {
   let size = 0;
-  return (source) => {
-    let compiled = compiledOf(source);
-    size += compiled.size;
+  for (const pattern of patterns) {
+    size += pattern.compile();
     if (size > FILTER_SIZE_MAX) {
       throw new FilterError(
         `the regular expressions have more than ${FILTER_SIZE_MAX} instructions together: use fewer or simpler ones`,
       );
     }
-    return (text) => {
-      if (compiled.pattern === null) compiled = compiledOf(source);
-      work.take((compiled.pattern?.size ?? 0) * text.length);
-      return compiled.pattern?.matches(text) === true;
-    };
-  };
+    yield;
+  }
 }
 
 function compiledOf(source: string): Compiled {
@@ -66,7 +98,7 @@ function compiledOf(source: string): Compiled {
 /** Reports an invalid pattern as an error of the filter. */
 function patternOf(source: string): Pattern {
   try {
-    return compilePattern(source);
+    return compileQuickPattern(source);
   } catch (cause) {
     const quoted = JSON.stringify(source);
     const reason = cause instanceof Error ? cause.message : String(cause);

@@ -3,6 +3,7 @@
 import type { DCSpecificRequest } from '../../model/blocks.ts';
 import {
   DeregisterRequest,
+  type Node,
   type NodeService,
   type NodeServices,
   RegisterRequest,
@@ -14,10 +15,10 @@ import {
   NODE_SERVICE_FIELDS,
   SERVICE_NODE_FIELDS,
 } from '../../model/filter/fields.ts';
-import { compileFilter } from '../../model/filter/filter.ts';
 import type { OfPeer } from '../../model/peering/peer-name.ts';
-import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/catalog.ts';
+import { seesNode, seesOnNode, seesService } from '../../rpc/visible.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { followedLists } from '../../state/store/followed-lists.ts';
 import {
@@ -31,14 +32,21 @@ import {
   serviceNodes,
   serviceNodesAt,
 } from '../../state/store/index.ts';
+import { after } from '../../world/maybe-promise.ts';
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
 import { applyFor } from '../history/authors.ts';
 import { preparedRegistration, refusePeer, requireKnownCheck } from './catalog-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
-import { answerList, followed } from './list.ts';
+import { answerList, collected, followed } from './list.ts';
 import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
-import { answerRead, questionOf } from './read.ts';
+import { answerRead, questionOf, withSteps } from './read.ts';
+import {
+  type Filterable,
+  NO_FILTER,
+  prepareCatalogFilter,
+  type ReadFilter,
+} from './read-filter.ts';
 
 type CatalogDeps = WriteDeps & Needs<'datacenters' | 'lanMembers'>;
 
@@ -73,30 +81,33 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
     serve(method.CATALOG_LIST_DATACENTERS, async () => deps.datacenters()),
 
     serve(method.CATALOG_LIST_NODES, (request, origin) =>
-      answerList(deps, request, origin, {
+      answerList<'Nodes', Node>(deps, request, origin, {
         as: 'Nodes',
         fields: NODE_FIELDS,
+        sees: seesNode,
         nodeOf: ({ Node }) => Node,
         question: questionOf('nodes', request.NodeMetaFilters),
         rows: (reader) => listNodes(reader, { nodeMeta: request.NodeMetaFilters }),
       }),
     ),
 
-    serve(method.CATALOG_LIST_SERVICES, (request, origin) => {
-      const { question, names } = serviceNames(deps, request, request.Filter);
-      const read = (reader: StoreReader) => {
-        const { index, result } = names(reader);
-        return { index, result: tagsOf(result) };
-      };
-      return answerRead(deps, request, origin, read, {
-        question,
-        bytesOf: ({ Services }) => Services.size * SERVICE_BYTES,
-      });
-    }),
+    serve(method.CATALOG_LIST_SERVICES, (request, origin) =>
+      after(prepareCatalogFilter(deps, request, origin, NAMED_INSTANCES), (filter) => {
+        const { question, names } = serviceNames(deps, request, filter);
+        const read = (reader: StoreReader) => {
+          const { index, result } = names(reader);
+          return { index, result: tagsOf(result) };
+        };
+        return answerRead(deps, request, origin, read, {
+          question,
+          bytesOf: ({ Services }) => Services.size * SERVICE_BYTES,
+        });
+      }),
+    ),
 
     serve(method.CATALOG_SERVICE_LIST, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
-        const { index, result } = serviceNames(deps, request, '').names(reader);
+        const { index, result } = serviceNames(deps, request, NO_FILTER).names(reader);
         return { index, result: namesOf(result) };
       }),
     ),
@@ -105,9 +116,10 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
       if (request.ServiceName === '' && request.ServiceAddress === '') {
         throw new RpcError('Must provide service name');
       }
-      return answerList(deps, request, origin, {
+      return answerList<'ServiceNodes', ServiceNode>(deps, request, origin, {
         as: 'ServiceNodes',
         fields: SERVICE_NODE_FIELDS,
+        sees: seesOnNode,
         nodeOf: ({ Node }) => Node,
         question: instancesQuestion('merged instances', request),
         rows: (reader) => {
@@ -129,12 +141,26 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
   ];
 }
 
+/** The list of names needs no right to the nodes of their instances. */
+const NAMED_INSTANCES: Filterable<ServiceNode> = {
+  fields: SERVICE_NODE_FIELDS,
+  sees: (may, { ServiceName }) => seesService(may, ServiceName),
+};
+
+const SERVICES_OF_NODE: Filterable<NodeService> = {
+  fields: NODE_SERVICE_FIELDS,
+  sees: (may, { Service }) => seesService(may, Service),
+};
+
 type NamesWithTags = Steps<readonly (readonly [string, readonly string[]])[]>;
 
-function serviceNames(deps: CatalogDeps, request: OfPeer<DCSpecificRequest>, filter: string) {
+function serviceNames(
+  deps: CatalogDeps,
+  request: OfPeer<DCSpecificRequest>,
+  { passes, key }: ReadFilter<ServiceNode>,
+) {
   const { NodeMetaFilters: nodeMeta, PeerName: peer = '' } = request;
-  const question = questionOf('services', nodeMeta, filter);
-  const passes = filter === '' ? null : compileFilter<ServiceNode>(filter, SERVICE_NODE_FIELDS);
+  const question = questionOf('services', nodeMeta, key);
   const names = (reader: StoreReader) => {
     const view = deps.store.view();
     const { index, result: list } = listServices(reader, {
@@ -177,36 +203,53 @@ function instancesFor(reader: StoreReader, request: ServiceSpecificRequest) {
   return serviceNodes(reader, { service, tags: wantedTags(request), connect, nodeMeta });
 }
 
+/** The guard removes all services of such a node, so they need no filter. Imports have one right for both. */
+function isHiddenNode(
+  { PeerName }: OfPeer<object>,
+  { rights }: RpcOrigin,
+  node: Node | null,
+): boolean {
+  return rights !== undefined && node !== null && !PeerName && !seesNode(rights, node);
+}
+
 function catalogNodeReads(deps: CatalogDeps): readonly ServedMethod[] {
   return [
     serve(method.CATALOG_NODE_SERVICES, async (request, origin) => {
       if (request.Node === '') throw new RpcError('Must provide node');
-      const passes = compileFilter<NodeService>(request.Filter, NODE_SERVICE_FIELDS);
+      const { passes } = await prepareCatalogFilter(deps, request, origin, SERVICES_OF_NODE);
       type Found = { readonly NodeServices: NodeServices | null };
       return answerRead<Found>(deps, request, origin, (reader) => {
         const { index, result } = nodeServices(reader, request.Node);
         if (result === null) return { index, result: { NodeServices: null } };
-        const kept = Object.entries(result.Services ?? {}).filter(([, one]) => passes(one));
+        const found = collected(
+          Object.entries(result.Services ?? {}),
+          passes && !isHiddenNode(request, origin, result.Node) ? ([, one]) => passes(one) : null,
+        );
         return {
           index,
-          result: { NodeServices: { Node: result.Node, Services: Object.fromEntries(kept) } },
+          result: withSteps(found, (kept) => ({
+            NodeServices: { Node: result.Node, Services: Object.fromEntries(kept) },
+          })),
         };
       });
     }),
 
     serve(method.CATALOG_NODE_SERVICE_LIST, async (request, origin) => {
       if (request.Node === '') throw new RpcError('Must provide node');
-      const passes = compileFilter<NodeService>(request.Filter, NODE_SERVICE_FIELDS);
+      const { passes } = await prepareCatalogFilter(deps, request, origin, SERVICES_OF_NODE);
       return answerRead(deps, request, origin, (reader) => {
         const { index: own, result } = nodeServiceList(reader, request.Node);
         const found = { index: own, result: result.Services ?? [] };
         const { index, result: all } = request.MergeCentralConfig
           ? withMergedSettings(reader, found, inService)
           : found;
-        const kept = [...all].filter(passes);
-        // In Go an empty result is nil, unless a filter has created a new list.
-        const Services = kept.length === 0 && request.Filter === '' ? null : kept;
-        return { index, result: { NodeServices: { Node: result.Node, Services } } };
+        const tested = isHiddenNode(request, origin, result.Node) ? null : passes;
+        const reply = withSteps(collected([...all], tested), (kept) => {
+          // In Go an empty result is nil, unless a filter has created a new list.
+          const Services = kept.length === 0 && request.Filter === '' ? null : kept;
+          return { NodeServices: { Node: result.Node, Services } };
+        });
+        return { index, result: reply };
       });
     }),
   ];

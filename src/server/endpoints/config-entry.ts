@@ -21,16 +21,18 @@ import {
 } from '../../model/config-entry/server-versions.ts';
 import { isShapeEntry } from '../../model/federation/shape.ts';
 import { filterFields } from '../../model/filter/fields.ts';
-import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
+import { compileFilterInSteps, type Predicate } from '../../model/filter/filter.ts';
 import { unknownMethodText } from '../../rpc/errors.ts';
-import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
+import { mayReadEntry } from '../../rpc/permits/config-entry.ts';
 import { describeDispute } from '../../state/fsm/before-log.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
 import { applyConfigEntry } from '../../state/fsm/operations.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import { inTurns, type Steps } from '../../world/turns.ts';
 import { applyFor } from '../history/authors.ts';
 import { entriesFor } from '../peering/older-members.ts';
 import { bindGateways } from './api-gateway-status.ts';
@@ -48,9 +50,11 @@ import {
 } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
+import { collected } from './list.ts';
 import { sendableDefaults } from './merged-settings.ts';
 import { refusePermit } from './permits.ts';
-import { answerRead, leadingCurrent, queryMeta } from './read.ts';
+import { answerRead, leadingCurrent, queryMeta, withSteps } from './read.ts';
+import { UnchangedEntries } from './unchanged-entries.ts';
 
 /** Kinds that are returned if the caller names none: those that Consul 1.8 can decode. */
 const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
@@ -61,29 +65,34 @@ const SERVICE_DEFAULTS_FIELDS = filterFields(ServiceDefaultsEntry);
 
 type ConfigEntryDeps = WriteDeps & Needs<'log' | 'lanMembers' | 'wanMembers'>;
 
-/** As in Consul, only `service-defaults` can be filtered. */
-function entryFilter({
-  Kind,
-  Filter,
-}: {
-  Kind: string;
-  Filter: string;
-}): Predicate<ConfigEntryRow> {
-  if (Filter === '') return () => true;
+/** As in Consul, only `service-defaults` can be filtered. The guard removes the hidden ones, untested. */
+function* compileEntryFilter(
+  { Kind, Filter }: { Kind: string; Filter: string },
+  { rights }: RpcOrigin,
+): Steps<Predicate<ConfigEntryRow>> {
   if (Kind !== 'service-defaults') {
     throw new RpcError(`filtering not supported for config entry kind=${Kind}`);
   }
-  const passes = compileFilter<ServiceDefaultsEntry>(Filter, SERVICE_DEFAULTS_FIELDS);
-  return ({ body }) => passes(decode(ServiceDefaultsEntry, body));
+  const { passes } = yield* compileFilterInSteps<ServiceDefaultsEntry>(
+    Filter,
+    SERVICE_DEFAULTS_FIELDS,
+  );
+  return (row) =>
+    (rights !== undefined && !mayReadEntry(rights, row)) ||
+    passes(decode(ServiceDefaultsEntry, row.body));
 }
 
 export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMethod[] {
+  const unchanged = new UnchangedEntries(deps);
   return [
     serve(method.CONFIG_ENTRY_APPLY, async (request, origin) => {
       const command = await upsertCommand(deps, request);
       if (request.Kind === SERVICE_INTENTIONS) await closeOlderIntentions(deps);
       const raftApply = applyFor(deps, request, origin);
-      const response = await raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      const isSkipped = unchanged.looksUnchanged(command) && (await unchanged.isUnchanged(command));
+      const response =
+        isSkipped ||
+        (await unchanged.track(raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command)));
       if (response === true) warnOfForeign(deps, command.Entry);
       if (response === true) warnOfSecretKeys(deps, command.Entry);
       await bindGateways(deps, request.Kind);
@@ -93,7 +102,9 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
     serve(method.CONFIG_ENTRY_DELETE, async (request, origin) => {
       const command = await deleteCommand(deps, request);
       const raftApply = applyFor(deps, request, origin);
-      const response = await raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      const response = await unchanged.track(
+        raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command),
+      );
       await bindGateways(deps, request.Kind);
       return { Deleted: command.Op === 'delete-cas' ? response === true : null };
     }),
@@ -115,10 +126,14 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
 
     serve(method.CONFIG_ENTRY_LIST, async (request, origin) => {
       if (request.Kind !== '') requireReadableKind(request.Kind);
-      const passes = entryFilter(request);
+      const passes =
+        request.Filter === ''
+          ? null
+          : await inTurns(compileEntryFilter(request, origin), deps.clock, origin.signal);
       return answerRead(deps, request, origin, (reader) => {
         const { index, result } = configEntries(reader, request.Kind || undefined);
-        return { index, result: { Kind: request.Kind, Entries: result.filter(passes) } };
+        const kept = collected(result, passes);
+        return { index, result: withSteps(kept, (Entries) => ({ Kind: request.Kind, Entries })) };
       });
     }),
 

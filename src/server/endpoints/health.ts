@@ -13,6 +13,7 @@ import {
 import { CHECK_SERVICE_NODE_FIELDS, HEALTH_CHECK_FIELDS } from '../../model/filter/fields.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/health.ts';
+import { seesInstance, seesOnNode } from '../../rpc/visible.ts';
 import {
   checksInState,
   ingressInstances,
@@ -26,9 +27,11 @@ import type { ReadDeps } from './deps.ts';
 import { answerList } from './list.ts';
 import { inInstance, withMergedSettings } from './merged-settings.ts';
 import { questionOf } from './read.ts';
+import type { Filterable } from './read-filter.ts';
 
 export function healthEndpoints(deps: ReadDeps): readonly ServedMethod[] {
-  const checks = { as: 'HealthChecks', fields: HEALTH_CHECK_FIELDS } as const;
+  const seesCheck: Filterable<HealthCheck>['sees'] = seesOnNode;
+  const checks = { as: 'HealthChecks', fields: HEALTH_CHECK_FIELDS, sees: seesCheck } as const;
   const nodeOf = (check: HealthCheck): string => check.Node;
   return [
     serve(method.HEALTH_CHECKS_IN_STATE, (request, origin) => {
@@ -57,6 +60,7 @@ export function healthEndpoints(deps: ReadDeps): readonly ServedMethod[] {
       return answerList(deps, request, origin, {
         as: 'Nodes',
         fields: CHECK_SERVICE_NODE_FIELDS,
+        sees: seesInstance,
         nodeOf: (entry) => entry.Node?.Node ?? '',
         question: instancesQuestion('instances', request),
         rows: (reader) => {

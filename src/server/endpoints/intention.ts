@@ -6,12 +6,12 @@
 import { bytesText } from '../../base/text/bytes.ts';
 import { refuseForeignDestination } from '../../federation/sites/misread-callers.ts';
 import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
-import { compileFilter } from '../../model/filter/filter.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { allowsConnections } from '../../model/intention/enforced.ts';
 import type { Intention, IntentionQueryRequest } from '../../model/intention/intention.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/intention.ts';
+import { seesIntention } from '../../rpc/visible.ts';
 import {
   decidingIntention,
   exactIntention,
@@ -29,6 +29,7 @@ import type { IntentionWriteDeps } from './intention-write.ts';
 import { applyIntention } from './intention-write.ts';
 import { collected } from './list.ts';
 import { answerRead, readable, withSteps } from './read.ts';
+import { prepareFilter } from './read-filter.ts';
 
 /** Callers compare the whole text. */
 const NOT_FOUND = 'Intention not found';
@@ -64,7 +65,8 @@ export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[]
 
     serve(method.INTENTION_LIST, async (request, origin) => {
       requireConnect(deps);
-      const passes = compileFilter<Intention>(request.Filter, INTENTION_FIELDS);
+      const rows = { fields: INTENTION_FIELDS, sees: seesIntention };
+      const { passes } = await prepareFilter<Intention>(deps, request, origin, rows);
       return answerRead(deps, request, origin, (reader) => {
         const legacy = legacyIntentions(reader);
         const DataOrigin = request.Legacy || legacy.result.length > 0 ? 'legacy' : 'config';

@@ -15,12 +15,12 @@ import type {
 import type { ServiceTopology } from '../../model/catalog/topology.ts';
 import type { EventFireRequest, EventFireResponse } from '../../model/cluster/event.ts';
 import { CHECK_SERVICE_NODE_FIELDS, NODE_INFO_FIELDS } from '../../model/filter/fields.ts';
-import { compileFilter } from '../../model/filter/filter.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import type { OfPeer } from '../../model/peering/peer-name.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as coordinate from '../../rpc/methods/coordinate.ts';
 import * as method from '../../rpc/methods/internal.ts';
+import { seesInstance, seesNode } from '../../rpc/visible.ts';
 import { FOLLOWED_ITEMS_MAX, followedLists } from '../../state/store/followed-lists.ts';
 import {
   coordinates,
@@ -41,6 +41,7 @@ import { servicesTable } from '../../state/store/tables.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 import { answerList, followed } from './list.ts';
 import { answerRead, queryMeta, questionOf, withSteps } from './read.ts';
+import { prepareCatalogFilter } from './read-filter.ts';
 
 /** Dimensions of a coordinate. */
 const DIMENSIONS = 8;
@@ -68,12 +69,13 @@ export function internalEndpoints(deps: InternalDeps): readonly ServedMethod[] {
 
     serve(method.INTERNAL_NODE_DUMP, async (request, origin) => {
       // With ACLs the filter is applied to what the token may see, but refused before any wait.
-      compileFilter(request.Filter, NODE_INFO_FIELDS);
+      const nodes = { fields: NODE_INFO_FIELDS, sees: seesNode };
+      await prepareCatalogFilter(deps, request, origin, nodes);
       const asked = deps.acls === null ? request : { ...request, Filter: '' };
       return answerList(deps, asked, origin, {
         as: 'Dump',
-        fields: NODE_INFO_FIELDS,
         rows: nodeDump,
+        ...nodes,
       });
     }),
 
@@ -143,9 +145,11 @@ async function answerServiceDump(
   request: OfPeer<ServiceDumpRequest>,
   origin: RpcOrigin,
 ): Promise<IndexedNodesWithGateways> {
-  const passes = compileFilter<CheckServiceNode>(request.Filter, CHECK_SERVICE_NODE_FIELDS);
+  const instances = { fields: CHECK_SERVICE_NODE_FIELDS, sees: seesInstance };
+  const filter = prepareCatalogFilter(deps, request, origin, instances);
+  const { passes, key } = filter instanceof Promise ? await filter : filter;
   const { UseServiceKind, ServiceKind, Filter, PeerName: peer = '' } = request;
-  const question = questionOf('dump', UseServiceKind, ServiceKind, Filter);
+  const question = questionOf('dump', UseServiceKind, ServiceKind, key);
   const isWatched = request.MinQueryIndex > 0 || followedLists(deps.store).has({ question, peer });
   const isFollowed = isWatched && deps.store.view().count(servicesTable) <= FOLLOWED_ITEMS_MAX;
   // Instances are joined with their nodes while the response is written: 50,000 joined ones are

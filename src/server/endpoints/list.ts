@@ -5,8 +5,7 @@
 
 import { itemMemoOf, withItemMemo } from '../../base/item-memo.ts';
 import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
-import type { ObjectShape } from '../../model/filter/fields.ts';
-import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
+import type { Predicate } from '../../model/filter/filter.ts';
 import type { OfPeer } from '../../model/peering/peer-name.ts';
 import type { RpcOrigin } from '../../rpc/method.ts';
 import type { Indexed } from '../../state/store/blocking-query.ts';
@@ -14,16 +13,16 @@ import { followedLists, ITEM_BYTES, type ListQuestion } from '../../state/store/
 import { partedByNode } from '../../state/store/parts.ts';
 import { Selection } from '../../state/store/selection.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { after } from '../../world/maybe-promise.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { ReadDeps } from './deps.ts';
 import { sortNear } from './near.ts';
 import { answerRead, type Keeping, questionOf } from './read.ts';
+import { type Filterable, prepareCatalogFilter, type ReadFilter } from './read-filter.ts';
 
-export interface ListRead<Name extends string, Row> {
+export interface ListRead<Name extends string, Row> extends Filterable<Row> {
   /** The field of the response that contains the list. */
   readonly as: Name;
-  /** The fields that a filter may use. */
-  readonly fields: ObjectShape;
   /** The node of a row, if the list can be sorted by distance and kept up to date by node. */
   readonly nodeOf?: (row: Row) => string;
   /** The cache key of the rows before they are filtered; absent: responses are not cached. */
@@ -43,13 +42,25 @@ export function answerList<Name extends string, Row>(
   origin: RpcOrigin,
   list: ListRead<Name, Row>,
 ): (ListReply<Name, Row> & QueryMeta) | Promise<ListReply<Name, Row> & QueryMeta> {
-  const passes = request.Filter === '' ? null : compileFilter<Row>(request.Filter, list.fields);
+  return after<ReadFilter<Row>, ListReply<Name, Row> & QueryMeta>(
+    prepareCatalogFilter(deps, request, origin, list),
+    (filter) => answerFiltered(deps, request, origin, list, filter),
+  );
+}
+
+function answerFiltered<Name extends string, Row>(
+  deps: ReadDeps,
+  request: OfPeer<QueryOptions> & { readonly Source?: QuerySource },
+  origin: RpcOrigin,
+  list: ListRead<Name, Row>,
+  { passes, key }: ReadFilter<Row>,
+): (ListReply<Name, Row> & QueryMeta) | Promise<ListReply<Name, Row> & QueryMeta> {
   const { nodeOf } = list;
   const { Source, Filter, PeerName: peer = '' } = request;
   const question =
     list.question === undefined || Filter === ''
       ? list.question
-      : questionOf('filtered', list.question, Filter);
+      : questionOf('filtered', list.question, key);
   const read = (reader: StoreReader): Indexed<Steps<ListReply<Name, Row>>> => {
     const { index, result: rows } = list.rows(reader);
     const found =

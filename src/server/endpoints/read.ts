@@ -19,8 +19,9 @@ import { after } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
 import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import { sharedWait } from '../../world/shared-wait.ts';
-import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
+import type { Steps } from '../../world/turns.ts';
 import type { ConsensusAccess, ReadDeps } from './deps.ts';
+import { awaitSharedResult, runSharedSteps } from './shared-steps.ts';
 import { findStaleWaits } from './stale-waits.ts';
 
 /** Error for a consistent read if a new leader is not ready in time (Consul 1.9). */
@@ -64,7 +65,9 @@ export function answerRead<T extends object>(
     return answerLater(unready, deps, options, origin, read, keeping);
   }
   const { index, result } = currentAnswer(deps, origin, read, keeping);
-  return after(resumeInTurn(deps, result), (found) => withMeta(deps, found, index));
+  return after(awaitSharedResult(result, deps.clock, origin), (found) =>
+    withMeta(deps, found, index),
+  );
 }
 
 /** The same read of a store that has nothing but the imports of the peer. */
@@ -92,12 +95,7 @@ async function answerLater<T extends object>(
     options.MinQueryIndex > 0
       ? await changedAnswer(deps, options, origin, read, keeping)
       : currentAnswer(deps, origin, read, keeping);
-  return withMeta(deps, await resumeInTurn(deps, result), index);
-}
-
-/** Many requests may wait for one cached result, and each of them then encodes it. */
-function resumeInTurn<T>({ clock }: ReadDeps, result: T | Promise<T>): T | Promise<T> {
-  return result instanceof Promise ? findFairQueue(clock).resumeAfter(result) : result;
+  return withMeta(deps, await awaitSharedResult(result, deps.clock, origin), index);
 }
 
 function withMeta<T extends object>(deps: ReadDeps, result: T, index: number): T & QueryMeta {
@@ -115,7 +113,7 @@ function currentAnswer<T extends object>(
 ): Answer<T> {
   if (keeping !== undefined) {
     const answers = keptAnswers(deps.store);
-    return answers.find<T>(keeping.question) ?? answers.read(keptRead(deps, read, keeping));
+    return answers.find<T>(keeping.question) ?? answers.read(keptRead(deps, origin, read, keeping));
   }
   const { index, result } = query(deps.store.view(), read);
   return { index, result: finished(result, deps, origin) };
@@ -139,7 +137,7 @@ async function changedAnswer<T extends object>(
   }
   const answers = keptAnswers(deps.store);
   // A client that sends a blocking query has sent the same query before.
-  const asked = { ...keptRead(deps, read, keeping), comesAgain: true };
+  const asked = { ...keptRead(deps, origin, read, keeping), comesAgain: true };
   await blockingQuery<unknown>(deps, wait, (reader) => {
     const kept = answers.find(asked.question);
     if (kept !== undefined && kept.index > options.MinQueryIndex) return kept;
@@ -152,23 +150,21 @@ async function changedAnswer<T extends object>(
 
 function keptRead<T extends object>(
   deps: ReadDeps,
+  origin: RpcOrigin,
   read: Read<T>,
   { question, bytesOf }: Keeping<T>,
 ): KeptRead<T | Steps<T>, T> {
-  const finish = (found: T | Steps<T>) => finished(found, deps);
+  const finish = (found: T | Steps<T>) => finished(found, deps, origin);
   return { question, read, finish, bytesOf, comesAgain: false };
 }
 
-/**
- * With `origin` the steps stop when the client disconnects. Without it they always run to the end,
- * because other requests may use the result.
- */
+/** The steps stop when all clients that wait for their result have disconnected. */
 function finished<T extends object>(
   found: T | Steps<T>,
   { clock }: ReadDeps,
-  origin?: RpcOrigin,
+  origin: RpcOrigin,
 ): T | Promise<T> {
-  return isSteps(found) ? atOnceOrInTurns(found, clock, origin) : found;
+  return isSteps(found) ? runSharedSteps(found, clock, origin) : found;
 }
 
 function waitOf(

@@ -4,6 +4,7 @@
  * matches 1 of 50,000 rows would otherwise read all of them in one turn of the event loop.
  */
 
+import { finishTest } from '../../model/filter/unfinished.ts';
 import type { Steps } from '../../world/turns.ts';
 
 /** Turns a row into an item of the list; `undefined` leaves the row out. */
@@ -68,11 +69,16 @@ export class Selection<Item> implements Iterable<Item> {
     return this.map((item) => (passes(item) ? item : undefined));
   }
 
-  /** All items, with one step for each row. */
+  /** All items, with one step for each row, or more if a filter pauses. */
   *collect(): Steps<Item[]> {
     const items: Item[] = [];
     for (const row of this.#rows) {
-      const item = this.#pick(row);
+      let item: Item | undefined;
+      try {
+        item = this.#pick(row);
+      } catch (error) {
+        item = yield* finishTest(error, this.#pick, row);
+      }
       if (item !== undefined) items.push(item);
       yield;
     }

@@ -6,12 +6,12 @@ import { AgentCheckRegistration } from '../../../model/catalog/agent-registratio
 import type { HealthCheck } from '../../../model/catalog/health-check.ts';
 import { NODE_MAINTENANCE_ID } from '../../../model/catalog/maintenance.ts';
 import { HEALTH_CHECK_FIELDS } from '../../../model/filter/fields.ts';
-import { compileFilter } from '../../../model/filter/filter.ts';
 import { FilterError } from '../../../model/filter/parse.ts';
 import { map } from '../../../model/json/output.ts';
 import { limitViolation } from '../../../model/limits/violation.ts';
 import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
+import { filterRows } from '../filtered-rows.ts';
 import { healthCheckJson } from '../json/objects.ts';
 import { unknownId } from '../local-guard.ts';
 import { longAnswer } from '../long-list.ts';
@@ -81,22 +81,21 @@ export const AGENT_CHECK_ROUTES = [
 ];
 
 async function checks(http: HttpRequest, { local, clock }: HttpContext): Promise<HttpAnswer> {
-  const passes = checkFilter(http.query.get('filter'));
   const { checks: all, exposed } = local.view();
-  const shown = Array.from(all, ([id, { check }]) => {
-    return [id, { ...check, ExposedPort: exposed.get(id)?.path.ListenerPort ?? 0 }] as const;
-  }).filter(([, check]) => passes(check));
+  const rows = Array.from(all, ([id, { check }]) => ({
+    ...check,
+    ExposedPort: exposed.get(id)?.path.ListenerPort ?? 0,
+  }));
+  const kept = await filterRows<HealthCheck>(http, clock, rows, HEALTH_CHECK_FIELDS).catch(
+    throwWithoutPrefix,
+  );
+  const shown = kept.map((check) => [check.CheckID, check] as const);
   return longAnswer(checksJson, Object.fromEntries(shown), {}, clock);
 }
 
 /** Only this route returns the errors of filters without the usual prefix. */
-function checkFilter(expression: string) {
-  try {
-    return compileFilter<HealthCheck>(expression, HEALTH_CHECK_FIELDS);
-  } catch (error) {
-    if (error instanceof FilterError && error.cause instanceof FilterError) throw error.cause;
-    throw error;
-  }
+function throwWithoutPrefix(error: unknown): never {
+  throw error instanceof FilterError && error.cause instanceof FilterError ? error.cause : error;
 }
 
 async function register(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {

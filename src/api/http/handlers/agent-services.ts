@@ -9,10 +9,10 @@ import { joinedErrors } from '../../../base/errors/joined.ts';
 import { agentService, type NodeService } from '../../../model/catalog/catalog.ts';
 import { serviceMaintenanceId } from '../../../model/catalog/maintenance.ts';
 import { NODE_SERVICE_FIELDS } from '../../../model/filter/fields.ts';
-import { compileFilter } from '../../../model/filter/filter.ts';
 import { map } from '../../../model/json/output.ts';
 import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
+import { filterRows } from '../filtered-rows.ts';
 import { agentServiceJson } from '../json/objects.ts';
 import { serviceHash } from '../json/service-hash.ts';
 import { longAnswer } from '../long-list.ts';
@@ -90,8 +90,8 @@ async function services(
   http: HttpRequest,
   { agent, local, clock }: HttpContext,
 ): Promise<HttpAnswer> {
-  const passes = compileFilter<NodeService>(http.query.get('filter'), NODE_SERVICE_FIELDS);
-  const kept = [...local.view().services.values()].map(effectiveService).filter(passes);
+  const all = [...local.view().services.values()].map(effectiveService);
+  const kept = await filterRows<NodeService>(http, clock, all, NODE_SERVICE_FIELDS);
   const shown = kept.map((one) => [one.ID, agentService(one, agent.own.datacenter)]);
   return longAnswer(servicesJson, Object.fromEntries(shown), {}, clock);
 }

@@ -2,10 +2,10 @@
 
 import { CONSUL_VERSION } from '../../../base/version.ts';
 import type { ObjectShape } from '../../../model/filter/fields.ts';
-import { compileFilter } from '../../../model/filter/filter.ts';
 import { anyObject, list, str } from '../../../model/json/output.ts';
 import { ONLY_READS } from '../../../rpc/effect.ts';
 import type { HttpContext } from '../context.ts';
+import { filterRows } from '../filtered-rows.ts';
 import {
   memberFields,
   memberJson,
@@ -119,7 +119,8 @@ async function version(): Promise<HttpAnswer> {
   );
 }
 
-async function members({ query }: HttpRequest, { agent }: HttpContext): Promise<HttpAnswer> {
+async function members(http: HttpRequest, { agent, clock }: HttpContext): Promise<HttpAnswer> {
+  const { query } = http;
   const wan = query.get('wan') !== '';
   const segment = query.get('segment');
   if (wan && segment !== '' && segment !== '_all') {
@@ -128,10 +129,10 @@ async function members({ query }: HttpRequest, { agent }: HttpContext): Promise<
   if (segment !== '' && segment !== '_all') {
     throw new Error('Network segments are not supported in this version of Consul');
   }
-  // As in Consul 1.16.
-  const passes = compileFilter<ShownMember>(query.get('filter'), MEMBER_FIELDS);
   const shown = agent.members(wan ? 'wan' : 'lan').map(memberFields);
-  return jsonAnswer(membersJson.text(shown.filter(passes)));
+  // As in Consul 1.16.
+  const kept = await filterRows<ShownMember>(http, clock, shown, MEMBER_FIELDS);
+  return jsonAnswer(membersJson.text(kept));
 }
 
 async function join(

@@ -3,7 +3,6 @@
 import { textOf } from '../../../base/errors/text.ts';
 import { QueryMeta, type QueryOptions } from '../../../model/blocks.ts';
 import { filterFields } from '../../../model/filter/fields.ts';
-import { compileFilter } from '../../../model/filter/filter.ts';
 import * as input from '../../../model/json/input.ts';
 import { anyObject, list, object, str } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
@@ -19,6 +18,7 @@ import type { RpcMethod } from '../../../rpc/method.ts';
 import { INTERNAL_EXPORTED_SERVICES_FOR_PEER } from '../../../rpc/methods/internal.ts';
 import * as method from '../../../rpc/methods/peering.ts';
 import type { HttpContext } from '../context.ts';
+import { filterRows } from '../filtered-rows.ts';
 import { peeringJson, trustBundleJson } from '../json/peering.ts';
 import { serviceSummaryJson } from '../json/ui-summary.ts';
 import {
@@ -226,10 +226,13 @@ function serviceList<Row>(
   return {
     parameters: { ...LOCAL_READ, ...LIST_FILTER },
     rpc,
-    handler(http, context) {
-      const passes = compileFilter<Row>(http.query.get('filter'), filterFields(row));
-      return localRead(http, context, rpc, {}, ({ Services }, headers) =>
-        jsonAnswer(json(Services.filter(passes)), headers),
+    async handler(http, context) {
+      const filter = (rows: readonly Row[]) =>
+        filterRows(http, context.clock, rows, filterFields(row));
+      // An invalid filter is refused before any wait.
+      await filter([]);
+      return localRead(http, context, rpc, {}, async ({ Services }, headers) =>
+        jsonAnswer(json(await filter(Services)), headers),
       );
     },
   };

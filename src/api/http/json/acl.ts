@@ -29,7 +29,7 @@ export const bootstrapJson = output.object<ACLToken & { readonly ID: string }>({
   ID: output.str,
   ...jsonFields(ACLToken),
 });
-export const tokensJson = output.list(jsonOf(ACLTokenListStub));
+export const tokensJson = output.sequence(jsonOf(ACLTokenListStub));
 export const policyJson = jsonOf(ACLPolicy);
 export const policiesJson = output.list(jsonOf(ACLPolicyListStub));
 export const roleJson = jsonOf(ACLRole);

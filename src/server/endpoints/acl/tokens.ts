@@ -21,13 +21,13 @@ import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { denied } from '../../../rpc/needs.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
-import { tokenByAccessor, tokenBySecret, tokens } from '../../../state/store/index.ts';
+import { selectTokens, tokenByAccessor, tokenBySecret } from '../../../state/store/index.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
 import { NO_PRIVILEGES } from '../../../state/store/write/acl.ts';
 import { type GoTime, goTimeFromUnixMs, isZeroTime } from '../../../wire/msgpack/time.ts';
 import { serveWrite } from '../../history/authors.ts';
 import type { Needs, WriteDeps } from '../deps.ts';
-import { answerRead } from '../read.ts';
+import { answerRead, withSteps } from '../read.ts';
 import { expandedToken, NOT_EXPANDED } from './expanded.ts';
 import { each, freshUuid, preparedIdentities, TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { policyLinks, roleLinks, written } from './policies.ts';
@@ -59,7 +59,7 @@ export function tokenEndpoints(deps: TokenDeps): readonly ServedMethod[] {
         if ([Policy, Role, AuthMethod, ServiceName].filter(Boolean).length > 1) {
           throw new RpcError(ONE_FILTER);
         }
-        const { index, result } = tokens(reader, {
+        const { index, result } = selectTokens(reader, {
           local: request.IncludeLocal,
           global: request.IncludeGlobal,
           policy: Policy,
@@ -70,7 +70,7 @@ export function tokenEndpoints(deps: TokenDeps): readonly ServedMethod[] {
           (token) =>
             !isExpired(token, clock) && (ServiceName === '' || isOfService(token, ServiceName)),
         );
-        return { index, result: { Tokens: alive.map(stubOf) } };
+        return { index, result: withSteps(alive.map(stubOf).collect(), (Tokens) => ({ Tokens })) };
       }),
     ),
 
@@ -134,7 +134,7 @@ function isOfService({ ServiceIdentities, TemplatedPolicies }: ACLToken, service
 
 function stubOf(token: ACLToken): ACLTokenListStub {
   const { Type: _type, ExpirationTTL: _ttl, Rules, ...shown } = token;
-  return { ...shown, Legacy: Rules !== '' };
+  return { Legacy: Rules !== '', ...shown };
 }
 
 async function deleteToken(deps: TokenDeps, accessor: string, caller: string): Promise<string> {

@@ -13,6 +13,7 @@ import type {
 } from '../../../model/acl/acl.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
+import { Selection } from '../selection.ts';
 import { nameKey, type Table } from '../table.ts';
 import {
   aclAuthMethodsTable,
@@ -42,6 +43,15 @@ export interface TokenFilter {
 
 /** In order of their secrets. */
 export function tokens(reader: StoreReader, filter: TokenFilter): Indexed<readonly ACLToken[]> {
+  const { index, result } = selectTokens(reader, filter);
+  return { index, result: [...result] };
+}
+
+/** The same as a list that can be read in steps. */
+export function selectTokens(
+  reader: StoreReader,
+  filter: TokenFilter,
+): Indexed<Selection<ACLToken>> {
   const { by } = aclTokensTable;
   const rows = (): readonly ACLToken[] => {
     if (filter.policy !== '') return reader.lookup(by.policy, nameKey(filter.policy));
@@ -49,7 +59,9 @@ export function tokens(reader: StoreReader, filter: TokenFilter): Indexed<readon
     if (filter.method !== '') return reader.lookup(by.method, nameKey(filter.method));
     return reader.scan(aclTokensTable, '');
   };
-  const wanted = rows().filter((token) => (token.Local ? filter.local : filter.global));
+  const wanted = Selection.of(rows()).filter((token) =>
+    token.Local ? filter.local : filter.global,
+  );
   return {
     index: maxIndex(reader.unwatched, aclTokensTable.name),
     result: wanted.map((token) => withNames(reader.unwatched, token)),

@@ -1,6 +1,7 @@
 /** The names of all services, each with the tags of its instances. */
 
 import { type ServiceNode, serviceNode } from '../../../model/catalog/catalog.ts';
+import { finishTest } from '../../../model/filter/unfinished.ts';
 import type { Steps } from '../../../world/turns.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex, serviceRowName } from '../index-rows.ts';
@@ -147,7 +148,12 @@ function* tagsByName<Row>(
   };
   for (const row of rows) {
     yield;
-    const tagged = tagsOf(row);
+    let tagged: NameWithTags | undefined;
+    try {
+      tagged = tagsOf(row);
+    } catch (error) {
+      tagged = yield* finishTest(error, tagsOf, row);
+    }
     if (tagged === undefined) continue;
     const [service, more] = tagged;
     if (service !== name) {
