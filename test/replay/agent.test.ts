@@ -66,6 +66,8 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
   // Consul drops unknown fields and chunked bodies here without a word; the list lacks that session.
   '08-session': ['create unknown field is ignored', 'info after chunked body', 'list'],
   '10-event': ['fire with a chunked body loses the payload'],
+  // Consul 1.16 skips the write of an unchanged entry too.
+  '13-config': ['put same again moves the index'],
   // Later versions expose one path at several ports, as the checks of two instances need it.
   '22-edges': ['proxy with bad exposed paths', 'overrides that nobody knows'],
   '34-acl-permissions': [

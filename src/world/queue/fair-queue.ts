@@ -35,7 +35,7 @@ interface Piece {
   readonly work: () => void;
 }
 
-export class FairQueue {
+class FairQueue {
   readonly #clock: Clock;
   readonly #afterMicrotasks: Clock['afterMicrotasks'];
   #waiting = new TimeShare<Piece>();
