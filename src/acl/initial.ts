@@ -36,7 +36,7 @@ export async function writeInitialAcls(deps: InitialAclsDeps): Promise<void> {
   const { store, raftApply, clock } = deps;
   const Policies = BUILTIN_POLICIES.flatMap((builtin) => {
     const known = policyById(store.view(), builtin.ID).result;
-    if (known?.Rules === builtin.Rules) return [];
+    if (known !== null && grantsTheSame(known.Rules, builtin.Rules)) return [];
     const policy = { ...builtin, Name: known?.Name ?? builtin.Name };
     return [{ ...policy, Hash: policyHash(policy) }];
   });
@@ -47,6 +47,14 @@ export async function writeInitialAcls(deps: InitialAclsDeps): Promise<void> {
   if (tokenBySecret(store.view(), ANONYMOUS_SECRET).result === null) {
     await setToken(deps, anonymousToken(goTimeFromUnixMs(clock.now())));
   }
+}
+
+/**
+ * Later versions of Consul spell out two rights that `operator` implies. Their servers refuse any other
+ * text after the log, so a leader that replaced it would leave them with different data.
+ */
+function grantsTheSame(stored: string, builtin: string): boolean {
+  return stored.replace(/^(mesh|peering) = "write"\n/gm, '') === builtin;
 }
 
 /** Counts as the bootstrap if there has been none. */

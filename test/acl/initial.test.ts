@@ -74,6 +74,13 @@ it('restores the rules of a built-in policy, under the name that an operator gav
   expect(stored?.Hash).toEqual(stored && policyHash(stored));
 });
 
+it('keeps the text that a later Consul has given the management policy', async () => {
+  const Rules = everything('write', ['mesh', 'peering']);
+  const { lead, policy } = leader(new AclStore().policy(0, Rules, { ID: MANAGEMENT_ID }));
+  await lead();
+  expect(policy(MANAGEMENT_ID)).toMatchObject({ Rules });
+});
+
 it('counts the first configured management token as the bootstrap, and adds a later one', async () => {
   const { lead, token, state } = leader();
   await lead('first');
