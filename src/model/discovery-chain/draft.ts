@@ -29,6 +29,8 @@ export interface ChainRequest {
   /** Part of all names for callers since Consul 1.11, which parse them; else absent or empty. */
   readonly partition?: string;
   readonly overrides: Overrides;
+  /** As in Consul, a redirect to a peer gets the default subset of the local service of that name. */
+  readonly appliesSubsetToPeers?: boolean;
 }
 
 export interface ChainDraft {

@@ -35,7 +35,12 @@ export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
     }
     passed.add(id);
     const shortcut = draft.redirectRows.shortcut(draft.protocol, target.service);
-    const next = shortcut ? arrival(target, shortcut.to) : nextTarget(target, resolver);
+    // Consul applies the default subset to a peer's service too, which leads back to the local one.
+    const takesSubset = !target.peer || (draft.request.appliesSubsetToPeers && target !== wanted);
+    const defaultSubset = takesSubset ? (resolver?.DefaultSubset ?? '') : '';
+    const next = shortcut
+      ? arrival(target, shortcut.to)
+      : nextTarget(target, resolver, defaultSubset);
     if (targetId(next) !== id) {
       if (next.service !== target.service) row.push(shortcut ?? leapOf(target.service, resolver));
       target = next;
@@ -54,14 +59,16 @@ export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
 }
 
 /** The target of a redirect, else the default subset, else the same target. */
-function nextTarget(target: TargetName, resolver: ServiceResolverEntry | null): TargetName {
+function nextTarget(
+  target: TargetName,
+  resolver: ServiceResolverEntry | null,
+  defaultSubset: string,
+): TargetName {
   if (resolver === null) return target;
-  const { Redirect, DefaultSubset } = resolver;
-  const moved = redirected(target, Redirect);
+  const moved = redirected(target, resolver.Redirect);
   if (targetId(moved) !== targetId(target)) return moved;
-  // Consul applies the default subset to a peer's service too, which leads back to the local one.
-  return target.subset === '' && !target.peer
-    ? retargeted(target, { subset: DefaultSubset })
+  return target.subset === '' && defaultSubset !== ''
+    ? retargeted(target, { subset: defaultSubset })
     : target;
 }
 

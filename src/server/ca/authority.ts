@@ -119,8 +119,9 @@ export async function replaceConfig(
   stored: CAConfiguration,
   wanted: CAConfiguration,
 ): Promise<void> {
-  refuseOutdated(stored, wanted);
-  await write(deps, { Op: 'set-config', Config: wanted });
+  refuseOutdated(caConfiguration(deps.store.view()).result ?? stored, wanted);
+  // Only the leader checks the index, since a server of another program may have stored another one.
+  await write(deps, { Op: 'set-config', Config: { ...wanted, ModifyIndex: 0 } });
 }
 
 export function refuseOutdated(stored: CAConfiguration, { ModifyIndex }: CAConfiguration): void {

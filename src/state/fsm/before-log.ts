@@ -1,24 +1,28 @@
 /**
  * Lets the leader judge a command before it is written to the log.
  *
- * A refused command stays in the log, where a server of another program or release may accept it. The
- * rules for config entries and intentions have differed most, so the leader tries those commands on its
- * own store first. Beside servers of Consul it also tries them, and writes of the catalog, by Consul's
- * rules, and refuses a command that has two different results.
+ * A refused command would stay in the log, where a server of another program or release may accept it.
+ * So the leader tries a command on its own store first. Beside servers of Consul it also tries it by
+ * Consul's rules, and refuses a command that has two different results.
  */
 
+import { WorkQueue } from '../../base/work-queue.ts';
 import type { RegisterRequest } from '../../model/catalog/catalog.ts';
 import type { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
 import { EDGE_KINDS } from '../../model/config-entry/edge.ts';
 import type { TxnRequest } from '../../model/kv/txn.ts';
+import type { Codec } from '../../wire/msgpack/codec.ts';
+import { MsgpackReader } from '../../wire/msgpack/reader.ts';
 import { COMPARED_TABLES } from '../compare/compared-tables.ts';
 import type { DryRunStore, Outcome, StoreSource } from '../store/store.ts';
 import { StoreError, type Transaction } from '../store/transaction.ts';
 import { consulServersIn } from '../store/write/consul-rules.ts';
+import { TxnFailure } from '../store/write/txn.ts';
 import { COMMAND_TYPES, type CommandType } from './command-types.ts';
 import { commandOf } from './commands.ts';
-import type { RaftApply } from './raft-apply.ts';
+import { encodeCommand, type RaftApply } from './raft-apply.ts';
 import { keepChecksAsConsul, respellRegistration, respellTransaction } from './stored-spelling.ts';
+import { RECORDED_COMMANDS } from './trailer.ts';
 
 type TriedStore = Pick<StoreSource, 'view'> & DryRunStore;
 
@@ -31,56 +35,94 @@ interface JudgingDeps {
 }
 
 export function judgingBeforeLog(deps: JudgingDeps, raftApply: RaftApply): RaftApply {
-  /** An entry may rely on one that is still on its way through the log. */
-  let entriesUnderWay = 0;
-  const writeEntry: RaftApply = async (type, codec, request) => {
-    if (entriesUnderWay === 0 && deps.isCurrent()) {
-      const outcome = deps.store.dryRun((tx) => commandOf(type)?.apply(tx, request));
-      if (outcome instanceof StoreError) throw outcome;
-    }
-    if (deps.isBesideConsul()) refuseDisputed(deps.store, type, request);
-    entriesUnderWay += 1;
-    try {
-      return await raftApply(type, codec, request);
-    } finally {
-      entriesUnderWay -= 1;
-    }
+  /** The commands that can be judged only when the writes before them are applied. */
+  const deferred = new WorkQueue();
+  let lastWrite: Promise<unknown> | undefined;
+  const submit: RaftApply = (type, codec, request) => {
+    const written = raftApply(type, codec, request);
+    lastWrite = written;
+    return written;
   };
-  return (type, codec, request) => {
-    if (type === COMMAND_TYPES.ConfigEntry || type === COMMAND_TYPES.Intention) {
-      return writeEntry(type, codec, request);
-    }
+  const judgeInOrder: RaftApply = (type, codec, given) => {
+    const earlierWrite = lastWrite;
+    return deferred.run(async () => {
+      await Promise.allSettled([earlierWrite]);
+      const request = rewriteRequest(deps, type, given) as typeof given;
+      const refusal = findRefusal(deps, type, codec, request);
+      if (refusal instanceof TxnFailure) return { Results: null, Errors: refusal.errors };
+      if (refusal !== undefined) throw refusal;
+      return submit(type, codec, request);
+    });
+  };
+  return (type, codec, given) => {
+    // Two entries can each be harmless alone, and be disputed together.
+    if (writesEntry(type) && deps.isBesideConsul()) return judgeInOrder(type, codec, given);
     try {
-      return raftApply(type, codec, judgeCatalogWrite(deps, type, request) as typeof request);
+      const request = rewriteRequest(deps, type, given) as typeof given;
+      // A command that is refused now may rely on one that is still on its way through the log.
+      return findRefusal(deps, type, codec, request) === undefined
+        ? submit(type, codec, request)
+        : judgeInOrder(type, codec, given);
     } catch (error) {
       return Promise.reject(error);
     }
   };
 }
 
-/** Returns the request for the log. Other commands than those of the catalog pass unchanged. */
-function judgeCatalogWrite(
-  { store, isBesideConsul }: JudgingDeps,
-  type: CommandType,
-  given: unknown,
-) {
-  if (type === COMMAND_TYPES.Register) {
-    const respelled = respellRegistration(store.view(), given as RegisterRequest);
-    if (!isBesideConsul()) return respelled;
-    const request = keepChecksAsConsul(store.view(), respelled);
-    refuseDisputed(store, type, request);
-    return request;
-  }
-  if (type !== COMMAND_TYPES.Txn) return given;
-  const request = respellTransaction(store.view(), given as TxnRequest);
-  const writesCatalog = request.Ops?.some(({ Node, Check }) => Node || Check);
-  if (writesCatalog && isBesideConsul()) refuseDisputed(store, type, request);
-  return request;
+function writesEntry(type: CommandType): boolean {
+  return type === COMMAND_TYPES.ConfigEntry || type === COMMAND_TYPES.Intention;
 }
 
-function refuseDisputed(store: TriedStore, type: CommandType, request: unknown): void {
-  const dispute = describeDispute(store, type, request);
-  if (dispute !== undefined) throw new StoreError(dispute);
+/** Returns the request for the log. Other commands than those of the catalog pass unchanged. */
+function rewriteRequest(deps: JudgingDeps, type: CommandType, given: unknown): unknown {
+  const { store } = deps;
+  if (type === COMMAND_TYPES.Txn) return respellTransaction(store.view(), given as TxnRequest);
+  if (type !== COMMAND_TYPES.Register) return given;
+  const respelled = respellRegistration(store.view(), given as RegisterRequest);
+  return deps.isBesideConsul() ? keepChecksAsConsul(store.view(), respelled) : respelled;
+}
+
+/** A trial doubles the work of a command, so it is spared where it would protect nothing. */
+function isWorthTrying(deps: JudgingDeps, type: CommandType, request: unknown): boolean {
+  switch (type) {
+    // All programs apply these alike, and undoing a large deletion would stall the leader.
+    case COMMAND_TYPES.KVS:
+    case COMMAND_TYPES.Tombstone:
+    case COMMAND_TYPES.Deregister:
+    case COMMAND_TYPES.CoordinateBatchUpdate:
+      return false;
+    // These are frequent, and among releases of mobius the recorded log holds their rules fixed.
+    case COMMAND_TYPES.Register:
+    case COMMAND_TYPES.Session:
+      return deps.isBesideConsul();
+    case COMMAND_TYPES.Txn:
+      return ((request as TxnRequest).Ops ?? []).some(({ KV }) => !KV) && deps.isBesideConsul();
+    default:
+      return true;
+  }
+}
+
+function findRefusal<Request>(
+  deps: JudgingDeps,
+  type: CommandType,
+  codec: Codec<Request>,
+  request: Request,
+): StoreError | undefined {
+  const command = isWorthTrying(deps, type, request) ? commandOf(type) : undefined;
+  if (command === undefined) return undefined;
+  // A writer may use another codec than the state machine does.
+  const body = command.body.decode(new MsgpackReader(encodeCommand(type, codec, request), 1));
+  if (deps.isCurrent()) {
+    const outcome = deps.store.dryRun((tx) => {
+      tx.mayBeOfConsul = !RECORDED_COMMANDS.has(type);
+      return command.apply(tx, body);
+    });
+    if (outcome instanceof StoreError) return outcome;
+  }
+  // A command without an author is applied by Consul's rules under either leader.
+  if (!RECORDED_COMMANDS.has(type) || !deps.isBesideConsul()) return undefined;
+  const dispute = describeDispute(deps.store, type, body);
+  return dispute === undefined ? undefined : new StoreError(dispute);
 }
 
 /** Why the servers of Consul would not end with the same data; `undefined` if they would. */
@@ -90,15 +132,15 @@ export function describeDispute(
   request: unknown,
 ): string | undefined {
   const servers = consulServersIn(store.view());
-  // These can differ only in a replicated status, which must not stop the replication.
+  // The rows of these can differ only in a replicated status, which must not stop the replication.
   const isEdge =
     type === COMMAND_TYPES.ConfigEntry && EDGE_KINDS.has((request as ConfigEntryRequest).Kind);
-  if (servers.length === 0 || isEdge) return undefined;
+  if (servers.length === 0) return undefined;
   const tryAs = (program: 'mobius' | 'Consul'): Outcome<string> =>
     store.dryRun((tx) => {
       tx.mayBeOfConsul = program === 'Consul';
       commandOf(type)?.apply(tx, request);
-      return describeWrites(tx);
+      return isEdge ? '' : describeWrites(tx);
     });
   const own = tryAs('mobius');
   const theirs = tryAs('Consul');

@@ -132,11 +132,7 @@ export function applyConnectCA(tx: Transaction, request: CARequest): boolean | n
     case 'set-roots-config':
       if (!ca.setRootsCas(tx, request.Index, roots)) return false;
       if (Config === null) return refuse('missing CA configuration');
-      if (followsConsulRule(tx, 'the configuration of the CA has the index of its entry')) {
-        return ca.setConfigCas(tx, Config);
-      }
-      // Consul 1.9 writes the configuration one index above that of the entry.
-      return ca.setConfigCas(tx, Config, tx.index + 1);
+      return ca.setConfigOfRoots(tx, Config);
     case 'increment-provider-serial':
       return ca.incrementSerial(tx);
     default:

@@ -25,6 +25,18 @@ const GATEWAY = service('out', { Kind: 'terminating-gateway' });
 const linking = (Name: string) => entry('terminating-gateway', 'out', { Services: [{ Name }] });
 const checkOf = (Type: string) =>
   register({ Check: { Node: 'n1', CheckID: 'c', Status: 'passing', Type } });
+const TO_PEER = [
+  entry('service-defaults', 'web', { Protocol: 'http' }),
+  entry('service-resolver', 'web', { Redirect: { Service: 'db', Peer: 'shop' } }),
+];
+const DEFAULT_SUBSET = entry('service-resolver', 'db', {
+  DefaultSubset: 'v1',
+  Subsets: { v1: {} },
+});
+const PERMISSIVE_COPY = entry('service-defaults', 'api', {
+  MutualTLSMode: 'permissive',
+  CreateIndex: 5,
+});
 
 /** A store whose catalog has a server of this version. It can follow a log, or lead. */
 function groupWith(version: string, ...before: readonly SampleCommand[]) {
@@ -64,6 +76,68 @@ describe('a leader', () => {
   });
 
   test.each([
+    ['an entry', '2.0.0', ROUTER],
+    [
+      'a role',
+      '2.0.0',
+      command('ACLRoleSet', {
+        Roles: [{ ID: sessionId(2), Name: 'r', Policies: [{ ID: sessionId(3) }] }],
+      }),
+    ],
+    [
+      'a query',
+      '2.0.0',
+      command('PreparedQuery', {
+        Op: 'create',
+        Query: { ID: sessionId(2), Session: sessionId(3) },
+      }),
+    ],
+    ['a node', '1.16.4', register({ Check: { Node: 'n1', CheckID: 'c', ServiceID: 'missing' } })],
+    [
+      'a session',
+      '1.16.4',
+      command('Session', { Op: 'create', Session: { ID: sessionId(2), Node: 'missing' } }),
+    ],
+  ])(
+    'refuses %s before the log beside %s, while another write is under way',
+    async (_, version, write) => {
+      const { harness, lead } = groupWith(version);
+      const { index } = harness;
+      const results = await Promise.allSettled([lead(linking('mail')), lead(write)]);
+      expect(results).toMatchObject([{ status: 'fulfilled' }, { reason: { name: 'StoreError' } }]);
+      expect(harness.index).toBe(index + 1);
+    },
+  );
+
+  test('answers a failed transaction with its errors, without the log', async () => {
+    const { harness, lead } = groupWith('1.16.4');
+    const { index } = harness;
+    const write = command('Txn', { Ops: [{ Node: { Verb: 'get', Node: { Node: 'missing' } } }] });
+    expect(await lead(write)).toMatchObject({ Results: null, Errors: [{ OpIndex: 0 }] });
+    expect(harness.index).toBe(index);
+  });
+
+  test('refuses, like Consul, any entry while the chain of a service with intentions is broken', async () => {
+    const { lead, follow } = groupWith(
+      '1.16.4',
+      entry('service-defaults', 'db', { Protocol: 'tcp' }),
+      intention('upsert', 'web', 'api'),
+      entry('service-resolver', 'api', { Redirect: { Service: 'db' } }),
+      HTTP_FOR_ALL,
+    );
+    await expect(lead(entry('http-route', 'r'))).rejects.toThrow('inconsistent protocols');
+    expect(follow(entry('http-route', 'r'))).toBeInstanceOf(Error);
+    await lead(entry('service-defaults', 'db', { Protocol: 'http' }));
+  });
+
+  test('refuses the second of two simultaneous entries that Consul disputes only together', async () => {
+    const { lead } = groupWith('1.16.4', HTTP_FOR_ALL);
+    await expect(Promise.all([lead(ROUTER), lead(HTTP_FOR_ALL)])).rejects.toThrow('n1 (1.16.4)');
+  });
+
+  test.each([
+    ['a default subset behind a redirect to a peer', TO_PEER, DEFAULT_SUBSET],
+    ['a permissive copy', [], PERMISSIVE_COPY],
     ['proxy-defaults', [HTTP_FOR_ALL, ROUTER], HTTP_FOR_ALL],
     ['a freed address', [GATEWAY, linking('mail')], linking('other')],
     [
@@ -112,6 +186,35 @@ describe.each([
     for (const write of [withTypo, HTTP_FOR_ALL])
       expect(follow(write) instanceof Error).toBe(isConsul);
   });
+
+  test('for a default subset behind a redirect to a peer, and for a permissive copy', () => {
+    const { follow } = groupWith(version, ...TO_PEER);
+    for (const write of [DEFAULT_SUBSET, PERMISSIVE_COPY])
+      expect(follow(write) instanceof Error).toBe(isConsul);
+  });
+
+  test.each(['*', 'WEB'])('for the end of a redirect while %s is exported', (Name) => {
+    const { follow } = groupWith(
+      version,
+      entry('service-resolver', 'web', { Redirect: { Service: 'db' } }),
+      entry('exported-services', 'default', {
+        Services: [{ Name, Consumers: [{ Peer: 'shop' }] }],
+      }),
+    );
+    expect(follow(entry('service-resolver', 'web', {}, 'delete')) instanceof Error).toBe(!isConsul);
+  });
+
+  test.each([0, 1])(
+    'for new roots, if the leader has stored the CA %i above its entry',
+    (above) => {
+      const Roots = [{ ID: 'root', Active: true }];
+      const rotation = (Index: number, ModifyIndex: number) =>
+        command('ConnectCA', { Op: 'set-roots-config', Index, Roots, Config: { ModifyIndex } });
+      const { harness, follow } = groupWith(version, rotation(0, 0));
+      expect(follow(rotation(harness.index, harness.index + above))).toBe(true);
+      expect(follow(rotation(harness.index, harness.index - 2))).toBe(false);
+    },
+  );
 
   test('for the address of a service that leaves a gateway', () => {
     const { harness } = groupWith(version, GATEWAY, linking('mail'), linking('other'));

@@ -277,6 +277,22 @@ function disputedWrites(leader: 'mobius' | 'Consul', number: number): readonly S
   ];
 }
 
+/** More of those, which concern peers and copies of entries. */
+function disputedEntries(leader: 'mobius' | 'Consul', name: string): readonly SampleCommand[] {
+  const by = commandsBy(leader);
+  const db = `${name}-db`;
+  const Services = [{ Name: `${name}-OUT`, Consumers: [{ Peer: 'shop' }] }];
+  return [
+    by.entry('mesh', 'mesh'),
+    by.entry('service-defaults', `${name}-copy`, { MutualTLSMode: 'permissive', CreateIndex: 1 }),
+    by.entry('service-defaults', db, { Protocol: 'tcp' }),
+    by.entry('service-resolver', name, { Redirect: { Service: db, Peer: 'shop' } }),
+    by.entry('service-resolver', db, { DefaultSubset: 'v1', Subsets: { v1: {} } }),
+    by.entry('exported-services', 'default', { Services }),
+    by.entry('service-resolver', `${name}-out`, { Failover: { '*': { Datacenters: ['west'] } } }),
+  ];
+}
+
 export const SAMPLE_COMMANDS: readonly SampleCommand[] = [
   ...CATALOG,
   ...KEYS,
@@ -286,4 +302,6 @@ export const SAMPLE_COMMANDS: readonly SampleCommand[] = [
   ...recordedFromConsul(),
   ...disputedWrites('mobius', 61),
   ...disputedWrites('Consul', 62),
+  ...disputedEntries('mobius', 'y1'),
+  ...disputedEntries('Consul', 'y2'),
 ];

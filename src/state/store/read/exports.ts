@@ -87,7 +87,7 @@ function* everyName(reader: StoreReader): Iterable<string> {
   for (const kind of CHAIN_KINDS) yield* configEntries(reader, kind).result.map(({ Name }) => Name);
 }
 
-function hasChainEntry(reader: StoreReader, service: string): boolean {
+export function hasChainEntry(reader: StoreReader, service: string): boolean {
   return CHAIN_KINDS.some((kind) => configEntry(reader, kind, service).result !== null);
 }
 

@@ -1,6 +1,10 @@
 /** Refuses config entries that would break discovery chains. */
 
-import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts';
+import {
+  type ConfigEntryRow,
+  EXPORTED_SERVICES,
+  MESH,
+} from '../../../model/config-entry/config-entry.ts';
 import type { IngressGatewayEntry } from '../../../model/config-entry/gateway-entries.ts';
 import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
 import { type ChainHead, chainChecker } from '../../../model/discovery-chain/compile.ts';
@@ -47,7 +51,7 @@ export function refuseBrokenChains(tx: Transaction, kind: string, name: string):
     kind === 'proxy-defaults' &&
     followsConsulRule(tx, 'proxy-defaults are judged without their protocol');
   const entries = chainEntries(tx, isIgnored ? { kind, name, row: null } : undefined);
-  const heads = headsOf(services, entries);
+  const heads = headsOf(tx, services, entries);
   // The chain of any other service is a default resolver, which is always valid.
   const spoken = (service: string): ChainHead =>
     heads.get(service) ?? { protocol: protocolOf(entries, service), startsWith: 'resolver' };
@@ -56,8 +60,16 @@ export function refuseBrokenChains(tx: Transaction, kind: string, name: string):
   for (const entry of intentions) refusePermissions(entry, spoken);
 }
 
-function headsOf(services: Iterable<string>, entries: ChainEntries): Map<string, ChainHead> {
-  const check = chainChecker(ANYWHERE, entries);
+function headsOf(
+  tx: Transaction,
+  services: Iterable<string>,
+  entries: ChainEntries,
+): Map<string, ChainHead> {
+  const rule = 'a default subset also applies after a redirect to a peer';
+  const check = chainChecker(
+    { appliesSubsetToPeers: followsConsulRule(tx, rule), ...ANYWHERE },
+    entries,
+  );
   try {
     return new Map([...services].map((service) => [service, check(service)]));
   } catch (error) {
@@ -76,7 +88,7 @@ export function affectedBy(tx: Transaction, kind: string, name: string): Affecte
     const intentions = intentionsTo(tx, [name]);
     return { services: new Set(intentions.map(({ Name }) => Name)), gateways: [], intentions };
   }
-  return kind === 'proxy-defaults' ? all(tx) : affectedByService(tx, name);
+  return kind === 'proxy-defaults' ? all(tx) : affectedByService(tx, kind, name);
 }
 
 function all(tx: Transaction): Affected {
@@ -91,10 +103,14 @@ function all(tx: Transaction): Affected {
 /**
  * Services that link to this one directly and, if they have intentions, also indirectly. Chains of
  * services with intentions are checked with every write, so those that do not lead to this service
- * are still valid.
+ * are still valid. Consul checks them all the same, and 1.16.4 lets `proxy-defaults` break them.
  */
-function affectedByService(tx: Transaction, name: string): Affected {
-  const intentions = intentionsTo(tx, leadingTo(tx, name));
+function affectedByService(tx: Transaction, kind: string, name: string): Affected {
+  const checksAll =
+    kind !== MESH &&
+    kind !== EXPORTED_SERVICES &&
+    followsConsulRule(tx, 'a write checks the chains of all services with intentions');
+  const intentions = checksAll ? all(tx).intentions : intentionsTo(tx, leadingTo(tx, name));
   const linking = linksTo(tx, name).filter((row) => linkedServices(row).includes(name));
   const gateways = linking.filter(isGateway).map(ingressGatewayOf);
   const services = [

@@ -45,11 +45,25 @@ export function setConfig(tx: Transaction, config: CAConfiguration, index = tx.i
  * The leader may have stored the same configuration one index higher, as 0.2.0 did for a write of
  * Consul. An outdated request has a lower index, and is still refused.
  */
-export function setConfigCas(tx: Transaction, config: CAConfiguration, index = tx.index): boolean {
-  const before = tx.first(caConfigTable, SINGLE_KEY);
-  const matching = before === undefined ? [0] : [before.ModifyIndex, before.ModifyIndex + 1];
-  if (!matching.includes(config.ModifyIndex)) return false;
-  setConfig(tx, config, index);
+export function setConfigCas(tx: Transaction, config: CAConfiguration): boolean {
+  const stored = tx.first(caConfigTable, SINGLE_KEY)?.ModifyIndex;
+  if (stored === undefined || ![stored, stored + 1].includes(config.ModifyIndex)) return false;
+  setConfig(tx, config);
+  return true;
+}
+
+/**
+ * Stores the configuration that comes with new roots. Its index is never a caller's: each leader sends
+ * the one that it has stored. Programs differ by one in that index, in either direction, and a server
+ * that refused for this reason would have the new roots without their provider.
+ */
+export function setConfigOfRoots(tx: Transaction, config: CAConfiguration): boolean {
+  const stored = tx.first(caConfigTable, SINGLE_KEY)?.ModifyIndex ?? 0;
+  const tolerance = stored === 0 || config.ModifyIndex === 0 ? 0 : 1;
+  if (Math.abs(stored - config.ModifyIndex) > tolerance) return false;
+  const rule = 'the configuration of the CA has the index of its entry';
+  // Consul 1.9 writes the configuration one index above that of the entry.
+  setConfig(tx, config, followsConsulRule(tx, rule) ? tx.index : tx.index + 1);
   return true;
 }
 

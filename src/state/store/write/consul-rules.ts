@@ -23,6 +23,10 @@ const CONSUL_RULES = {
   'a check is unchanged if only its type or timing is': { from: '1.8.0', through: '1.16.99' },
   'a registered gateway keeps the address of a removed service': { from: '1.11.0' },
   'a source is found by its name, whatever its peer': { from: '1.13.0', through: '1.16.99' },
+  'a default subset also applies after a redirect to a peer': { from: '1.14.0' },
+  'an export covers only its own spelling, and * only services with entries': { from: '1.14.0' },
+  'a copy of an entry needs the permission for permissive TLS too': { from: '1.16.0' },
+  'a write checks the chains of all services with intentions': { from: '1.9.0' },
   'a write keeps the status of an entry': { from: '1.15.0' },
   // Commands of the CA never have an author, so this one holds under either leader.
   'the configuration of the CA has the index of its entry': { from: '1.16.0' },

@@ -1,17 +1,28 @@
 /** Refuses config entries that would give peers more than was exported. The rules are Consul's. */
 
 import { EXPORTED_SERVICES } from '../../../model/config-entry/config-entry.ts';
-import { EXPORTS_NAME } from '../../../model/config-entry/exported-services.ts';
+import {
+  EVERY_SERVICE,
+  EXPORTS_NAME,
+  ExportedServicesEntry,
+} from '../../../model/config-entry/exported-services.ts';
 import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
 import { chainChecker, firstTargets } from '../../../model/discovery-chain/compile.ts';
 import { PARTITION } from '../../../model/discovery-chain/draft.ts';
 import type { ChainEntries } from '../../../model/discovery-chain/entries.ts';
 import { isHttpLike } from '../../../model/discovery-chain/protocol.ts';
+import { decode } from '../../../wire/msgpack/schema.ts';
 import { chainEntries } from '../read/chain-entries.ts';
-import { CHAIN_KINDS, consumersOf, exportedChainViolation } from '../read/exports.ts';
+import {
+  CHAIN_KINDS,
+  consumersOf,
+  exportedChainViolation,
+  hasChainEntry,
+} from '../read/exports.ts';
 import { configEntries, configEntry, joinedPrimary } from '../read/small-tables.ts';
 import type { Transaction } from '../transaction.ts';
 import { ANYWHERE, affectedBy } from './chain-rules.ts';
+import { followsConsulRule } from './consul-rules.ts';
 import { quoted, refuse } from './errors.ts';
 
 const KINDS = [...CHAIN_KINDS, 'service-defaults', 'proxy-defaults'];
@@ -31,12 +42,31 @@ export function exportCheck(tx: Transaction, kind: string, name: string): () => 
   }
   const hasExports = configEntry(tx, EXPORTED_SERVICES, EXPORTS_NAME).result !== null;
   if (!hasExports || !KINDS.includes(kind) || joinedPrimary(tx)) return () => {};
-  const services = [...affectedBy(tx, kind, name).services].filter(isExported);
+  const affected = [...affectedBy(tx, kind, name).services].filter(isExported);
   const before = chainEntries(tx, { kind, name, row: configEntry(tx, kind, name).result });
   return () => {
+    const rule = 'an export covers only its own spelling, and * only services with entries';
+    const services = followsConsulRule(tx, rule)
+      ? selectExportsAsConsul(tx, affected, kind, name)
+      : affected;
     refuseLeaving(tx, services);
     refuseNewTargets(services, before, chainEntries(tx));
   };
+}
+
+/** For `*`, Consul counts the name of any entry that it writes, and not that of one that it deletes. */
+function selectExportsAsConsul(
+  tx: Transaction,
+  services: readonly string[],
+  kind: string,
+  name: string,
+): readonly string[] {
+  const row = configEntry(tx, EXPORTED_SERVICES, EXPORTS_NAME).result;
+  const exports = row === null ? [] : (decode(ExportedServicesEntry, row.body).Services ?? []);
+  const listed = new Set(exports.map(({ Name }) => Name));
+  const hasEntry = (service: string): boolean =>
+    service === name ? configEntry(tx, kind, name).result !== null : hasChainEntry(tx, service);
+  return services.filter((one) => listed.has(one) || (listed.has(EVERY_SERVICE) && hasEntry(one)));
 }
 
 function refuseNewTargets(

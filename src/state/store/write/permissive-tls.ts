@@ -5,6 +5,7 @@ import { MeshEntry } from '../../../model/config-entry/mesh.ts';
 import { str, struct, tryDecode } from '../../../wire/msgpack/schema.ts';
 import { configEntriesTable } from '../tables.ts';
 import type { Transaction } from '../transaction.ts';
+import { followsConsulRule } from './consul-rules.ts';
 import { refuse } from './errors.ts';
 
 const WithMode = struct({ MutualTLSMode: str });
@@ -18,7 +19,9 @@ export function refuseNewlyPermissive(
   entry: ConfigEntryRow,
   before: ConfigEntryRow | undefined,
 ): void {
-  if (entry.CreateIndex !== 0 || !isPermissive(entry)) return;
+  if (!isPermissive(entry)) return;
+  const rule = 'a copy of an entry needs the permission for permissive TLS too';
+  if (entry.CreateIndex !== 0 && !followsConsulRule(tx, rule)) return;
   if (before !== undefined && isPermissive(before)) return;
   const row = tx.first(
     configEntriesTable,
