@@ -6,21 +6,17 @@
  * `EPISODES` sets their number, and `EPISODE_SEED` the first seed. `EPISODE_SHRINK=0` saves the shrinking.
  */
 
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, type TestContext, test } from 'vitest';
 import { earlierMobiusPeer, RELEASE_0_2_0 } from '../earlier-builds.ts';
 import { consulPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
-import {
-  drawEpisode,
-  listReads,
-  type Repertoire,
-  shrinkEpisode,
-} from '../store/episodes/operations.ts';
+import { drawEpisode, listReads, type Repertoire } from '../store/episodes/operations.ts';
 import {
   type Findings,
   type Mode,
   type OtherProgram,
   ServerPair,
 } from '../store/episodes/server-pair.ts';
+import { shrinkEpisode } from '../store/episodes/shrink.ts';
 
 const EPISODES = Number(process.env['EPISODES'] ?? 2);
 const FIRST_SEED = Number(process.env['EPISODE_SEED'] ?? 1);
@@ -37,6 +33,7 @@ function firstOf({ seen, reported }: Findings): string | undefined {
 }
 
 async function playEpisodes(
+  { onTestFinished }: TestContext,
   other: OtherProgram,
   mode: Mode,
   repertoire: Repertoire,
@@ -68,14 +65,34 @@ async function playEpisodes(
   expect(failures.length, failures.join('\n')).toBe(0);
 }
 
+test('an episode shrinks to the operation and the field that make it fail', async () => {
+  const body = { Node: 'n1', Service: { Port: 80, Tags: ['a', 'culprit'] } };
+  const episode = drawEpisode(1, 'all').with(7, { method: 'PUT', path: 'catalog/register', body });
+  const smallest = await shrinkEpisode(episode, async (one) =>
+    JSON.stringify(one).includes('culprit'),
+  );
+  expect(smallest.map((operation) => operation.body)).toEqual([{ Service: { Tags: ['culprit'] } }]);
+});
+
+// Starting a pair is mostly waiting, so the pairs of one program run side by side.
 describe.skipIf(!consul)('beside Consul', LIMIT, () => {
-  test.for(GROUPS)('%s', (mode) => playEpisodes({ consul }, mode, 'of 1.8'));
+  test.concurrent.for(GROUPS)('%s', (mode, context) =>
+    playEpisodes(context, { consul }, mode, 'of 1.8'),
+  );
 });
 
 describe.for([
   ['a newer Consul', { consul: newer }, newer],
   ['an earlier mobius', { build }, build],
 ] as const)('beside %s', LIMIT, ([, other, path]) => {
-  test.skipIf(!path).for(GROUPS)('%s', (mode) => playEpisodes(other, mode, 'all'));
-  test.skipIf(!path)('as twins', () => playEpisodes(other, 'twins', 'of twins'));
+  test.skipIf(!path).concurrent.for(GROUPS)('%s', (mode, context) =>
+    playEpisodes(context, other, mode, 'all'),
+  );
+  test
+    .skipIf(!path)
+    .concurrent('as twins', (context) => playEpisodes(context, other, 'twins', 'of twins'));
 });
+
+test.skipIf(!newer)('beside a newer Consul we take over', LIMIT, (context) =>
+  playEpisodes(context, { consul: newer }, 'we take over', 'all'),
+);

@@ -12,8 +12,8 @@ export const KINDS = [
   'service-intentions',
 ];
 
-/** Those of a release of Consul, or of the newest. */
-export type Fields = 'of 1.9' | 'of 1.16' | 'all';
+/** Those of a release of Consul. */
+export type Fields = 'of 1.9' | 'of 1.16';
 
 /** Writes realistic entries, most of which are consistent with each other. */
 export class Writer {
@@ -28,11 +28,6 @@ export class Writer {
   /** One of these sets of later fields, or none. */
   #later(...sets: readonly Entry[]): Entry {
     return this.#fields === 'of 1.9' ? {} : this.#of({}, ...sets);
-  }
-
-  /** Fields that came after 1.16. */
-  #newest(set: Entry): Entry {
-    return this.#fields === 'all' ? set : {};
   }
 
   #headers(): Entry {
@@ -82,10 +77,6 @@ export class Writer {
   #defaults(): Entry {
     const Protocol = this.#of('http', 'http', 'http', 'HTTP', 'tcp', 'grpc');
     const ExternalSNI = this.#of('', '', '', '', '', 'outside.example');
-    const PassiveHealthCheck = {
-      Consecutive5xx: 3,
-      EnforcingConsecutiveGatewayFailure: this.#fields === 'all' ? this.#of(0, 50, 101) : 0,
-    };
     return {
       Protocol,
       ExternalSNI,
@@ -93,11 +84,8 @@ export class Writer {
       ...this.#later(
         { Mode: 'direct', MutualTLSMode: 'strict', Meta: { team: 'shop' } },
         { MutualTLSMode: 'permissive' },
-        {
-          TransparentProxy: { DialedDirectly: true },
-          ...this.#newest({ MaxRequestHeadersKB: 96 }),
-        },
-        this.#newest({ UpstreamConfig: { Defaults: { PassiveHealthCheck } } }),
+        { TransparentProxy: { DialedDirectly: true } },
+        {},
       ),
     };
   }
@@ -107,7 +95,8 @@ export class Writer {
     const HTTP = {
       ...path,
       Methods: this.#of<readonly string[]>([], ['get', 'PUT']),
-      ...this.#later(this.#newest({ CaseInsensitive: true })),
+      // This draw keeps the entries of each seed the same.
+      ...this.#later({}),
     };
     const more = this.#of<Entry>(
       {},

@@ -123,6 +123,9 @@ export class MovingDatacenter {
       encrypt: randomBytes(32).toString('base64'),
       retry_join: addresses,
       retry_interval: '1s',
+      // A server that leaves waits until each pool has gossiped that several times.
+      gossip_lan: { gossip_interval: '100ms' },
+      gossip_wan: { gossip_interval: '100ms' },
       performance: { raft_multiplier: 2, leave_drain_time: '1s' },
     };
     const identity = { cert_file: file('cert.pem', certPem), key_file: file('key.pem', keyPem) };

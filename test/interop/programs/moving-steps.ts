@@ -96,9 +96,13 @@ export async function eachServer(
   figure(`${name}: ${writer.acknowledged.size} writes, longest pause ${Math.round(pauseMs)} ms`);
 }
 
-export function moveServers(dc: MovingDatacenter, name: string, command: Command): Promise<void> {
-  return eachServer(dc, name, async (server) => {
-    await server.validate(command);
+export async function moveServers(
+  dc: MovingDatacenter,
+  name: string,
+  command: Command,
+): Promise<void> {
+  await Promise.all(dc.servers.map((server) => server.validate(command)));
+  await eachServer(dc, name, async (server) => {
     await server.run('leave');
     await server.program.ended;
     server.moveAway('raft');

@@ -127,6 +127,25 @@ const DISPUTED_SINCE_1_16: readonly Draw[] = [
     entry('service-intentions', pick(...SERVICES), {
       Sources: [{ Name: pick(...SERVICES), Peer: 'shop', Action: 'allow' }],
     }),
+  (pick) =>
+    entry('service-resolver', pick(...SERVICES), {
+      Redirect: { Service: pick(...SERVICES), Peer: 'shop' },
+    }),
+  (pick) =>
+    entry('service-resolver', pick(...SERVICES), {
+      DefaultSubset: 'v1',
+      Subsets: { v1: { OnlyPassing: true } },
+    }),
+  (pick) =>
+    entry('exported-services', 'default', {
+      Services: [{ Name: pick('*', 'web', 'DB'), Consumers: [{ Peer: 'shop' }] }],
+    }),
+  (pick) =>
+    entry('service-defaults', pick(...SERVICES), {
+      Protocol: 'http',
+      MutualTLSMode: pick('strict', 'permissive'),
+      CreateIndex: pick(0, 5),
+    }),
   (pick) => remove(exact(pick)),
   (pick) => register(pick, {}, pick(...NODES).toUpperCase()),
   (pick) =>
@@ -208,26 +227,12 @@ export function drawEpisode(seed: number, repertoire: Repertoire): readonly Oper
 
 /** The reads that show what the episodes have written. */
 export function listReads(repertoire: Repertoire): readonly string[] {
-  const later = repertoire === 'of 1.8' ? [] : ['service-intentions', 'jwt-provider'];
+  const later =
+    repertoire === 'of 1.8' ? [] : ['service-intentions', 'jwt-provider', 'exported-services'];
   const kinds = [...OLD_KINDS, 'proxy-defaults', 'terminating-gateway', ...later];
   return [
     ...KEYS.map((key) => `kv/${key}`),
     ...NODES.flatMap((node) => [`catalog/node/${node}`, `health/node/${node}`]),
     ...kinds.map((kind) => `config/${kind}`),
   ];
-}
-
-/** Drops parts of an episode, ever smaller ones, for as long as it still fails. */
-export async function shrinkEpisode(
-  episode: readonly Operation[],
-  fails: (shorter: readonly Operation[]) => Promise<boolean>,
-): Promise<readonly Operation[]> {
-  let shortest = episode;
-  for (let length = episode.length >> 1; length >= 1; length >>= 1) {
-    for (let at = shortest.length - length; at >= 0; at -= length) {
-      const shorter = shortest.toSpliced(at, length);
-      if (await fails(shorter)) shortest = shorter;
-    }
-  }
-  return shortest;
 }

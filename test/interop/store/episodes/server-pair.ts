@@ -10,7 +10,7 @@ import { type AgentSetup, realAgent } from '../../real-agent.ts';
 import { withValues } from '../real-server.ts';
 import type { Operation } from './operations.ts';
 
-export type Mode = 'twins' | 'it leads' | 'we lead';
+export type Mode = 'twins' | 'it leads' | 'we lead' | 'we take over';
 export type OtherProgram = Pick<AgentSetup, 'consul' | 'build'>;
 
 export interface Findings {
@@ -21,42 +21,48 @@ export interface Findings {
 }
 
 const ROOT = sessionId(99);
-const OURS = `${NETWORK}.88.1`;
-const THEIRS = `${NETWORK}.88.2`;
 /** Twins have their own indexes, and begin to assign virtual addresses at different times. */
 const OWN_OF_A_TWIN = /^(CreateIndex|ModifyIndex|TaggedAddresses)$/;
 
+let addressesTaken = 0;
+
 export class ServerPair {
+  readonly #ours = `${NETWORK}.88.${++addressesTaken}`;
+  readonly #theirs = `${NETWORK}.88.${++addressesTaken}`;
   readonly #mode: Mode;
   readonly #folder = temporaryFolder();
   readonly #programs: Program[] = [];
   /** The snapshot of each leader, with which each episode begins. */
   readonly #beginnings = new Map<string, ArrayBuffer>();
   #marks = 0;
+  #hasTakenOver = false;
 
   constructor(mode: Mode) {
     this.#mode = mode;
   }
 
   get #leaders(): readonly string[] {
-    return { twins: [OURS, THEIRS], 'it leads': [THEIRS], 'we lead': [OURS] }[this.#mode];
+    if (this.#mode === 'twins') return [this.#ours, this.#theirs];
+    return [this.#mode === 'we lead' || this.#hasTakenOver ? this.#ours : this.#theirs];
   }
 
   async start(other: OtherProgram): Promise<void> {
-    this.#startServer('ours', OURS, {});
-    this.#startServer('theirs', THEIRS, other);
+    this.#startServer('ours', this.#ours, {});
+    this.#startServer('theirs', this.#theirs, other);
     const has = async (address: string, path: string, text: string) =>
       (await ask(address, 'GET', `/v1/${path}?stale`).catch(() => null))?.text.includes(text) ===
       true;
-    for (const address of [OURS, THEIRS]) {
+    for (const address of [this.#ours, this.#theirs]) {
       await until(`${address} is registered`, READY_MS, () =>
         has(address, 'catalog/service/consul', `"${address}"`),
       );
       await until(`${address} has a CA`, READY_MS, () => has(address, 'connect/ca/roots', 'BEGIN'));
     }
+    if (this.#mode === 'we take over') await this.#takeOver();
     await this.#settle();
     // The restore before each episode would hide how a new server has applied the leader's first log.
-    const differing = this.#mode === 'it leads' ? await compareServers() : [];
+    const hasFollowed = this.#mode === 'it leads' || this.#hasTakenOver;
+    const differing = hasFollowed ? await compareServers(this.#ours) : [];
     if (differing.length > 0) throw new Error(`the servers differ from the start: ${differing}`);
     for (const leader of this.#leaders) {
       const saved = await fetch(`http://${leader}:8500/v1/snapshot`);
@@ -74,11 +80,13 @@ export class ServerPair {
       .filter((_, at) => first[at] !== second[at])
       .map(({ method, path }) => `${method} ${path}`);
     for (const path of reads) {
-      const answers = await Promise.all([OURS, THEIRS].map((address) => this.#read(address, path)));
+      const answers = await Promise.all(
+        [this.#ours, this.#theirs].map((address) => this.#read(address, path)),
+      );
       if (!isDeepStrictEqual(answers[0], answers[1]))
         seen.push(`${path}: ${JSON.stringify(answers)}`);
     }
-    return { seen, reported: this.#mode === 'twins' ? [] : await compareServers() };
+    return { seen, reported: this.#mode === 'twins' ? [] : await compareServers(this.#ours) };
   }
 
   async close(): Promise<void> {
@@ -94,8 +102,9 @@ export class ServerPair {
       connect: { enabled: true },
       primary_datacenter: 'dc1',
       acl: { enabled: true, tokens: { master: ROOT, default: ROOT } },
-      performance: { raft_multiplier: 1 },
-      // A follower without a vote cannot become the leader.
+      // The follower is the more patient one, so that a busy machine does not make it the leader.
+      performance: { raft_multiplier: this.#leaders.includes(address) ? 2 : 6 },
+      // This keeps the vote from a follower of Consul 1.8. Later versions ignore it while they are new.
       autopilot: { server_stabilization_time: '24h' },
       ports: { dns: -1, serf_wan: -1 },
     };
@@ -103,13 +112,25 @@ export class ServerPair {
     this.#programs.push(realAgent({ ...program, node, address, dataDir, settings }));
   }
 
+  /** A new leader writes what it misses in the data of its predecessor. */
+  async #takeOver(): Promise<void> {
+    await until('this tree leads', READY_MS, async () => {
+      const { text } = await ask(this.#ours, 'GET', '/v1/status/leader');
+      if (text.includes(`${this.#theirs}:`))
+        await ask(this.#theirs, 'POST', '/v1/operator/raft/transfer-leader');
+      return text.includes(`${this.#ours}:`);
+    });
+    this.#hasTakenOver = true;
+  }
+
   async #beginAgain(): Promise<void> {
     for (const [leader, body] of this.#beginnings) {
       await until(`${leader} restores its snapshot`, READY_MS, async () => {
         const answer = await fetch(`http://${leader}:8500/v1/snapshot`, { method: 'PUT', body });
         const text = await answer.text();
-        // A change of the raft group may be under way.
-        if (answer.ok || text.includes('cannot restore snapshot now')) return answer.ok;
+        // A change of the raft group, or an election, may be under way.
+        if (answer.ok || /cannot restore snapshot now|leadership lost|No cluster leader/.test(text))
+          return answer.ok;
         throw new Error(`${leader} has not restored its snapshot: ${text}`);
       });
     }
@@ -122,7 +143,7 @@ export class ServerPair {
     await until('both servers have the last write', READY_MS, async () => {
       for (const leader of this.#leaders) await ask(leader, 'PUT', '/v1/kv/mark', mark);
       const answers = await Promise.all(
-        [OURS, THEIRS].map((address) => ask(address, 'GET', '/v1/kv/mark?stale&raw')),
+        [this.#ours, this.#theirs].map((address) => ask(address, 'GET', '/v1/kv/mark?stale&raw')),
       );
       return answers.every(({ text }) => text === `${mark}`);
     });
@@ -160,8 +181,8 @@ async function write(leader: string, episode: readonly Operation[]): Promise<rea
   return accepted;
 }
 
-async function compareServers(): Promise<readonly string[]> {
-  const { status, text } = await ask(OURS, 'GET', '/v1/operator/raft/compare?records');
+async function compareServers(address: string): Promise<readonly string[]> {
+  const { status, text } = await ask(address, 'GET', '/v1/operator/raft/compare?records');
   const comparison: DataComparison | undefined = status === 200 ? JSON.parse(text) : undefined;
   if (comparison?.Result !== 'equal' && comparison?.Result !== 'different') {
     throw new Error(`the servers were not compared: ${text}`);
