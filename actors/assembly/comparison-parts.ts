@@ -18,7 +18,7 @@ import { createDataComparisonActor } from '../server/data-comparison.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { PortDeps } from './endpoint-deps.ts';
-import type { Foundation } from './foundation.ts';
+import { type Foundation, replicationToken } from './foundation.ts';
 import { ownServerTest } from './history-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
@@ -40,6 +40,8 @@ export function comparisonSpec(
     pool,
     dialer,
     spool,
+    acls: endpoints.acls,
+    ownTokens: () => [base.tokens.own(), replicationToken(base), plan.acls.initialManagement],
     group: () => listGroup(consensus.view(), serverMembers(views.lan)),
     requireRoom: (size) =>
       requireRoomForSecondState(sumOf(size, fsm.store.view().size), {
@@ -50,7 +52,6 @@ export function comparisonSpec(
   const post = bus.postFor('rpc-endpoints');
   const methods = comparisonEndpoints({
     ...deps,
-    acls: endpoints.acls,
     isOwnServer: ownServerTest(base, consensus),
     compare: async (order) => {
       const question = { type: 'data.compare', order: new Concealed(order) } as const;

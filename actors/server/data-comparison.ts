@@ -42,10 +42,15 @@ export function createDataComparisonActor(deps: DataComparisonDeps): typeof data
       ),
       compare: fromPromise(async () => {
         const outcomes = await compareAndPublish(deps, { listsRecords: false });
-        return outcomes.every(
-          ({ server, offset }) =>
-            !server.sendsHashes || (offset && Object.keys(offset).length === 0),
-        );
+        return outcomes.filter(({ server }) => server.sendsHashes).every(isEqualToOwn);
+      }),
+      compareSnapshots: fromPromise(async () => {
+        const outcomes = await compareAndPublish(deps, { listsRecords: false, usesOwnToken: true });
+        for (const { server, reason } of outcomes) {
+          if (reason !== undefined)
+            deps.log.warn('a server was not compared', { server: server.node, reason });
+        }
+        return outcomes.every(isEqualToOwn);
       }),
       serve: fromPromise<Concealed<unknown>, DataRequest>(
         async ({ input }) => new Concealed(await serveRequest(deps, input)),
@@ -60,6 +65,10 @@ export function createDataComparisonActor(deps: DataComparisonDeps): typeof data
       },
     },
   });
+}
+
+function isEqualToOwn({ offset }: ServerOutcome): boolean {
+  return offset !== undefined && Object.keys(offset).length === 0;
 }
 
 async function serveRequest(deps: DataComparisonDeps, request: DataRequest): Promise<unknown> {
@@ -103,7 +112,11 @@ function watchGroup(
 ): () => void {
   const run = (): void => {
     const group = describeGroup(deps);
-    if (group !== knownGroup()) send({ type: 'group.changed', group });
+    if (group === knownGroup()) return;
+    const needsSnapshots =
+      group !== '' &&
+      deps.group().some(({ entry, sendsHashes }) => entry !== undefined && !sendsHashes);
+    send({ type: 'group.changed', group, needsSnapshots });
   };
   const failed = (error: unknown): void => deps.log.error('failed to list the servers', { error });
   return onBeats(deps.clock, { intervalMs: LOOK_EVERY_MS, run, failed }, 'next beat');

@@ -1,12 +1,13 @@
 /**
  * Decides when the servers of a datacenter compare their data. It runs on each server, but only one
- * of them compares unasked: soon after the group has changed, and then at intervals.
+ * of them compares unasked: soon after the group has changed, and then at intervals. Servers of Consul
+ * and of earlier releases can only send a whole snapshot, so they are included less often.
  *
  * Requests of operators wait in a queue, since each may need the memory for a second state. A repair is
  * such a request: nothing else leads to one.
  */
 
-import { fromCallback, fromPromise, setup } from 'xstate';
+import { fromCallback, fromPromise, setup, stateIn } from 'xstate';
 import type { Concealed } from '../../src/base/concealed.ts';
 import { outputOf } from '../invoked.ts';
 import type { Message } from '../messages.ts';
@@ -16,6 +17,9 @@ import type { Reply } from '../reply.ts';
 const SOON_MS = 10_000;
 const RETRY_MS = 60_000;
 const INTERVAL_MS = 600_000;
+/** An upgrade or a migration changes the group many times, and asks for its own comparisons. */
+const SNAPSHOTS_SOON_MS = 120_000;
+const SNAPSHOTS_INTERVAL_MS = 3_600_000;
 /** Further requests are refused. */
 export const REQUESTS_MAX = 4;
 
@@ -25,6 +29,8 @@ export type DataRequest = Message<'data.compare' | 'data.repair'>;
 export interface GroupChanged {
   readonly type: 'group.changed';
   readonly group: string;
+  /** Whether this server compares, and some other one cannot send hashes. */
+  readonly needsSnapshots: boolean;
 }
 
 interface Context {
@@ -33,6 +39,8 @@ interface Context {
   readonly comparedGroup: string;
   /** Whether that comparison has found all servers equal that can send hashes. */
   readonly isSettled: boolean;
+  /** Whether the last comparison with snapshots has found all servers equal. */
+  readonly wereSnapshotsEqual: boolean;
   readonly queue: readonly DataRequest[];
 }
 
@@ -42,6 +50,8 @@ const s = setup({
     watchGroup: fromCallback(() => {}),
     /** Resolves with the new value of `isSettled`. */
     compare: fromPromise<boolean>(async () => true),
+    /** Resolves with the new value of `wereSnapshotsEqual`. */
+    compareSnapshots: fromPromise<boolean>(async () => true),
     serve: fromPromise<Concealed<unknown>, DataRequest>(async ({ input }) => input.order),
   },
   actions: {
@@ -55,9 +65,13 @@ const s = setup({
     hasRequest: ({ context }) => context.queue.length > 0,
     hasRoom: ({ context }) => context.queue.length < REQUESTS_MAX,
     isResponsible: ({ context }) => context.group !== '',
+    needsSnapshots: ({ event }) => event.type === 'group.changed' && event.needsSnapshots,
     isRelieved: ({ context }) => context.group === '',
   },
   delays: {
+    snapshotsSoon: SNAPSHOTS_SOON_MS,
+    snapshotsAgain: ({ context }) =>
+      context.wereSnapshotsEqual ? SNAPSHOTS_INTERVAL_MS : INTERVAL_MS,
     pause: ({ context }) => {
       if (context.group !== context.comparedGroup) return SOON_MS;
       return context.isSettled ? INTERVAL_MS : RETRY_MS;
@@ -75,6 +89,7 @@ const noteGroup = s.assign(({ event }) =>
 );
 const begin = s.assign(({ context }) => ({ comparedGroup: context.group }));
 const noteResult = s.assign(({ event }) => ({ isSettled: outputOf(event) === true }));
+const noteSnapshots = s.assign(({ event }) => ({ wereSnapshotsEqual: outputOf(event) === true }));
 const enqueue = s.assign(({ context, event }) =>
   event.type === 'group.changed' ? {} : { queue: [...context.queue, event] },
 );
@@ -95,70 +110,123 @@ export const dataComparisonMachine = s.createMachine({
   id: 'data-comparison',
   description: 'Compares the data of the servers, and repairs this server if an operator asks.',
   options: { maxIterations: 1000 },
-  context: { group: '', comparedGroup: '', isSettled: false, queue: [] },
+  context: { group: '', comparedGroup: '', isSettled: false, wereSnapshotsEqual: false, queue: [] },
   invoke: { src: 'watchGroup' },
-  on: {
-    'group.changed': { actions: noteGroup },
-    'data.compare': onRequest,
-    'data.repair': onRequest,
-  },
-  initial: 'standby',
+  type: 'parallel',
   states: {
-    standby: {
-      description: 'This server is alone, or another server compares the data.',
-      entry: 'withdrawFindings',
-      always: [
-        { guard: 'hasRequest', target: 'serving' },
-        { guard: 'isResponsible', target: 'waiting' },
-      ],
+    snapshots: {
+      description: 'Decides when the servers that cannot send hashes are compared.',
+      initial: 'unneeded',
+      on: {
+        'group.changed': [
+          { guard: 'needsSnapshots', target: '.settling' },
+          { target: '.unneeded' },
+        ],
+      },
+      states: {
+        unneeded: { description: 'All servers send hashes, or another server compares the data.' },
+        settling: {
+          description: 'Waits until the group has been unchanged for a while.',
+          after: { snapshotsSoon: 'due' },
+        },
+        due: {
+          description: 'The snapshots are compared as soon as no other comparison runs.',
+          tags: 'routine',
+          always: { guard: stateIn({ work: 'comparingSnapshots' }), target: 'running' },
+        },
+        running: {
+          description: 'The snapshots are being compared.',
+          tags: 'routine',
+          always: { guard: stateIn({ work: 'waiting' }), target: 'resting' },
+        },
+        resting: {
+          description: 'Waits until the snapshots are due again.',
+          tags: 'routine',
+          after: { snapshotsAgain: 'due' },
+        },
+      },
     },
-    waiting: {
-      description: 'Waits until the next comparison is due.',
-      tags: 'routine',
-      always: [
-        { guard: 'hasRequest', target: 'serving' },
-        { guard: 'isRelieved', target: 'standby' },
-      ],
-      on: { 'group.changed': { target: 'waiting', reenter: true, actions: noteGroup } },
-      after: { pause: 'comparing' },
-    },
-    comparing: {
-      description: 'Compares the hashes of its tables with those of each other server.',
-      tags: 'routine',
-      entry: begin,
-      invoke: { id: 'compare', src: 'compare', onDone: { target: 'waiting', actions: noteResult } },
-    },
-    serving: {
-      description: 'Carries out the first comparison or repair that an operator has asked for.',
-      invoke: {
-        id: 'serve',
-        src: 'serve',
-        input: ({ context }) => current(context),
-        onDone: {
-          target: 'waiting',
-          actions: [
-            {
-              type: 'answer',
-              params: ({ context, event }) => ({
-                reply: current(context).reply,
-                answer: outputOf(event),
-              }),
-            },
-            dequeue,
+    work: {
+      description: 'Runs one comparison or repair at a time.',
+      on: {
+        'group.changed': { actions: noteGroup },
+        'data.compare': onRequest,
+        'data.repair': onRequest,
+      },
+      initial: 'standby',
+      states: {
+        standby: {
+          description: 'This server is alone, or another server compares the data.',
+          entry: 'withdrawFindings',
+          always: [
+            { guard: 'hasRequest', target: 'serving' },
+            { guard: 'isResponsible', target: 'waiting' },
           ],
         },
-        onError: {
-          target: 'waiting',
-          actions: [
-            {
-              type: 'refuse',
-              params: ({ context, event }) => ({
-                reply: current(context).reply,
-                error: event.error,
-              }),
-            },
-            dequeue,
+        waiting: {
+          description: 'Waits until the next comparison is due.',
+          tags: 'routine',
+          always: [
+            { guard: 'hasRequest', target: 'serving' },
+            { guard: 'isRelieved', target: 'standby' },
+            { guard: stateIn({ snapshots: 'due' }), target: 'comparingSnapshots' },
           ],
+          on: { 'group.changed': { target: 'waiting', reenter: true, actions: noteGroup } },
+          after: { pause: 'comparing' },
+        },
+        comparing: {
+          description: 'Compares the hashes of its tables with those of each other server.',
+          tags: 'routine',
+          entry: begin,
+          invoke: {
+            id: 'compare',
+            src: 'compare',
+            onDone: { target: 'waiting', actions: noteResult },
+          },
+        },
+        comparingSnapshots: {
+          description:
+            'Compares with all servers, and fetches a snapshot of those that send no hashes.',
+          tags: 'routine',
+          invoke: {
+            id: 'compareSnapshots',
+            src: 'compareSnapshots',
+            onDone: { target: 'waiting', actions: noteSnapshots },
+          },
+        },
+        serving: {
+          description: 'Carries out the first comparison or repair that an operator has asked for.',
+          invoke: {
+            id: 'serve',
+            src: 'serve',
+            input: ({ context }) => current(context),
+            onDone: {
+              target: 'waiting',
+              actions: [
+                {
+                  type: 'answer',
+                  params: ({ context, event }) => ({
+                    reply: current(context).reply,
+                    answer: outputOf(event),
+                  }),
+                },
+                dequeue,
+              ],
+            },
+            onError: {
+              target: 'waiting',
+              actions: [
+                {
+                  type: 'refuse',
+                  params: ({ context, event }) => ({
+                    reply: current(context).reply,
+                    error: event.error,
+                  }),
+                },
+                dequeue,
+              ],
+            },
+          },
         },
       },
     },

@@ -24,7 +24,8 @@ const INCOMPLETE = 3;
 const COMPARISON = jsonForm('Without -repair: one object.', {
   Result: 'equal, different, incomplete if a server was not compared, or alone.',
   HasMajority: 'Whether more than half of the servers have the data of the reference.',
-  Servers: 'For each server: Node, Leader, State, the Tables that differ, and a Reason.',
+  Servers:
+    'For each server: Node, Leader, Repairable, State, the Tables that differ, and a Reason.',
   Differences: 'With -records, for each two servers: Between, Count and Records.',
 });
 
@@ -98,7 +99,10 @@ function conclude(comparison: DataComparison): string {
   const odd = Servers.find(({ State }) => State === 'different');
   if (odd === undefined) return 'Not all servers were compared.';
   const repair = inSentence(mobius(NAME, { repair: odd.Node }));
-  return `The servers hold different data. ${explainChoice(comparison) ?? `Run ${repair}.`}`;
+  const remedy = odd.Repairable
+    ? `Run ${repair}.`
+    : `${printable(odd.Node)} runs Consul or an earlier release. Upgrade it to this release, and then run ${repair}.`;
+  return `The servers hold different data. ${explainChoice(comparison) ?? remedy}`;
 }
 
 /** Why the operator must say whose data are right; `undefined` if leader and majority agree. */

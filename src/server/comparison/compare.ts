@@ -7,12 +7,15 @@ import { listDifferences } from '../../state/compare/differences.ts';
 import { hashTables, subtractHashes, type TableHashes } from '../../state/compare/hashes.ts';
 import { inTurns } from '../../world/turns.ts';
 import { type GroupServer, requireAlive } from './servers.ts';
+import { findSnapshotToken } from './snapshot-token.ts';
 import { awaitOwnState, type ComparisonDeps, fetchStatePair } from './states.ts';
 import type { ServerOutcome } from './verdict.ts';
 
 export interface CompareOrder {
-  /** The token with which snapshots are fetched. Absent: none are. */
+  /** The caller's token, if it may fetch snapshots. */
   readonly token?: string | undefined;
+  /** Never set for a caller, who could otherwise cause snapshots without the right to them. */
+  readonly usesOwnToken?: boolean;
   readonly listsRecords: boolean;
 }
 
@@ -34,11 +37,12 @@ export async function compareServers(
 async function compareWith(
   deps: ComparisonDeps,
   server: GroupServer,
-  { token, listsRecords }: CompareOrder,
+  { token, usesOwnToken, listsRecords }: CompareOrder,
 ): Promise<Omit<ServerOutcome, 'server'>> {
   if (server.id === deps.nodeId) return { offset: {} };
   requireAlive(server);
   if (!server.sendsHashes) {
+    if (usesOwnToken) return compareBySnapshot(deps, server, await findSnapshotToken(deps, server));
     if (token === undefined) return { reason: NEEDS_SNAPSHOT };
     return compareBySnapshot(deps, server, token);
   }

@@ -19,6 +19,7 @@ import { pause } from '../../world/pause.ts';
 import { paced } from '../../world/turns.ts';
 import { within } from '../../world/within.ts';
 import type { Clock } from '../../world/world.ts';
+import type { Needs } from '../endpoints/deps.ts';
 import { type GroupServer, requireAlive } from './servers.ts';
 
 const CATCH_UP_LIMIT_MS = 10 * SECOND_MS;
@@ -34,7 +35,7 @@ const RETRY_MAX_MS = 3 * SECOND_MS;
 const BEHIND = 'has not applied the log';
 const PASSING_ERRORS = [BEHIND, 'cannot take snapshot now', 'nothing new to snapshot'];
 
-export interface ComparisonDeps {
+export interface ComparisonDeps extends Needs<'acls'> {
   readonly nodeId: string;
   readonly node: string;
   readonly clock: Clock;
@@ -43,6 +44,8 @@ export interface ComparisonDeps {
   readonly pool: Pick<RpcPool, 'call'>;
   readonly dialer: Dialer;
   readonly spool: SnapshotSpool;
+  /** The tokens that this server was given for itself. */
+  ownTokens(): readonly string[];
   group(): readonly GroupServer[];
   /** Throws if this server has no memory for a second state of this size. */
   requireRoom(size: StoreSize): void;
@@ -118,8 +121,13 @@ async function loadSnapshot(
     AllowStale: true,
     Op: SNAPSHOT_SAVE,
   });
-  const { response, archive } = await exchangeSnapshot(dialer, entry, request);
-  signal.addEventListener('abort', () => archive.destroy());
+  // A server whose disk hangs never answers, so the time limit must end the connection.
+  const dial: Dialer['dial'] = async (target) => {
+    const connection = await dialer.dial(target);
+    signal.addEventListener('abort', () => connection.destroy());
+    return connection;
+  };
+  const { response, archive } = await exchangeSnapshot({ ...dialer, dial }, entry, request);
   try {
     signal.throwIfAborted();
     if (response.Error !== '')

@@ -5,10 +5,11 @@
  * from it by the same offset have the same data, so the offsets sort the servers into groups.
  */
 
-import type {
-  ComparedServer,
-  DataComparison,
-  RecordDifferences,
+import {
+  type ComparedServer,
+  type DataComparison,
+  NEEDS_SNAPSHOT,
+  type RecordDifferences,
 } from '../../model/cluster/comparison.ts';
 import { subtractHashes, type TableHashes } from '../../state/compare/hashes.ts';
 import type { GroupServer } from './servers.ts';
@@ -43,7 +44,12 @@ function differingTables(a: ServerOutcome, b: ServerOutcome): readonly string[] 
 }
 
 function judgeServer(one: ServerOutcome, reference: ServerOutcome | undefined): ComparedServer {
-  const named = { Node: one.server.node, Leader: one.server.isLeader, Reason: one.reason ?? '' };
+  const named = {
+    Node: one.server.node,
+    Leader: one.server.isLeader,
+    Repairable: one.server.sendsHashes,
+    Reason: one.reason ?? '',
+  };
   if (one.offset === undefined || reference === undefined) {
     return { ...named, State: 'not compared', Tables: [] };
   }
@@ -61,7 +67,7 @@ function resultOf(servers: readonly ComparedServer[]): string {
 
 /**
  * The outcomes for the status. A difference stays until the server is compared again, or runs another
- * program. That a server was equal is not carried over.
+ * program. That a server was equal is carried over only through the comparisons that fetch no snapshot.
  */
 export function keepDifferences(
   earlier: readonly ServerOutcome[],
@@ -69,8 +75,10 @@ export function keepDifferences(
 ): readonly ServerOutcome[] {
   return outcomes.map(({ records: _, ...outcome }) => {
     const { id, program } = outcome.server;
-    const { offset = {} } =
+    const { offset } =
       earlier.find(({ server }) => server.id === id && server.program === program) ?? {};
-    return Object.keys(offset).length > 0 ? { offset, ...outcome } : outcome;
+    if (offset === undefined) return outcome;
+    const isKept = Object.keys(offset).length > 0 || outcome.reason === NEEDS_SNAPSHOT;
+    return isKept ? { offset, ...outcome } : outcome;
   });
 }

@@ -14,9 +14,8 @@ import { inTurns } from '../../world/turns.ts';
 import type { CompareOrder } from '../comparison/compare.ts';
 import { findComparingServer, requireAlive, requireServer } from '../comparison/servers.ts';
 import { awaitOwnState, type ComparisonDeps } from '../comparison/states.ts';
-import type { Needs } from './deps.ts';
 
-interface ComparisonEndpointDeps extends ComparisonDeps, Needs<'acls'> {
+interface ComparisonEndpointDeps extends ComparisonDeps {
   isOwnServer(origin: RpcOrigin): boolean;
   /** These two ask the actor `data-comparison`. */
   compare(order: CompareOrder): Promise<DataComparison>;
@@ -55,7 +54,7 @@ async function repairData(deps: ComparisonEndpointDeps, request: RepairRequest) 
   if (request.IsForwarded) throw new RpcError(`${deps.node} has the address of ${server.node}`);
   if (!server.sendsHashes) {
     throw new RpcError(
-      `${server.node} runs Consul or an earlier release, which cannot be repaired. Upgrade it first, or give its data to the others`,
+      `${server.node} runs Consul or an earlier release, which cannot be repaired. Upgrade it to this release first`,
     );
   }
   return deps.pool.call(entry, method.OPERATOR_REPAIR_DATA, { ...request, IsForwarded: true });

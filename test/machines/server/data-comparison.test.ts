@@ -5,7 +5,11 @@ import { modelTest } from '../../support/model-test.ts';
 import { UNHEARD } from '../../support/replies.ts';
 
 const EVENTS = [
-  ...['', 'a b'].map((group) => ({ type: 'group.changed', group })),
+  ...['', 'a b', 'a consul'].map((group) => ({
+    type: 'group.changed',
+    group,
+    needsSnapshots: group === 'a consul',
+  })),
   ...['data.compare', 'data.repair'].map((type) => ({ type, reply: UNHEARD })),
 ];
 
@@ -14,7 +18,11 @@ test('each request is answered once, and only the responsible server compares un
     key: ({ group, queue }) => [group, queue.length],
     events: (snapshot) => [
       ...EVENTS,
-      ...resultsOf(snapshot, { compare: [true, false], serve: [null, new Error('failed')] }),
+      ...resultsOf(snapshot, {
+        compare: [true, false],
+        compareSnapshots: [true, false],
+        serve: [null, new Error('failed')],
+      }),
     ],
     invariant: ({ before, event, snapshot, effects }) => {
       const { queue, group } = snapshot.context;
@@ -23,9 +31,10 @@ test('each request is answered once, and only the responsible server compares un
         before.context.queue.length + Number('reply' in event),
       );
       expect(queue.length).toBeLessThanOrEqual(REQUESTS_MAX);
-      if (snapshot.value === 'serving') expect(queue).not.toEqual([]);
-      if (snapshot.value === 'comparing' && before.value !== 'comparing')
-        expect(group).not.toBe('');
+      if (snapshot.value.work === 'serving') expect(queue).not.toEqual([]);
+      if (snapshot.value.work === before.value.work) return;
+      if (snapshot.value.work === 'comparing') expect(group).not.toBe('');
+      if (snapshot.value.work === 'comparingSnapshots') expect(group).toBe('a consul');
     },
   });
 });

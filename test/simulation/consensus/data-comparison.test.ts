@@ -10,6 +10,7 @@ import { compareCommand } from '../../../src/cli/commands/operator-compare.ts';
 import { statusCommands } from '../../../src/cli/commands/status.ts';
 import { runCommandLine } from '../../../src/cli/run.ts';
 import { DirEntry } from '../../../src/model/kv/kv.ts';
+import * as groups from '../../../src/server/comparison/servers.ts';
 import { COMPARED_TABLES } from '../../../src/state/compare/compared-tables.ts';
 import { Fsm } from '../../../src/state/fsm/fsm.ts';
 import type { Table } from '../../../src/state/store/table.ts';
@@ -142,6 +143,24 @@ describe.each(seeds([1, 2]))('seed %i', { timeout: 600_000 }, (seed) => {
     expect(await run(`${repair} -yes`)).toEqual(outcome(0, 'Nothing was changed'));
     const kept = await unpacked(await simulation.settle(odd.host.world.disk.readFile(path)));
     expect(Buffer.from(kept.state).includes('only here')).toBe(true);
+  });
+
+  it('a server that sends no hashes is compared unasked, by few snapshots', async () => {
+    const { simulation, odd, run, plant } = await startScene(seed);
+    const { listGroup } = groups;
+    vi.spyOn(groups, 'listGroup').mockImplementation((raft, members) =>
+      listGroup(raft, members).map((server) =>
+        server.node === nameOf(odd)
+          ? { ...server, program: 'earlier', sendsHashes: false }
+          : server,
+      ),
+    );
+    await plant(odd, kvsTable, STRAY);
+    const snapshots = vi.spyOn(Fsm.prototype, 'restore');
+    await simulation.run(4 * MINUTE_MS);
+    expect((await run('status')).text).toContain(`The data of ${nameOf(odd)} in dc1 differ`);
+    expect(snapshots).toHaveBeenCalledOnce();
+    expect(await run(COMPARE)).toEqual(outcome(2, 'Upgrade it to this release, and then run'));
   });
 
   it('the operator chooses if the leader is the odd one, or there is no majority', async () => {
