@@ -5,13 +5,18 @@ import {
   type DataRequest,
   dataComparisonMachine,
   type GroupChanged,
+  type RoundResult,
 } from '../../machines/server/data-comparison.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { RpcError } from '../../src/rpc/method.ts';
-import { type CompareOrder, compareServers } from '../../src/server/comparison/compare.ts';
+import {
+  type CompareOrder,
+  compareServers,
+  timeOwnHashing,
+} from '../../src/server/comparison/compare.ts';
 import { type RepairDeps, repairOwnState } from '../../src/server/comparison/repair.ts';
 import { findComparingServer } from '../../src/server/comparison/servers.ts';
 import {
@@ -40,9 +45,11 @@ export function createDataComparisonActor(deps: DataComparisonDeps): typeof data
           sendBack,
         ),
       ),
-      compare: fromPromise(async () => {
+      compare: fromPromise<RoundResult>(async () => {
+        const hashingMs = await timeOwnHashing(deps);
         const outcomes = await compareAndPublish(deps, { listsRecords: false });
-        return outcomes.filter(({ server }) => server.sendsHashes).every(isEqualToOwn);
+        const isSettled = outcomes.filter(({ server }) => server.sendsHashes).every(isEqualToOwn);
+        return { isSettled, hashingMs };
       }),
       compareSnapshots: fromPromise(async () => {
         const outcomes = await compareAndPublish(deps, { listsRecords: false, usesOwnToken: true });

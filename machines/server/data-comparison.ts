@@ -17,6 +17,9 @@ import type { Reply } from '../reply.ts';
 const SOON_MS = 10_000;
 const RETRY_MS = 60_000;
 const INTERVAL_MS = 600_000;
+/** A pause lasts at least this many times as long as the hashing before it: under 1 % of a core. */
+const PAUSE_PER_HASHING = 120;
+const PAUSE_MAX_MS = 3_600_000;
 /** An upgrade or a migration changes the group many times, and asks for its own comparisons. */
 const SNAPSHOTS_SOON_MS = 120_000;
 const SNAPSHOTS_INTERVAL_MS = 3_600_000;
@@ -33,12 +36,22 @@ export interface GroupChanged {
   readonly needsSnapshots: boolean;
 }
 
-interface Context {
+export interface RoundResult {
+  /** Whether the last unasked comparison has found all servers equal that can send hashes. */
+  readonly isSettled: boolean;
+  /** How long this server has hashed its own tables for it. */
+  readonly hashingMs: number;
+}
+
+export function choosePauseMs({ isSettled, hashingMs }: RoundResult): number {
+  const forHashing = Math.min(PAUSE_PER_HASHING * hashingMs, PAUSE_MAX_MS);
+  return Math.max(isSettled ? INTERVAL_MS : RETRY_MS, forHashing);
+}
+
+interface Context extends RoundResult {
   readonly group: string;
   /** The group as it was when the last unasked comparison began. */
   readonly comparedGroup: string;
-  /** Whether that comparison has found all servers equal that can send hashes. */
-  readonly isSettled: boolean;
   /** Whether the last comparison with snapshots has found all servers equal. */
   readonly wereSnapshotsEqual: boolean;
   readonly queue: readonly DataRequest[];
@@ -48,8 +61,7 @@ const s = setup({
   types: { context: {} as Context, events: {} as DataRequest | GroupChanged },
   actors: {
     watchGroup: fromCallback(() => {}),
-    /** Resolves with the new value of `isSettled`. */
-    compare: fromPromise<boolean>(async () => true),
+    compare: fromPromise<RoundResult>(async () => ({ isSettled: true, hashingMs: 0 })),
     /** Resolves with the new value of `wereSnapshotsEqual`. */
     compareSnapshots: fromPromise<boolean>(async () => true),
     serve: fromPromise<Concealed<unknown>, DataRequest>(async ({ input }) => input.order),
@@ -74,7 +86,7 @@ const s = setup({
       context.wereSnapshotsEqual ? SNAPSHOTS_INTERVAL_MS : INTERVAL_MS,
     pause: ({ context }) => {
       if (context.group !== context.comparedGroup) return SOON_MS;
-      return context.isSettled ? INTERVAL_MS : RETRY_MS;
+      return choosePauseMs(context);
     },
   },
 });
@@ -88,13 +100,17 @@ const noteGroup = s.assign(({ event }) =>
   event.type === 'group.changed' ? { group: event.group, comparedGroup: '' } : {},
 );
 const begin = s.assign(({ context }) => ({ comparedGroup: context.group }));
-const noteResult = s.assign(({ event }) => ({ isSettled: outputOf(event) === true }));
+const noteResult = s.assign(({ event }) => outputOf(event) as RoundResult);
 const noteSnapshots = s.assign(({ event }) => ({ wereSnapshotsEqual: outputOf(event) === true }));
 const enqueue = s.assign(({ context, event }) =>
   event.type === 'group.changed' ? {} : { queue: [...context.queue, event] },
 );
 /** What a request has found or changed is looked at again soon. */
-const dequeue = s.assign(({ context }) => ({ queue: context.queue.slice(1), isSettled: false }));
+const dequeue = s.assign(({ context }) => ({
+  queue: context.queue.slice(1),
+  isSettled: false,
+  hashingMs: 0,
+}));
 
 const onRequest = [
   { guard: 'hasRoom', actions: enqueue },
@@ -110,7 +126,14 @@ export const dataComparisonMachine = s.createMachine({
   id: 'data-comparison',
   description: 'Compares the data of the servers, and repairs this server if an operator asks.',
   options: { maxIterations: 1000 },
-  context: { group: '', comparedGroup: '', isSettled: false, wereSnapshotsEqual: false, queue: [] },
+  context: {
+    group: '',
+    comparedGroup: '',
+    isSettled: false,
+    hashingMs: 0,
+    wereSnapshotsEqual: false,
+    queue: [],
+  },
   invoke: { src: 'watchGroup' },
   type: 'parallel',
   states: {

@@ -3,6 +3,7 @@
  * longest time for which that keeps the event loop busy. MOBIUS_BENCH_PAIRS changes the number of keys.
  */
 
+import { choosePauseMs } from '../../machines/server/data-comparison.ts';
 import { DirEntry } from '../../src/model/kv/kv.ts';
 import { hashTables } from '../../src/state/compare/hashes.ts';
 import { Store } from '../../src/state/store/store.ts';
@@ -11,7 +12,6 @@ import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { inTurns } from '../../src/world/turns.ts';
 
 const PAIRS = Number(process.env['MOBIUS_BENCH_PAIRS'] ?? 1_000_000);
-const INTERVAL_MS = 600_000;
 
 const { clock } = createNodeWorld();
 const store = new Store();
@@ -48,12 +48,13 @@ async function measure(name: string): Promise<void> {
   clearInterval(timer);
   look();
   const tookMs = last.cpu - beganMs;
+  const pauseMs = choosePauseMs({ isSettled: true, hashingMs: tookMs });
   const times = [tookMs, longest.wall, longest.cpu].map((ms) => `${ms.toFixed(1)} ms`).join(' | ');
-  process.stdout.write(`| ${name} | ${times} | ${((100 * tookMs) / INTERVAL_MS).toFixed(3)} % |\n`);
+  process.stdout.write(`| ${name} | ${times} | ${((100 * tookMs) / pauseMs).toFixed(3)} % |\n`);
 }
 
 process.stdout.write(
-  `| ${PAIRS} keys | CPU time | Longest pause | The same in CPU time | Share of a core, every 10 minutes |\n| --- | --- | --- | --- | --- |\n`,
+  `| ${PAIRS} keys | CPU time | Longest pause | The same in CPU time | Share of a core until the next one |\n| --- | --- | --- | --- | --- |\n`,
 );
 writeKeys(1);
 await measure('all are new');

@@ -34,6 +34,14 @@ export async function compareServers(
   return outcomes;
 }
 
+/** Resolves with milliseconds. The hashes are kept, so the comparison that follows does not repeat this work. */
+export async function timeOwnHashing({ clock, fsm }: ComparisonDeps): Promise<number> {
+  const beganMs = clock.monotonic();
+  // The comparison meets the same error again, and reports it for each server.
+  await inTurns(hashTables(fsm.store.applied()), clock).catch(() => {});
+  return clock.monotonic() - beganMs;
+}
+
 async function compareWith(
   deps: ComparisonDeps,
   server: GroupServer,

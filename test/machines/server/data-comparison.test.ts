@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { dataComparisonMachine, REQUESTS_MAX } from '../../../machines/server/data-comparison.ts';
+import {
+  choosePauseMs,
+  dataComparisonMachine,
+  REQUESTS_MAX,
+} from '../../../machines/server/data-comparison.ts';
 import { resultsOf } from '../../support/invoked-events.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { UNHEARD } from '../../support/replies.ts';
@@ -19,7 +23,7 @@ test('each request is answered once, and only the responsible server compares un
     events: (snapshot) => [
       ...EVENTS,
       ...resultsOf(snapshot, {
-        compare: [true, false],
+        compare: [true, false].map((isSettled) => ({ isSettled, hashingMs: 0 })),
         compareSnapshots: [true, false],
         serve: [null, new Error('failed')],
       }),
@@ -37,4 +41,9 @@ test('each request is answered once, and only the responsible server compares un
       if (snapshot.value.work === 'comparingSnapshots') expect(group).toBe('a consul');
     },
   });
+});
+
+test.each([true, false])('hashing takes under 1 %% of the time; settled: %s', (isSettled) => {
+  for (const hashingMs of [1, 900, 12_000, 30_000])
+    expect(hashingMs / choosePauseMs({ isSettled, hashingMs })).toBeLessThan(0.01);
 });
