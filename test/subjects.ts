@@ -200,8 +200,8 @@ const TABLE = {
   primary: {
     paths: `
       server/primary/ federation/charter/ federation/charter- federation/replication/
-      simulation/moves/ interop/consul/primary`,
-    names: `federation-change primary charter moves`,
+      server/lineage/ federation/lineage/ simulation/moves/ interop/consul/primary`,
+    names: `federation-change primary charter moves lineage`,
     also: `simulation/federation/config-sets simulation/access/acl-replication`,
     sample: 'simulation/moves/primary',
   },

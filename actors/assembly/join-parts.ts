@@ -105,7 +105,13 @@ function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
     const addresses = [anyServerOf(plan.primaryDatacenter)];
     const publishRefusal = base.own('nameRefusal');
     const beforeJoin = async (): Promise<void> => {
-      const refusal = (await server?.claimName()) ?? null;
+      const look = await server?.claimName();
+      if (look !== undefined && 'unknown' in look) {
+        throw new Error(
+          `cannot tell yet whether the name ${plan.datacenter} is free: ${look.unknown}`,
+        );
+      }
+      const refusal = look?.found ?? null;
       const isNew = base.views.nameRefusal === null;
       publishRefusal(refusal);
       if (refusal === null) return;

@@ -16,6 +16,7 @@ import {
   type PrimaryConflict,
 } from '../../src/federation/replication/conflict.ts';
 import type { Copies } from '../../src/federation/replication/copies.ts';
+import { lineageIn } from '../../src/federation/replication/identity.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import type { PrimaryStamp } from '../../src/model/federation/primary-stamp.ts';
 import { callerAcrossTokens } from '../../src/rpc/caller-with-token.ts';
@@ -56,6 +57,8 @@ export interface PrimaryParts {
   readonly served: (method: ServedMethod) => ServedMethod;
   /** For the commands of endpoints. */
   readonly raftApply: RaftApply;
+  /** Whether the lineage has the epoch of the present leader. */
+  readonly isEpochRecorded: () => boolean;
   /** A stamp with the whole history. */
   readonly stamp: () => Promise<PrimaryStamp | null>;
   readonly snapshots: Pick<LocalSnapshots, 'restoring' | 'planning' | 'restored'>;
@@ -80,7 +83,8 @@ export function primaryParts(
   const { store, consensus } = raft;
   const common = commonDeps(base, raft, rpc);
   const mayRecord = (): boolean => allUnderstand(views.lan, plan.datacenter, METADATA_TAG);
-  const lineage = new LineageKeeper({ ...common, consensus, mayRecord });
+  const tookOverAtMs = base.managed?.record.tookOverAtMs;
+  const lineage = new LineageKeeper({ ...common, consensus, mayRecord, tookOverAtMs });
   const throughGateways = plan.connect.meshGatewayWanFederation;
   const succession = new Succession({
     ...common,
@@ -110,10 +114,12 @@ export function primaryParts(
     owner: recordOwnerSpec('charter-record', charterChanges(common, succession, lineage)),
     barrierFor: (caller) => async () => {
       await consensus.barrier();
-      if (role.isPrimary || storedCharter(store.view()).arrival !== undefined) {
+      const hasLineage = role.isPrimary || lineageIn(store.view()) !== null;
+      if (hasLineage || storedCharter(store.view()).arrival !== undefined) {
         await changeRequester(base.bus, caller, 'charter-record')('settle', {});
       }
     },
+    isEpochRecorded: () => lineage.isSettled,
     served: (method) => fenced(stamping(method, stamps), common),
     raftApply: fencedApply(common),
     stamp: () => pusherAsks('begin-epoch', {}).then(() => lineage.stamp(() => true)),

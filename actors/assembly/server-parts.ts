@@ -14,9 +14,8 @@ import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { claimName } from '../../src/federation/name-claim.ts';
 import { apartRefusal } from '../../src/federation/paths/stored.ts';
-import type { Fault } from '../../src/federation/problems/found.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
-import { siteNamed } from '../../src/federation/sites/records.ts';
+import { findNeighbourKind } from '../../src/federation/sites/places.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
@@ -73,6 +72,7 @@ import { callRecording, historyAccess, historyCopySpecs, historyFeed } from './h
 import { joinService, withFounding } from './inviting-parts.ts';
 import { isServerAt } from './known-servers.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
+import { lineageParts } from './lineage-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { expelledPeers, membersParts } from './members-parts.ts';
 import { pathWatchSpec, withFarDials } from './path-parts.ts';
@@ -99,7 +99,7 @@ export interface ServerParts {
   readonly picker: FailoverPicker;
   readonly peers: PeeringParts['port'];
   /** Resolves with the objection of other servers that have the name of this datacenter. */
-  readonly claimName: () => Promise<Fault | null>;
+  readonly claimName: () => ReturnType<typeof claimName>;
   /** Actors of the server that receive the members of the LAN pool. */
   readonly lanListeners: readonly LanListener[];
   /** fsm, then raft. */
@@ -134,7 +134,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     dialer: rpc.dialer,
     clock: base.world.clock,
     router: () => rpc.router.view(),
-    isSite: (name) => siteNamed(raft.store.view(), name.toLowerCase())?.removed === false,
+    isSite: (name) => findNeighbourKind(raft.store.view(), name.toLowerCase()) === 'site',
     ...(rpc.leaving && { leaving: rpc.leaving }),
     local: {
       consensus: raft.consensus,
@@ -171,7 +171,8 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const history = historyAccess(base, raft, rpc);
   const ofStatus = { changes, history, status, ...overviewDeps(base, changes) };
   serveMethods(base, raft, rpc, { ...ofCallers, ...ofStatus }, primary);
-  const shares = shareParts(base, raft, rpc, deps);
+  const lineage = lineageParts({ base, raft, rpc, endpoints: deps, primary });
+  const shares = shareParts(base, raft, rpc, deps, lineage);
   const backups = backupParts(base, raft, rpc, { ...deps, status });
   const secrets = secretsParts(base, rpc, {
     ...deps,
@@ -237,6 +238,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...peering.duties,
         shares.duty,
         ...sites.duties,
+        lineage.duty,
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
         federationChecksDuty({
           ...raft,

@@ -2,11 +2,10 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { placesIn } from '../../src/federation/sites/places.ts';
-import { hubIn, siteNamed } from '../../src/federation/sites/records.ts';
+import { findNeighbourKind, placesIn } from '../../src/federation/sites/places.ts';
 import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
 import { releaseOf } from '../../src/model/cluster/release.ts';
-import { namesOfAble } from '../../src/model/federation/place-kinds.ts';
+import { namesOfAble, PLACE_KINDS } from '../../src/model/federation/place-kinds.ts';
 import { NO_LEADER, RpcError } from '../../src/rpc/errors.ts';
 import {
   KEY_SHARE_ANNOUNCE,
@@ -31,6 +30,7 @@ import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { PortDeps } from './endpoint-deps.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
+import type { LineageParts } from './lineage-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export interface ShareParts {
@@ -44,13 +44,14 @@ export function shareParts(
   raft: ConsensusParts,
   rpc: ServerRpcParts,
   endpoints: PortDeps,
+  lineage: LineageParts,
 ): ShareParts {
   const { plan, world, bus, tls } = base;
   const { router, pool } = rpc;
   const common = commonDeps(base, raft, rpc, endpoints);
   const { datacenter, store } = common;
   const change = changeRequester(bus, 'rpc-endpoints', 'share-record');
-  const source = new ShareSource({ ...common, change });
+  const source = new ShareSource({ ...common, change, stampFor: lineage.stampFor });
   const methods = keyShareEndpoints({
     ...{ ...common, change, source, acls: endpoints.acls },
     isServerOf: (peer, name) => tls.isServerOf(peer, name),
@@ -64,14 +65,14 @@ export function shareParts(
   const logic = createKeySharingActor({
     ...{ ...common, random: world.random, log: base.log.child('shared-keys') },
     raftApply: raft.quota.admission.limited(writingAs('replication', raft.raftApply), 'caller'),
+    pull: lineage.checkPulls(common.pull),
     room: raft.quota.room,
     requireRoom: (growth) => raft.quota.admission.requireRoom(growth),
     barrier: () => raft.consensus.barrier(),
     isRestoring: () => raft.consensus.view().snapshotIndex > store.view().appliedIndex,
     change: changeRequester(bus, 'key-sharing', 'share-record'),
     publish: base.own('sharedKeys'),
-    silent: () =>
-      source.silent().filter((name) => siteNamed(store.view(), name)?.removed !== false),
+    silent: () => source.silent().filter((name) => !isBehindLink(store, name)),
     announce: (Datacenter, signal) =>
       router.forwarder.call(KEY_SHARE_ANNOUNCE, { Datacenter, Source: plan.datacenter }, signal),
   });
@@ -108,7 +109,6 @@ function commonDeps(
     ...sharing,
     silenceCause: (replica: string) => silenceCause(sharing, replica),
     pull: pullFrom(base, store, rpc),
-    rpc: rpc.router.forwarder,
     others: () =>
       namesOfAble(placesIn(store.view(), datacenter, rpc.router.view().datacenters), 'getsShares'),
     // Releases that announce themselves in gossip know shared keys.
@@ -145,7 +145,7 @@ function pullFrom(
 ): PullFrom {
   const servers = new StickyServers();
   return async (source, request, signal) => {
-    if (hubIn(store.view())?.name === source) {
+    if (isBehindLink(store, source)) {
       return router.forwarder.call(KEY_SHARE_SITE_PULL, { Datacenter: source, ...request }, signal);
     }
     const Token = replicationToken(base);
@@ -153,4 +153,8 @@ function pullFrom(
       pool.call(server, KEY_SHARE_PULL, { ...request, Token }, { signal }),
     );
   };
+}
+
+function isBehindLink(store: StoreSource, name: string): boolean {
+  return PLACE_KINDS[findNeighbourKind(store.view(), name)].way === 'link';
 }

@@ -79,6 +79,7 @@ export function circumstancesOf(deps: AdmissionDeps, concerned: readonly Tunnel[
     nowMs: clock.monotonic(),
     heardAtMs: new Map(concerned.map((one) => [tunnels.numberOf(one), one.session.heardAtMs])),
     expelled: expulsions.map(({ Key, Seal }) => ({ key: Key, isSealed: Seal !== null })),
+    knownStamps: trust.knownStamps?.(),
     primary: trust.host?.primary() ?? '',
     isCopy: trust.host?.isCopy() ?? false,
   };

@@ -10,11 +10,13 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
+import { readLoneStamps } from '../../src/federation/lineage/records.ts';
 import { removedOthers } from '../../src/federation/members/barred.ts';
 import { expulsionsIn, membersIn } from '../../src/federation/members/records.ts';
 import type { OwnHost } from '../../src/federation/paths/own-host.ts';
 import { progressReader } from '../../src/federation/paths/progress.ts';
 import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
+import { lineageIn } from '../../src/federation/replication/identity.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
@@ -40,14 +42,14 @@ export interface OwnGatewayDeps {
 export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpec {
   const { host, store, client, consensus } = deps;
   const record = base.managed?.record;
-  const progress = record?.dialsOut ? progressReader(consensus, record) : undefined;
+  const progress = record?.dialsOut ? progressReader(consensus, store, record) : undefined;
   const { clock } = base.world;
   const post = base.bus.postFor('own-gateway');
   const publish = base.own('gateway');
   const calls = new OpenCalls();
   let told: TrustReport | undefined;
   const tell = (settings: GatewaySettings | null, when: 'always' | 'if changed'): void => {
-    const trust = trustIn(store.view(), base, host, progress?.());
+    const trust = trustIn(store.view(), base, host, progress);
     if (settings === null || (when === 'if changed' && sameValue(trust, told))) return;
     told = trust;
     post.send('gateway-runner', {
@@ -96,7 +98,7 @@ function trustIn(
   reader: StoreReader,
   base: Foundation,
   own: OwnHost,
-  progress?: LogProgress,
+  readProgress?: () => LogProgress | undefined,
 ): TrustReport {
   const { plan, tls, managed } = base;
   try {
@@ -107,11 +109,14 @@ function trustIn(
     const clients = members.filter(({ role }) => role === 'client' && expulsions.length > 0);
     const { caPem, identity } = tls.configured();
     if (identity === undefined) throw new Error('the agent has no certificate');
+    const progress = readProgress?.();
     const { uptimeMs: _, ...host } = { ...own.report(), ...(progress && { progress }) };
     return {
       ...{ material: { caPem, identity }, removed, expulsions, storedExpulsions, ofMesh, host },
       clientKeys: clients.map(({ spki }) => spki),
       primary: own.primary(),
+      epoch: lineageIn(reader)?.epoch,
+      knownStamps: readLoneStamps(reader),
     };
   } catch (error) {
     return { problem: textOf(error), isCopy: own.isCopy() };

@@ -54,6 +54,8 @@ export const RECORD_ROUTES = [
   { ...CHARTER, from: 'charter-watch', why: 'stores the newer charter of another datacenter' },
   { ...CHARTER, from: 'leader-duties', why: 'takes up the role that a move has given' },
   { ...CHARTER, from: 'federation-pusher', why: 'records the epoch that stamps what it pushes' },
+  { ...CHARTER, from: 'lineage-watch', why: 'stores where a neighbour stands in its history' },
+  { ...CHARTER, from: 'key-sharing', why: 'stores the stamp of the keys that it replicates' },
   { ...CHARTER, from: 'member-record', why: 'an invitation lets a removed datacenter in again' },
   { ...CA, from: 'connect-ca', why: "creates and renews the roots, or adopts the primary's" },
   { ...CA, from: 'secrets-upkeep', why: 'replaces and drops the roots that a rotation names' },

@@ -4,15 +4,20 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
+import type { Look } from '../base/look.ts';
 import { receivedRemedy } from '../base/shell/remedy.ts';
+import { SECOND_MS } from '../base/time.ts';
 import { DatacentersRequest, DCSpecificRequest } from '../model/blocks.ts';
 import { NO_EPOCH } from '../model/federation/primary-stamp.ts';
 import type { RpcPool } from '../rpc/client/pool.ts';
+import { NO_PATH_TO_DATACENTER, NO_REMOTE_SERVER, PathError } from '../rpc/errors.ts';
 import { CATALOG_LIST_DATACENTERS } from '../rpc/methods/catalog.ts';
 import { STAMPED_ROOTS } from '../rpc/methods/copied.ts';
 import { STATUS_CLAIM_NAME } from '../rpc/methods/federation-status.ts';
 import { STATUS_PEERS } from '../rpc/methods/status.ts';
+import { federationState } from '../state/store/read/small-tables.ts';
 import { pause } from '../world/pause.ts';
+import { within } from '../world/within.ts';
 import { WAS_REMOVED } from './charter/removed-text.ts';
 import { anyServerEntry } from './join-addresses.ts';
 import { sameNameFault } from './links/faults.ts';
@@ -20,19 +25,56 @@ import type { Fault } from './problems/found.ts';
 import { fault } from './problems/found.ts';
 import { namesOf, type StatusSources } from './status/server-report.ts';
 
-const LIMIT_MS = 3_000;
+/** A member that starts again waits only this long for an objection. */
+const MEMBER_WAIT_MS = 3 * SECOND_MS;
+/** After this time the attempt to join has failed, and the next one asks again. */
+const ANSWER_MS = 60 * SECOND_MS;
 
 /**
- * Resolves with the objection of the servers that have the name. There is none if they do not
- * answer: a datacenter that was lost can be built again under its name.
+ * Finds the objection of the servers that have the name. There is none if the primary says that it knows
+ * no such datacenter, or has lost it: a lost datacenter can be built again. Without an answer the result
+ * is unknown, except for servers that have the name already. The primary may reach those only after
+ * they have joined.
  */
-export async function claimName(sources: StatusSources, pool: RpcPool): Promise<Fault | null> {
+export async function claimName(sources: StatusSources, pool: RpcPool): Promise<Look<Fault>> {
   const { primaryDatacenter, clock } = sources;
-  if (sources.servers('wan').some((server) => server.datacenter === primaryDatacenter)) return null;
-  const objection = askByClaim(sources, pool).catch((error) =>
-    textOf(error).includes(WAS_REMOVED) ? removedFault(sources) : askForPeers(sources, pool),
+  const free = { found: undefined };
+  if (sources.servers('wan').some((server) => server.datacenter === primaryDatacenter)) return free;
+  const answer: Promise<Look<Fault>> = within(clock, ANSWER_MS, () =>
+    askPrimary(sources, pool),
+  ).then(
+    (objection) => ({ found: objection ?? undefined }),
+    (error: unknown) => ({ unknown: textOf(error) }),
   );
-  return Promise.race([objection.catch(() => null), pause(clock, LIMIT_MS).then(() => null)]);
+  for (;;) {
+    const look = await Promise.race([answer, pause(clock, MEMBER_WAIT_MS).then(() => undefined)]);
+    if (look !== undefined && 'found' in look) return look;
+    if (hasName(sources)) return free;
+    if (look !== undefined) return look;
+  }
+}
+
+/** An invitation of `start` has reserved the name, and only a member has replicated from the primary. */
+function hasName({ renews, store, primaryDatacenter }: StatusSources): boolean {
+  return renews === true || federationState(store.view(), primaryDatacenter).result !== null;
+}
+
+async function askPrimary(sources: StatusSources, pool: RpcPool): Promise<Fault | null> {
+  try {
+    return await askByClaim(sources, pool);
+  } catch (error) {
+    if (textOf(error).includes(WAS_REMOVED)) return removedFault(sources);
+    return askForPeers(sources, pool);
+  }
+}
+
+/** Whether the primary has answered that it has no server of the datacenter left to ask. */
+function isLostToPrimary(error: unknown): boolean {
+  const isAnswer = !(error instanceof PathError);
+  return (
+    isAnswer &&
+    [NO_PATH_TO_DATACENTER, NO_REMOTE_SERVER].some((text) => textOf(error).includes(text))
+  );
 }
 
 function removedFault({ datacenter }: StatusSources): Fault {
@@ -59,7 +101,13 @@ async function askForPeers(sources: StatusSources, pool: RpcPool): Promise<Fault
   // Consul logs a warning for a call to a datacenter that it does not know.
   const known = await pool.call(primary, CATALOG_LIST_DATACENTERS, DatacentersRequest.of({}));
   if (!known.includes(Datacenter)) return null;
-  const peers = await pool.call(primary, STATUS_PEERS, DCSpecificRequest.of({ Datacenter }));
+  let peers: readonly string[];
+  try {
+    peers = await pool.call(primary, STATUS_PEERS, DCSpecificRequest.of({ Datacenter }));
+  } catch (error) {
+    if (isLostToPrimary(error)) return null;
+    throw error;
+  }
   const own = sources.ownAddresses();
   if (peers.length === 0 || peers.some((address) => own.includes(address))) return null;
   return sameNameFault(Datacenter, peers, namesOf(sources.servers('lan')));

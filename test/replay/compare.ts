@@ -188,6 +188,7 @@ function compareSets(
 /** Servers announce a feature and their primary in tags of their own, beside Consul's. */
 const OWN_TAGS = [
   'ft_cmp',
+  'ft_lin',
   'ft_mesh',
   'ft_peer',
   'ft_read',

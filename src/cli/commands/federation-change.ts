@@ -1,4 +1,4 @@
-/** `federation promote`, `federation remove` and `federation admit`. */
+/** `federation promote`, `remove`, `admit` and `accept-revert`. */
 
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { World } from '../../world/world.ts';
@@ -6,7 +6,7 @@ import { AGENT_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Change, type ChangingCommand, type Command, UsageError } from '../command.ts';
 import { OUTCOME, withOutcome } from '../federation-change/outcome.ts';
 import type { Session } from '../federation-change/session.ts';
-import { admit, promote, remove } from '../federation-change/verbs.ts';
+import { acceptRevert, admit, promote, remove } from '../federation-change/verbs.ts';
 
 export const PLAN: FlagSpec = { name: 'plan', kind: 'bool', help: 'Only print what would change.' };
 export const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
@@ -86,6 +86,23 @@ each secret. "mobius federation admit" lets it join again.`,
         { ...YES, help: 'For scripts that give it to all these commands; this one never asks.' },
       ],
       admit,
+    ),
+    command(
+      'accept-revert',
+      {
+        does: 'sets',
+        synopsis: 'Lets a datacenter or a site go on from an old image',
+        explanation: `
+A host that runs on an old image of its disk lacks changes that its neighbours
+have seen. They then keep its later keys and backups, and "mobius status"
+warns. To get the changes back, restore a backup instead.
+
+This command gives them up, for all neighbours at once. It prints what would
+be lost, and asks. For a hub, run it in the hub's federation, not in a site.`,
+        examples: ['-plan east', 'east'],
+      },
+      [PLAN, YES],
+      acceptRevert,
     ),
   ];
 }

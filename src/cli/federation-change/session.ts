@@ -42,7 +42,7 @@ export interface Session extends Noting {
   readonly api: Pick<AgentApi, 'ask' | 'get' | 'put' | 'post' | 'delete'>;
   readonly clock: Clock;
   readonly flags: Pick<Flags, 'bool'>;
-  readonly verb: 'promote' | 'remove' | 'admit' | 'expel';
+  readonly verb: 'promote' | 'remove' | 'admit' | 'expel' | 'accept-revert';
   readonly name: string;
 }
 
@@ -82,12 +82,13 @@ export async function askFor<Plan extends OutcomePart>(
 }
 
 function failure({ verb, name, flags }: Session, status: number, text: string): string {
-  const error = `Error: cannot ${verb} ${name}: ${new UnexpectedStatusError(status, text).message}`;
+  const action = verb === 'accept-revert' ? 'accept the revert of' : verb;
+  const error = `Error: cannot ${action} ${name}: ${new UnexpectedStatusError(status, text).message}`;
   const isForced = verb === 'promote' && flags.bool('force');
   const asked = isForced ? name : 'the primary';
   if (status === 403) return `${error}\nThe token needs operator:write and acl:write.`;
   const isOlder = status === 404 || isUnknownMethod(text);
-  if (verb === 'expel') {
+  if (verb === 'expel' || verb === 'accept-revert') {
     return isOlder ? `${error}\nThis agent or the leader is Consul, or an earlier release.` : error;
   }
   if (isOlder) {

@@ -1,6 +1,6 @@
 /**
- * The commands `federation promote`, `remove` and `admit`. The leader does the work; each command
- * shows the plan, starts the change, and reports the result.
+ * The commands `federation promote`, `remove`, `admit` and `accept-revert`. The leader does the work;
+ * each command shows the plan, starts the change, and reports the result.
  */
 
 import { commandLine, mobius } from '../../base/shell/command.ts';
@@ -137,6 +137,21 @@ export async function admit(session: Session): Promise<Change> {
       `${name} is admitted. Its servers join again if their gossip key and tokens are still valid.\n`,
     );
   return said(plan.Steps.length > 0 && !flags.bool('plan'));
+}
+
+export async function acceptRevert(session: Session): Promise<Change> {
+  const { flags, terminal, name } = session;
+  const plan = await request(session, { plan: true });
+  terminal.out(planText(plan, name));
+  if (plan.Steps.length === 0) {
+    terminal.out(`No neighbour has reported that ${name} lacks changes. Nothing was changed.\n`);
+    return ONLY_SHOWN;
+  }
+  if (flags.bool('plan')) return ONLY_SHOWN;
+  await confirm(session, `Give up the changes that ${name} lacks?`);
+  const { Steps } = await request(session, {});
+  terminal.out(`${name} goes on with the data that it has now, and its neighbours follow.\n`);
+  return said(Steps.length > 0);
 }
 
 export function underWay({ Phase, Waiting }: ChangeProgress): string {

@@ -40,6 +40,11 @@ export interface KeeperDirectoryPlace {
    * is trusted, and the backup is deleted at once.
    */
   readonly delayMs: number;
+  /**
+   * When it was noticed that an owner has gone back in time; `undefined` if it has not, or an operator
+   * has agreed. Nothing deletes the backups that had arrived by then.
+   */
+  readonly findGapMs?: (owner: string) => number | undefined;
 }
 
 export class KeeperDirectory implements BackupSource {
@@ -67,6 +72,8 @@ export class KeeperDirectory implements BackupSource {
     if (Op === 'write') await this.#write(kept, request);
     else if (Op !== 'remove') {
       throw new Error(`Op must be list, read, write or remove, got ${JSON.stringify(Op)}`);
+    } else if (this.#findHeld(await kept.list()).some((copy) => copy.Name === Name)) {
+      throw new Error(`${Owner} has gone back in time, so its earlier backups stay`);
     } else if (delayMs === 0) await kept.delete(Name);
     else await kept.markRemoved(Name, clock.now());
     return KeeperReply.zero();
@@ -123,7 +130,15 @@ export class KeeperDirectory implements BackupSource {
     }
     const copies = await kept.listWithReceipts(clock.now());
     const holding = await this.#holding(kept, copies);
-    const gone = displaced(copies, bytes, holding);
+    const held = this.#findHeld(copies);
+    const roomBytes = held.reduce((left, { Bytes }) => left - Bytes, holding.roomBytes);
+    const others = copies.filter((copy) => !held.includes(copy));
+    const gone = displaced(others, bytes, { ...holding, roomBytes });
+    if (gone === undefined && held.length > 0) {
+      throw new Error(
+        `${node} has no room for ${bytes} more bytes beside the backups from before their datacenter went back in time: restore one, or accept the revert`,
+      );
+    }
     if (gone === undefined) {
       throw new Error(
         holding.roomBytes < mebibytesMax * MIB
@@ -133,6 +148,12 @@ export class KeeperDirectory implements BackupSource {
     }
     for (const { Name } of gone) await kept.delete(Name);
     await kept.dropStrayReceipts(holding.nowMs);
+  }
+
+  #findHeld(copies: readonly KeptCopy[]): readonly KeptCopy[] {
+    const owner = factsOf(copies[0]?.Name ?? '')?.datacenter;
+    const gapMs = owner === undefined ? undefined : this.#place.findGapMs?.(owner);
+    return gapMs === undefined ? [] : copies.filter(({ ReceivedMs }) => ReceivedMs <= gapMs);
   }
 
   async #holding({ directory }: KeptCopies, copies: readonly KeptCopy[]): Promise<Holding> {

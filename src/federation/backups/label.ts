@@ -4,7 +4,7 @@
  *
  * It is a stanza of the age header, which `age` and earlier releases skip. Its body is JSON:
  *
- *     statement   JSON text: name, federation, life, public key, size and SHA-256 of the snapshot
+ *     statement   JSON text: name, federation, life, stamp, public key, size and SHA-256 of the snapshot
  *     signature   Ed25519 over the statement, by the signing key of the datacenter
  *     proofs      HMAC-SHA-256 over the statement, one for each recovery key that the servers have
  *                 a proof key of
@@ -24,6 +24,7 @@ import {
   verify,
 } from 'node:crypto';
 import * as z from 'zod/mini';
+import { Stamp } from '../../wire/lineage-stamp.ts';
 
 export const LABEL_STANZA = 'mobius-backup-v1';
 export const SIGNING_SEED_BYTES = 32;
@@ -42,6 +43,8 @@ const Statement = z.object({
    * onto new servers.
    */
   life: z.string(),
+  /** Where the datacenter stood in its history. Absent without a lineage, and in release 0.2.0. */
+  stamp: z.optional(Stamp),
   bytes: z.int(),
   sha256: z.string(),
   key: z.string(),

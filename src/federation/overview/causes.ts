@@ -94,8 +94,11 @@ function seenIn(
   if (Fault === null) return [];
   const { ID: Kind, Cause, Remedy, RemedyParts, Fields } = Fault;
   const health = healthOf(Kind, Health);
+  const event = PROBLEMS.get(Kind)?.event?.map((name) =>
+    fieldOf({ fields }, name).replaceAll(':', ''),
+  );
   const problem = {
-    ...{ Key: keyOf(Kind, Site, Subject), Kind, Health: health, Site, Subject },
+    ...{ Key: keyOf(Kind, Site, event?.join(':') ?? Subject), Kind, Health: health, Site, Subject },
     ...{ Since, Cause, Remedy, RemedyParts, Fields },
     Acceptable: health !== 'critical',
     AcceptedAt: '',

@@ -1,6 +1,7 @@
 /** The data by which a gateway decides which tunnels it admits. */
 
 import type { Shape } from '../../model/federation/shape.ts';
+import type { Stamp } from '../../wire/lineage-stamp.ts';
 import type { Claimant } from './rivals.ts';
 import type { GatewayEndpoint } from './topology.ts';
 import type { Greeting } from './tunnel.ts';
@@ -75,6 +76,8 @@ export interface Circumstances {
    * too.
    */
   readonly expelled: readonly { readonly key: string; readonly isSealed: boolean }[];
+  /** The stored stamps of the datacenters that have one server, by name. */
+  readonly knownStamps?: ReadonlyMap<string, Stamp> | undefined;
   /** The primary datacenter; '' unless the gateway runs under `start`. */
   readonly primary: string;
   /** Whether this host has recorded on disk that it was found to be a clone of another host. */

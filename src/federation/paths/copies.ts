@@ -14,6 +14,7 @@ import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { COPIES_MAX } from '../../wire/tunnel/limits.ts';
 import type { CopyReport, LogProgress } from '../../wire/tunnel/messages.ts';
+import { judgeHistory } from '../lineage/judge.ts';
 import { timeText } from '../links/faults.ts';
 import type { Applicant, Circumstances, Remote } from './admission.types.ts';
 import { lacksWrites } from './progress.ts';
@@ -96,7 +97,8 @@ export function judgeHost(
   if (isStillCopy(remote, run, now) || wasFoundOut(applicant.peer, now)) {
     return rule({ verdict: 'copy' });
   }
-  if (isOldImage(remote, run, listed)) return rule({ verdict: 'copy' });
+  if (hasGoneBack(remote, run, now) || isOldImage(remote, run, listed))
+    return rule({ verdict: 'copy' });
   if (lost === undefined) return rule({ verdict: undefined, contest: undefined });
   const { run: name, key, host } = lost.rival;
   const sinceMs = run.contest?.rival.run === name ? run.contest.sinceMs : now.nowMs;
@@ -166,6 +168,14 @@ function isStillCopy({ runs }: Remote, { verdict, contest }: Run, now: Circumsta
   if (verdict !== 'copy' || contest === undefined) return false;
   const rival = runs.find(({ run }) => run === contest.rival.run) ?? contest.rival;
   return !wasFoundOut(rival, now) && !now.expelled.some(({ key }) => key === rival.key);
+}
+
+/** Whether the only server of a spoke has left the history that this datacenter has stored of it. */
+function hasGoneBack({ datacenter }: Remote, { host }: Run, now: Circumstances): boolean {
+  const known = now.knownStamps?.get(datacenter);
+  const stamp = host?.progress?.stamp;
+  if (!known || !stamp || known.servers.join() !== stamp.servers.join()) return false;
+  return judgeHistory(known, stamp, 'outdated') === 'went-back';
 }
 
 /** Whether a host lacks writes of a process with its key that was admitted before it. */

@@ -5,6 +5,7 @@
  */
 
 import type { Expulsion } from '../../model/federation/membership.ts';
+import type { Stamp } from '../../wire/lineage-stamp.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import type { HostReport } from '../../wire/tunnel/messages.ts';
 import type { Clock } from '../../world/world.ts';
@@ -27,6 +28,10 @@ export interface KnownTrust {
   readonly clientKeys: readonly string[];
   readonly host: Omit<HostReport, 'uptimeMs'>;
   readonly primary: string;
+  /** The latest local epoch. A new one makes the agent report at once. */
+  readonly epoch?: string | undefined;
+  /** The stored stamps of the datacenters that have one server, by name. */
+  readonly knownStamps?: readonly (readonly [string, Stamp])[];
 }
 
 /** With a `problem`, such as a damaged record in the store, every tunnel is refused. */
@@ -55,6 +60,7 @@ export function reportedTrust(deps: ReportedTrustDeps): TunnelTrust {
   return {
     material: async () => required().material,
     expulsions: () => known()?.storedExpulsions ?? [],
+    knownStamps: () => new Map(known()?.knownStamps),
     refusal: ({ peer }, datacenter) => {
       const report = latest();
       if ('problem' in report) return report.problem;

@@ -10,6 +10,7 @@
 import { X509Certificate } from 'node:crypto';
 import { printable } from '../../base/text/printable.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
+import type { Stamp } from '../../wire/lineage-stamp.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import { datacenterOf } from '../../wire/tunnel/gateway-id.ts';
 import { GREETING_BYTES_MAX } from '../../wire/tunnel/limits.ts';
@@ -45,6 +46,8 @@ export interface TunnelTrust {
   refusal(peer: TlsHandshake, datacenter: string): string | undefined;
   /** The expulsions that `refusal` applies. */
   expulsions?(): readonly Expulsion[];
+  /** The stored stamps of the datacenters that have one server, by name. */
+  knownStamps?(): ReadonlyMap<string, Stamp>;
   /**
    * Describes this host in greetings, and records whether it is a clone. Absent unless `mobius start`
    * runs the gateway.

@@ -157,6 +157,8 @@ interface Declared {
   readonly traits?: readonly Trait[];
   /** The field that names the node or service that it is about. */
   readonly subject?: 'node' | 'service';
+  /** For a warning about one event: the fields that end its key, so that accepting it hides no later one. */
+  readonly event?: readonly string[];
   readonly follows: readonly Consequence[];
   /** The key that an earlier release gave the same trouble, under another kind. Its acceptance still holds. */
   formerKey?(problem: Pick<Candidate, 'fields'>): string;

@@ -12,6 +12,7 @@ import { CATALOG_PROBLEMS } from './kinds/catalog.ts';
 import { CERTIFICATE_PROBLEMS } from './kinds/certificates.ts';
 import { GATEWAY_PROBLEMS } from './kinds/gateways.ts';
 import { HOST_PROBLEMS } from './kinds/hosts.ts';
+import { LINEAGE_PROBLEMS } from './kinds/lineage.ts';
 import { PATH_PROBLEMS } from './kinds/paths.ts';
 import { PEER_PROBLEMS } from './kinds/peers.ts';
 import { PRIMARY_PROBLEMS } from './kinds/primary.ts';
@@ -34,6 +35,7 @@ export const PROBLEM_GROUPS = {
   'Certificates and TLS': CERTIFICATE_PROBLEMS,
   'Settings, tokens and replication': AGREEMENT_PROBLEMS,
   'The primary': PRIMARY_PROBLEMS,
+  'Old images': LINEAGE_PROBLEMS,
 } satisfies Readonly<Record<string, Readonly<Record<string, AnyDeclaration>>>>;
 
 type Table = typeof REPORT_PROBLEMS &
@@ -48,7 +50,8 @@ type Table = typeof REPORT_PROBLEMS &
   typeof PATH_PROBLEMS &
   typeof CERTIFICATE_PROBLEMS &
   typeof AGREEMENT_PROBLEMS &
-  typeof PRIMARY_PROBLEMS;
+  typeof PRIMARY_PROBLEMS &
+  typeof LINEAGE_PROBLEMS;
 
 /** A kind is for programs: it stays the same between releases, and contains no name. */
 export type Kind = keyof Table;

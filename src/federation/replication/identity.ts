@@ -42,14 +42,14 @@ export interface Refused extends Position {
   readonly sinceMs: number;
 }
 
-/** The record of a primary. */
+/** The record of a place's own history. Its identity counts only while it is the primary. */
 export interface Lineage extends PrimaryIdentity {
   /** Random ID of the latest term of office, and its raft term. */
   readonly epoch: string;
   readonly term: number;
   /** Earlier epochs, oldest first, each with the last index that it has in this history. */
   readonly earlier: readonly (readonly [epoch: string, lastIndex: number])[];
-  /** Unix time at which an operator last restored a snapshot; 0 = never. */
+  /** Unix time at which an operator last chose this history, as by a restore; 0 = never. */
   readonly restoredAtMs: number;
 }
 
@@ -69,7 +69,7 @@ export function followedOf(reader: StoreReader, primary: string): Followed | nul
   return followed?.name === primary ? followed : null;
 }
 
-/** `null` if no secondary has asked this datacenter yet. */
+/** `null` if no neighbour has asked this datacenter yet. */
 export function lineageIn(reader: StoreReader): Lineage | null {
   return checkedRecordIn(reader, ROWS.lineage);
 }

@@ -1,10 +1,7 @@
 /**
  * Decides whether an answer comes from the primary that a secondary has copied so far.
- *
- * Each leader of a primary begins an epoch with a random ID, and records the index at which the one
- * before it ended. A secondary records the epoch and the index that it has copied. A primary on an
- * old copy of its disk lacks that epoch, or has ended it below that index, however far its own
- * indexes have grown since.
+ * `lineage/judge.ts` compares the histories. This file reads the form of the stamp that all releases
+ * use in replication, and judges the servers that send none.
  */
 
 import type { PrimaryStamp } from '../../model/federation/primary-stamp.ts';
@@ -14,6 +11,7 @@ import {
   joinedPrimary,
 } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { judgeHistory } from '../lineage/judge.ts';
 import { type Followed, followedIn, type Lineage, type Refused } from './identity.ts';
 
 export type Verdict = 'follows' | Refused['why'];
@@ -39,15 +37,24 @@ export function stampOf(
 export function judgeStamp(known: Followed | null, stamp: PrimaryStamp): Verdict {
   if (known === null) return 'follows';
   const sameCluster = known.clusterId === '' || known.clusterId === stamp.ClusterID;
-  if (known.epoch === '' ? sameCluster : contains(stamp, known)) return 'follows';
-  // An operator has restored a snapshot since the last copy, and so chosen the primary's data.
-  if (stamp.Epoch !== known.epoch && stamp.RestoredAtMs > known.atMs) return 'follows';
+  if (known.epoch === '' && sameCluster) return 'follows';
+  const unused = { changeIndex: 0, appliedIndex: 0, atMs: 0, earlier: [], servers: [] };
+  // The secondary has followed every choice that an operator had made before its last copy.
+  const copied = {
+    ...unused,
+    epoch: known.epoch,
+    changeIndex: known.index,
+    chosenAtMs: known.atMs,
+  };
+  const present = {
+    ...unused,
+    epoch: stamp.Epoch,
+    appliedIndex: stamp.AppliedIndex,
+    earlier: Object.entries(stamp.Earlier ?? {}),
+    chosenAtMs: stamp.RestoredAtMs,
+  };
+  if (judgeHistory(copied, present, 'current') === 'continues') return 'follows';
   return sameCluster ? 'rolled-back' : 'other-cluster';
-}
-
-function contains({ Epoch, Earlier, AppliedIndex }: PrimaryStamp, known: Followed): boolean {
-  const lastIndex = Epoch === known.epoch ? AppliedIndex : Earlier?.[known.epoch];
-  return lastIndex !== undefined && lastIndex >= known.index;
 }
 
 /**

@@ -22,13 +22,10 @@ export function placesIn(
   const of =
     (kind: PlaceKind) =>
     ({ name }: { readonly name: string }) => ({ name, kind });
-  const isSpoke = (name: string): boolean =>
-    federationState(reader, name).result?.MeshGateways?.some(({ Service }) => dialsOut(Service)) ??
-    false;
   return [
     ...federated
       .filter(({ name }) => name !== own && !Removed.includes(name))
-      .map((one) => of(isSpoke(one.name) ? 'spoke' : 'datacenter')(one)),
+      .map((one) => of(onlyDialsOut(reader, one.name) ? 'spoke' : 'datacenter')(one)),
     ...sitesOf(reader, own),
     ...(hub === null ? [] : [of('hub')(hub), ...hub.partners.map(of('partner'))]),
     ...peerings(reader)
@@ -51,4 +48,16 @@ export function outsideKind(reader: StoreReader, name: string): PlaceKind | unde
   if (hub?.name === name) return 'hub';
   if (hub?.partners.some((one) => one.name === name)) return 'partner';
   return siteNamed(reader, name)?.removed === false ? 'site' : undefined;
+}
+
+/** The kind of the place that `-datacenter=NAME` means. That is never a peer, which may have the same name. */
+export function findNeighbourKind(reader: StoreReader, name: string): PlaceKind {
+  if (hubIn(reader)?.name === name) return 'hub';
+  if (siteNamed(reader, name)?.removed === false) return 'site';
+  return onlyDialsOut(reader, name) ? 'spoke' : 'datacenter';
+}
+
+export function onlyDialsOut(reader: StoreReader, datacenter: string): boolean {
+  const gateways = federationState(reader, datacenter).result?.MeshGateways ?? [];
+  return gateways.some(({ Service }) => dialsOut(Service));
 }

@@ -71,6 +71,8 @@ export function serverTags(facts: ServerTagValues, pool: 'lan' | 'wan'): Tags {
   if (pool === 'lan') tags['ft_survey'] = '1';
   // Sends the hashes of its tables, and can take over the data of another server.
   if (pool === 'lan') tags['ft_cmp'] = '1';
+  // It keeps the lineage of its datacenter in every role.
+  if (pool === 'lan') tags['ft_lin'] = '1';
   // Passes on an operator's order to restart a node.
   tags['ft_restart'] = '1';
   // Answers the methods of `federation status` and `federation explain`.

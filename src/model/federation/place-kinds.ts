@@ -18,6 +18,10 @@ interface Abilities {
   readonly getsShares: boolean;
   /** Whether it can keep the backups of this datacenter. */
   readonly keepsBackups: boolean;
+  /** Whether the two compare their lineages, to notice that one has gone back in time. */
+  readonly isCompared: boolean;
+  /** Whether what it says about this datacenter may have more effect than a warning. */
+  readonly isTrusted: boolean;
 }
 
 export const PLACE_KINDS = {
@@ -27,6 +31,8 @@ export const PLACE_KINDS = {
     isOperated: true,
     getsShares: true,
     keepsBackups: true,
+    isCompared: true,
+    isTrusted: true,
   },
   /** A datacenter that only dials out. */
   spoke: {
@@ -35,14 +41,48 @@ export const PLACE_KINDS = {
     isOperated: true,
     getsShares: true,
     keepsBackups: true,
+    isCompared: true,
+    isTrusted: true,
   },
   /** An untrusted site of this hub. */
-  site: { word: 'site', way: 'link', isOperated: true, getsShares: true, keepsBackups: false },
+  site: {
+    word: 'site',
+    way: 'link',
+    isOperated: true,
+    getsShares: true,
+    keepsBackups: false,
+    isCompared: true,
+    isTrusted: false,
+  },
   /** In a site: its hub. */
-  hub: { word: 'hub', way: 'link', isOperated: false, getsShares: false, keepsBackups: true },
+  hub: {
+    word: 'hub',
+    way: 'link',
+    isOperated: false,
+    getsShares: false,
+    keepsBackups: true,
+    isCompared: true,
+    isTrusted: true,
+  },
   /** In a site: another site of its hub, with which it exchanges services. */
-  partner: { word: 'site', way: 'link', isOperated: false, getsShares: false, keepsBackups: false },
-  peer: { word: 'peer', way: 'peering', isOperated: false, getsShares: false, keepsBackups: false },
+  partner: {
+    word: 'site',
+    way: 'link',
+    isOperated: false,
+    getsShares: false,
+    keepsBackups: false,
+    isCompared: false,
+    isTrusted: false,
+  },
+  peer: {
+    word: 'peer',
+    way: 'peering',
+    isOperated: false,
+    getsShares: false,
+    keepsBackups: false,
+    isCompared: false,
+    isTrusted: false,
+  },
 } as const satisfies Record<string, Abilities>;
 
 export type PlaceKind = keyof typeof PLACE_KINDS;

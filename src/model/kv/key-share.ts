@@ -124,6 +124,8 @@ export const PullReply = struct({
   Version: str,
   Offers: list(ShareOffer),
   Page: pointer(SharePage),
+  /** With offers and last pages: the JSON of the source's stamp. Release 0.2.0 sends none. */
+  Stamp: str,
 });
 export type PullReply = TypeOf<typeof PullReply>;
 

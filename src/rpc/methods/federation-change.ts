@@ -51,6 +51,12 @@ export const OPERATOR_TAKE_OVER: ChangeMethod = {
   routing: { to: 'leader', access: 'write', datacenter: ({ Name }) => Name.toLowerCase() },
 };
 
+/** Gives up the changes that the answering datacenter or site has lost by going back in time. */
+export const OPERATOR_ACCEPT_REVERT: ChangeMethod = {
+  ...inPrimary('Operator.FederationAcceptRevert', 'federation accept-revert'),
+  routing: { to: 'leader', access: 'write' },
+};
+
 export const OPERATOR_CHANGE_PROGRESS: RpcMethod<DCSpecificRequest, ChangeProgress> = {
   name: 'Operator.FederationProgress',
   request: DCSpecificRequest,

@@ -24,6 +24,8 @@ import {
   StoreLoss,
   type Upload,
 } from '../../federation/backups/store.ts';
+import { readOwnGap } from '../../federation/lineage/records.ts';
+import { readStamp } from '../../federation/lineage/stamp.ts';
 import type { StoredBackup } from '../../model/federation/backup.ts';
 import { archiveOf } from '../../rpc/snapshots.ts';
 import type { Consensus } from '../../state/consensus.ts';
@@ -60,7 +62,15 @@ export async function takeBackup(deps: StepDeps, local: BackupStore): Promise<Ta
   const servers = snapshot.configuration.servers.map(({ id }) => id);
   const life = await ensureLife(view, raftApply, world.random, servers);
   const ledger = ledgerAt(view, Math.floor(world.clock.now()), settings.intervalMs);
-  const owner = { signer, life, datacenter, nowMs: ledger.nowMs, ageMaxMs: settings.ageMaxMs };
+  const keepsAll = readOwnGap(view, datacenter)?.isClaim === false;
+  const owner = {
+    signer,
+    life,
+    datacenter,
+    nowMs: ledger.nowMs,
+    ageMaxMs: settings.ageMaxMs,
+    ...(keepsAll && { keepsAll }),
+  };
 
   const directory = localDirectory(deps);
   const entries = ledger.entries.filter(({ store }) => store === LOCAL);
@@ -116,7 +126,12 @@ export async function seal(deps: StepDeps, { plain, owner }: TakenBackup): Promi
   const name = plain.backup.Name + ENCRYPTED_ENDING;
   const federation = caConfiguration(view).result?.ClusterID ?? '';
   const { Bytes: bytes } = plain.backup;
-  const statement = { name, federation, life: owner.life, bytes, sha256: plain.hash };
+  const stamp = readStamp(view, {
+    datacenter: deps.datacenter,
+    servers: [],
+    atMs: world.clock.now(),
+  });
+  const statement = { name, federation, life: owner.life, stamp, bytes, sha256: plain.hash };
   const { seed } = await ensureSigningKey(view, raftApply, world.random);
   const body = writeLabel(statement, seed, proofKeysIn(view, recipients));
   const checked = hashChecked(piecesOf(localDirectory(deps), plain.backup), plain.hash);

@@ -15,6 +15,8 @@ import type { StoredBackup } from '../../model/federation/backup.ts';
 export interface Owner extends Retention {
   readonly datacenter: string;
   readonly signer: string;
+  /** Set while the datacenter has gone back in time: any of its backups may be the one to restore. */
+  readonly keepsAll?: boolean;
 }
 
 /** A store of backups, with the records of the backups that this datacenter has written to it. */
@@ -95,7 +97,7 @@ export async function prune(place: Recorded, owner: Owner, signal: AbortSignal):
   try {
     const { files, entries } = await ownFiles(place, owner);
     for (const { name } of entries) seen.push(name);
-    for (const { name } of expired(entries, owner)) {
+    for (const { name } of owner.keepsAll ? [] : expired(entries, owner)) {
       signal.throwIfAborted();
       try {
         for (const file of files.filter(({ Name }) => Name === name))

@@ -16,6 +16,7 @@ import {
   storeNames,
 } from '../../federation/backups/settings.ts';
 import type { BackupStore } from '../../federation/backups/store.ts';
+import { readNeighbour } from '../../federation/lineage/records.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { guardedDisk, type Patience } from '../../world/guarded-disk.ts';
@@ -72,7 +73,16 @@ export function keeperDirectoryOf(deps: BackupDeps): KeeperDirectory {
   const { world, node, settings } = deps;
   const path = `${backupsPath(deps)}/kept`;
   const limits = { mebibytesMax: settings.keeperMebibytesMax, delayMs: settings.keeperDelayMs };
-  return new KeeperDirectory({ disk: keptDisk(deps), clock: world.clock, path, node, ...limits });
+  const findGapMs = (owner: string) =>
+    readNeighbour(deps.store.view(), owner).seen?.gap?.noticedAtMs;
+  return new KeeperDirectory({
+    disk: keptDisk(deps),
+    clock: world.clock,
+    path,
+    node,
+    findGapMs,
+    ...limits,
+  });
 }
 
 export function storeNamed(deps: BackupDeps, name: string): BackupStore {

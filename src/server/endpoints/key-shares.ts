@@ -4,6 +4,7 @@ import { ACL_NOT_FOUND } from '../../acl/errors.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { outsideKind } from '../../federation/sites/places.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
+import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import { PullRequest, type ShareRequest } from '../../model/kv/key-share.ts';
 import { NO_LEADER } from '../../rpc/errors.ts';
 import {
@@ -136,8 +137,9 @@ async function shareRefusal(
   if (unknown !== undefined) {
     const site = sitesIn(store.view()).find(({ name }) => name === unknown);
     if (site !== undefined) return `the site ${unknown} gets keys only from its hub ${site.hub}`;
-    if (outsideKind(store.view(), unknown) === 'peer') {
-      return `${unknown} is a peer, which gets services but no keys`;
+    const { word, getsShares } = PLACE_KINDS[outsideKind(store.view(), unknown) ?? 'datacenter'];
+    if (!getsShares) {
+      return `${unknown} is a ${word}, which gets services but no keys`;
     }
     return `${datacenter} knows no datacenter ${unknown}. A pattern such as '${unknown}*' also covers those that join later`;
   }

@@ -1,6 +1,7 @@
 /** `Operator.PrimaryJoin…` on a server. */
 
 import { remedyText } from '../../base/shell/remedy.ts';
+import { readNeighbour } from '../../federation/lineage/records.ts';
 import { withoutFullStop } from '../../federation/problems/words.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
 import { followedOf } from '../../federation/replication/identity.ts';
@@ -10,6 +11,8 @@ import {
   OPERATOR_PRIMARY_JOIN_STATUS,
 } from '../../rpc/methods/primary-join.ts';
 import { hasJoined, recordJoined } from '../../state/fsm/primary-join.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import type { Needs, ReplicationAccess } from './deps.ts';
 
 type PrimaryJoinDeps = Needs<'datacenter' | 'replication' | 'store' | 'log' | 'raftApply'>;
@@ -48,6 +51,11 @@ export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMeth
       const { primary, checked } = replicated();
       if (Primary !== primary) {
         throw new RpcError(`the primary datacenter is ${primary}, not ${JSON.stringify(Primary)}`);
+      }
+      const view = deps.store.view();
+      if (followedOf(view, primary)?.refused || readNeighbour(view, primary).seen?.gap) {
+        // The next stamp of the primary then counts as its first, so the shared keys follow too.
+        await writeRecord(deps.raftApply, ROWS.neighbours.at(primary), null);
       }
       await checked.agree();
       await recordJoined(deps.raftApply, primary);

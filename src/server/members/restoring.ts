@@ -11,8 +11,8 @@ import { RpcError } from '../../rpc/method.ts';
 import type { LocalSnapshots } from '../../rpc/snapshots.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import type { StateEdit } from '../../state/fsm/rewrite.ts';
-import { fateOf } from '../../state/rows/table.ts';
-import { systemMetadataEntries } from '../../state/store/read/small-tables.ts';
+import { fateOf, ROWS } from '../../state/rows/table.ts';
+import { systemMetadata, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
@@ -50,9 +50,15 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
         await deps.barrier();
         requireIdentity(shared);
         const tables = () => kept(shared, caller);
-        const replaceAll = () =>
-          keepingCharter(deps, () => replace(editOf(tables(), rowsThatStay(store.view(), shared))));
-        await (role.isPrimary ? restorePrimary(deps, shared, replaceAll, tables) : replaceAll());
+        // The primary takes its identity from the snapshot, and writes its lineage again afterwards.
+        const lineage = role.isPrimary
+          ? null
+          : systemMetadata(store.view(), ROWS.lineage.name).result;
+        const staying = () => rowsThatStay(store.view(), shared).concat(lineage ?? []);
+        const replaceAll = () => keepingCharter(deps, () => replace(editOf(tables(), staying())));
+        if (role.isPrimary) return restorePrimary(deps, shared, replaceAll, tables);
+        await replaceAll();
+        await deps.lineage.choose();
       }),
     planning: async (snapshot, caller) => {
       await deps.barrier();

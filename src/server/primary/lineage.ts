@@ -1,12 +1,13 @@
 /**
- * Keeps a primary's lineage: the record of its identity and of its epochs, one for each leader's
- * term. Secondaries compare it with what they have replicated, and so notice a primary that has
- * lost its disk or was rolled back. The record is written only once a secondary has asked.
+ * Keeps the lineage of a datacenter or a site: the record of its epochs, one for each leader's term, and
+ * of its identity as a primary. Neighbours compare it with what they have seen, and so notice a place
+ * that has lost its disk or was rolled back. The record is written only once a neighbour has asked.
  *
  * Only the actor `charter-record` calls the methods that write, or a restore that has suspended it.
  */
 
 import { ANONYMOUS_SECRET, anonymousToken } from '../../acl/builtin.ts';
+import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
 import {
   followedIn,
   type Lineage,
@@ -35,7 +36,7 @@ import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
 
-/** A secondary that has missed more elections of its primary than this needs an operator's consent. */
+/** A neighbour that has missed more elections than this needs an operator's consent. */
 const EPOCHS_MAX = 1000;
 const EPOCH_BYTES = 6;
 
@@ -49,6 +50,10 @@ export interface LineageDeps {
   readonly log: Log;
   /** Whether all servers can store system metadata; those of Consul 1.8 would crash. */
   readonly mayRecord: () => boolean;
+  /** When this host was last started with `-take-over`, which chooses its history. */
+  readonly tookOverAtMs?: number | undefined;
+  /** Absent: this is the primary. */
+  readonly role?: { readonly isPrimary: boolean };
 }
 
 export class LineageKeeper {
@@ -62,18 +67,34 @@ export class LineageKeeper {
   /** Must be called by a new leader when its store is current, before it answers as the leader. */
   async leads(): Promise<void> {
     const view = this.#deps.store.view();
-    if (wasSecondary(view)) await this.#takeOver();
+    if (this.#isPrimary && wasSecondary(view)) await this.#takeOver();
     else if (lineageIn(view) !== null) await this.#beginEpoch();
   }
 
-  /** Begins the history of a datacenter that a move has made the primary. Can be repeated. */
+  get #isPrimary(): boolean {
+    return this.#deps.role?.isPrimary ?? true;
+  }
+
+  /** Records that an operator has chosen the present history, so that all neighbours follow it. */
+  async choose(): Promise<void> {
+    const { store, clock, datacenter } = this.#deps;
+    const before = lineageIn(store.view());
+    if (before === null) return;
+    const restoredAtMs = Math.max(
+      Math.floor(clock.now()),
+      readChosenAtMs(store.view(), datacenter) + 1,
+    );
+    await this.#write({ ...before, ...this.#continuation(before), restoredAtMs });
+  }
+
+  /** Gives the primary's identity to a datacenter that a move has made the primary. Can be repeated. */
   async succeed(generation: number): Promise<void> {
     const { store, raftApply } = this.#deps;
     await this.#closeBootstrap();
     const [followed, before] = [followedIn(store.view()), lineageIn(store.view())];
     if ((before?.generation ?? 0) < generation) {
       const clusterId = followed?.clusterId ?? before?.clusterId;
-      await this.#write({ clusterId, generation, earlier: [], restoredAtMs: 0 });
+      await this.#write({ clusterId, generation, ...this.#continuation(before) });
     }
     await recordJoined(raftApply, '');
     if (followed !== null) await writeRecord(raftApply, ROWS.followed, null);
@@ -140,7 +161,7 @@ export class LineageKeeper {
       clusterId: restored?.clusterId,
       generation: Math.max(least, before?.generation ?? 1, restored?.generation ?? 1),
       earlier,
-      restoredAtMs: Math.floor(clock.now()),
+      restoredAtMs: Math.max(Math.floor(clock.now()), (before?.restoredAtMs ?? 0) + 1),
     });
   }
 
@@ -149,10 +170,17 @@ export class LineageKeeper {
     if (this.isSettled || (before === null && !this.#deps.mayRecord())) return;
     await this.#write({
       clusterId: before?.clusterId,
-      generation: before?.generation ?? 1,
-      earlier: this.#history(before),
-      restoredAtMs: before?.restoredAtMs ?? 0,
+      generation: before?.generation ?? Number(this.#isPrimary),
+      ...this.#continuation(before),
     });
+  }
+
+  /** What a new epoch inherits. A lineage goes on when its datacenter gains or loses the primary's role. */
+  #continuation(before: Lineage | null): Pick<Lineage, 'earlier' | 'restoredAtMs'> {
+    return {
+      earlier: this.#history(before),
+      restoredAtMs: Math.max(before?.restoredAtMs ?? 0, this.#deps.tookOverAtMs ?? 0),
+    };
   }
 
   /**
@@ -177,7 +205,8 @@ export class LineageKeeper {
     const followed = followedIn(view);
     if (followed === null && joinedPrimary(view) === undefined && !mayRecord()) return;
     const generation = Math.max(1, followed?.generation ?? 0, lineageIn(view)?.generation ?? 0) + 1;
-    await this.#write({ clusterId: followed?.clusterId, generation, earlier: [], restoredAtMs: 0 });
+    const continuation = this.#continuation(lineageIn(view));
+    await this.#write({ clusterId: followed?.clusterId, generation, ...continuation });
     // From now on this datacenter has data of its own, so it needs an operator's consent before it
     // replicates a primary again.
     await recordJoined(raftApply, '');

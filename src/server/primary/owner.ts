@@ -3,8 +3,11 @@
 import { sameValue } from '../../base/same-value.ts';
 import { type Change, changeIn, type Phase, writeChange } from '../../federation/charter/change.ts';
 import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
+import { readNeighbour } from '../../federation/lineage/records.ts';
 import { RpcError } from '../../rpc/method.ts';
-import type { CharterChanges, PlannedChange } from './changes.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import type { CharterChanges, NeighbourChange, PlannedChange } from './changes.ts';
 import type { LineageKeeper } from './lineage.ts';
 import type { Succession, SuccessionDeps } from './succession.ts';
 
@@ -16,24 +19,34 @@ export type CharterOwnerDeps = Pick<
 export function charterChanges(
   deps: CharterOwnerDeps,
   succession: Succession,
-  lineage: Pick<LineageKeeper, 'leads' | 'settle'>,
+  lineage: Pick<LineageKeeper, 'leads' | 'settle' | 'choose'>,
 ): CharterChanges {
-  const { barrier, role } = deps;
+  const { barrier, raftApply } = deps;
   return {
     follow: (theirs) => barrier().then(() => succession.follow(theirs)),
     accept: ({ offer, clusterId }) => barrier().then(() => succession.accept(offer, clusterId)),
     force: (move) => barrier().then(() => succession.force(move)),
     settle: async () => {
       await succession.settle();
-      if (role.isPrimary) await lineage.leads();
+      await lineage.leads();
     },
-    // The primary may have moved while the request was waiting.
-    'begin-epoch': async () => (role.isPrimary ? lineage.settle() : undefined),
+    'begin-epoch': () => lineage.settle(),
+    'choose-history': () => lineage.choose(),
+    'store-neighbour': (change) => storeNeighbour(deps, change),
+    'forget-neighbour': ({ name }) => writeRecord(raftApply, ROWS.neighbours.at(name), null),
     remove: ({ name }) => remove(deps, name),
     admit: ({ name }) => admit(deps, name),
     'begin-change': (planned) => barrier().then(() => begin(deps, planned)),
     'advance-change': ({ change, from }) => barrier().then(() => advance(deps, change, from)),
   };
+}
+
+async function storeNeighbour(deps: CharterOwnerDeps, { part, before, after }: NeighbourChange) {
+  const stored = readNeighbour(deps.store.view(), before.name);
+  if (stored.siteKey !== before.siteKey || !sameValue(stored[part], before[part])) return false;
+  const record = { ...stored, [part]: after[part] };
+  await writeRecord(deps.raftApply, ROWS.neighbours.at(before.name), record);
+  return true;
 }
 
 async function remove(deps: CharterOwnerDeps, name: string): Promise<void> {

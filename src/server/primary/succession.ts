@@ -199,7 +199,6 @@ export class Succession {
     const { To: name, Generation: generation } = move;
     await changeCa('keep-signing', {});
     await recordJoined(raftApply, aheadUntilMs === undefined ? name : '');
-    await writeRecord(raftApply, ROWS.lineage, null);
     const start = { name, clusterId, generation, epoch: '', index: 0, atMs: 0 };
     await writeRecord(raftApply, ROWS.followed, start);
     log.info('this datacenter follows another primary now', { primary: name, former: move.From });

@@ -16,11 +16,11 @@ import { join, newGossipKey, type Place } from '../../federation/joining/setup.t
 import { certificateRefusal } from '../../federation/members/check.ts';
 import { passesFor } from '../../federation/members/passes.ts';
 import { expulsionsIn } from '../../federation/members/records.ts';
-import { dialsOut } from '../../federation/paths/marks.ts';
 import type { TunnelTrust } from '../../federation/paths/tunnel.ts';
 import { followedIn } from '../../federation/replication/identity.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { type Authority, presentTrust, succeeds } from '../../federation/secrets/succession.ts';
+import { onlyDialsOut } from '../../federation/sites/places.ts';
 import { shortId } from '../../model/cluster/consul-tags.ts';
 import type { PresentFederation } from '../../model/federation/restore.ts';
 import { checksOf, listNodes } from '../../state/store/index.ts';
@@ -148,7 +148,9 @@ export async function askFederation(
   const others = otherDatacenters(view, lost, standing);
   const known = keeper && others.get(keeper.datacenter);
   if (known) others.set(keeper.datacenter, [...new Set([...known, keeper.address])]);
-  const names = [...others.keys()].filter((name) => place.wanAddress !== '' && isSpoke(view, name));
+  const names = [...others.keys()].filter(
+    (name) => place.wanAddress !== '' && onlyDialsOut(view, name),
+  );
   const spokes = { names, trust: tunnelTrust(view, standing), listenAt };
   const answers = await askOthers(world, { ...standing, lost, others, spokes, silence });
   return { others, answers };
@@ -265,11 +267,6 @@ function otherDatacenters(view: StoreReader, datacenter: string, standing: Stand
   const all = new Map(states);
   all.set(primary, [...new Set([...(all.get(primary) ?? []), ...primaryGateways])]);
   return new Map([...all].filter(([name]) => name !== datacenter && !Removed.includes(name)));
-}
-
-function isSpoke(view: StoreReader, name: string): boolean {
-  const gateways = federationState(view, name).result?.MeshGateways ?? [];
-  return gateways.some(({ Service }) => dialsOut(Service));
 }
 
 /**

@@ -18,7 +18,6 @@ import {
   type ShareOffer,
 } from '../../model/kv/key-share.ts';
 import { type TxnOp, TxnRequest, type TxnResponse } from '../../model/kv/txn.ts';
-import type { RpcCaller } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import type { StoreSize } from '../../state/store/size.ts';
 import { kvsTable, sessionsTable } from '../../state/store/tables.ts';
@@ -28,24 +27,26 @@ import { ENTRY_BYTES } from '../quota/growth.ts';
 import type { GroupLimit } from '../quota/limit.ts';
 import type { RequestChange } from '../record-change.ts';
 import { Draft, deletionOp, keyOp, memoryRefusal } from './draft.ts';
-import { isRefusedPrimary, isUnknownPrimary } from './known-source.ts';
 import { claimRefusal, type ShareChanges } from './owner.ts';
 import { type Claim, hasSource, sourceIn } from './records.ts';
 import type { Tally } from './tally.ts';
 import { PrefixTracker, type TrackerDeps } from './tracker.ts';
+
+/** Why the history of a source does not continue the one from which the local keys came. */
+export type SourceGap = 'went-back' | 'another';
+
+type JudgedReply = PullReply & { readonly gap?: SourceGap | undefined };
 
 /** The one call of a replica, to the source with this name. It has a time limit. */
 export type PullFrom = (
   source: string,
   request: PullRequest,
   signal: AbortSignal,
-) => Promise<PullReply>;
+) => Promise<JudgedReply>;
 
 export interface ReplicaDeps extends TrackerDeps {
   readonly datacenter: string;
   readonly pull: PullFrom;
-  /** Reaches other datacenters, as replication does. */
-  readonly rpc: RpcCaller;
   readonly raftApply: RaftApply;
   /** The memory that the smallest voters have for data. */
   readonly room: () => GroupLimit;
@@ -100,8 +101,8 @@ export class KeyReplica {
   /** A draft outlasts failed calls, so that a large transfer ends even on a line that keeps breaking. */
   readonly #drafts = new Map<string, Draft>();
   #offers: readonly ShareOffer[] = [];
-  /** Whether the source has the name of the primary, but not its history. */
-  #isStranger = false;
+  /** The verdict that came with the latest offers. */
+  #gap: SourceGap | undefined;
 
   constructor(deps: ReplicaDeps, source: string) {
     this.#deps = deps;
@@ -119,7 +120,9 @@ export class KeyReplica {
     const Reports = await Promise.all(outcomes.map((outcome) => this.#report(outcome)));
     const wait = { MinQueryIndex: 1, MaxQueryTime: waitMs * NS_PER_MS };
     const request = PullRequest.of({ Replica: datacenter, Seen: seen, Reports, ...wait });
-    const reply = this.#isSourceGone() ? PullReply.zero() : await pull(source, request, signal);
+    const reply: JudgedReply = this.#isSourceGone()
+      ? PullReply.zero()
+      : await pull(source, request, signal);
     signal.throwIfAborted();
     if (reply.Offers.length > SHARES_MAX || reply.Offers.some(({ Prefix }) => Prefix === '')) {
       throw new Error(`${source} offers more than a datacenter may share`);
@@ -130,11 +133,7 @@ export class KeyReplica {
     }
     this.#offers = reply.Offers;
     this.#keepOnly(reply.Offers.map(({ Prefix }) => Prefix));
-    // A source cannot change its disk without a failed call, after which nothing counts as seen.
-    const mayHaveChanged = seen === '' || this.#isStranger || isRefusedPrimary(store, source);
-    if (mayHaveChanged && reply.Offers.length > 0) {
-      this.#isStranger = await isUnknownPrimary(this.#deps, source, signal);
-    }
+    this.#gap = reply.gap;
     const standings = await Promise.all(reply.Offers.map((offer) => this.#standing(offer)));
     return { version: reply.Version, standings, claims: this.#claims() };
   }
@@ -163,8 +162,9 @@ export class KeyReplica {
     const kept = this.#drafts.get(prefix);
     const draft = kept?.base.digest === base.digest ? kept : new Draft(prefix, base);
     const request = PullRequest.of({ Replica: datacenter, Page: draft.nextRequest() });
-    const { Page: page } = await pull(this.#source, request, signal);
+    const { Page: page, gap } = await pull(this.#source, request, signal);
     this.#drafts.delete(prefix);
+    if (gap !== undefined) throw new Error(this.#describeGap(prefix));
     if (page === null) throw new Error(`${this.#source} has sent no page`);
     if (page.Kind === 'expired') return { isLast: false };
     draft.take(page);
@@ -189,7 +189,9 @@ export class KeyReplica {
     this.#drafts.delete(prefix);
   }
 
-  release(offered: readonly string[]): Promise<void> {
+  async release(offered: readonly string[]): Promise<void> {
+    // The image may be older than a share, which nobody has ended.
+    if (this.#gap === 'went-back') return;
     return this.#deps.change('release', { source: this.#source, offered });
   }
 
@@ -273,7 +275,7 @@ export class KeyReplica {
     const ownKeys = claim === 'settled' ? 0 : this.#ownKeys(offer, tally);
     const obstacle =
       sizeRefusal(offer) ||
-      (this.#isStranger && !isEqual ? this.#strangerText(offer.Prefix) : '') ||
+      (this.#gap && !isEqual ? this.#describeGap(offer.Prefix) : '') ||
       (isEqual ? '' : memoryRefusal(offer, tally, this.#deps.room())) ||
       (claim === 'settled' ? '' : this.#obstacle(offer.Prefix));
     return { offer, claim, isEqual, localKeys: tally.keys, ownKeys, obstacle };
@@ -291,9 +293,9 @@ export class KeyReplica {
       .reduce((left, prefix) => left - rows.range(prefix).length, keys);
   }
 
-  #strangerText(prefix: string): string {
+  #describeGap(prefix: string): string {
     const save = inSentence(mobius('kv export', {}, prefix));
-    return `${this.#source} lacks writes that ${this.#deps.datacenter} has replicated, so its keys may be the older ones. Save those of ${this.#deps.datacenter} there with ${save}, and then let it follow the primary again`;
+    return `${this.#source} lacks writes that ${this.#deps.datacenter} has replicated, so its keys may be the older ones. Save those of ${this.#deps.datacenter} there with ${save}, and then follow the remedy that ${inSentence(mobius('status'))} gives for ${this.#source}`;
   }
 
   #obstacle(prefix: string): string {

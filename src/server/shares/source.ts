@@ -24,6 +24,7 @@ import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import { wakeQueue } from '../../state/store/wake-turns.ts';
 import { WatchSet } from '../../state/store/watch.ts';
+import type { Stamp } from '../../wire/lineage-stamp.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { RequestChange } from '../record-change.ts';
@@ -55,6 +56,8 @@ export interface SourceDeps extends FeedDeps {
   /** Why one of them is not heard from; empty if no cause is known. */
   readonly silenceCause: (replica: string) => string;
   readonly change: RequestChange<ShareChanges>;
+  /** Says where this datacenter stands in its history, if it keeps a lineage. */
+  readonly stampFor?: (replica: string) => Promise<Stamp | undefined>;
 }
 
 interface Contact {
@@ -77,6 +80,14 @@ export class ShareSource {
   }
 
   async pull(replica: string, request: PullRequest, signal: AbortSignal): Promise<PullReply> {
+    const reply = await this.#answer(replica, request, signal);
+    if (reply.Page !== null && reply.Page.Kind !== 'last') return reply;
+    // The stamp is made last, so that it covers every key of the reply.
+    const stamp = await this.#deps.stampFor?.(replica);
+    return stamp === undefined ? reply : { ...reply, Stamp: JSON.stringify(stamp) };
+  }
+
+  async #answer(replica: string, request: PullRequest, signal: AbortSignal): Promise<PullReply> {
     const { clock } = this.#deps;
     const contact = this.#contacts.get(replica) ?? {
       calls: 0,

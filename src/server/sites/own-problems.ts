@@ -59,6 +59,7 @@ export class OwnProblems {
       // The rows of the hub and of other sites are about what the hub knows better.
       return (
         Kind === 'calls.refused' ||
+        Kind === 'lineage.went-back' ||
         hasTrait(Kind, 'dial-failed') ||
         isLinked(peeringByName(store.view(), Site))
       );

@@ -17,6 +17,7 @@ import { DCSpecificRequest } from '../../model/blocks.ts';
 import { REACH_PEER_META } from '../../model/catalog/own-sidecar.ts';
 import { HubNews, type LinkDetails, SiteReport } from '../../model/federation/site.ts';
 import { OPERATOR_OWN_STATUS } from '../../rpc/methods/federation-status.ts';
+import { LINEAGE_COMPARE } from '../../rpc/methods/lineage.ts';
 import { SITE_REPORT } from '../../rpc/methods/sites.ts';
 import { serveConversation } from '../../rpc/server/conversation.ts';
 import { tokenBySecret } from '../../state/store/read/acl.ts';
@@ -135,6 +136,9 @@ export class SiteEnd implements LinkServer {
     serveConversation(stream, {
       ...{ registry, clock },
       dispatch: async (served, request, origin) => {
+        // The hub asks this at intervals, and an idle site must not write tokens for that.
+        if (served.method.name === LINEAGE_COMPARE.name)
+          return forwarder.dispatch(served, request, origin);
         const Token = await this.#operatorToken();
         return forwarder.dispatch(served, { ...(request as object), Token }, origin);
       },

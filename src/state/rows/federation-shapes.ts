@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod/mini';
+import { Point, SeenHistory } from '../../wire/lineage-stamp.ts';
 import { TEXTS } from './row.ts';
 
 export const ROTATION_PARTS = ['gossip-key', 'tokens', 'agent-ca', 'mesh-ca'] as const;
@@ -162,6 +163,20 @@ export const StoredLineage = z.object({
   earlier: z.readonly(z.array(z.readonly(z.tuple([z.string(), z.number()])))),
   restoredAtMs: z.number(),
 });
+
+export const StoredNeighbour = z.object({
+  name: z.string(),
+  /** The public key of a site; empty for other places. */
+  siteKey: z.string(),
+  seen: z.optional(SeenHistory),
+  /**
+   * A point of the local history that the neighbour has seen, and that is missing here. It counts as
+   * given up once an operator has chosen the local history after `chosenAtMs`.
+   */
+  missed: z.optional(z.object({ point: Point, sinceMs: z.number(), chosenAtMs: z.number() })),
+});
+
+export const StoredConnected = z.object({ places: TEXTS, nodes: TEXTS });
 
 export const StoredHubPlace = z.object({
   datacenter: z.string(),

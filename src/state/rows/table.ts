@@ -155,11 +155,26 @@ export const ROWS = {
     onSnapshotRestore: 'snapshot',
     forgottenOn: 'new-site',
   }),
+  /** Every place with neighbours has one. The name is from the releases in which only a primary did. */
   lineage: row('primary-lineage', federation.StoredLineage, {
     isSecret: false,
     triggersBackup: false,
     onSnapshotRestore: 'snapshot',
     forgottenOn: 'new-site',
+  }),
+  /** What is known of each neighbour's history. It belongs to the replicas that it is stored with. */
+  neighbours: rows('lineage-of/', federation.StoredNeighbour, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'snapshot',
+    forgottenOn: 'never',
+  }),
+  /** Who has connected since this place went back in time. */
+  connectedSinceGap: row('upkeep-connected', federation.StoredConnected, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'present',
+    forgottenOn: 'new-servers',
   }),
   /** The name of the primary that this datacenter has joined. */
   joined: text('replication-source', {

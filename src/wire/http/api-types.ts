@@ -179,6 +179,7 @@ export interface Operations {
   'GET /v1/operator/backups/file': { values: { dc?: Text; name?: Text; store?: Text }; body: null; reply: null };
   'PUT /v1/operator/backups/proof-keys': { values: { dc?: Text }; body: Schemas['ProofKeysInput']; reply: Schemas['BackupStatus'] };
   'GET /v1/operator/backups/status': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['BackupStatus'] };
+  'PUT /v1/operator/federation/accept-revert': { values: { dc?: Text; name?: Text; plan?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/address': { values: { dc?: Text; name?: Text; address?: Text }; body: null; reply: null };
   'PUT /v1/operator/federation/admit': { values: { dc?: Text; name?: Text; plan?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/expel': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ExpelPlan'] };

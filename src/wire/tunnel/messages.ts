@@ -22,6 +22,7 @@
  */
 
 import * as z from 'zod/mini';
+import { Stamp } from '../lineage-stamp.ts';
 import {
   BATCH_MAX,
   COPIES_MAX,
@@ -97,6 +98,8 @@ const LogProgress = z.object({
   committed: INDEX,
   /** When the host was last started with `-take-over`; 0 if never. */
   tookOverAtMs: MS,
+  /** The epochs of its datacenter, as far as this host has applied them. Release 0.2.0 sends none. */
+  stamp: z.optional(Stamp),
 });
 export type LogProgress = Readonly<z.infer<typeof LogProgress>>;
 

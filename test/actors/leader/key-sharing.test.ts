@@ -35,7 +35,6 @@ function federation(...shares: readonly Share[]) {
   const watches: (PullRequest & { atMs: number })[] = [];
   const deps: KeySharingDeps = {
     ...{ ...shop, log },
-    rpc: { call: () => Promise.reject(new Error('the source is no primary, and is not asked')) },
     pull: async (_, request, signal) => {
       if (request.Page === null) watches.push({ ...request, atMs: clock.monotonic() });
       await now.before(request);

@@ -38,6 +38,23 @@ function keeper(more: Partial<KeeperDirectoryPlace> = {}) {
   return { ...host, directory, kept: directory.of('west'), serve, send, listed };
 }
 
+test('the backups from before a revert are neither removed nor displaced until it is accepted', async () => {
+  let gapMs: number | undefined;
+  const { send, serve, listed, clock } = keeper({ delayMs: 0, findGapMs: () => gapMs });
+  const content = 'x'.repeat(MIB / 4 + 1);
+  await send(A, content);
+  gapMs = NOW;
+  for (const index of [2, 3, 4]) {
+    await clock.advance(1000);
+    await send(nameOf(index), content);
+  }
+  await expect(serve({ Op: 'remove' })).rejects.toThrow('west has gone back in time');
+  expect(await listed()).toEqual([A, nameOf(3), nameOf(4)]);
+  gapMs = undefined;
+  await serve({ Op: 'remove' });
+  expect(await listed()).not.toContain(A);
+});
+
 describe('an upload', () => {
   test('is listed once it is whole and durable, with its arrival and hash', async () => {
     const { send, serve, listed, kept, calls, clock, directory } = keeper();

@@ -342,7 +342,7 @@ it('a second group that asks for the name, and a datacenter that was removed', a
   ]);
   const pool = { call: () => Promise.reject(new Error(removedText('west'))) };
   const refusal = await claimName(sources({}), pool as unknown as RpcPool);
-  expect(refusal).toMatchObject({ id: 'agreement.removed', datacenter: 'west' });
+  expect(refusal).toMatchObject({ found: { id: 'agreement.removed', datacenter: 'west' } });
 });
 
 it('does not send a host that is refused as a copy to its firewalls', () => {

@@ -73,6 +73,7 @@ const PLANNED = [
   ['Operator.FederationPromote', 'federation promote', ' name', {}],
   ['Operator.FederationTakeOver', 'federation promote -force', ' name', {}],
   ['Operator.FederationRemove', 'federation remove', ' name', {}],
+  ['Operator.FederationAcceptRevert', 'federation accept-revert', ' name', {}],
   ['Operator.FederationAdmit', 'federation admit', ' name', {}],
   ['Site.Remove', 'federation remove', ' name', {}],
   ['Membership.Expel', 'federation expel', ' node', { Node: 'node' }],

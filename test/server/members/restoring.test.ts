@@ -30,7 +30,7 @@ function hooks(east: Leader, primaryDatacenter = 'east') {
     role: { isPrimary: primaryDatacenter === 'east', primaryDatacenter },
     barrier: async () => east.catchUp(),
     withOwnersSuspended: noting('suspend owners'),
-    lineage: { restoring: noting('note in lineage') },
+    lineage: { restoring: noting('note in lineage'), choose: async () => {} },
     changeCa: east.ask,
   } as unknown as RestoreDeps);
 }

@@ -22,7 +22,11 @@ test('admitting a removed name changes the charter once', async () => {
   const bus = createBus({ clock, log: silentLog });
   const { id, logic } = recordOwnerSpec(
     'charter-record',
-    charterChanges(deps, new Succession(deps), { leads: async () => {}, settle: async () => {} }),
+    charterChanges(deps, new Succession(deps), {
+      leads: async () => {},
+      settle: async () => {},
+      choose: async () => {},
+    }),
   );
   const owner = createActor(logic, { systemId: id }).start();
   bus.attach(owner.system);

@@ -49,7 +49,6 @@ function replicating(claims: readonly Claim[] | null, more: Partial<ReplicaDeps>
   let reply: PullReply | Error = PullReply.zero();
   const deps: ReplicaDeps = {
     ...shop,
-    rpc: { call: () => Promise.reject(new Error('the source is no primary, and is not asked')) },
     pull: async (source, request) => {
       expect(source).toBe('hub');
       asked.push(request);

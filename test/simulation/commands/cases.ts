@@ -25,6 +25,7 @@ export const ELSEWHERE: Readonly<Record<string, string>> = {
   'connect redirect-traffic': 'it runs iptables',
   debug: 'it reads for minutes',
   exec: 'it runs programs',
+  'federation accept-revert': 'it needs a host on an old image',
   'federation set-address': 'it needs two datacenters that have lost each other',
   keyring: 'the slow gossip of these hosts can miss its time limit',
   leave: 'it stops the agent',

@@ -12,6 +12,7 @@
  *     --lasting         play faults that stay, and demand that the healthy hosts go on working
  *     --leader NAME     like --lasting, but plays only this lasting fault, on the primary's leader;
  *                       may be repeated
+ *     --images NAME     play old images: primary, hub, spoke, site, removals or ordinary
  *     --bug NAME        plant a bug of ../mutants first
  */
 
@@ -40,6 +41,7 @@ const { values: options, positionals: named } = parseArgs({
     ...COMMON_OPTIONS,
     seeds: { type: 'string', default: '20' },
     jobs: { type: 'string', default: String(availableParallelism()) },
+    images: { type: 'string' },
     bug: { type: 'string' },
     lasting: { type: 'boolean', default: false },
     leader: { type: 'string', multiple: true, default: [] },
@@ -47,6 +49,8 @@ const { values: options, positionals: named } = parseArgs({
 });
 
 const lasting = readLastingOptions();
+const { images } = options;
+const modeFlags = images === undefined ? lastingFlags(lasting) : [`--images=${images}`];
 const tally = new Tally(options);
 const waiting = named.map(wholeNumber);
 
@@ -61,8 +65,7 @@ function report(result: Result): void {
   const { seed, violation, story, writes, simulatedMs, hash } = result;
   tally.add(result);
   if (violation !== undefined && options['until-failure']) waiting.length = 0;
-  if (violation !== undefined)
-    say(`FAILED ${failureText(result, 'sim:everything', lastingFlags(lasting))}\n`);
+  if (violation !== undefined) say(`FAILED ${failureText(result, 'sim:everything', modeFlags)}\n`);
   else if (options.story) say(story.join('\n'));
   const cost = `${seconds(simulatedMs)} in ${seconds(result.cpuMs)} of CPU`;
   if (violation === undefined) say(`seed ${seed} passes: ${writes} writes, ${cost}, trace ${hash}`);
@@ -80,7 +83,7 @@ async function job(): Promise<void> {
       for (let left = SEEDS_OF_A_PROCESS; left > 0; left -= 1) {
         const seed = waiting.shift();
         if (seed === undefined) return;
-        report(await player.play({ seed, lasting, withLogs: options.logs !== undefined }));
+        report(await player.play({ seed, lasting, images, withLogs: options.logs !== undefined }));
       }
     } finally {
       player.close();

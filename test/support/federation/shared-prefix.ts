@@ -77,9 +77,6 @@ export async function sharedPrefix(world: Needs, keys: number) {
       const shop = datacenterOf(world, name);
       const deps = {
         ...{ ...shop, barrier: async () => {}, isRestoring: () => false, olderServers: () => [] },
-        rpc: {
-          call: () => Promise.reject(new Error('the source is no primary, and is not asked')),
-        },
         pull: (_: string, request: PullRequest) => pull(name, request),
         ...{ room: () => NO_QUOTA.limit, requireRoom: () => {}, ...limits },
       };

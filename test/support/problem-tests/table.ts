@@ -65,6 +65,7 @@ export const PRODUCED_IN: KindsBy = {
   'simulation/diagnosis/explain-without-gateways.test.ts': `
     copy.stopped copy.stopped.consent copy.stopped.identity primary.other-cluster
     primary.rolled-back`,
+  'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/diagnosis/running-hosts.test.ts': 'node.expelled node.isolated',
   'simulation/diagnosis/status-table.test.ts': `
     agent.cut-off datacenter.cut-off disk.low disk.unwritable leader.none node.degraded node.failing
@@ -94,6 +95,7 @@ export const NOT_PRODUCED: KindsBy = {
 
 /** By file: the kinds whose remedy it runs as printed, with `cure` of `simulation/sites/remedies.ts`. */
 export const CURED_IN: KindsBy = {
+  'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/sites/callers.test.ts': 'calls.misnamed',
   'simulation/sites/printed-remedies.test.ts': `
     backup.no-copy expelled.secrets gateway.down node.maintenance node.offline node.stopped

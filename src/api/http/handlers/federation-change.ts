@@ -1,4 +1,4 @@
-/** `/v1/operator/federation/{promote,remove,admit,sites,progress}` */
+/** `/v1/operator/federation/{promote,remove,admit,accept-revert,sites,progress}` */
 
 import { parseGoBool } from '../../../base/go/bool.ts';
 import {
@@ -63,6 +63,12 @@ export const FEDERATION_CHANGE_ROUTES = routesOf({
     rpc: method.OPERATOR_ADMIT,
     handler: (http, context) => change(method.OPERATOR_ADMIT, http, context),
   },
+  'PUT /v1/operator/federation/accept-revert': {
+    ...CHANGE,
+    says: 'Lets a datacenter or a site that has gone back in time go on without its lost changes.',
+    rpc: method.OPERATOR_ACCEPT_REVERT,
+    handler: (http, context) => change(method.OPERATOR_ACCEPT_REVERT, http, context),
+  },
   'GET /v1/operator/federation/sites': ask({
     says: 'Lists the untrusted sites; at a site, it shows the link to the hub.',
     rpc: SITE_LIST,
@@ -95,9 +101,10 @@ async function change(
       `${Name} is no datacenter of this federation: an untrusted site and its hub never take each other's place`,
     );
   }
+  const runsThere = asked === method.OPERATOR_TAKE_OVER || asked === method.OPERATOR_ACCEPT_REVERT;
   const request = ChangeRequest.of({
     ...written(http, context),
-    ...(asked === method.OPERATOR_TAKE_OVER && { Datacenter: Name }),
+    ...(runsThere && { Datacenter: Name }),
     Name,
     Plan: isSet(http, 'plan'),
     DeleteTokens: isSet(http, 'delete-tokens'),

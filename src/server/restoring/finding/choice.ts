@@ -7,6 +7,7 @@
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import type { Label } from '../../../federation/backups/label.ts';
 import { type BackupLabel, doubtAboutNewest } from '../../../federation/backups/names.ts';
+import { judgeHistory } from '../../../federation/lineage/judge.ts';
 import type { Finding } from './inspection.ts';
 
 /** What the restoring host demands of a backup's signature, from its recovery key and its flags. */
@@ -78,6 +79,7 @@ export function choose<One extends Candidate>(
     twoSigners(good, place) ??
     (obstacle && obstacleText(obstacle, taken, place)) ??
     twoLives(good, place) ??
+    describeRevert(good, place) ??
     doubtAboutNewest(good, place);
   if (refusal !== undefined) return { refusal: withMostWrites(refusal, good, place) };
   const [first] = newer;
@@ -174,5 +176,21 @@ function twoLives(good: readonly Candidate[], place: string): string | undefined
   return (
     `two copies of ${newest.datacenter} have made backups at the same time, as after a trial restore. ` +
     `Name one: ${place}${newest.Name} is the newest of one copy, and ${place}${other.Name} of the other`
+  );
+}
+
+/** Returns a refusal if the newest backup lacks changes that an earlier one has, and nobody has agreed. */
+function describeRevert(good: readonly Candidate[], place: string): string | undefined {
+  const [newest, ...earlier] = good;
+  const stamp = newest && labelOf(newest)?.stamp;
+  if (newest === undefined || stamp === undefined) return undefined;
+  const fuller = earlier.find((one) => {
+    const known = labelOf(one)?.stamp;
+    return known !== undefined && judgeHistory(known, stamp, 'outdated') === 'went-back';
+  });
+  if (fuller === undefined) return undefined;
+  return (
+    `${newest.datacenter} has gone back in time, or a copy of it has made backups, so each of two backups has changes that the other lacks. ` +
+    `Name one: ${place}${fuller.Name} is the last of one history, and ${place}${newest.Name} of the newer one`
   );
 }

@@ -66,6 +66,19 @@ describe('among the backups a, b, c, from the newest on,', () => {
       : [chosen.taken.Name, chosen.earlier?.Name, ...chosen.notes];
   }
 
+  test('one from an old image is taken only after an operator has chosen its history', () => {
+    const before = { epoch: 'a', changeIndex: 9, appliedIndex: 9, atMs: 5, chosenAtMs: 0 };
+    const stamped = (parts: object): Finding => ({
+      kind: 'opens',
+      label: { ...labelOf('own'), stamp: { ...before, earlier: [], servers: [], ...parts } },
+    });
+    const choiceAfter = (lastIndex: number, chosenAtMs: number) =>
+      choice([stamped({ epoch: 'b', earlier: [['a', lastIndex]], chosenAtMs }), stamped({})]);
+    expect(choiceAfter(8, 0)).toMatch(/gone back in time.*Name one: s\/b is the last/);
+    expect(choiceAfter(8, 6)).toEqual(['a', 'b']);
+    expect(choiceAfter(9, 0)).toEqual(['a', 'b']);
+  });
+
   const FOREIGN = 'newer, but of another federation or another recovery key';
 
   test.each<[Finding[], Partial<Trust>, unknown[]]>([

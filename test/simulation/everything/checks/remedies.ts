@@ -29,7 +29,9 @@ export async function followRemedy(scene: Scene, problem: Shown): Promise<boolea
   let hasCommand = false;
   for (const { Args, Blanks, Datacenter } of problem.RemedyParts ?? []) {
     const command = Args?.slice(0, 2).join(' ') ?? '';
-    const flags = HARMLESS[command];
+    // The last server of a lost majority may lack writes. Any other report of a revert is a false alarm.
+    const isLoss = command === 'federation accept-revert' && scene.played.includes('loseMajority');
+    const flags = isLoss ? ['-yes'] : HARMLESS[command];
     if (flags === undefined || Blanks?.length) continue;
     const place = scene.datacenters.find(({ name }) => name === (Datacenter || problem.Site));
     if (!hasCommand) scene.say(textOfProblems([problem]));

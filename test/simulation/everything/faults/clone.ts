@@ -53,23 +53,14 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
 
 /**
  * Resolves with whether the original, and its `copy` if given, have been ready for 20 s without
- * another fault. The original may be lost first. The hubs must run meanwhile, because only a hub that
- * has seen both hosts knows which is the copy.
+ * another fault. The original may be lost first.
  */
 async function runsUndisturbed(scene: Scene, original: Node, copy?: Node): Promise<boolean> {
-  const isCalm = () =>
-    original.isReady && (copy?.isReady ?? true) && scene.faults.open === 1 && doHubsRun(scene);
+  const isCalm = () => original.isReady && (copy?.isReady ?? true) && scene.faults.open === 1;
   const endMs = scene.stage.nowMs() + 2 * MINUTE_MS;
   for (let calmMs = 0; calmMs < HEAD_START_MS; calmMs = isCalm() ? calmMs + SECOND_MS : 0) {
     if (scene.stage.nowMs() > endMs || !original.datacenter.nodes.includes(original)) return false;
     await scene.stage.pause(SECOND_MS);
   }
   return true;
-}
-
-function doHubsRun({ datacenters }: Scene): boolean {
-  return datacenters
-    .filter(({ kind }) => kind === 'hub')
-    .map(serversOf)
-    .every((servers) => servers.length > 0 && servers.every(({ isReady }) => isReady));
 }

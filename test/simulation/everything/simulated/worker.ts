@@ -1,6 +1,7 @@
 /** A process that plays the seeds which it is sent in the simulator, and reports each. */
 
 import { HOUR_MS } from '../../../../src/base/time.ts';
+import { playImages } from '../images/play.ts';
 import { playFailures } from '../lasting/failure-table.ts';
 import { type LastingOptions, playLasting } from '../lasting/play.ts';
 import { type Pair, playPair } from '../pairs.ts';
@@ -19,6 +20,8 @@ export interface Order {
   readonly lasting?: LastingOptions | undefined;
   /** Plays only these rows of the manual's table of what still works after a failure. */
   readonly failures?: readonly string[];
+  /** Plays only this one of the plays with old images. */
+  readonly images?: string | undefined;
   readonly withLogs: boolean;
 }
 
@@ -34,10 +37,11 @@ let uncaught = (_: unknown): void => {};
 process.on('unhandledRejection', (error) => uncaught(error));
 process.on('uncaughtException', (error) => uncaught(error));
 
-function playOrder(scene: Scene, { pair, lasting, failures }: Order): Promise<void> {
+function playOrder(scene: Scene, { pair, lasting, failures, images }: Order): Promise<void> {
   if (pair !== undefined) return playPair(scene, pair);
   if (lasting !== undefined) return playLasting(scene, lasting);
   if (failures !== undefined) return playFailures(scene, failures);
+  if (images !== undefined) return playImages(scene, images);
   return play(scene);
 }
 

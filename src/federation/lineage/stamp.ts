@@ -1,0 +1,66 @@
+/** Makes the stamp of this datacenter or site from its stored lineage. */
+
+import { shortId } from '../../model/cluster/consul-tags.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { maxIndex } from '../../state/store/index-rows.ts';
+import * as tables from '../../state/store/tables.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
+import { RECENT_EPOCHS, STAMP_SERVERS_MAX, type Stamp } from '../../wire/lineage-stamp.ts';
+import { findLastRestoreMs } from '../members/records.ts';
+import { lineageIn } from '../replication/identity.ts';
+
+/** What users write. The catalog is left out, since agents fill it again by themselves. */
+const TABLES_OF_USERS = [
+  tables.kvsTable,
+  tables.tombstonesTable,
+  tables.configEntriesTable,
+  tables.intentionsTable,
+  tables.preparedQueriesTable,
+  tables.aclTokensTable,
+  tables.aclPoliciesTable,
+  tables.aclRolesTable,
+  tables.aclAuthMethodsTable,
+  tables.aclBindingRulesTable,
+].map(({ name }) => name);
+
+/** The names of the rows whose older versions do harm, such as those of expulsions and sites. */
+const ROWS_THAT_MATTER = Object.values(ROWS)
+  .filter(({ triggersBackup }) => triggersBackup)
+  .map((row) => ('prefix' in row ? row.prefix : row.name));
+
+export interface StampOptions {
+  readonly datacenter: string;
+  readonly servers: readonly { readonly id: string }[];
+  readonly atMs: number;
+  /** The epochs to list besides the latest ones. */
+  readonly asked?: readonly string[];
+}
+
+/** `undefined` if this place has no lineage yet. */
+export function readStamp(view: StoreView, options: StampOptions): Stamp | undefined {
+  const lineage = lineageIn(view);
+  if (lineage === null) return undefined;
+  const { datacenter, servers, atMs, asked = [] } = options;
+  const firstRecent = lineage.earlier.length - RECENT_EPOCHS;
+  return {
+    epoch: lineage.epoch,
+    changeIndex: Math.min(readChangeIndex(view), view.appliedIndex),
+    atMs: Math.max(0, Math.floor(atMs)),
+    appliedIndex: view.appliedIndex,
+    earlier: lineage.earlier.filter(([epoch], at) => at >= firstRecent || asked.includes(epoch)),
+    chosenAtMs: readChosenAtMs(view, datacenter),
+    servers: servers.slice(0, STAMP_SERVERS_MAX).map(({ id }) => shortId(id)),
+  };
+}
+
+/** `start -restore` of every release expels the lost servers, and so leaves its time there. */
+export function readChosenAtMs(reader: StoreReader, datacenter: string): number {
+  return Math.max(lineageIn(reader)?.restoredAtMs ?? 0, findLastRestoreMs(reader, datacenter));
+}
+
+function readChangeIndex(reader: StoreReader): number {
+  return ROWS_THAT_MATTER.flatMap((name) => reader.scan(tables.systemMetadataTable, name)).reduce(
+    (highest, { ModifyIndex }) => Math.max(highest, ModifyIndex),
+    maxIndex(reader, ...TABLES_OF_USERS),
+  );
+}

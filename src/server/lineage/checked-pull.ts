@@ -1,0 +1,92 @@
+/**
+ * Judges the stamp of each answer that a replica of shared keys gets. Without that, a source on an old
+ * image would look like one that has deleted its later keys, of which the replica may have the last copy.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { judgeHistory } from '../../federation/lineage/judge.ts';
+import { type Neighbour, readNeighbour } from '../../federation/lineage/records.ts';
+import { followStamp } from '../../federation/lineage/seen.ts';
+import { NO_AUTHORITY } from '../../federation/replication/checked-calls.ts';
+import { followedOf } from '../../federation/replication/identity.ts';
+import { judgeStamp } from '../../federation/replication/verdict.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import type { RpcCaller } from '../../rpc/method.ts';
+import { STAMPED_ROOTS } from '../../rpc/methods/copied.ts';
+import type { Stamp } from '../../wire/lineage-stamp.ts';
+import { hasSource } from '../shares/records.ts';
+import type { PullFrom, SourceGap } from '../shares/replica.ts';
+import { type CompareDeps, compareWith, parseStamp, storePart } from './compare.ts';
+
+interface PullDeps extends CompareDeps {
+  readonly rpc: RpcCaller;
+}
+
+/** Adds the verdict to each reply. The stamp of a last page is stored before its keys can be. */
+export function checkPulls(deps: PullDeps, pull: PullFrom): PullFrom {
+  return async (source, request, signal) => {
+    const before = readNeighbour(deps.store.view(), source);
+    const reply = await pull(source, request, signal);
+    const bringsKeys = reply.Page?.Kind === 'last';
+    const isSharing = reply.Offers.length > 0 || hasSource(deps.store.view(), source);
+    if (request.Page === null ? !isSharing : !bringsKeys) return reply;
+    const stamp = parseStamp(reply.Stamp, source);
+    const gap = await findGap(deps, before, stamp, signal);
+    if (gap === undefined && stamp && bringsKeys) await storeStamp(deps, source, stamp);
+    return { gap, ...reply };
+  };
+}
+
+async function findGap(
+  deps: PullDeps,
+  { name, seen: seenBefore }: Neighbour,
+  stamp: Stamp | undefined,
+  signal: AbortSignal,
+): Promise<SourceGap | undefined> {
+  const readSeen = () => readNeighbour(deps.store.view(), name).seen;
+  const refused = followedOf(deps.store.view(), name)?.refused;
+  if (refused !== undefined) return refused.why === 'rolled-back' ? 'went-back' : 'another';
+  if (stamp === undefined || seenBefore === undefined) {
+    return readSeen()?.gap?.verdict ?? askAsReplication(deps, name, signal);
+  }
+  const continues = judgeHistory(seenBefore.stamp, stamp, 'outdated') === 'continues';
+  if (continues && readSeen()?.gap === undefined) return undefined;
+  await compareWith(deps, name, signal);
+  const seen = readSeen();
+  if (seen?.gap !== undefined || seen?.stamp.epoch === stamp.epoch) return seen.gap?.verdict;
+  throw new Error(`the history of ${name} cannot be judged yet`);
+}
+
+async function storeStamp(deps: PullDeps, name: string, stamp: Stamp): Promise<void> {
+  for (let isStored = false; !isStored; ) {
+    const before = readNeighbour(deps.store.view(), name);
+    const { seen } = before;
+    // The regular comparison may have stored a later stamp while the page was on its way.
+    const isCovered =
+      seen?.stamp.epoch === stamp.epoch && seen.stamp.changeIndex >= stamp.changeIndex;
+    if (isCovered && seen.gap === undefined) return;
+    if (seen !== undefined && judgeHistory(seen.stamp, stamp, 'outdated') !== 'continues') {
+      throw new Error(`the history of ${name} has changed meanwhile`);
+    }
+    isStored = await storePart(deps, before, 'seen', followStamp(seen, stamp));
+  }
+}
+
+/** A primary of release 0.2.0 stamps only what secondaries replicate, so that is all there is to compare. */
+async function askAsReplication(
+  { store, rpc }: PullDeps,
+  source: string,
+  signal: AbortSignal,
+): Promise<SourceGap | undefined> {
+  const known = followedOf(store.view(), source);
+  if (known === null || known.epoch === '') return undefined;
+  const request = DCSpecificRequest.of({ Datacenter: source, RequireConsistent: true });
+  try {
+    const question = { ...request, PrimaryEpoch: known.epoch };
+    const { PrimaryStamp: stamp } = await rpc.call(STAMPED_ROOTS, question, signal);
+    if (stamp?.Epoch && judgeStamp(known, stamp) !== 'follows') return 'went-back';
+  } catch (error) {
+    if (!textOf(error).includes(NO_AUTHORITY)) throw error;
+  }
+  return undefined;
+}
