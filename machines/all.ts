@@ -2,8 +2,8 @@
 
 import type { AnyStateMachine } from 'xstate';
 import { addressWatchMachine } from './agent/address-watch.ts';
-import { agentMachine } from './agent/agent.ts';
 import { agentFilesMachine } from './agent/agent-files.ts';
+import { agentMachine } from './agent/agent.ts';
 import { autoConfigMachine } from './agent/auto-config.ts';
 import { autoEncryptMachine } from './agent/auto-encrypt.ts';
 import { bufferedWriterMachine } from './agent/buffered-writer.ts';
@@ -37,9 +37,9 @@ import { retryJoinMachine } from './federation/retry-join.ts';
 import { wanfedTransportMachine } from './federation/wanfed-transport.ts';
 import { fsmMachine } from './fsm.ts';
 import { admissionMachine } from './gateway/admission.ts';
-import { gatewayMachine } from './gateway/gateway.ts';
 import { gatewayRegistrationMachine } from './gateway/gateway-registration.ts';
 import { gatewayRunnerMachine } from './gateway/gateway-runner.ts';
+import { gatewayMachine } from './gateway/gateway.ts';
 import { laneMachine } from './gateway/lane.ts';
 import { ownGatewayMachine } from './gateway/own-gateway.ts';
 import { pathMachine } from './gateway/path.ts';
@@ -47,8 +47,8 @@ import { pathsMachine } from './gateway/paths.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
 import { poolMachine } from './gossip/pool.ts';
 import { autopilotMachine } from './leader/autopilot.ts';
-import { backupMachine } from './leader/backup.ts';
 import { backupStoreMachine } from './leader/backup-store.ts';
+import { backupMachine } from './leader/backup.ts';
 import { backupsMachine } from './leader/backups.ts';
 import { betterLeaderMachine } from './leader/better-leader.ts';
 import { configBootstrapMachine } from './leader/config-bootstrap.ts';
@@ -74,6 +74,7 @@ import { tokenExpiryMachine } from './leader/token-expiry.ts';
 import { tombstoneGcMachine } from './leader/tombstone-gc.ts';
 import { vaultTokenMachine } from './leader/vault-token.ts';
 import { connectProxyMachine } from './mesh/connect-proxy.ts';
+import { declaredPortsMachine } from './mesh/declared-ports.ts';
 import { ownSidecarsMachine } from './mesh/own-sidecars.ts';
 import { proxyStreamMachine } from './mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from './mesh/proxy-streams.ts';
@@ -153,6 +154,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   connectionMachine,
   connectProxyMachine,
   ownSidecarsMachine,
+  declaredPortsMachine,
   proxyStreamsMachine,
   proxyStreamMachine,
   rpcRouterMachine,

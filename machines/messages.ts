@@ -81,6 +81,7 @@ export const STATE_REPORTS: ReadonlySet<string> = new Set([
   'raft.changed',
   'server-certificate.issued',
   'sidecars.wanted',
+  'unmet-ports.changed',
   'unsaved.changed',
   'wan-members.changed',
   'paths.changed',

@@ -116,6 +116,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
   },
   async () => (await import('./cli/commands/federation.ts')).federationCommands(world),
   async () => (await import('./cli/commands/expose.ts')).exposeCommands(world.disk),
+  async () => [(await import('./cli/commands/apply.ts')).applyCommand(world)],
   async () => [(await import('./cli/commands/permit.ts')).permitCommand(world.disk)],
   async () => (await import('./cli/commands/history.ts')).historyCommands(world),
   async () => (await import('./cli/commands/peering.ts')).peeringCommands(world.disk),

@@ -19,13 +19,13 @@ export const BEFORE_RELEASE = `
   mesh/envoy- mesh/gateway-setups mesh/mesh-across-datacenters mesh/pods mesh/transparent
   mesh/vault-ca
 
-  page/inspector page/page-proxies page/sites
+  page/fleet page/inspector page/page-proxies page/sites
 
   programs/nomad programs/patroni programs/terraform- programs/traefik programs/vault
 
   protocols/go- protocols/mixed-pool
 
-  running/hosts running/install running/new-address`;
+  running/fleet running/hosts running/install running/new-address`;
 
 /** The exceptions from the list above. */
 export const IN_EVERY_RUN = `consul/migrating-servers faults/store-quota mesh/envoy-sidecars`;

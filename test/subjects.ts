@@ -230,8 +230,8 @@ const TABLE = {
     sample: 'simulation/backups/backup-stores',
   },
   sites: {
-    paths: `sites/ federation/sites/ server/sites/ simulation/sites/`,
-    names: `site federation-sites untrusted-sites lying-site`,
+    paths: `sites/ federation/sites/ server/sites/ simulation/sites/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
+    names: `site federation-sites untrusted-sites lying-site fleet declared-ports port-blocks`,
     sample: 'simulation/sites/sites.',
   },
   shares: {

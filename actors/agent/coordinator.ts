@@ -80,6 +80,7 @@ function takeEvent(
     post.send('local-services', { type: 'leader.reported', node: leader });
     post.send('absence-report', { type: 'leader.reported', node: leader });
     post.send('unsaved-report', { type: 'leader.reported', node: leader });
+    post.send('unmet-report', { type: 'leader.reported', node: leader });
     post.send('port-report', { type: 'leader.reported', node: leader });
     return;
   }

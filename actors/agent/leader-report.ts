@@ -6,13 +6,20 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { PORT_REPORTS } from '../../src/federation/overview/closed-ports.ts';
+import { UNMET_REPORTS } from '../../src/federation/overview/unmet-ports.ts';
 import { ABSENCE_REPORTS } from '../../src/federation/overview/unregistered.ts';
 import { UNSAVED_REPORTS } from '../../src/federation/overview/unsaved.ts';
-import type { ClosedPort, Unregistered, Unsaved } from '../../src/model/federation/overview.ts';
+import type {
+  ClosedPort,
+  UnmetPort,
+  Unregistered,
+  Unsaved,
+} from '../../src/model/federation/overview.ts';
 import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import {
   OPERATOR_CLOSED_PORTS,
+  OPERATOR_REPORT_UNMET,
   OPERATOR_REPORT_UNREGISTERED,
   OPERATOR_REPORT_UNSAVED,
 } from '../../src/rpc/methods/overview.ts';
@@ -32,6 +39,11 @@ export function leaderReportSpecs(base: Foundation, rpc: RpcCaller): readonly Ch
     reportSpec<Unsaved>(base, 'unsaved-report', UNSAVED_REPORTS, (Items, signal) =>
       rpc.call(OPERATOR_REPORT_UNSAVED, { ...sender(), Items }, signal),
     ),
+    reportSpec<UnmetPort>(base, 'unmet-report', UNMET_REPORTS, (all, signal) => {
+      // The log has all of them. With more, the leader would count its list as incomplete.
+      const Items = all.slice(0, UNMET_REPORTS.itemsMax);
+      return rpc.call(OPERATOR_REPORT_UNMET, { ...sender(), Items }, signal);
+    }),
     reportSpec<ClosedPort>(base, 'port-report', PORT_REPORTS, (Ports, signal) =>
       rpc.call(OPERATOR_CLOSED_PORTS, { ...sender(), Ports }, signal),
     ),

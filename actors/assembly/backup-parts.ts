@@ -75,7 +75,12 @@ export function backupParts(
   warnings.derive('backup-copies', () => noCopyWarnings(watch, store.view(), company()), 'leader');
   metrics.gauges(() => backupGauges(watch, store.view(), world.clock.now()));
   const lanMembers = () => port.lanMembers?.() ?? [];
-  const sidecars = () => sidecarRecord(deps.node, registeredSidecars(views.local));
+  // The configuration of a restored host opens the declared ones again, under any node name.
+  const sidecars = () =>
+    sidecarRecord(
+      deps.node,
+      registeredSidecars(views.local).filter(({ Origin }) => Origin === ''),
+    );
   const duty = { ...deps, consensus, lanMembers, sidecars, inviting, log: log.child('backups') };
   return { children, duties: [backupDuty(duty)] };
 }

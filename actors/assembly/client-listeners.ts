@@ -17,6 +17,7 @@ import { openHttpListener } from '../agent/http-listener.ts';
 import { listenersSpec } from '../agent/listeners.ts';
 import { metricsSenderSpecs } from '../agent/metrics-sender.ts';
 import { watchesSpec } from '../agent/watches.ts';
+import { declaredPortsSpec } from '../mesh/declared-ports.ts';
 import { ownSidecarsSpec } from '../mesh/own-sidecars.ts';
 import type { Foundation } from './foundation.ts';
 
@@ -45,6 +46,7 @@ export async function agentListeners(
     ...(await proxyListener(base, context, endpoints, peers)),
     ...dnsTokenSpecs(base, context),
     ownSidecarsSpec(base, api),
+    declaredPortsSpec(base, api, endpoints?.store),
     watches,
     ...metricsSenderSpecs({
       targets: plan.telemetry.targets,

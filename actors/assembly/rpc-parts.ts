@@ -77,6 +77,7 @@ export function serverRpcParts(
       leaving,
       beyond: siteRouting({
         ...{ store: raft.store, registry: server.registry, pool },
+        clock: base.world.clock,
         links: () => base.views.siteLinks,
         rpc: () => router.forwarder,
         router: () => router.view(),

@@ -7,6 +7,7 @@ import type { Foundation } from './foundation.ts';
 import { serverHistory } from './history-parts.ts';
 
 export { ownHost } from '../../src/federation/paths/own-host.ts';
+export { watchFollowedLists } from '../../src/server/sites/followed-lists.ts';
 export { ownGatewaySpec } from '../gateway/own-gateway.ts';
 export { refuseLogOfConsul } from '../raft/foreign-log.ts';
 export { serverCertificateSpecs } from '../server/server-certificate.ts';

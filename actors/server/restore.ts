@@ -3,7 +3,9 @@
 import { createActor, fromPromise, type InspectionEvent, toPromise } from 'xstate';
 import { type CheckedRestore, restoreMachine } from '../../machines/server/restore.ts';
 import { NodeFolder } from '../../src/federation/joining/node-folder.ts';
+import { hasFleet } from '../../src/federation/sites/fleet.ts';
 import { lostSidecars } from '../../src/mesh/own/restored.ts';
+import { APPLY_AGAIN } from '../../src/model/fleet/keys.ts';
 import { PLAIN_DATACENTER } from '../../src/server/restoring/contents.ts';
 import * as federated from '../../src/server/restoring/datacenter.ts';
 import { type Draft, openDraft } from '../../src/server/restoring/draft.ts';
@@ -234,6 +236,7 @@ class RestoreSteps {
     const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     const notes = [
       ...ofSidecars,
+      ...(hasFleet(draft.store.view()) ? [APPLY_AGAIN] : []),
       ...(this.#made.removalNotes ?? []),
       ...lostCopiesNotes(draft, datacenter),
       ...(this.#made.siteNotes ?? []),

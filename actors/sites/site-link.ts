@@ -13,6 +13,7 @@ import { remedyText } from '../../src/base/shell/remedy.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { dialFault } from '../../src/federation/sites/faults.ts';
+import { listReportedPorts } from '../../src/federation/sites/fleet.ts';
 import { SiteLink } from '../../src/federation/sites/link.ts';
 import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
 import { SiteReport } from '../../src/model/federation/site.ts';
@@ -111,17 +112,26 @@ function sessionActor(deps: SessionDeps) {
 async function keepUp(deps: SiteLinkDeps, end: SiteEnd, link: SiteLink, signal: AbortSignal) {
   const { clock, store, log } = deps;
   let last = { atMs: Number.NEGATIVE_INFINITY, wanted: [] as readonly string[] };
-  let seen = { view: store.view(), wanted: wantedSitesIn(store.view()) };
+  const readStore = (view = store.view()) => ({
+    view,
+    wanted: wantedSitesIn(view),
+    // `mobius apply` waits for the report of these ports.
+    followed: listReportedPorts(view).filter(({ Group }) => Group !== ''),
+  });
+  let seen = readStore();
+  let reportedPorts = seen.followed;
   while (!signal.aborted) {
     try {
-      if (seen.view !== store.view())
-        seen = { view: store.view(), wanted: wantedSitesIn(store.view()) };
+      if (seen.view !== store.view()) seen = readStore();
       const isDue =
-        clock.monotonic() - last.atMs >= REPORT_MS || !sameValue(seen.wanted, last.wanted);
+        clock.monotonic() - last.atMs >= REPORT_MS ||
+        !sameValue(seen.wanted, last.wanted) ||
+        !sameValue(seen.followed, reportedPorts);
       if (!link.isSilent) end.openPeerings(link);
       if (!link.isSilent && (isDue || end.hasNews)) {
         await end.report(link, seen.wanted, signal);
         last = { atMs: clock.monotonic(), wanted: seen.wanted };
+        reportedPorts = seen.followed;
       }
     } catch (error) {
       // The chart reports a link that fails, so this is only a detail.

@@ -16,7 +16,11 @@ const GATHER_MS = SECOND_MS;
 const UNKNOWN_PAUSE_MS = 10 * MINUTE_MS;
 
 export type LeaderReportEvent = Message<
-  'absences.changed' | 'closed-ports.changed' | 'unsaved.changed' | 'leader.reported'
+  | 'absences.changed'
+  | 'closed-ports.changed'
+  | 'unmet-ports.changed'
+  | 'unsaved.changed'
+  | 'leader.reported'
 >;
 
 /** What becomes of a report. `unknown`: the server runs Consul or an earlier release. */
@@ -60,6 +64,7 @@ const gather = { guard: 'isNew', target: 'gathering', actions: noteItems } as co
 const onChange = {
   'absences.changed': gather,
   'closed-ports.changed': gather,
+  'unmet-ports.changed': gather,
   'unsaved.changed': gather,
 } as const;
 
@@ -72,6 +77,7 @@ export const leaderReportMachine = s.createMachine({
   on: {
     'absences.changed': { actions: noteItems },
     'closed-ports.changed': { actions: noteItems },
+    'unmet-ports.changed': { actions: noteItems },
     'unsaved.changed': { actions: noteItems },
   },
   states: {

@@ -110,4 +110,10 @@ export const HTTP_ROUTES = [
     to: 'port-report',
     why: 'a new leader lacks the report',
   },
+  {
+    from: 'agent',
+    type: 'leader.reported',
+    to: 'unmet-report',
+    why: 'a new leader lacks the report',
+  },
 ] as const satisfies readonly RouteShape[];

@@ -75,6 +75,12 @@ export const RELOAD_ROUTES = [
   {
     from: 'reload',
     type: 'configuration.reloaded',
+    to: 'declared-ports',
+    why: 'the blocks expose, reach and follow',
+  },
+  {
+    from: 'reload',
+    type: 'configuration.reloaded',
     to: 'dns-listener',
     why: 'the settings of DNS answers, and the recursors',
   },

@@ -6,6 +6,7 @@
 
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
+import type { UnmetPort } from '../../src/model/federation/overview.ts';
 import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
 import type { LocalDial } from '../../src/world/local-dials.ts';
 import type { Reply } from '../reply.ts';
@@ -36,6 +37,8 @@ export interface SidecarMessages {
     readonly reply: Reply<HttpAnswer>;
   };
   'sidecar.cancel': { readonly call: number };
+  /** All that the host cannot keep as its configuration or a followed list says. */
+  'unmet-ports.changed': { readonly items: readonly UnmetPort[] };
   /** A child process has ended, with all its actors. `reason` ends a sentence about it. */
   'process.lost': { readonly reason: string };
 }
@@ -67,5 +70,11 @@ export const SIDECAR_ROUTES = [
     type: 'process.lost',
     to: 'own-sidecars',
     why: 'no sidecar listens until its process is replaced',
+  },
+  {
+    from: 'declared-ports',
+    type: 'unmet-ports.changed',
+    to: 'unmet-report',
+    why: 'the status on every node names the ports that are not as declared',
   },
 ] as const satisfies readonly RouteShape[];

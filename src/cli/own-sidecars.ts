@@ -16,12 +16,15 @@ export function asHost<Result>(disk: Disk, work: ApiWork<Result>): Run<Result> {
 /** The output of `expose`, `reach` or `permit`, and what the command has changed. */
 export interface Reported extends Change {
   readonly text: string;
+  /** Who has gained a call, as lines for standard error. */
+  readonly effect?: string;
 }
 
 export function reportingAsHost(disk: Disk, work: ApiWork<Reported>): Run<Change> {
   return asHost(disk, async (api, flags, terminal) => {
-    const { text, ...change } = await work(api, flags, terminal);
+    const { text, effect, ...change } = await work(api, flags, terminal);
     if (text !== '') terminal.out(`${text}\n`);
+    if (effect) terminal.err(effect);
     return change;
   });
 }

@@ -38,11 +38,22 @@ export async function unexportedNote(api: AgentApi, caller: Caller, service: str
   if (isExported) return '';
   const seen = await look<readonly { readonly Name: string }[]>(api, '/v1/peerings');
   const places = ('found' in seen ? (seen.found ?? []) : []).map(({ Name }) => Name);
-  if (places.length > 0 && !places.includes(caller.Peer)) {
+  if (places.length > 0 && !places.includes(caller.Peer) && !(await isInvited(api, caller.Peer))) {
     return `This datacenter has no site or peer named ${caller.Peer}, so no call to it comes from ${callerText(caller)}. It has ${printable(listed(places))}.\n`;
   }
   const command = mobius('services export', { name: service, 'consumer-peers': caller.Peer });
   return `This datacenter does not export ${service} to ${caller.Peer}, so ${callerText(caller)} cannot call it here, whatever the intentions say. To export it, run ${inSentence(command)}.\n`;
+}
+
+async function isInvited(api: AgentApi, site: string): Promise<boolean> {
+  type Invitations = readonly Readonly<Record<'Kind' | 'Name' | 'State', string>>[];
+  const seen = await look<Invitations>(api, '/v1/operator/federation/invitations');
+  return (
+    'found' in seen &&
+    !!seen.found?.some(
+      ({ Kind, Name, State }) => Kind === 'site' && Name === site && State === 'open',
+    )
+  );
 }
 
 /**

@@ -1,7 +1,9 @@
 /** The flags and the form of output that the commands `expose`, `reach` and `permit` share. */
 
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import { intentionsOf } from '../model/federation/declared-calls.ts';
 import { callerOf, callerText, isSameCaller, parseCaller } from '../model/intention/caller.ts';
+import { watchAccess } from './access-effect.ts';
 import type { AgentApi } from './agent-api.ts';
 import { UNCHANGED } from './changes.ts';
 import { columns } from './columns.ts';
@@ -84,4 +86,9 @@ export function withCallers(own: Change, callers: Change): Change {
 export function report(headline: string, rows: Rows, notes: readonly (string | false)[]): string {
   const table = columns(rows.map(([label, text]) => [`  ${label}`, text]));
   return [headline, table, ...notes.flatMap((note) => note || [])].join('\n');
+}
+
+/** As `watchAccess`, if `callersChange` has found that `-allow` writes something. */
+export async function watchCallers(api: AgentApi, service: string, { changed }: Change) {
+  return changed ? watchAccess(api, intentionsOf(service)) : async () => '';
 }

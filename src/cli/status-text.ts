@@ -4,6 +4,7 @@ import { commandLine, mobius } from '../base/shell/command.ts';
 import { receivedRemedy, remedyText } from '../base/shell/remedy.ts';
 import { printable } from '../base/text/printable.ts';
 import { DAY_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
+import { describeAlike, groupAlike } from '../model/federation/alike-problems.ts';
 import type { Overview, Problem, Site, Tally } from '../model/federation/overview.ts';
 import { type Colour, tinted } from './colours.ts';
 import { columns } from './columns.ts';
@@ -11,7 +12,15 @@ import type { Terminal } from './command.ts';
 import { span } from './time-span.ts';
 
 /** JSON leaves out these fields when they are empty. */
-type Optional = 'Subject' | 'Since' | 'AcceptedAt' | 'PeerOf' | 'LastSeen' | 'ReportedAt';
+type Optional =
+  | 'Subject'
+  | 'Since'
+  | 'AcceptedAt'
+  | 'PeerOf'
+  | 'LastSeen'
+  | 'ReportedAt'
+  | 'Alike'
+  | 'Ports';
 type InJson<Row> = Omit<Row, Optional> & Partial<Row>;
 type ShownProblem = InJson<Omit<Problem, 'Fields'>>;
 type ShownSite = InJson<Site>;
@@ -40,15 +49,19 @@ export function overviewText(
   const paint = (health: string, text: string) =>
     tinted(terminal, COLOURS[health] ?? 'yellow', text);
   const seen = new Map<string, number>();
-  const shown = Problems.filter(({ Kind }) => {
+  const entries = extent === 'all' ? Problems.map((one) => [one] as const) : groupAlike(Problems);
+  const shown = entries.filter(([{ Kind }]) => {
     seen.set(Kind, (seen.get(Kind) ?? 0) + 1);
     return extent === 'all' || (seen.get(Kind) ?? 0) <= SHOWN_OF_A_KIND;
   });
-  const problems = shown.map((one) => {
+  const problems = shown.map((group) => {
+    const [one] = group;
+    const others = describeAlike(group);
     const label = paint(one.Health, `${LABELS[one.Health] ?? 'Critical'}:`);
-    const accept = commandLine(mobius('status accept', {}, one.Key));
+    const accept = commandLine(mobius('status accept', {}, (others && one.Alike?.Key) || one.Key));
     return [
       `${label} ${printable(one.Cause)}`,
+      ...(others ? [`  ${printable(others)}`] : []),
       ...(one.Since ? [`  Since ${moment(one.Since, nowMs)} (${age(one.Since, nowMs)}).`] : []),
       `  ${printable(remedyText(receivedRemedy(one.Remedy, one.RemedyParts)))}`,
       ...(one.Acceptable ? [`  To accept it: ${printable(accept)}`] : []),
@@ -58,13 +71,11 @@ export function overviewText(
     ({ Cause, Key }) => `Accepted: ${printable(Cause)}\n  Its key: ${printable(Key)}`,
   );
   const unlisted = [
-    shown.length < Problems.length && `${Problems.length - shown.length} more of the same kinds`,
+    shown.length < entries.length && `${entries.length - shown.length} more of the same kinds`,
     accepted.length > 0 && `${accepted.length} accepted warning${accepted.length === 1 ? '' : 's'}`,
   ].filter(Boolean);
   const rest = extent === 'all' ? accepted.join('\n') : unlisted.join(' and ');
-  const lines = columns([headOf(Sites), ...Sites.map((one) => rowOf(one, Sites, nowMs))]).split(
-    '\n',
-  );
+  const lines = columns(tableOf(Sites, nowMs)).split('\n');
   const table = lines.map((line, at) => {
     const health = Sites[at - 1]?.Health ?? 'passing';
     return health === 'passing' ? line : paint(health, line);
@@ -75,6 +86,14 @@ export function overviewText(
     table.join('\n'),
     ...(rest === '' ? [] : [extent === 'all' ? rest : `Not listed: ${rest}. -all shows them.`]),
   ].join('\n\n');
+}
+
+/** The last column is there only if a fleet's file was applied. */
+function tableOf(sites: readonly ShownSite[], nowMs: number): readonly (readonly string[])[] {
+  const rows = [headOf(sites), ...sites.map((one) => rowOf(one, sites, nowMs))];
+  if (!sites.some(({ Ports }) => Ports)) return rows;
+  const cells = ['Ports', ...sites.map(({ Ports }) => (Ports === 'unknown' ? UNKNOWN : Ports))];
+  return rows.map((row, index) => [...row, cells[index] || NONE]);
 }
 
 /** The time that the counts of refused calls cover, unless a row says another. */
@@ -95,25 +114,27 @@ function rowOf(site: ShownSite, all: readonly ShownSite[], nowMs: number): reado
     site.Report === 'old' && text !== UNKNOWN ? `(${text})` : text;
   const state = stateOf(site, nowMs);
   const hub = all.find((one) => one.Kind === 'hub');
-  if (Kind !== 'datacenter') {
-    // The other sites that a site calls are those of its hub.
-    const name = `${Name} (${Kind} of ${(Kind === 'site' && hub?.Name) || PeerOf})`;
-    return [name, state, NONE, NONE, cell(tallyText(Services)), NONE, NONE, NONE];
-  }
-  const covered = span((Calls?.Seconds ?? 0) * SECOND_MS);
-  const isUsual = covered === span(usualSeconds(all) * SECOND_MS);
   const releases = Releases.map(({ Release, Nodes: nodes }) =>
     Releases.length === 1 ? Release : `${nodes} of ${Release}`,
   );
   const backup = Backup?.Time ? `${age(Backup.Time, nowMs)} old, in ${Backup.Store}` : 'none';
+  const reported = [Backup ? backup : UNKNOWN, releases.join(', ') || UNKNOWN];
+  if (Kind !== 'datacenter') {
+    // The other sites that a site calls are those of its hub.
+    const name = `${Name} (${Kind} of ${(Kind === 'site' && hub?.Name) || PeerOf})`;
+    // Only a hub gets the reports of sites.
+    const last = Kind === 'site' && !hub ? reported : [NONE, NONE];
+    return [name, state, NONE, NONE, cell(tallyText(Services)), NONE, ...last];
+  }
+  const covered = span((Calls?.Seconds ?? 0) * SECOND_MS);
+  const isUsual = covered === span(usualSeconds(all) * SECOND_MS);
   return [
     Primary ? `${Name} (${hub ? 'site' : 'primary'})` : Name,
     state,
     ...[
       ...[Servers, Nodes, Services].map(tallyText),
       Calls ? `${Calls.Refused}${isUsual ? '' : ` in ${covered}`}` : UNKNOWN,
-      Backup ? backup : UNKNOWN,
-      releases.join(', ') || UNKNOWN,
+      ...reported,
     ].map(cell),
   ];
 }

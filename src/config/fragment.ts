@@ -22,6 +22,9 @@ export interface CheckedFragment {
   readonly issues: readonly ConfigIssue[];
 }
 
+/** The blocks of these keys add up over all files. `port-blocks.ts` reads them. */
+const LABELLED_BLOCKS = ['expose', 'reach', 'follow'];
+
 /** The Go type to which each decoder converts a number. */
 const NUMBERS = { hcl: 'int', json: 'float64' } as const;
 
@@ -52,7 +55,9 @@ export function checkFragment(
       const key = written.toLowerCase();
       const kind = CONFIG_KEYS.get(key)?.kind;
       if (isDefinitionKey(key)) takeDefinitions(key, written, value);
-      else if (kind !== undefined) {
+      else if (LABELLED_BLOCKS.includes(key)) {
+        fragment.set(key, mergeValue(key, fragment.get(key), [value ?? []].flat()));
+      } else if (kind !== undefined) {
         const text = store(fragment, key, kind, value, format);
         if (text !== undefined) issues.push(fileIssue('type.wrong', file, text, key));
       } else if (CONFIG_OBJECTS.has(key)) {

@@ -23,6 +23,7 @@ import { addAt, type Nested } from './dotted-paths.ts';
 import type { Fragment } from './fragment.ts';
 import { buildIssue, type ConfigIssue, ruleIssue, warning } from './issues.ts';
 import { CONFIG_KEYS, type Keys, type SettingKey, type ValueOf } from './keys.ts';
+import { readPortBlocks } from './port-blocks.ts';
 import { defaultOf, Settings } from './settings.ts';
 import { telemetryOf } from './telemetry.ts';
 import { tlsOf } from './tls-plan.ts';
@@ -103,6 +104,7 @@ function computedFields(merged: Fragment, mode: Mode, host: HostIdentity, issues
     definitions: {
       ...definedIn(merged),
       configEntries: entriesInFiles(listOf(settings.get('config_entries.bootstrap')), issues),
+      ports: readPortBlocks(settings, issues),
       watches: watchesOf(listOf(settings.get('watches')), issues),
     },
     remoteExec: !settings.get('disable_remote_exec'),

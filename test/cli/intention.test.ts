@@ -53,7 +53,15 @@ it.each([
 it('replaces, lists and deletes, also by ID', async () => {
   await run('intention create -meta=team=a front back');
   const again = await run('intention create -deny -replace front back');
-  expect(again).toEqual({ exit: 0, stdout: '', stderr: 'Replaced: Action (was "allow"), Meta.' });
+  expect(again).toEqual({
+    exit: 0,
+    stdout: '',
+    stderr: [
+      'front loses back.',
+      'Connections to back that are open stay open. To end them, restart the service.',
+      'Replaced: Action (was "allow"), Meta.',
+    ].join('\n'),
+  });
   const { stdout } = await run('intention get front back');
   expect(stdout).toContain('deny');
   expect(stdout).not.toContain('team');
@@ -140,7 +148,10 @@ it('a name with a dot is denied if it is meant', async () => {
   const body = JSON.stringify({ Node: 'n', Address: '127.0.0.1', Service: { Service: 'own.dc1' } });
   await fetch(`${server.target.baseUrl}/v1/catalog/register`, { method: 'PUT', body });
   for (const name of ['own.dc1', 'default/later.dc1', 'stock.eu']) {
-    expect(await run(`intention create -deny web ${name}`)).toMatchObject({ exit: 0, stderr: '' });
+    expect(asRecorded(await run(`intention create -deny web ${name}`))).toMatchObject({
+      exit: 0,
+      stderr: '',
+    });
   }
 });
 

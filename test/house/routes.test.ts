@@ -18,6 +18,7 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'beside-consul': 'periodic-duty',
   'absence-report': 'leader-report',
   'unsaved-report': 'leader-report',
+  'unmet-report': 'leader-report',
   'port-report': 'leader-report',
   'member-record': 'record-owner',
   'secrets-record': 'record-owner',

@@ -1,19 +1,20 @@
 /** Every route of the API. */
 
 import type { HttpContext } from './context.ts';
-import { ACL_ROUTES } from './handlers/acl.ts';
+import { ACCESS_ROUTES } from './handlers/access.ts';
 import { ACL_LEGACY_ROUTES } from './handlers/acl-legacy.ts';
 import { ACL_LOGIN_ROUTES } from './handlers/acl-login.ts';
 import { ACL_TEMPLATE_ROUTES } from './handlers/acl-templates.ts';
 import { whyRoutes } from './handlers/acl-why.ts';
-import { AGENT_ROUTES } from './handlers/agent.ts';
+import { ACL_ROUTES } from './handlers/acl.ts';
 import { AGENT_CHECK_ROUTES } from './handlers/agent-checks.ts';
 import { AGENT_HEALTH_ROUTES } from './handlers/agent-health.ts';
 import { AGENT_INSIGHT_ROUTES } from './handlers/agent-insight.ts';
 import { AGENT_SERVICE_ROUTES } from './handlers/agent-services.ts';
+import { AGENT_ROUTES } from './handlers/agent.ts';
 import { BACKUP_ROUTES } from './handlers/backups.ts';
-import { CATALOG_ROUTES } from './handlers/catalog.ts';
 import { CATALOG_SUM_ROUTES } from './handlers/catalog-sums.ts';
+import { CATALOG_ROUTES } from './handlers/catalog.ts';
 import { CHANGE_LOG_ROUTES } from './handlers/change-log.ts';
 import { COMPARISON_ROUTES } from './handlers/comparison.ts';
 import { CONFIG_ROUTES } from './handlers/config-entry.ts';
@@ -32,13 +33,13 @@ import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
 import { HEALTH_ROUTES } from './handlers/health.ts';
 import { HISTORY_ROUTES } from './handlers/history.ts';
 import { INTENTION_ROUTES } from './handlers/intentions.ts';
-import { INTERNAL_UI_ROUTES } from './handlers/internal-ui.ts';
 import { INTERNAL_UI_SERVICE_ROUTES } from './handlers/internal-ui-services.ts';
+import { INTERNAL_UI_ROUTES } from './handlers/internal-ui.ts';
 import { INVITATION_ROUTES } from './handlers/invitations.ts';
 import { KEY_SHARE_ROUTES } from './handlers/key-shares.ts';
 import { KEYRING_ROUTES } from './handlers/keyring.ts';
-import { KV_ROUTES } from './handlers/kv.ts';
 import { KV_SEARCH_ROUTES } from './handlers/kv-search.ts';
+import { KV_ROUTES } from './handlers/kv.ts';
 import { LACKING_ROUTES } from './handlers/lacking.ts';
 import { MEMBERSHIP_ROUTES } from './handlers/membership.ts';
 import { MONITORING_ROUTES } from './handlers/monitoring.ts';
@@ -100,6 +101,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...FEDERATION_EXPLAIN_ROUTES,
   ...FEDERATION_STATUS_ROUTES,
   ...OVERVIEW_ROUTES,
+  ...ACCESS_ROUTES,
   ...SET_ADDRESS_ROUTES,
   ...CHANGE_LOG_ROUTES,
   ...HISTORY_ROUTES,

@@ -41,6 +41,26 @@ export function hclTextAt(text: string, start: number): { value: unknown; end: n
   return new Parser(text, 'last', Number.POSITIVE_INFINITY).valueAt(start);
 }
 
+/** A value with its offset `at` in the text. A label is a member whose value is the block's body. */
+export type HclNode = { readonly at: number } & (
+  | { readonly scalar: unknown }
+  | { readonly items: readonly HclNode[] }
+  | { readonly members: readonly HclMember[] }
+);
+
+export interface HclMember {
+  readonly name: string;
+  readonly at: number;
+  readonly value: HclNode;
+}
+
+/** Parses HCL or JSON, and keeps all positions and repeated keys. Throws an `HclError`. */
+export function parseHclTree(text: string): HclNode {
+  // This finds all syntax errors, so the second pass can rely on the form of the text.
+  parseHcl(text);
+  return new Parser(text, 'last', Number.POSITIVE_INFINITY).tree();
+}
+
 const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
 const NUMBER = /-?(?:0[xX][0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)/y;
 const BLANK = /\s+|#[^\r\n]*|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//y;
@@ -85,6 +105,44 @@ class Parser {
   valueAt(start: number): { value: unknown; end: number } {
     this.#at = start;
     return { value: this.#value(), end: this.#at };
+  }
+
+  tree(): HclNode {
+    this.#skip();
+    if (this.#text[this.#at] === '{') return this.#node();
+    return { at: this.#at, members: this.#sequence(() => this.#member()) };
+  }
+
+  #node(): HclNode {
+    this.#skip();
+    const at = this.#at;
+    const opening = this.#text[at];
+    if (opening !== '{' && opening !== '[') return { at, scalar: this.#value() };
+    this.#at += 1;
+    return opening === '{'
+      ? { at, members: this.#sequence(() => this.#member()) }
+      : { at, items: this.#sequence(() => this.#node()) };
+  }
+
+  #member(): HclMember {
+    const at = this.#at;
+    const name = this.#key();
+    this.#skip();
+    const next = this.#text[this.#at];
+    if (next === '=' || next === ':') this.#at += 1;
+    else if (next !== '{') return { name, at, value: { at, members: [this.#member()] } };
+    return { name, at, value: this.#node() };
+  }
+
+  /** Reads up to the closing bracket, which is consumed, or to the end. */
+  #sequence<Item>(read: () => Item): readonly Item[] {
+    const items: Item[] = [];
+    for (this.#skip(); !'}]'.includes(this.#text[this.#at] ?? '}'); this.#skip()) {
+      if (this.#text[this.#at] === ',') this.#at += 1;
+      else items.push(read());
+    }
+    this.#at += 1;
+    return items;
   }
 
   /** Parses items up to `close`, which is not consumed, or to the end. */

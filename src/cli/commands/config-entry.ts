@@ -16,6 +16,7 @@ import {
 } from '../../model/json/config-entry-input.ts';
 import { any, decode, encode } from '../../wire/msgpack/schema.ts';
 import type { Disk } from '../../world/world.ts';
+import { watchAccess } from '../access-effect.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import {
   ALL_DATACENTERS_FLAGS,
@@ -121,6 +122,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
           api,
           JSON.stringify({ Kind: entry.kind, Name: entry.name }),
         );
+        const describeEffect = await watchAccess(api, { Kind: entry.kind, Name: entry.name });
         const answer = await attempt(`Error deleting config entry ${name}`, () =>
           api.send('DELETE /v1/config/{kind}/{name}', { ...entry, cas }),
         );
@@ -131,6 +133,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
         }
         const current = partOf(before, (found) => found.current);
         if (announcesRemoval(given, current)) terminal.out(`Config entry deleted: ${name}\n`);
+        terminal.err(await describeEffect());
         terminal.err(await cutOffWarnings(api, { Kind: entry.kind, Name: entry.name }));
         return judged(before, (found) => ({ changed: found?.current !== undefined }));
       }),
@@ -172,6 +175,8 @@ for the whole mesh and for gateways need mesh = "write".`,
       const name = `${entry.Kind}/${entry.Name}`;
       const cas = given.bool('cas') ? (given.int('modify-index') ?? 0) : undefined;
       const before = await lookAtEntry(api, json);
+      const written = { Kind: `${entry.Kind}`, Name: `${entry.Name}` };
+      const describeEffect = await watchAccess(api, written);
       const answer = await attempt(`Error writing config entry ${name}`, () =>
         api.send('PUT /v1/config', { cas }, json),
       );
@@ -182,7 +187,8 @@ for the whole mesh and for gateways need mesh = "write".`,
       const warning =
         entry.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, encode(any, entry)));
       if (warning) terminal.err(`Warning: ${warning}.\n`);
-      terminal.err(await cutOffWarnings(api, { Kind: `${entry.Kind}`, Name: `${entry.Name}` }));
+      terminal.err(await describeEffect());
+      terminal.err(await cutOffWarnings(api, written));
       return judged(before, (found) => difference(found?.current, found?.wanted ?? {}));
     }),
   };

@@ -40,6 +40,7 @@ import {
   type Rows,
   removeFlag,
   report,
+  watchCallers,
   withCallers,
 } from '../service-commands.ts';
 
@@ -57,6 +58,7 @@ const SIDECAR = {
   SidecarPort: 'Of "expose": the port at which the sidecar takes calls.',
   Check: 'Of "expose": the value of -check; absent for auto.',
   IsUnchecked: 'Of "expose": true if nothing checks the service while nobody calls it.',
+  Origin: 'Absent if a command has made it. Else it begins with file, or is follow:GROUP.',
   State: 'listening, no certificate, port in use, nothing at the port, or check fails.',
 };
 const SIDECARS = jsonForm(
@@ -280,6 +282,7 @@ async function expose(api: AgentApi, flags: Flags): Promise<Reported> {
   });
   const before = await lookAtSidecars(api);
   const ofCallers = await callersChange(api, flags, service);
+  const describeEffect = await watchCallers(api, service, ofCallers);
   const made = await api.read('PUT /v1/agent/expose/{service}', { service }, body);
   const { SidecarPort, ID } = made.Sidecar;
   const callers = (made.Callers ?? []).map((name) => (name === '*' ? 'every service' : name));
@@ -294,7 +297,7 @@ async function expose(api: AgentApi, flags: Flags): Promise<Reported> {
     [stateNote(made), uncheckedNote(made.Sidecar), openNote(made, flags), ...(made.Notes ?? [])],
   );
   const change = withCallers(sidecarChange(before, made), ofCallers);
-  return { text: formatted(flags, MADE, made, text), ...change };
+  return { text: formatted(flags, MADE, made, text), effect: await describeEffect(), ...change };
 }
 
 async function reach(api: AgentApi, flags: Flags): Promise<Reported> {

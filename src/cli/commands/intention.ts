@@ -12,6 +12,7 @@ import {
   parseCaller,
 } from '../../model/intention/caller.ts';
 import type { Disk } from '../../world/world.ts';
+import { watchAccess } from '../access-effect.ts';
 import {
   AGENT_FLAGS,
   type AgentApi,
@@ -34,6 +35,7 @@ import { CHANGED, difference, removeUnless, together } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
+import { INTENTION_FIELDS, type Intention } from '../intention-fields.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { lookalikeWarnings, mistakeIn } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
@@ -43,35 +45,8 @@ import { weekdayAndTime } from '../weekday-time.ts';
 const NO_ANSWER = 2;
 const DEFAULT_NAMESPACE = 'default';
 
-interface Intention {
-  readonly ID?: string;
-  readonly Description?: string;
-  readonly SourceNS?: string;
-  readonly SourceName: string;
-  readonly SourcePeer?: string;
-  readonly DestinationNS?: string;
-  readonly DestinationName: string;
-  readonly Action?: string;
-  readonly Permissions?: readonly unknown[] | null;
-  readonly Meta?: Readonly<Record<string, string>> | null;
-  readonly Precedence?: number;
-  readonly CreatedAt?: string;
-}
-
-const FIELDS = {
-  ID: 'Its UUID; null if a config entry has made it.',
-  SourceName: 'The calling service, or *.',
-  SourcePeer: 'The peer of the calling service; null for the federation.',
-  DestinationName: 'The called service, or *.',
-  Action: 'allow or deny; null if it has permissions.',
-  Permissions: 'Its rules for HTTP requests, as in the config entry.',
-  Precedence: 'Of the intentions that match, the highest decides.',
-  Description: 'Its description.',
-  Meta: 'Its metadata, by key.',
-  CreatedAt: 'When it was made, in RFC 3339; null if that is not known.',
-};
-const ONE = jsonForm('The intention.', FIELDS);
-const LIST = jsonForm('A list of the intentions, the highest precedence first.', FIELDS);
+const ONE = jsonForm('The intention.', INTENTION_FIELDS);
+const LIST = jsonForm('A list of the intentions, the highest precedence first.', INTENTION_FIELDS);
 const CHECKED = jsonForm('One object.', { Allowed: 'Whether the connection is allowed.' });
 
 export function intentionCommands(disk: Disk): readonly Command[] {
@@ -192,6 +167,7 @@ removes one, and leaves the decision to one with * or to the default.`,
       if (mistake !== '') terminal.err(`${mistake}\n`);
       const changes: [string, Change][] = [];
       for (const intention of intentions) {
+        const describeEffect = await watchAccess(api, intentionsOf(intention.DestinationName));
         const replaced = flags.bool('replace') ? await replace(api, intention) : undefined;
         changes.push([sidesOf(intention).join(' => '), replaced ?? CHANGED]);
         if (replaced === undefined) {
@@ -201,6 +177,7 @@ removes one, and leaves the decision to one with * or to the default.`,
           );
           terminal.out(`Created: ${text}\n`);
         }
+        terminal.err(await describeEffect());
         terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
         if (intention.Action !== 'deny') continue;
         const { DestinationName: to } = intention;
@@ -453,6 +430,10 @@ const STAY_OPEN = 'Intentions decide on new connections: those that are open sta
 async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [first, destination, ...more] = flags.rest;
   if (first === undefined || more.length > 0) throw new UsageError(ONE_OR_TWO);
+  const describeEffect = await watchAccess(
+    api,
+    intentionsOf(destination?.split('/').at(-1) ?? '*'),
+  );
   const change = await removeUnless(flags, ABSENT.intention, () =>
     attempt('Error deleting the intention', () =>
       destination === undefined
@@ -462,8 +443,10 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   );
   if (!change.changed) return change;
   terminal.out('Intention deleted.\n');
+  const effect = await describeEffect();
+  terminal.err(effect);
   terminal.err(await cutOffWarnings(api, intentionsOf(destination ?? '*')));
-  return { ...change, note: STAY_OPEN };
+  return { ...change, note: effect === '' ? STAY_OPEN : '' };
 }
 
 async function removeByNames(api: AgentApi, source: string, destination: string): Promise<unknown> {

@@ -19,6 +19,7 @@ import {
   modeOf,
   removeFlag,
   report,
+  watchCallers,
   withCallers,
 } from '../service-commands.ts';
 
@@ -78,6 +79,7 @@ async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
   const callers = callersOf(flags);
   const before = await look<readonly { readonly Name: string }[] | null>(api, '/v1/acl/policies');
   const ofCallers = await callersChange(api, flags, service);
+  const describeEffect = await watchCallers(api, service, ofCallers);
   const { Policy } = await api.read('PUT /v1/operator/permits', {
     ...{ node, service },
     allow: callers.join(','),
@@ -89,7 +91,11 @@ async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
     [],
   );
   const own = judged(before, (all) => ({ changed: !all?.some(({ Name }) => Name === Policy) }));
-  return { text: changed(Policy, text), ...withCallers(own, ofCallers) };
+  return {
+    text: changed(Policy, text),
+    effect: await describeEffect(),
+    ...withCallers(own, ofCallers),
+  };
 }
 
 async function listPermits(api: AgentApi, flags: Flags): Promise<string> {

@@ -2,6 +2,7 @@
 
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
+import { watchAccess } from '../access-effect.ts';
 import {
   AGENT_FLAGS,
   type AgentApi,
@@ -52,6 +53,7 @@ async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): P
   if (given === '') throw new UsageError('Missing the required -consumer-peers flag');
   const peers = given.split(',').map((peer) => peer.trim());
   let changed = true;
+  const describeEffect = await watchAccess(api, { Kind: ENTRY.kind, Name: ENTRY.name });
   await changeConfigEntry<Entry>(api, ENTRY, (stored = {}) => {
     const known = stored.Services?.find(({ Name }) => Name === name)?.Consumers ?? [];
     changed = peers.some((peer) => !known.some(({ Peer }) => Peer === peer));
@@ -60,6 +62,7 @@ async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): P
   terminal.out(
     `Successfully exported service ${JSON.stringify(name)} to cluster peers ${JSON.stringify(given)}\n`,
   );
+  terminal.err(await describeEffect());
   for (const peer of flags.string('datacenter') ? [] : await unknownPeers(api, peers)) {
     terminal.err(`There is no peering named ${JSON.stringify(peer)} yet.\n`);
   }

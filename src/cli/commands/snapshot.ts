@@ -2,11 +2,13 @@
 
 import { dirname, extname } from 'node:path';
 import type { RestorePlan } from '../../model/federation/restore-plan.ts';
+import { APPLY_AGAIN, INVENTORY_KEY } from '../../model/fleet/keys.ts';
 import { readArchive } from '../../state/fsm/archive/read.ts';
 import { FileAppender } from '../../world/file-pieces.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, DATACENTER_FLAGS, usingAgent } from '../agent-api.ts';
 import type { Command, Terminal } from '../command.ts';
+import { look } from '../look.ts';
 import { restorePlanText } from '../restore-plan-text.ts';
 import { byteSize, fileArgument, reading } from '../snapshot-file.ts';
 import { snapshotDecodeCommand } from './snapshot-decode.ts';
@@ -154,16 +156,24 @@ were created after the snapshot are lost.`,
             terminal.out(restorePlanText(JSON.parse(plan.toString('utf8')) as RestorePlan));
             return 0;
           }
+          // The token may not outlast the restore, so this is also read before it.
+          const hadFleet = await showsFleet(api);
           const sent = createByteStatus(terminal, 'Restoring');
           await attempt('Error restoring snapshot', () =>
             api.upload('/v1/snapshot', observed(pieces, sent)),
           );
           terminal.out('Restored snapshot\n');
+          if (hadFleet || (await showsFleet(api))) terminal.err(`${APPLY_AGAIN}.\n`);
           return 0;
         });
       });
     },
   };
+}
+
+async function showsFleet(api: AgentApi): Promise<boolean> {
+  const seen = await look(api, `/v1/kv/${INVENTORY_KEY}`);
+  return 'found' in seen && Array.isArray(seen.found);
 }
 
 async function* observed(

@@ -1,8 +1,18 @@
 /** `validate`: checks whether an agent would start with these files. */
 
+import { describeUnchecked } from '../../base/look.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
-import type { World } from '../../world/world.ts';
-import { type Command, CommandError, UsageError } from '../command.ts';
+import { counted } from '../../federation/problems/words.ts';
+import type { Disk, World } from '../../world/world.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import {
+  checkWithoutServer,
+  type FleetSource,
+  looksLikeFleet,
+  parseFleetSource,
+} from '../fleet/source.ts';
 import { refusalText, settingsTable } from '../settings-table.ts';
 
 export function validateCommand(
@@ -22,8 +32,11 @@ exist on this host cause only a warning.
 
 With -plan it also prints each setting with its source, its effect, and
 whether a change needs a restart. "mobius agent -plan" does that for a whole
-command line.`,
-    examples: ['/etc/mobius', '-plan server.hcl'],
+command line.
+
+A fleet's file for "mobius apply" is recognized by its field "hub". Its names,
+ports and tests are checked, and no server is asked.`,
+    examples: ['/etc/mobius', '-plan server.hcl', 'fleet.hcl'],
     parameters: 'FILE_OR_DIRECTORY...',
     argumentKind: 'several',
     flags: [
@@ -39,7 +52,15 @@ command line.`,
       if (flags.rest.length === 0) {
         throw new UsageError('Must specify at least one config file or directory');
       }
-      const request = { ...requestOfPaths(flags.rest, format), introToken };
+      const paths: string[] = [];
+      for (const path of flags.rest) {
+        const bytes = await readIfFile(world.disk, path);
+        if (bytes && looksLikeFleet(bytes))
+          validateFleet(parseFleetSource(path, bytes), flags, terminal);
+        else paths.push(path);
+      }
+      if (paths.length === 0) return 0;
+      const request = { ...requestOfPaths(paths, format), introToken };
       const loaded = await loadPlan(request, world, hostname);
       if (!loaded.ok) throw new CommandError(`Config validation failed: ${refusalText(loaded)}`);
       for (const text of loaded.warnings) terminal.err(`${text}\n`);
@@ -48,4 +69,30 @@ command line.`,
       return 0;
     },
   };
+}
+
+/** A pipe can be read only once. It is left to the reader of configurations, as all errors are. */
+async function readIfFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+  try {
+    return (await disk.inspect(path)).kind === 'file' ? await disk.readFile(path) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function validateFleet(source: FleetSource, flags: Flags, terminal: Terminal): void {
+  if (flags.bool('plan'))
+    throw new UsageError(
+      `For the plan of a fleet's file, run ${inSentence(mobius('apply', { plan: true }, source.path))}.`,
+    );
+  for (const service of checkWithoutServer(source)) {
+    terminal.err(
+      `${describeUnchecked(`who may call ${service}`, 'the file has no such service')}\n`,
+    );
+  }
+  if (flags.bool('quiet')) return;
+  const { sites, services, tests } = source.fleet;
+  terminal.out(
+    `The fleet's file is valid: ${counted(sites.size, 'site')}, ${counted(services.length, 'service')} and ${counted(tests.length, 'test')}.\n`,
+  );
 }

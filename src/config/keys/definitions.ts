@@ -4,6 +4,7 @@ import { ruleIssue } from '../issues.ts';
 import { atStart, bool, duration, int, lacks, live, opaque } from './description.ts';
 
 const LOCAL = 'actors/assembly/local-parts.ts';
+const PORTS = 'actors/mesh/declared-ports.ts';
 const CHECKS = 'actors/agent/check-settings.ts';
 const FIXED = 'the program sets it itself, as in Consul';
 const USE_DISCARD = 'to discard check output use the discard_check_output flag';
@@ -13,6 +14,11 @@ export const DEFINITION_KEYS = {
   services: opaque(live(LOCAL, 'list of services that run on this node')),
   check: opaque(live(LOCAL, 'a check of this node, or of a service')),
   checks: opaque(live(LOCAL, 'list of checks of this node or its services')),
+  expose: opaque(
+    live(PORTS, 'blocks that each offer a port as a service, as `mobius expose` does'),
+  ),
+  reach: opaque(live(PORTS, 'blocks that each open a port to a service, as `mobius reach` does')),
+  follow: opaque(live(PORTS, "blocks that each open the ports of a group in the fleet's file")),
   watches: opaque(
     live('actors/assembly/client-listeners.ts', 'calls programs or servers when data change'),
   ),

@@ -28,6 +28,7 @@ import { failingKey } from '../problems/kinds/calls.ts';
 import { firstFew } from '../problems/words.ts';
 import { incomingCalls, qualifyService, refusalOf } from '../sites/calls.ts';
 import { claimedProblems } from '../sites/claims.ts';
+import { listExpectedSites } from '../sites/expected.ts';
 import { hubIn, isLinked } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import { type CallSources, denied, isDenied } from './calls.ts';
@@ -115,12 +116,14 @@ function unseenPort({ datacenter, lacksPorts }: HealthSources, call: DeclaredCal
 
 /** Why nothing leads to the place that a call names; `undefined` if something does. */
 function wayTo(
-  { reader, datacenter, links, isLost }: HealthSources,
+  { reader, datacenter, links, isLost, nowMs }: HealthSources,
   { place, isPeer }: DeclaredCall,
 ) {
   if (isPeer) {
     const peering = peeringByName(reader, place);
-    if (peering === undefined || !isLive(peering)) return 'unknown';
+    if (peering === undefined || !isLive(peering)) {
+      return listExpectedSites(reader, nowMs).includes(place) ? 'expected' : 'unknown';
+    }
     // Calls to a cluster peer do not use its stream.
     return isLinked(peering) && isLost(peering.ID) ? 'offline' : undefined;
   }

@@ -102,6 +102,7 @@ function seenIn(
     ...{ Since, Cause, Remedy, RemedyParts, Fields },
     Acceptable: health !== 'critical',
     AcceptedAt: '',
+    Alike: null,
     Digest: '',
   };
   return [{ problem, fields }];

@@ -4,6 +4,7 @@
  */
 
 import { serverMembers } from '../../model/cluster/member.ts';
+import { groupAlike } from '../../model/federation/alike-problems.ts';
 import type { DatacenterStatus, Finding } from '../../model/federation/federation-status.ts';
 import {
   type Overview,
@@ -252,7 +253,8 @@ function summaryOf(problems: readonly Problem[], sites: readonly Site[]): string
   ]);
   const unasked = apart === 0 ? '' : ` The shape keeps ${apart} more apart, which cannot be asked.`;
   if (problems.length === 0) return `Everything is well in ${places}.${unasked}`;
-  const of = (health: string) => problems.filter(({ Health }) => Health === health).length;
+  const entries = groupAlike(problems);
+  const of = (health: string) => entries.filter(([{ Health }]) => Health === health).length;
   const parts = [
     of('critical') > 0 && counted(of('critical'), 'problem'),
     of('warning') > 0 && counted(of('warning'), 'warning'),

@@ -10,8 +10,9 @@ import { peerings } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { type Found, found } from '../problems/found.ts';
-import { firstFew } from '../problems/words.ts';
+import { firstFew, listed } from '../problems/words.ts';
 import { claimedProblems } from '../sites/claims.ts';
+import { createPortsJudge, type PortsVerdict } from '../sites/fleet.ts';
 import { outsideKind } from '../sites/places.ts';
 import { isLinked, siteNamed } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
@@ -45,16 +46,18 @@ export interface PeerRow {
 
 export function* peerRows(sources: PeerSources): Steps<readonly PeerRow[]> {
   const rows: PeerRow[] = [];
+  const judgePorts = createPortsJudge(sources.reader);
   for (const peering of peerings(sources.reader).result) {
     // A peering that the peer has ended stays until an operator deletes it.
     if (isLive(peering) || peering.State === PEERING_STATE.TERMINATED) {
-      rows.push(yield* peerRow(sources, peering));
+      const ports = judgePorts(peering.Name, sources.links.get(peering.Name));
+      rows.push(yield* peerRow(sources, peering, ports));
     }
   }
   return rows;
 }
 
-function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
+function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): Steps<PeerRow> {
   const { datacenter, reader, streams, warnings } = sources;
   const { Name } = peering;
   const stream = streams.get(peering.ID);
@@ -66,6 +69,7 @@ function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
     Name,
     Kind: PLACE_KINDS[outsideKind(reader, Name) ?? (isSite ? 'site' : 'peer')].word,
     PeerOf: datacenter,
+    Ports: ports.state,
   };
   if (stream?.isConnected !== true) {
     const lost = isLinked(peering)
@@ -91,13 +95,22 @@ function* peerRow(sources: PeerSources, peering: Peering): Steps<PeerRow> {
     );
   const told = sources.links.get(Name)?.told;
   if (isSite && told) problems.push(...claimedProblems(datacenter, Name, told));
+  const isOld = ports.state === 'unsupported';
+  const isExplained = told?.Details?.Problems.some(({ Kind }) => Kind === 'node.ports');
+  if (isOld || (ports.state === 'different' && !isExplained)) {
+    problems.push(
+      problem(found('site.ports', { peer: Name, groups: listed(ports.groups), isOld })),
+    );
+  }
   const { problem: fault } = stream.facts;
   if (fault !== null) problems.push(problem(fault));
   if (down.length > 0) {
     const fields = { peer: Name, services: firstFew(down), total: down.length, isSite };
     problems.push(problem(found('peering.service-failing', fields)));
   }
-  return { row: Site.of({ ...common, State: 'online', Report: 'current', Services }), problems };
+  const { Backup = null, Releases = [] } = (isSite && told?.Details?.Summary) || {};
+  const columns = { Services, Backup, Releases };
+  return { row: Site.of({ ...common, State: 'online', Report: 'current', ...columns }), problems };
 }
 
 /** A site is expected to be off at times, so this is only a warning. */

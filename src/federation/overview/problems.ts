@@ -40,6 +40,7 @@ export function problemOf(one: Found, placed: Placed = {}): Problem {
     ...{ Kind, Health, Site, Subject, Since, Cause, ...sentRemedy(remedy), Fields },
     Acceptable: Health !== 'critical',
     AcceptedAt: '',
+    Alike: null,
     Digest: '',
   };
 }

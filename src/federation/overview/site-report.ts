@@ -5,12 +5,14 @@
 
 import { SECOND_MS } from '../../base/time.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
+import { groupAlike } from '../../model/federation/alike-problems.ts';
 import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
 import type {
   BackupElsewhere,
   ClosedPort,
   NamedProblem,
   SiteReport,
+  UnmetPort,
   Unregistered,
   Unsaved,
 } from '../../model/federation/overview.ts';
@@ -19,8 +21,7 @@ import { CLAIMED } from '../../model/remedy.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { checksTable, nodesTable, servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { Steps } from '../../world/turns.ts';
-import { inTurns } from '../../world/turns.ts';
+import { inTurns, type Steps } from '../../world/turns.ts';
 import { within } from '../../world/within.ts';
 import { factsOf } from '../backups/names.ts';
 import { ordersIn, resultOrDamageIn } from '../backups/records.ts';
@@ -33,6 +34,7 @@ import type { SiteLinksView } from '../sites/view.ts';
 import type { GatheredPart } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
 import { acceptedIn, withAcceptedKey } from './accepted.ts';
+import { markAlike } from './alike.ts';
 import { type HealthSources, type JudgedCall, judgedCalls } from './call-health.ts';
 import { type CallSources, callProblems } from './calls.ts';
 import { type CatalogHealth, catalogHealth } from './catalog.ts';
@@ -43,6 +45,7 @@ import { type PeerStream, peerRows } from './peers.ts';
 import { namedProblem, worstOf } from './problems.ts';
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
+import { listUnmetProblems } from './unmet-ports.ts';
 import { unregisteredProblem } from './unregistered.ts';
 import { listUnsavedProblems } from './unsaved.ts';
 
@@ -63,6 +66,8 @@ export interface LastReports extends Reports {
 
 /** Of one datacenter. The others are counted in one more problem. */
 const PROBLEMS_MAX = 50;
+/** The same problem in many sites counts once, and so many repetitions are kept besides. */
+const REPETITIONS_MAX = 2_000;
 /** An unchanged catalog is read again after this time, because a missing node becomes offline. */
 const CATALOG_KEPT_MS = 10 * SECOND_MS;
 
@@ -90,6 +95,7 @@ export interface SiteSources {
   readonly refusals: Pick<RecentRefusals, 'pairs' | 'total'>;
   readonly unregistered: Reported<Unregistered>;
   readonly unsaved: Reported<Unsaved>;
+  readonly unmet: Reported<UnmetPort>;
   readonly byDefault: IntentionPolicy;
   readonly ports: Reported<ClosedPort>;
   readonly instances: RemoteInstances;
@@ -177,11 +183,12 @@ export class SiteReporter {
       ...calls.map((one) => withAcceptedKey(one, accepted)),
       ...(status.leading() ? this.#ofAgents() : []),
     ];
+    const sites = new Set(peers.flatMap(({ row }) => (row.Kind === 'site' ? row.Name : [])));
     return {
       ...columns,
       Calls: status.leading() ? refusals.total() : null,
       Backup: backupElsewhere(reader),
-      Problems: limited(datacenter, all, accepted),
+      Problems: limited(datacenter, markAlike(datacenter, sites, all), accepted),
       Peers: peers.map(({ row }) => row),
       Accepted,
     };
@@ -189,13 +196,18 @@ export class SiteReporter {
 
   /** What agents have reported, other than their ports, and whether reports were lost. */
   #ofAgents(): readonly NamedProblem[] {
-    const { status, unregistered, unsaved, ports } = this.#sources;
+    const { status, unregistered, unsaved, unmet, ports } = this.#sources;
     const { datacenter } = status;
     const absent = unregistered
       .all()
       .map((one) => unregisteredProblem({ datacenter, node: one.node }, one));
-    const known = [...absent, ...listUnsavedProblems(datacenter, unsaved)];
-    if (![unregistered, unsaved, ports].some((reports) => reports.isIncomplete())) return known;
+    const known = [
+      ...absent,
+      ...listUnsavedProblems(datacenter, unsaved),
+      ...listUnmetProblems(datacenter, unmet),
+    ];
+    if (![unregistered, unsaved, unmet, ports].some((reports) => reports.isIncomplete()))
+      return known;
     return [...known, unacceptable(namedProblem(foundProblem('report.dropped', { datacenter })))];
   }
 
@@ -238,10 +250,15 @@ export function limited(
       rankOf(a.Health) - rankOf(b.Health) ||
       Number(a.Since < b.Since) - Number(a.Since > b.Since),
   );
-  const others = open.splice(PROBLEMS_MAX).map(({ Problem }) => Problem);
+  const groups = groupAlike(open.map(({ Problem }) => Problem)).slice(0, PROBLEMS_MAX);
+  const repetitions = groups.flatMap((group) => group.slice(1)).slice(0, REPETITIONS_MAX);
+  const kept = new Set([...groups.map(([first]) => first), ...repetitions]);
+  const others = open.flatMap(({ Problem }) => (kept.has(Problem) ? [] : Problem));
+  if (others.length === 0) return problems;
   const rest = foundProblem('report.more', { datacenter, more: others.length });
   const more = namedProblem(rest, { health: worstOf(others) });
-  return [...open, unacceptable(more), ...problems.filter(isQuiet)];
+  const shown = open.filter(({ Problem }) => kept.has(Problem));
+  return [...shown, unacceptable(more), ...problems.filter(isQuiet)];
 }
 
 /** To accept a problem that stands for unseen ones would hide whatever comes to be among them. */

@@ -119,6 +119,7 @@ function problemFrom(found: Explanation, Since: string): Problem {
       Fields: { datacenter: [Site] },
       Acceptable: true,
       AcceptedAt: '',
+      Alike: null,
       Digest: '',
     },
   };

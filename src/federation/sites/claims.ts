@@ -9,7 +9,13 @@ import { shortened } from '../../base/text/detached.ts';
 import { printable } from '../../base/text/printable.ts';
 import { isPlainName } from '../../model/catalog/own-sidecar.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
-import type { ClaimedProblem, LinkDetails, SiteReport } from '../../model/federation/site.ts';
+import type {
+  ClaimedProblem,
+  LinkDetails,
+  SiteReport,
+  SiteSummary,
+} from '../../model/federation/site.ts';
+import { LISTED_PORTS_MAX } from '../../model/fleet/keys.ts';
 import { CLAIMED } from '../../model/remedy.ts';
 import { keyOf, namedProblem } from '../overview/problems.ts';
 import { type Found, found, worded } from '../problems/found.ts';
@@ -22,6 +28,8 @@ export const CLAIMS_MAX = 10;
 export const LINK_CALLS_MAX = 256;
 const TEXT_LENGTH_MAX = 300;
 const KEY_LENGTH_MAX = 200;
+const CELL_LENGTH_MAX = 64;
+const RELEASES_MAX = 3;
 /** Stands for the names in a sentence of an earlier release: only a rule for all names covers it. */
 const ANY_NAME = ['*'];
 
@@ -30,7 +38,10 @@ function plain(text: string): string {
 }
 
 /** Keeps of what a site has sent only what the table declares, and only so much of it. */
-export function checkedDetails(site: string, { Problems, Calls }: LinkDetails): LinkDetails {
+export function checkedDetails(
+  site: string,
+  { Problems, Calls, Summary }: LinkDetails,
+): LinkDetails {
   const checked = ({ Kind, Key, Health, Fields }: ClaimedProblem): ClaimedProblem => {
     const fields = Object.keys(PROBLEMS.get(Kind)?.fields ?? {}).flatMap((name) => {
       const sent = name === 'datacenter' ? [site] : firstFew(Fields?.[name] ?? []);
@@ -46,6 +57,21 @@ export function checkedDetails(site: string, { Problems, Calls }: LinkDetails): 
     Calls: Calls.slice(0, LINK_CALLS_MAX)
       .filter(({ Source, Service, Peer }) => [Source, Service, Peer].every(isPlainName))
       .map(({ Source, Service, Peer }) => ({ Source, Service, Peer, Refusal: '' })),
+    Summary: Summary && checkSummary(Summary),
+  };
+}
+
+function checkSummary({ Releases, Backup, Ports }: SiteSummary): SiteSummary {
+  const cut = (text: string, lengthMax = CELL_LENGTH_MAX) => printable(shortened(text, lengthMax));
+  const { Time = '', Store = '' } = Backup ?? {};
+  const isTime = /^[\dT:.-]{19,23}Z$/.test(Time) && !Number.isNaN(Date.parse(Time));
+  return {
+    Releases: Releases.slice(0, RELEASES_MAX).map((one) => ({ ...one, Release: cut(one.Release) })),
+    Backup: Backup && (isTime || Time === '') ? { Store: cut(Store), Time } : null,
+    Ports: Ports.slice(0, LISTED_PORTS_MAX).map(({ Text, Group }) => ({
+      Text: cut(Text, TEXT_LENGTH_MAX),
+      Group: cut(Group),
+    })),
   };
 }
 

@@ -9,13 +9,13 @@
 
 import { createHash } from 'node:crypto';
 import { serviceRegistrationInput } from '../../agent/local/bodies.ts';
-import type {
-  CheckDefinition,
-  LocalService,
-  LocalView,
-  Registration,
+import {
+  type CheckDefinition,
+  type LocalService,
+  type LocalView,
+  type Registration,
+  selectOwnSidecars,
 } from '../../agent/local/definitions.ts';
-import { selectOwnSidecars } from '../../agent/local/definitions.ts';
 import { registrationOf } from '../../agent/local/registration.ts';
 import { sidecarId } from '../../agent/local/sidecar.ts';
 import { sameValue } from '../../base/same-value.ts';
@@ -23,9 +23,10 @@ import { joinHostPort } from '../../base/text/host-port.ts';
 import {
   EXPOSE_CHECK_META,
   isSocket,
-  REACH_META as META,
+  ORIGIN_META,
   OwnSidecar,
   portCheckViolation,
+  REACH_META as META,
   REACH_PEER_META,
 } from '../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../model/catalog/service-rules.ts';
@@ -55,11 +56,16 @@ export type SidecarState = 'listening' | 'no certificate' | 'port in use';
 
 type Reached = Pick<OwnSidecar, 'As' | 'Service' | 'Datacenter' | 'Host' | 'Port'> & {
   readonly IsPeer?: boolean | undefined;
+  readonly Origin?: string;
 };
 
 type Place = Pick<OwnSidecar, 'Host' | 'Port'>;
 
-type Exposed = Place & { readonly Service: string; readonly Check?: string | undefined };
+type Exposed = Place & {
+  readonly Service: string;
+  readonly Check?: string | undefined;
+  readonly Origin?: string;
+};
 
 export function reachId({ Host, Port }: Place): string {
   if (!isSocket(Host)) return `reach-${Port}`;
@@ -99,7 +105,7 @@ function describePortCheck(place: Place, address: string, choice: string): objec
 
 /** The registration for `expose`. `at` is where its sidecar listens. */
 export function exposedRegistration(
-  { Service, Host, Port, Check: choice = '' }: Exposed,
+  { Service, Host, Port, Check: choice = '', Origin }: Exposed,
   at: Endpoint,
   token: string,
 ): Registration {
@@ -108,9 +114,13 @@ export function exposedRegistration(
     TCP: checkedAt(host, port),
   });
   const [host, SocketPath] = isSocket(Host) ? ['', Host] : [Host, ''];
+  const Meta = {
+    ...(choice && { [EXPOSE_CHECK_META]: choice }),
+    ...(Origin && { [ORIGIN_META]: Origin }),
+  };
   const SidecarService = {
     Port: at.port,
-    ...(choice && { Meta: { [EXPOSE_CHECK_META]: choice } }),
+    ...((choice || Origin) && { Meta }),
     Proxy: { Config: { bind_address: at.address }, ...(host && { LocalServiceAddress: host }) },
     Checks: [
       tcp('Connect Sidecar Listening', at.address, at.port, '10s'),
@@ -214,7 +224,7 @@ function isSameCheck(one: CheckDefinition, other: CheckDefinition): boolean {
 }
 
 export function reachRegistration(
-  { As, Service, Datacenter, IsPeer, Host, Port }: Reached,
+  { As, Service, Datacenter, IsPeer, Host, Port, Origin }: Reached,
   token: string,
 ): Registration {
   const Meta = {
@@ -223,6 +233,7 @@ export function reachRegistration(
     [META.datacenter]: Datacenter,
     ...(IsPeer && { [REACH_PEER_META]: Datacenter }),
     ...(Host && { [META.host]: Host }),
+    ...(Origin && { [ORIGIN_META]: Origin }),
   };
   const body = {
     ID: reachId({ Host, Port }),
@@ -257,6 +268,7 @@ export function registeredSidecars({ services }: LocalView): readonly Registered
 
 export function described({ service }: Pick<LocalService, 'service'>): OwnSidecar {
   const { Kind, ID, Port, Meta, Proxy: proxy } = service;
+  const Origin = Meta?.[ORIGIN_META] ?? '';
   if (Kind === 'connect-proxy') {
     const { DestinationServiceName: As, LocalServiceAddress: address, LocalServicePort } = proxy;
     const ports = {
@@ -266,13 +278,13 @@ export function described({ service }: Pick<LocalService, 'service'>): OwnSideca
     };
     const choice = Meta?.[EXPOSE_CHECK_META] ?? '';
     const Check = portCheckViolation(choice, ports.Host) === undefined ? choice : '';
-    return OwnSidecar.of({ Kind: 'expose', ID, As, Service: As, Check, ...ports });
+    return OwnSidecar.of({ Kind: 'expose', ID, As, Service: As, Check, Origin, ...ports });
   }
   const [As = '', Service = '', Datacenter = '', Host = ''] = Object.values(META).map(
     (key) => Meta?.[key],
   );
   const IsPeer = Meta?.[REACH_PEER_META] !== undefined;
-  return OwnSidecar.of({ Kind: 'reach', ID, As, Service, Datacenter, IsPeer, Host, Port });
+  return OwnSidecar.of({ Kind: 'reach', ID, As, Service, Datacenter, IsPeer, Host, Port, Origin });
 }
 
 export function reachSettings({

@@ -38,6 +38,8 @@ interface LostSidecar extends Sidecar {
 interface Lost {
   readonly servers: readonly string[];
   readonly sidecars: readonly LostSidecar[];
+  /** The sidecars that came from a configuration file. That file opens them again, and no restore. */
+  readonly declared?: readonly Pick<LostSidecar, 'node' | 'As'>[];
   /** Set if the leader's record of its sidecars is damaged, so that only the catalog has them. */
   readonly isRecordDamaged?: true;
 }
@@ -55,7 +57,15 @@ export function lostSidecars(backup: StoreReader, servers: readonly string[]): L
   // A server that was down may be missing from the catalog, but it is still a member.
   const members = membersIn(backup).flatMap(({ name, role }) => (role === 'server' ? [name] : []));
   const damage = stored instanceof Error && ({ isRecordDamaged: true } as const);
-  return { servers: [...servers, ...members], sidecars, ...damage };
+  const declared = servers.flatMap((node) =>
+    describeServices(backup, node).flatMap(({ Origin, As }) => (Origin ? { node, As } : [])),
+  );
+  return {
+    servers: [...servers, ...members],
+    sidecars,
+    ...(declared.length > 0 && { declared }),
+    ...damage,
+  };
 }
 
 /**
@@ -68,8 +78,12 @@ function inCatalog(reader: StoreReader, node: string): readonly Sidecar[] {
       ? ID === reachId(place) && As !== '' && Service !== ''
       : place.Check !== '' ||
         checksOf(reader, node, Service).some(({ Name }) => Name === portCheckName(place));
+  return describeServices(reader, node).filter((one) => one.Origin === '' && isOwn(one));
+}
+
+function describeServices(reader: StoreReader, node: string) {
   const services = nodeServiceList(reader, node).result.Services ?? [];
-  return Array.from(services, (service) => described({ service })).filter(isOwn);
+  return Array.from(services, (service) => described({ service }));
 }
 
 /**
@@ -123,6 +137,10 @@ export function restoredSidecars(
     registrations: lost.sidecars.filter(returns).map(registrationOf),
     notes: [
       ...(lost.isRecordDamaged ? [DAMAGED_RECORD] : []),
+      ...[...new Set(lost.declared?.map(({ node }) => node))].map(
+        (node) =>
+          `${node} had ports from its configuration. They return on the host that is started with the same -config-file`,
+      ),
       ...lost.sidecars.map((one) =>
         returns(one)
           ? `As ${one.node} did, this host runs ${commandOf(one)}`
@@ -138,12 +156,14 @@ export function restoredSidecars(
  * sidecars. Only its permits still show that it had some.
  */
 function missingSidecarNotes(
-  { servers, sidecars }: Lost,
+  { servers, sidecars, declared = [] }: Lost,
   permits: ReadonlySet<string>,
   place: NonNullable<Successor['place']>,
 ): readonly string[] {
   const nodes = new Set([place.node, ...servers].map((node) => node.toLowerCase()));
-  const known = new Set(sidecars.map(({ node, As }) => `${node.toLowerCase()} ${As}`));
+  const known = new Set(
+    [...sidecars, ...declared].map(({ node, As }) => `${node.toLowerCase()} ${As}`),
+  );
   return [...permits]
     .flatMap((description) => hostUseOf(description) ?? [])
     .filter(({ Datacenter, Node }) => Datacenter === place.datacenter && nodes.has(Node))

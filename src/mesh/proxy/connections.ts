@@ -129,11 +129,14 @@ export class ProxyConnections {
     for (const one of [...this.#open]) one.destroy();
   }
 
-  #join([near, far]: Pair, { kind }: ListenerSettings, identity: ProxyIdentity): void {
+  #join([near, far]: Pair, settings: ListenerSettings, identity: ProxyIdentity): void {
+    const { kind } = settings;
     const tally =
-      kind === 'inbound'
+      settings.kind === 'inbound'
         ? this.#tally('service', near, identity)
-        : this.#tally('caller', far, identity);
+        : settings.peer
+          ? this.#options.traffic.of('caller', settings.name, `${PEER_PLACE}${settings.peer}`)
+          : this.#tally('caller', far, identity);
     countConnection(tally);
     const listener: JoinListener = {
       forward: (bytes) => {
@@ -224,7 +227,8 @@ export class ProxyConnections {
       return [near, await this.#options.dialer.dial(upstream, identity)];
     } catch (error) {
       const datacenter = upstream.datacenter || (upstream.nearest ? '' : identity.datacenter);
-      countRefusal(this.#options.traffic.of('caller', upstream.name, datacenter), textOf(error));
+      const place = upstream.peer ? `${PEER_PLACE}${upstream.peer}` : datacenter;
+      countRefusal(this.#options.traffic.of('caller', upstream.name, place), textOf(error));
       turnAway(near);
       throw error;
     }

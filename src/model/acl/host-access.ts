@@ -28,7 +28,11 @@ export type PermitRequest = TypeOf<typeof PermitRequest>;
 export const HostTokenRequest = struct({ Use: HostUse, Token: str, AllowStale: bool });
 export type HostTokenRequest = TypeOf<typeof HostTokenRequest>;
 
-export const HostToken = struct({ Policy: str, AccessorID: str, SecretID: str });
+/** `IsNew` says that this call has made the permit. Earlier releases do not send it. */
+export const HostToken = struct(
+  { Policy: str, AccessorID: str, SecretID: str, IsNew: bool },
+  { omitEmpty: ['IsNew'] },
+);
 export type HostToken = TypeOf<typeof HostToken>;
 
 /** Parts of refusals that callers look for. */

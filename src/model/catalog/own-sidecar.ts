@@ -59,15 +59,37 @@ export function portCheckViolation(check: string, host: string): string | undefi
   return isSocket(host) ? 'the check of a socket must be auto, tcp or none' : undefined;
 }
 
+/** The key in `Meta` of a sidecar that the agent keeps by itself. It has the sidecar's `Origin`. */
+export const ORIGIN_META = 'declared-by';
+export const FILE_ORIGIN = 'file';
+const FOLLOW_ORIGIN = 'follow:';
+
+export function followOrigin(group: string): string {
+  return `${FOLLOW_ORIGIN}${group}`;
+}
+
+/** The group from whose list a sidecar comes; empty for any other origin. */
+export function followedGroup(origin: string): string {
+  return origin.startsWith(FOLLOW_ORIGIN) ? origin.slice(FOLLOW_ORIGIN.length) : '';
+}
+
 export const Exposure = record('Exposure', {
   Host: str,
   Port: u64,
   Allow: list(str),
   /** `auto`, `tcp`, `http:/PATH` or `none`. Empty keeps the present choice, which at first is `auto`. */
   Check: str,
+  /** Only the agent sets this, for a block of its configuration. */
+  Origin: str,
 });
 
-export const Reach = record('Reach', { As: str, Service: str, Datacenter: str, Host: str });
+export const Reach = record('Reach', {
+  As: str,
+  Service: str,
+  Datacenter: str,
+  Host: str,
+  Origin: str,
+});
 
 export const OwnSidecar = record('OwnSidecar', {
   /** `expose` or `reach`. */
@@ -92,6 +114,8 @@ export const OwnSidecar = record('OwnSidecar', {
   Check: optional(str),
   /** For `expose`: whether nothing checks the service while nobody calls it. */
   IsUnchecked: optional(bool),
+  /** Empty if a command has made it; else `follow:GROUP`, or `file` with a digest of its `allow`. */
+  Origin: optional(str),
   /** `listening`, `no certificate` or `port in use`; for `expose` also `nothing at the port` or `check fails`. */
   State: str,
 });

@@ -40,6 +40,8 @@ export const Problem = record('Problem', {
   /** Whether an operator may accept it. A critical problem cannot be accepted. */
   Acceptable: bool,
   AcceptedAt: optional(str),
+  /** Set if several untrusted sites have this problem: the key of them all, and the site of this one. */
+  Alike: optional(pointer(record('AlikeProblems', { Key: str, Site: str }))),
 });
 export type Problem = TypeOf<typeof Problem>;
 
@@ -52,11 +54,11 @@ const RefusedCalls = record('RefusedCalls', { Refused: u64, Seconds: u64 });
 export type RefusedCalls = TypeOf<typeof RefusedCalls>;
 
 /** The newest backup outside the servers' own disks. Both fields are empty if there is none. */
-const BackupElsewhere = record('BackupElsewhere', { Store: str, Time: str });
+export const BackupElsewhere = record('BackupElsewhere', { Store: str, Time: str });
 export type BackupElsewhere = TypeOf<typeof BackupElsewhere>;
 
 /** So many nodes run this release, such as `0.1.0 (18dcdde0)`, `earlier mobius` or `Consul 1.16.4`. */
-const ReleaseCount = record('ReleaseCount', { Release: str, Nodes: u64 });
+export const ReleaseCount = record('ReleaseCount', { Release: str, Nodes: u64 });
 
 /** The columns of a row. Each is `null` if it is not known, or if a site of this kind has none. */
 const SITE_COLUMNS = {
@@ -94,6 +96,8 @@ export const Site = record('Site', {
   ...SITE_COLUMNS,
   /** The most common first; empty if they are not known. */
   Releases: list(ReleaseCount),
+  /** For a site in a fleet's file: `current`, `different`, `unsupported` or `unknown`. */
+  Ports: optional(str),
 });
 export type Site = TypeOf<typeof Site>;
 
@@ -205,6 +209,19 @@ export const UnsavedReport = struct({
   Items: list(Unsaved),
 });
 export type UnsavedReport = TypeOf<typeof UnsavedReport>;
+
+/** A change of its declared ports that a host cannot make. `What` is such as `expose printer`. */
+const UnmetPort = struct({ What: str, Services: list(str), Reason: str });
+export type UnmetPort = TypeOf<typeof UnmetPort>;
+
+/** Replaces the previous report of that node. */
+export const UnmetReport = struct({
+  Datacenter: str,
+  Token: str,
+  Node: str,
+  Items: list(UnmetPort),
+});
+export type UnmetReport = TypeOf<typeof UnmetReport>;
 
 /** Each refusal of an `AcceptRequest` for its key begins with this. */
 export const NOT_ACCEPTED = 'The warning was not accepted';

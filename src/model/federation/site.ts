@@ -17,6 +17,7 @@ import {
 import { WriteRequest } from '../blocks.ts';
 import { optional, record } from '../record.ts';
 import { REMEDY_FIELDS } from '../remedy.ts';
+import { BackupElsewhere, ReleaseCount } from './overview.ts';
 
 export const SiteChallenge = struct({ Nonce: bytes });
 export const SiteProof = struct({ Site: str, Signature: bytes });
@@ -41,6 +42,18 @@ export type ClaimedProblem = TypeOf<typeof ClaimedProblem>;
 const LinkCall = struct({ Source: str, Service: str, Peer: str, Refusal: str });
 export type LinkCall = TypeOf<typeof LinkCall>;
 
+/** What a site says of itself for its row in the hub's status. */
+const SiteSummary = struct({
+  Releases: list(ReleaseCount),
+  Backup: pointer(BackupElsewhere),
+  /** Its ports to other places, in the words of `describePort`, with the group that each comes from. */
+  Ports: list(struct({ Text: str, Group: str })),
+});
+export type SiteSummary = TypeOf<typeof SiteSummary>;
+
+/** Whether a site has the ports of the fleet's file; empty if it is in no group. */
+export type PortsState = '' | 'current' | 'different' | 'unsupported' | 'unknown';
+
 /**
  * What the two ends tell each other only when it has changed. Earlier releases know none of it.
  *
@@ -48,7 +61,15 @@ export type LinkCall = TypeOf<typeof LinkCall>;
  * - from a hub: the calls that lead to the site from `Peer`, and those of the site's own calls that
  *   the hub or a partner would refuse, with `intention` or `protocol` as their `Refusal`
  */
-export const LinkDetails = struct({ Problems: list(ClaimedProblem), Calls: list(LinkCall) });
+export const LinkDetails = struct(
+  {
+    Problems: list(ClaimedProblem),
+    Calls: list(LinkCall),
+    /** A hub of 0.2.0 refuses this field, so a site sends it only after `WantsSummary`. */
+    Summary: pointer(SiteSummary),
+  },
+  { omitEmpty: ['Summary'] },
+);
 export type LinkDetails = TypeOf<typeof LinkDetails>;
 
 /** What a site tells its hub at intervals. The hub shows it as the site's own claim. */
@@ -77,11 +98,13 @@ export const HubNews = struct(
     Partners: list(struct({ Name: str, Key: str })),
     /** Set until the site has sent its `Details` on this link. */
     WantsDetails: bool,
+    /** Set with `WantsDetails` by a hub that takes a `Summary` in them. */
+    WantsSummary: bool,
     Details: pointer(LinkDetails),
     /** When the hub was last restored onto new servers, which lack the backups of its sites; else 0. */
     RestoredAtMs: u64,
   },
-  { omitEmpty: ['WantsDetails', 'Details', 'RestoredAtMs'] },
+  { omitEmpty: ['WantsDetails', 'WantsSummary', 'Details', 'RestoredAtMs'] },
 );
 export type HubNews = TypeOf<typeof HubNews>;
 
@@ -115,5 +138,7 @@ export const SiteStatus = record('SiteStatus', {
   /** What the site says about itself. Nothing here is checked. */
   Servers: u64,
   Problems: list(str),
+  /** A `PortsState`. */
+  Ports: optional(str),
 });
 export type SiteStatus = TypeOf<typeof SiteStatus>;

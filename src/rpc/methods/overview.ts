@@ -16,6 +16,7 @@ import {
   PackedReports,
   type SiteReport,
   SiteReportReply,
+  UnmetReport,
   UnregisteredReport,
   UnsavedReport,
 } from '../../model/federation/overview.ts';
@@ -138,6 +139,17 @@ export const OPERATOR_REPORT_UNSAVED: RpcMethod<UnsavedReport, boolean> = {
   routing: { to: 'leader', access: 'read' },
 };
 
+/** An agent names the ports that are not as declared. The leader keeps that in memory. */
+export const OPERATOR_REPORT_UNMET: RpcMethod<UnmetReport, boolean> = {
+  name: 'Operator.ReportUnmetPorts',
+  request: UnmetReport,
+  reply: bool,
+  effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
+  feature: 'status',
+  needs: { rights: ({ Node }) => [['node:write', Node]] },
+  routing: { to: 'leader', access: 'read' },
+};
+
 function seesCall({ Source, Service, Problem }: CallHealth, may: Authorizer): boolean {
   const nodes = Problem?.Fields?.['node'] ?? [];
   return (
@@ -185,6 +197,8 @@ function nameless({ Problem }: NamedProblem, acceptedAt: string): NamedProblem {
       ...Problem,
       Key: `${Kind}:${Site}:hidden-${AcceptedAt === '' ? Health : 'accepted'}`,
       Subject: '',
+      // The key of a group is a digest of the cause, by which names could be guessed.
+      Alike: Problem.Alike && { Key: `${Kind}:hidden-${Health}`, Site: Problem.Alike.Site },
       Cause: `${Site} has a problem of the kind ${Kind}, with a node or service that this token may not read.`,
       Remedy: 'Use a token that may read all nodes and services.',
       RemedyParts: [],

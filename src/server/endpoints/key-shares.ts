@@ -2,6 +2,7 @@
 
 import { ACL_NOT_FOUND } from '../../acl/errors.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
+import { listExpectedSites } from '../../federation/sites/expected.ts';
 import { outsideKind } from '../../federation/sites/places.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
@@ -132,7 +133,7 @@ async function shareRefusal(
     return `${JSON.stringify(odd.slice(0, 80))} is neither the name of a datacenter nor a pattern such as 'shop-*'`;
   }
   if (To.includes(datacenter)) return `${datacenter} is the source: name other datacenters`;
-  const others = deps.others();
+  const others = [...deps.others(), ...listExpectedSites(store.view(), clock.now())];
   const unknown = To.find((name) => !name.includes('*') && !others.includes(name));
   if (unknown !== undefined) {
     const site = sitesIn(store.view()).find(({ name }) => name === unknown);

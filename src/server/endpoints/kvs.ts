@@ -11,6 +11,7 @@ import { isEmpty } from '../../wire/msgpack/sequence.ts';
 import { inTurns } from '../../world/turns.ts';
 import { applyFor } from '../history/authors.ts';
 import type { Needs, WriteDeps } from './deps.ts';
+import { isFleetWrite, requireFleetRight } from './fleet-writes.ts';
 import { answerRead, leadingCurrent } from './read.ts';
 import { mayLackClaims, refuseReplica } from './replica-writes.ts';
 import { validSessionId } from './session.ts';
@@ -21,6 +22,9 @@ export function kvsEndpoints(deps: KvDeps): readonly ServedMethod[] {
   return [
     serve(method.KVS_APPLY, async (request, origin) => {
       if (request.Op === 'lock' || mayLackClaims(deps)) await leadingCurrent(deps);
+      if (isFleetWrite(deps.store.view(), request.Op, request.DirEnt.Key)) {
+        await requireFleetRight(deps, request.Token);
+      }
       if (!mayApply(deps, request)) return false;
       const raftApply = applyFor(deps, request, origin);
       const response = await raftApply(COMMAND_TYPES.KVS, KVSRequest, request);

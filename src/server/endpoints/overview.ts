@@ -29,6 +29,7 @@ import {
   SiteReporter,
 } from '../../federation/overview/site-report.ts';
 import { LinkTrials } from '../../federation/overview/trials.ts';
+import { UNMET_REPORTS } from '../../federation/overview/unmet-ports.ts';
 import { ABSENCE_REPORTS } from '../../federation/overview/unregistered.ts';
 import { UNSAVED_REPORTS } from '../../federation/overview/unsaved.ts';
 import { ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
@@ -41,13 +42,13 @@ import {
 import type { StatusSources } from '../../federation/status/server-report.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
-import type {
-  AcceptRequest,
-  Overview,
-  Problem,
-  SiteReport,
+import {
+  type AcceptRequest,
+  NOT_ACCEPTED,
+  type Overview,
+  type Problem,
+  type SiteReport,
 } from '../../model/federation/overview.ts';
-import { NOT_ACCEPTED } from '../../model/federation/overview.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import { OPERATOR_DATACENTER_STATUS } from '../../rpc/methods/federation-status.ts';
@@ -82,6 +83,7 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
   const byDefault = intentionsDefault(deps);
   const unregistered = new NodeReports(deps.clock, ABSENCE_REPORTS);
   const unsaved = new NodeReports(deps.clock, UNSAVED_REPORTS);
+  const unmet = new NodeReports(deps.clock, UNMET_REPORTS);
   const ports = new NodeReports(deps.clock, PORT_REPORTS);
   const instances = new RemoteInstances(deps.rpc, deps.clock);
   const reporter = new SiteReporter({
@@ -91,6 +93,7 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
     refusals,
     unregistered,
     unsaved,
+    unmet,
     byDefault,
     ports,
     instances,
@@ -138,10 +141,18 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
     }),
     serve(method.OPERATOR_ACCEPT_WARNING, async (request, origin) => {
       const { Status } = await ofAll({ ...request, MinQueryIndex: 0, MaxQueryTime: 0 }, origin);
-      const stored = keepersOf(Status, request).map((Datacenter) =>
-        deps.rpc.call(method.OPERATOR_STORE_ACCEPTANCE, { ...request, Datacenter }, origin.signal),
+      const alike = [...Status.Problems, ...Status.Accepted].filter(
+        ({ Alike }) => Alike?.Key === request.Key,
       );
-      return (await Promise.all(stored)).includes(true);
+      let isChanged = false;
+      for (const { Key } of alike.length > 0 ? alike : [request]) {
+        const one = { ...request, Key };
+        const stored = keepersOf(Status, one).map((Datacenter) =>
+          deps.rpc.call(method.OPERATOR_STORE_ACCEPTANCE, { ...one, Datacenter }, origin.signal),
+        );
+        if ((await Promise.all(stored)).includes(true)) isChanged = true;
+      }
+      return isChanged;
     }),
     serve(method.OPERATOR_REPORT_UNREGISTERED, ({ Node, Items }) => {
       unregistered.note(Node, Items);
@@ -149,6 +160,10 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
     }),
     serve(method.OPERATOR_REPORT_UNSAVED, ({ Node, Items }) => {
       unsaved.note(Node, Items);
+      return true;
+    }),
+    serve(method.OPERATOR_REPORT_UNMET, ({ Node, Items }) => {
+      unmet.note(Node, Items);
       return true;
     }),
     serve(method.OPERATOR_STORE_ACCEPTANCE, (request) => storeAcceptance(deps, request)),

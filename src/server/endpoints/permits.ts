@@ -129,7 +129,7 @@ function stored(reader: StoreReader, use: HostUse) {
 }
 
 function shown(use: HostUse, { AccessorID, SecretID }: ACLToken): HostToken {
-  return { Policy: policyName(use), AccessorID, SecretID };
+  return { Policy: policyName(use), AccessorID, SecretID, IsNew: false };
 }
 
 function noPermit({ Datacenter, Node, Service }: HostUse): RpcError {
@@ -162,7 +162,8 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
   ];
   const Policies = links.map(({ ID }) => ({ ID, Name: '' }));
   const Description = hostUseDescription(Use);
-  return shown(Use, await createManagedToken(deps, { Description, Policies }));
+  const token = await createManagedToken(deps, { Description, Policies });
+  return { ...shown(Use, token), IsNew: policy === null };
 }
 
 /** The config entries of this server, with the checks that a write of an operator passes. */

@@ -1,6 +1,8 @@
 /** Serves the methods with which operators run and see untrusted sites. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { listExpectedSites } from '../../federation/sites/expected.ts';
+import { createPortsJudge } from '../../federation/sites/fleet.ts';
 import { hubIn, sitesIn } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
@@ -22,16 +24,36 @@ export interface SiteEndpointDeps extends ReadDeps, Needs<'rpc'> {
 
 export function siteEndpoints(deps: SiteEndpointDeps): readonly ServedMethod[] {
   const { store, datacenter, rpc, siteLinks = () => new Map() } = deps;
+  const createDescriber = () => {
+    const judgePorts = createPortsJudge(store.view());
+    return (name: string): SiteStatus => {
+      const end = siteLinks().get(name);
+      return { ...siteStatus(name, datacenter, end), Ports: judgePorts(name, end).state };
+    };
+  };
   return [
     serve(SITE_CALL, async (call, { signal }) => {
       if (deps.backups !== undefined) await refuseForeignKey(deps.backups, call);
       return callSite(siteLinks(), call, signal);
     }),
-    serve(SITE_LOOKUP, ({ Name }) => lookUp(store.view(), siteLinks(), datacenter, Name)),
+    serve(SITE_LOOKUP, ({ Name }) => {
+      const known = lookUp(store.view(), siteLinks(), datacenter, Name);
+      const isKnown = known.IsPeer || known.Refusal !== '';
+      if (isKnown || !listExpectedSites(store.view(), deps.clock.now()).includes(Name))
+        return known;
+      return {
+        ...known,
+        IsPeer: true,
+        IsLinked: true,
+        LinkFault: `The site ${Name} has not joined yet. Its calls begin when it does.`,
+        LinkRemedy: `Start ${Name} with its invitation.`,
+      };
+    }),
     serve(SITE_LIST_OWN, () =>
       sitesIn(store.view())
         .filter(({ hub }) => hub === datacenter)
-        .map(({ name, hub }) => siteStatus(name, hub, siteLinks().get(name))),
+        .map(({ name }) => name)
+        .map(createDescriber()),
     ),
     serve(SITE_LIST, async ({ Token }, { signal }) => {
       const [view, links] = [store.view(), siteLinks()];
@@ -44,9 +66,10 @@ export function siteEndpoints(deps: SiteEndpointDeps): readonly ServedMethod[] {
         return [Datacenter, await rpc.call(SITE_LIST_OWN, request, signal).catch(textOf)] as const;
       };
       const answers = new Map(await Promise.all([...others].map(ask)));
+      const describeOwn = createDescriber();
       return sites.map(({ name: Name, hub: Hub }) => {
         const answer = answers.get(Hub);
-        if (answer === undefined) return siteStatus(Name, Hub, links.get(Name));
+        if (answer === undefined) return describeOwn(Name);
         const why = typeof answer === 'string' ? answer : 'it does not know the site yet';
         const told =
           typeof answer === 'string' ? undefined : answer.find((one) => one.Name === Name);

@@ -27,11 +27,12 @@ import {
 } from './catalog-write.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
+import { isFleetWrite, requireFleetRight } from './fleet-writes.ts';
 import { isHeldWithDelay } from './kvs.ts';
 import { leadingCurrent, queryMeta, readable } from './read.ts';
 import { mayLackClaims, refuseReplica } from './replica-writes.ts';
 
-type TxnDeps = WriteDeps & Needs<'lockDelayMs' | 'lanMembers'>;
+type TxnDeps = WriteDeps & Needs<'acls' | 'lockDelayMs' | 'lanMembers'>;
 
 const TOO_MANY_KEYS =
   `the get-tree operations of a transaction may read at most ${TXN_TREE_KEYS_MAX} keys together: ` +
@@ -45,6 +46,11 @@ export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
       if (request.Ops?.some(({ KV }) => KV?.Verb === 'get-or-empty')) {
         requireFeature(deps, GET_OR_EMPTY);
       }
+      const changesFleet = request.Ops?.some(
+        (op) =>
+          op.KV && isTxnWrite(op) && isFleetWrite(deps.store.view(), op.KV.Verb, op.KV.DirEnt.Key),
+      );
+      if (changesFleet) await requireFleetRight(deps, request.Token);
       const { ops, errors } = preparedOps(deps, request.Ops ?? []);
       if (errors.length > 0) return { Results: null, Errors: errors };
       const failures = locks ? heldLockErrors(deps, ops) : [];

@@ -14,10 +14,12 @@ import {
 } from '../../federation/members/records.ts';
 import type { RestoredTables } from '../../federation/members/restoring.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
+import { hasFleet } from '../../federation/sites/fleet.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { isShared } from '../../model/config-entry/config-entry.ts';
 import { RestoreChange, type RestorePlan } from '../../model/federation/restore-plan.ts';
+import { APPLY_AGAIN } from '../../model/fleet/keys.ts';
 import type { Table } from '../../state/store/table.ts';
 import * as tables from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -61,6 +63,7 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
       ...listLine('The replicas of these shared keys go back too', shares?.holding),
       ...(scope === 'copies' ? secondaryLines(given) : []),
       ...replicationLines(given),
+      ...(scope === 'all' && hasFleet(given.snapshot) ? [`${APPLY_AGAIN}.`] : []),
     ],
   };
 }

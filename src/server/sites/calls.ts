@@ -8,6 +8,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import { listExpectedSites } from '../../federation/sites/expected.ts';
 import { AnsweredError, LINK_LIMITS } from '../../federation/sites/link.ts';
 import { hubIn, type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
@@ -48,7 +49,7 @@ const FOR_OPERATORS =
   /^(ACL|Backup|Catalog|ConfigEntry|ConnectCA|Coordinate|DiscoveryChain|Health|History|HostAccess|Intention|Internal|Invitation|KVS|Operator|Peering|PreparedQuery|Session|Site|Status|Txn)\.|^KeyShare\.(List|Delete)$/;
 const AMONG_SERVERS = ['PreparedQuery.ExecuteRemote', 'Invitation.Redeem', SITE_CALL.name];
 
-export interface SiteCallDeps extends Needs<'store'> {
+export interface SiteCallDeps extends Needs<'store' | 'clock'> {
   readonly links: () => SiteLinksView;
   readonly registry: RpcRegistry;
   readonly rpc: () => RpcCaller;
@@ -64,7 +65,7 @@ export function siteRouting(deps: SiteCallDeps): NonNullable<ForwarderOptions['b
     const view = deps.store.view();
     const site = siteNamed(view, datacenter.toLowerCase());
     const hub = hubIn(view);
-    if (site === undefined && hub === null) return undefined;
+    if (site === undefined && hub === null) return refuseExpected(deps, datacenter.toLowerCase());
     const found = deps.registry.lookup(name);
     if (!found.found) return Promise.reject(new RpcError(found.error));
     const { method } = found.served;
@@ -77,6 +78,14 @@ export function siteRouting(deps: SiteCallDeps): NonNullable<ForwarderOptions['b
     if (site === undefined) return toHub(deps, datacenter.toLowerCase(), method, request, origin);
     return toSite(deps, site, method, request as object, origin);
   };
+}
+
+/** A site that has not joined has no servers yet that could store anything. */
+function refuseExpected({ router, store, clock }: SiteCallDeps, name: string) {
+  if (router().datacenters.some((one) => one.name === name)) return undefined;
+  if (!listExpectedSites(store.view(), clock.now()).includes(name)) return undefined;
+  const why = `the site ${name} has not joined yet. Repeat this when it has`;
+  return Promise.reject(new RpcError(`${NO_PATH_TO_DATACENTER}: ${why}`));
 }
 
 async function toSite(

@@ -95,6 +95,7 @@ export class HubEnd implements LinkServer {
         ...news,
         RestoredAtMs,
         WantsDetails: told.Details === null,
+        WantsSummary: told.Details === null,
         Details: this.#newDetails(news),
       };
     });
@@ -120,7 +121,7 @@ export class HubEnd implements LinkServer {
       { name: this.#site, calls: this.#details.ofSite.Calls },
       Partners.map(({ Name }) => Name),
     );
-    const details = { Problems: [], Calls };
+    const details = { Problems: [], Calls, Summary: null };
     if (sameValue(details, this.#details.ofHub)) return null;
     this.#details.ofHub = details;
     return details;

@@ -11,6 +11,7 @@ import { hasTrait } from '../../federation/problems/table.ts';
 import { isLinked } from '../../federation/sites/records.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { Problem } from '../../model/federation/overview.ts';
+import type { SiteSummary } from '../../model/federation/site.ts';
 import { OPERATOR_OVERVIEW } from '../../rpc/methods/overview.ts';
 import { consumersOf } from '../../state/store/read/exports.ts';
 import { peeringByName } from '../../state/store/read/peering.ts';
@@ -22,11 +23,17 @@ const LASTING_MS = 20 * SECOND_MS;
 /** These follow from how things are set up, and do not pass by themselves. */
 function isSettled({ Kind, Fields }: Problem): boolean {
   return (
-    hasTrait(Kind, 'standing') || hasTrait(Kind, 'call-blocked') || 'isDenied' in (Fields ?? {})
+    // A host reports its ports only after they have failed for a while.
+    Kind === 'node.ports' ||
+    hasTrait(Kind, 'standing') ||
+    hasTrait(Kind, 'call-blocked') ||
+    'isDenied' in (Fields ?? {})
   );
 }
 
 export class OwnProblems {
+  /** The columns of this site's own row, as of the last call of `lasting`. */
+  columns: Omit<SiteSummary, 'Ports'> = { Releases: [], Backup: null };
   readonly #deps: EndDeps;
   readonly #hub: string;
   /** By key: when the problem was first found, on the monotonic clock. */
@@ -54,6 +61,8 @@ export class OwnProblems {
     const { forwarder, store, datacenter: Datacenter, diagnosisToken } = this.#deps;
     const request = DCSpecificRequest.of({ Datacenter, Token: diagnosisToken(), AllowStale: true });
     const { Status } = await forwarder.call(OPERATOR_OVERVIEW, request, signal);
+    const row = Status.Sites.find(({ Name }) => Name === Datacenter);
+    this.columns = { Releases: row?.Releases ?? [], Backup: row?.Backup ?? null };
     const isSeenByHub = ({ Kind, Subject, Site }: Problem): boolean => {
       if (Kind === 'service.failing') return consumersOf(store.view(), Subject).has(this.#hub);
       // The rows of the hub and of other sites are about what the hub knows better.

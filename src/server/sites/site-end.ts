@@ -10,6 +10,7 @@ import { HOUR_MS, NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import { isAuthorityOf } from '../../federation/joining/authority.ts';
 import { callsToPeers } from '../../federation/sites/calls.ts';
 import { CLAIMS_MAX, LINK_CALLS_MAX } from '../../federation/sites/claims.ts';
+import { listReportedPorts } from '../../federation/sites/fleet.ts';
 import type { SiteLink, StreamKind } from '../../federation/sites/link.ts';
 import { type Hub, hubIn, isLinked, writeHub } from '../../federation/sites/records.ts';
 import { ACLToken } from '../../model/acl/acl.ts';
@@ -53,6 +54,7 @@ export class SiteEnd implements LinkServer {
   readonly #heard: (details: LinkDetails) => void;
   /** Whether the hub takes details, and the last ones that it has certainly got. */
   #details: { readonly sent?: LinkDetails } | undefined;
+  #sendsSummary = false;
 
   constructor(
     deps: EndDeps,
@@ -102,6 +104,9 @@ export class SiteEnd implements LinkServer {
         .slice(0, CLAIMS_MAX)
         .map(({ Kind, Key, Health, Fields }) => ({ Kind, Key, Health, Fields })),
       Calls: callsToPeers(store.view(), this.#deps.links()).slice(0, LINK_CALLS_MAX),
+      Summary: this.#sendsSummary
+        ? { Ports: listReportedPorts(store.view()), ...this.#problems.columns }
+        : null,
     };
     const findings = Status.Findings.flatMap(({ Fault }) => Fault?.Cause ?? []);
     const critical = lasting
@@ -123,6 +128,7 @@ export class SiteEnd implements LinkServer {
     const news = decode(HubNews, answer);
     if (news.WantsDetails) this.#details = {};
     else if (details) this.#details = { sent: details };
+    this.#sendsSummary ||= news.WantsSummary;
     this.hasNews ||= news.WantsDetails;
     if (news.Details) this.#heard(news.Details);
     const before = hubIn(store.view());

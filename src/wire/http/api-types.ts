@@ -63,7 +63,7 @@ export interface Operations {
   'GET /v1/agent/connect/ca/leaf/{service}': { values: { service: string; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Schemas['IssuedCert'] };
   'GET /v1/agent/connect/ca/roots': { values: { dc?: Text; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Readonly<{ ActiveRootID: string; TrustDomain: string; Roots: readonly (Schemas['CARoot'])[] }> };
   'PUT /v1/agent/expose/{service}': { values: { service: string }; body: Schemas['ExposureInput']; reply: Schemas['MadeSidecar'] };
-  'DELETE /v1/agent/expose/{service}': { values: { service: string }; body: null; reply: Readonly<{ Permit: string }> };
+  'DELETE /v1/agent/expose/{service}': { values: { service: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string }> };
   'PUT /v1/agent/force-leave/{node}': { values: { node: string; prune?: Flag; wan?: Flag }; body: null; reply: null };
   'GET /v1/agent/health/service/id/{id}': { values: { id: string; format?: Text }; body: null; reply: Readonly<{ AggregatedStatus: string; Service: Schemas['AgentServiceOfAgent'] | null; Checks: readonly (Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[] | null; Type: unknown; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: unknown; PeerName?: string; CreateIndex: number; ModifyIndex: number }>)[] | null }> };
   'GET /v1/agent/health/service/name/{service}': { values: { service: string; format?: Text }; body: null; reply: readonly (Readonly<{ AggregatedStatus: string; Service: Schemas['AgentServiceOfAgent'] | null; Checks: readonly (Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[] | null; Type: unknown; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: unknown; PeerName?: string; CreateIndex: number; ModifyIndex: number }>)[] | null }>)[] };
@@ -76,7 +76,7 @@ export interface Operations {
   'GET /v1/agent/metrics/stream': { values: Record<string, never>; body: null; reply: null };
   'GET /v1/agent/monitor': { values: { loglevel?: Text; logjson?: Flag }; body: null; reply: null };
   'PUT /v1/agent/reach/{port}': { values: { port: string }; body: Schemas['ReachInput']; reply: Schemas['MadeSidecar'] };
-  'DELETE /v1/agent/reach/{port}': { values: { port: string }; body: null; reply: Readonly<{ Permit: string }> };
+  'DELETE /v1/agent/reach/{port}': { values: { port: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string }> };
   'GET /v1/agent/recording': { values: { node?: Text; dc?: Text }; body: null; reply: Schemas['Recording'] };
   'GET /v1/agent/recording/{file}': { values: { file: string; node?: Text; dc?: Text }; body: null; reply: null };
   'PUT /v1/agent/reload': { values: Record<string, never>; body: null; reply: null };
@@ -145,6 +145,7 @@ export interface Operations {
   'DELETE /v1/history/exclusions': { values: { dc?: Text; prefix?: Text }; body: null; reply: null };
   'PUT /v1/history/undo': { values: { dc?: Text; id?: Text; at?: Text; kind?: Text; name?: Text; prefix?: Text; force?: Flag; 'dry-run'?: Flag; planned?: Whole }; body: null; reply: Schemas['UndoPlan'] };
   'GET /v1/imported-services': { values: { stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text }; body: null; reply: readonly (Schemas['ImportedService'])[] };
+  'GET /v1/internal/access': { values: { dc?: Text; service?: Text }; body: null; reply: Readonly<{ Intentions: readonly (Readonly<{ SourceName: string; SourcePeer: string; DestinationName: string; Action: string }>)[]; Exports: readonly (Readonly<{ Service: string; Peers: readonly (string)[] }>)[]; Default: string; Primary: string; Hidden: string }> };
   'POST /v1/internal/acl/authorize': { values: { dc?: Text }; body: readonly (Schemas['ACLAuthorizationRequestInput'] | null)[]; reply: readonly (Schemas['ACLAuthorizationResponse'])[] };
   'POST /v1/internal/acl/why': { values: { dc?: Text }; body: Schemas['WhyInput']; reply: Readonly<{ AccessorID: string; Description: string; Allowed: boolean; Reasons: readonly (Readonly<{ Right: string; Name: string; Allowed: boolean; Source: string; Rule: string; Remedy: string }>)[]; Unnamed: number; Status: number }> };
   'GET /v1/internal/barred': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Barred'] };
@@ -281,6 +282,7 @@ export interface Schemas {
   AgentServiceInput: Readonly<{ Kind?: string | null; ID?: string | null; Service?: string | null; Tags?: readonly (string | null)[] | null; Address?: string | null; TaggedAddresses?: Readonly<Record<string, Schemas['ServiceAddressInput'] | null>> | null; Meta?: Readonly<Record<string, string | null>> | null; Port?: number | null; Ports?: readonly (Schemas['ServicePortInput'] | null)[] | null; SocketPath?: string | null; Weights?: Schemas['WeightsInput'] | null; EnableTagOverride?: boolean | null; Locality?: Schemas['LocalityInput'] | null; Proxy?: Schemas['ConnectProxyConfigInput'] | null; Connect?: Schemas['ServiceConnectInput3'] | null; PeerName?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null; ContentHash?: string | null; Datacenter?: string | null }>;
   AgentServiceOfAgent: Readonly<{ Kind?: string; ID: string; Service: string; Tags: readonly (string)[]; Meta: Readonly<Record<string, string>>; Port: number; Ports?: readonly (Schemas['ServicePortOfAgent'])[] | null; Address: string; TaggedAddresses?: Readonly<Record<string, Schemas['ServiceAddressOfAgent']>> | null; SocketPath?: string; Weights: Schemas['WeightsOfAgent']; EnableTagOverride: boolean; Locality?: Schemas['LocalityOfAgent'] | null; ContentHash?: string; Proxy?: Schemas['ConnectProxyConfigOfAgent'] | null; Connect?: Schemas['ServiceConnectOfAgent'] | null; Datacenter: string }>;
   AgentTokenInput: Readonly<{ Token?: string | null }>;
+  AlikeProblems: Readonly<{ Key: string; Site: string }>;
   AssignServiceManualVIPsRequestInput: Readonly<{ Service?: string | null; ManualVIPs?: readonly (string | null)[] | null; Datacenter?: string | null }>;
   AutopilotConfiguration: Readonly<{ CleanupDeadServers: boolean; LastContactThreshold: string; MaxTrailingLogs: number; MinQuorum: number; ServerStabilizationTime: string; RedundancyZoneTag: string; DisableUpgradeMigration: boolean; UpgradeVersionTag: string; CreateIndex: number; ModifyIndex: number }>;
   AutopilotConfigurationInput: Readonly<{ CleanupDeadServers?: boolean | null; LastContactThreshold?: string | number | null; MaxTrailingLogs?: number | null; MinQuorum?: number | null; ServerStabilizationTime?: string | number | null; RedundancyZoneTag?: string | null; DisableUpgradeMigration?: boolean | null; UpgradeVersionTag?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
@@ -349,7 +351,7 @@ export interface Schemas {
   ExposePathInput: Readonly<{ ListenerPort?: number | null; Path?: string | null; LocalPathPort?: number | null; Protocol?: string | null; ParsedFromCheck?: boolean | null }>;
   ExposePathOfAgent: Readonly<{ ListenerPort?: number; Path?: string; LocalPathPort?: number; Protocol?: string; ParsedFromCheck: boolean }>;
   ExposePathStored: Readonly<{ ListenerPort?: number; Path?: string; LocalPathPort?: number; Protocol?: string; ParsedFromCheck?: boolean }>;
-  ExposureInput: Readonly<{ Host?: string | null; Port?: number | null; Allow?: readonly (string | null)[] | null; Check?: string | null }>;
+  ExposureInput: Readonly<{ Host?: string | null; Port?: number | null; Allow?: readonly (string | null)[] | null; Check?: string | null; Origin?: string | null }>;
   FaultStatus: Readonly<{ ID: string; Hop: string; Datacenter: string; Cause: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null; Digest?: string }>;
   FederationStateResponseStored: Readonly<{ State: Schemas['FederationStateStored'] | null; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
   FederationStateStored: Readonly<{ Datacenter: string; MeshGateways?: readonly (Schemas['CheckServiceNodeStored'])[] | null; UpdatedAt: string; PrimaryModifyIndex: number; CreateIndex: number; ModifyIndex: number }>;
@@ -418,7 +420,7 @@ export interface Schemas {
   NodeTxnOpInput: Readonly<{ Verb?: string | null; Node?: Schemas['NodeInput'] | null }>;
   OpenInvitation: Readonly<{ Datacenter: string; ID: string; Kind: string; Name: string; ExpiresAt: string; MadeBy: string; Ends: boolean }>;
   Overview: Readonly<{ Health: string; Summary: string; Datacenter: string; Time: string; Problems: readonly (Schemas['Problem'])[] | null; Accepted: readonly (Schemas['Problem'])[] | null; Sites: readonly (Schemas['Site'])[] | null }>;
-  OwnSidecar: Readonly<{ Kind: string; ID: string; As: string; Service: string; Datacenter: string; IsPeer?: boolean; Host: string; Port: number; SidecarPort: number; Check?: string; IsUnchecked?: boolean; State: string }>;
+  OwnSidecar: Readonly<{ Kind: string; ID: string; As: string; Service: string; Datacenter: string; IsPeer?: boolean; Host: string; Port: number; SidecarPort: number; Check?: string; IsUnchecked?: boolean; Origin?: string; State: string }>;
   PeerRoute: Readonly<{ Names: readonly (string)[] | null; Servers?: readonly (string)[] | null; Remote?: readonly (string)[] | null; Callers?: readonly (string)[] | null; Local?: string; Service?: string; Peer?: string; Refusal?: string }>;
   Peering: Readonly<{ ID: string; Name: string; DeletedAt?: string | null; Meta?: Readonly<Record<string, string>> | null; State: string; PeerID?: string; PeerCAPems?: readonly (string)[]; PeerServerName?: string; PeerServerAddresses?: readonly (string)[]; ManualServerAddresses?: readonly (string)[]; StreamStatus: Readonly<{ ImportedServices: readonly (string)[] | null; ExportedServices: readonly (string)[] | null; LastHeartbeat: string | null; LastReceive: string | null; LastSend: string | null; Address?: string; Fault?: Readonly<{ ID: string; Cause: string; Remedy: string; Since?: string | null; NextAttempt?: string | null }> | null }>; CreateIndex: number; ModifyIndex: number; Remote: Readonly<{ Partition: string; Datacenter: string; Locality?: Readonly<{ Region: string; Zone: string }> | null }> }>;
   PeeringEstablishRequestInput: Readonly<{ PeerName?: string | null; Partition?: string | null; Meta?: Readonly<Record<string, string | null>> | null; PeeringToken?: string | null }>;
@@ -431,7 +433,7 @@ export interface Schemas {
   PreparedQueryExecuteResponseStored: Readonly<{ Service: string; Nodes: readonly (Schemas['CheckServiceNodeStored'])[]; DNS: Schemas['QueryDNSOptionsStored']; Datacenter: string; PeerName?: string; Failovers: number; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
   PreparedQueryExplainResponse: Readonly<{ Query: Schemas['PreparedQuery']; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
   PreparedQueryInput: Readonly<{ ID?: string | null; Name?: string | null; Session?: string | null; Token?: string | null; Template?: Schemas['QueryTemplateOptionsInput'] | null; Service?: Schemas['ServiceQueryInput'] | null; DNS?: Schemas['QueryDNSOptionsInput'] | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
-  Problem: Readonly<{ Key: string; Kind: string; Health: string; Site: string; Subject?: string; Since?: string; Cause: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null; Digest?: string; Acceptable: boolean; AcceptedAt?: string }>;
+  Problem: Readonly<{ Key: string; Kind: string; Health: string; Site: string; Subject?: string; Since?: string; Cause: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null; Digest?: string; Acceptable: boolean; AcceptedAt?: string; Alike?: Schemas['AlikeProblems'] | null }>;
   ProofKeysInput: Readonly<{ Keys?: Readonly<Record<string, string | null>> | null }>;
   QueryDNSOptions: Readonly<{ TTL: string }>;
   QueryDNSOptionsInput: Readonly<{ TTL?: string | null }>;
@@ -444,7 +446,7 @@ export interface Schemas {
   QueryTemplateOptionsInput: Readonly<{ Type?: string | null; Regexp?: string | null; RemoveEmptyTags?: boolean | null }>;
   RaftConfigurationResponse: Readonly<{ Servers: readonly (Schemas['RaftServer'])[] | null; Index: number }>;
   RaftServer: Readonly<{ ID: string; Node: string; Address: string; Leader: boolean; ProtocolVersion: string; Voter: boolean }>;
-  ReachInput: Readonly<{ As?: string | null; Service?: string | null; Datacenter?: string | null; Host?: string | null }>;
+  ReachInput: Readonly<{ As?: string | null; Service?: string | null; Datacenter?: string | null; Host?: string | null; Origin?: string | null }>;
   RecordDifference: Readonly<{ Table: string; Name: string; OnlyOn: string; Fields: readonly (string)[] | null }>;
   RecordDifferences: Readonly<{ Between: readonly (string)[] | null; Count: number; Records: readonly (Schemas['RecordDifference'])[] | null }>;
   RecordedNode: Readonly<{ Node: string; Role: string; State: string; Key: string; Since: string; Status: string; Address: string; Release: string; OfflineSince: string }>;
@@ -496,8 +498,8 @@ export interface Schemas {
   ServiceTxnOpInput: Readonly<{ Verb?: string | null; Node?: string | null; Service?: Schemas['AgentServiceInput'] | null }>;
   Session: Readonly<{ ID: string; Name: string; Node: string; LockDelay: number; Behavior: string; TTL: string; NodeChecks: readonly (string)[] | null; ServiceChecks: readonly (Schemas['ServiceCheck'])[] | null; Checks?: readonly (string)[] | null; CreateIndex: number; ModifyIndex: number }>;
   SessionInput: Readonly<{ ID?: string | null; Name?: string | null; Node?: unknown; LockDelay?: unknown; Behavior?: string | null; TTL?: string | null; NodeChecks?: unknown; ServiceChecks?: readonly (Schemas['ServiceCheckInput'] | null)[] | null; Checks?: unknown; CreateIndex?: number | null; ModifyIndex?: number | null; Datacenter?: string | null }>;
-  Site: Readonly<{ Name: string; Kind: string; PeerOf?: string; Primary: boolean; Health: string; State: string; Since?: string; Report: string; LastSeen?: string; ReportedAt?: string; Servers: Schemas['Tally'] | null; Nodes: Schemas['Tally'] | null; Services: Schemas['Tally'] | null; Calls: Schemas['RefusedCalls'] | null; Backup: Schemas['BackupElsewhere'] | null; Releases: readonly (Schemas['ReleaseCount'])[] | null }>;
-  SiteStatus: Readonly<{ Name: string; Hub: string; State: string; Since?: string; Address?: string; Healthy: boolean; Cause?: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null; Servers: number; Problems: readonly (string)[] | null }>;
+  Site: Readonly<{ Name: string; Kind: string; PeerOf?: string; Primary: boolean; Health: string; State: string; Since?: string; Report: string; LastSeen?: string; ReportedAt?: string; Servers: Schemas['Tally'] | null; Nodes: Schemas['Tally'] | null; Services: Schemas['Tally'] | null; Calls: Schemas['RefusedCalls'] | null; Backup: Schemas['BackupElsewhere'] | null; Releases: readonly (Schemas['ReleaseCount'])[] | null; Ports?: string }>;
+  SiteStatus: Readonly<{ Name: string; Hub: string; State: string; Since?: string; Address?: string; Healthy: boolean; Cause?: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null; Servers: number; Problems: readonly (string)[] | null; Ports?: string }>;
   StoreContent: Readonly<{ Store: string; Error: string; Backups: readonly (Schemas['StoredBackup'])[]; Kept: readonly (Schemas['KeptCopy'])[] }>;
   StoreStatus: Readonly<{ Store: string; Name: string; Error: string; Warning: string; Lack: string; Remark: string }>;
   StoredBackup: Readonly<{ Name: string; Bytes: number; Node: string }>;

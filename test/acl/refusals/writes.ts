@@ -14,6 +14,7 @@ import { INTERNAL_EVENT_FIRE } from '../../../src/rpc/methods/internal.ts';
 import { MEMBERSHIP_EXCHANGE } from '../../../src/rpc/methods/membership.ts';
 import {
   OPERATOR_CLOSED_PORTS,
+  OPERATOR_REPORT_UNMET,
   OPERATOR_REPORT_UNREGISTERED,
   OPERATOR_REPORT_UNSAVED,
   OPERATOR_STORE_ACCEPTANCE,
@@ -283,6 +284,7 @@ export function callsOnly(csr: string): readonly Call[] {
     [HISTORY_NOTE_SIDECAR, { ...HISTORY_NOTE_SIDECAR.request.zero(), Node: 'n1' }],
     [OPERATOR_CLOSED_PORTS, { ...OPERATOR_CLOSED_PORTS.request.zero(), Node: 'n1' }],
     [OPERATOR_REPORT_UNREGISTERED, { ...OPERATOR_REPORT_UNREGISTERED.request.zero(), Node: 'n1' }],
+    [OPERATOR_REPORT_UNMET, { ...OPERATOR_REPORT_UNMET.request.zero(), Node: 'n1' }],
     [OPERATOR_REPORT_UNSAVED, { ...OPERATOR_REPORT_UNSAVED.request.zero(), Node: 'n1' }],
     [RESTART_REFUSE, { ...RESTART_REFUSE.request.zero(), Node: 'n1' }],
     [SITE_CALL, SITE_CALL.request.zero()],

@@ -114,6 +114,7 @@ describe('the tree of an agent', () => {
         supervisor.local  one-for-one, 5
           absence-report
           unsaved-report
+          unmet-report
           port-report
           local-view
           checks
@@ -123,6 +124,7 @@ describe('the tree of an agent', () => {
         supervisor.listeners  one-for-one, 5
           http-listener
           own-sidecars
+          declared-ports
           watches
           server-certificate
           process.sidecars
@@ -153,6 +155,7 @@ describe('the tree of an agent', () => {
         supervisor.local  one-for-one, 5
           absence-report
           unsaved-report
+          unmet-report
           port-report
           local-view
           checks
@@ -162,6 +165,7 @@ describe('the tree of an agent', () => {
         supervisor.listeners  one-for-one, 5
           http-listener
           own-sidecars
+          declared-ports
           watches
           process.sidecars
         supervisor.joiners  one-for-one, 5

@@ -83,7 +83,7 @@ describe('a link', () => {
           Problems: [],
           Wanted: [],
           Known: [],
-          Details: { Calls: [], Problems: [] },
+          Details: { Calls: [], Problems: [], Summary: { Releases: [], Backup: null, Ports: [] } },
         },
       },
     });
@@ -96,7 +96,7 @@ describe('a link', () => {
           Problems: [],
           Wanted: [],
           Known: [],
-          Details: { Calls: [], Problems: [] },
+          Details: { Calls: [], Problems: [], Summary: null },
         },
       },
     });

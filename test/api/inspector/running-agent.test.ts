@@ -70,7 +70,14 @@ it('shows a check that turns critical', async () => {
 
 it('shows a reload, and one that fails', async () => {
   expect((await agent.reload(SETTINGS)).status).toBe(200);
-  const receivers = ['agent', 'local-services', 'http-listener', 'watches', 'dns-listener'];
+  const receivers = [
+    'agent',
+    'local-services',
+    'http-listener',
+    'watches',
+    'declared-ports',
+    'dns-listener',
+  ];
   expect(listed(await pageWith('reload', 'idle.applied'), /reload/)).toEqual([
     'http configuration.reload → reload',
     'reload is reading',

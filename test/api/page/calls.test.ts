@@ -9,6 +9,7 @@ import {
   servicesOf,
 } from '../../../src/api/page/app/views/calls/graph.ts';
 import { layoutOf, NARROW, WIDE } from '../../../src/api/page/app/views/calls/layout.ts';
+import { joinSiteArrows } from '../../../src/api/page/app/views/calls/site-groups.ts';
 import type { Intention } from '../../../src/api/page/app/views/intentions/rules.ts';
 import { problemOf } from '../../../src/federation/overview/problems.ts';
 import { type Found, found } from '../../../src/federation/problems/found.ts';
@@ -183,4 +184,24 @@ it('keeps all nodes and labels inside the drawing and apart, also with cycles', 
     });
   }
   expect([...wrong]).toEqual([]);
+});
+
+it('invents no local call from a row that lacks its site', () => {
+  const rows = ['stock@', 'stock@shop'].map((to) =>
+    call('till@shop', to, { SeenBy: 'caller', Refused: 1 }),
+  );
+  const arrows = arrowsOf(rows, known([]), [declared(undefined, { Place: 'kiosk' })]);
+  expect(arrows.map(({ to }) => to.id)).toEqual(['stock@kiosk']);
+});
+
+it('draws the same call of many sites once, and one that differs by itself', () => {
+  const sites = ['a', 'b', 'c', 'd'];
+  const rows = sites.map((site) =>
+    call(`till@${PEER_PLACE}${site}`, 'stock@hub', { Connections: 2 }),
+  );
+  const intentions = sites.slice(1).map((SourcePeer) => ({ ...ALLOWED[0], SourcePeer }));
+  expect(joinSiteArrows(arrowsOf(rows, known(intentions)))).toMatchObject([
+    { from: { id: 'till@a' }, verdict: 'denied' },
+    { from: { id: 'till@3 sites' }, verdict: 'allowed', connections: 6, sites: ['b', 'c', 'd'] },
+  ]);
 });

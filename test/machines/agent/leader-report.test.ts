@@ -12,6 +12,7 @@ import { modelTest } from '../../support/model-test.ts';
 
 const PORT = { Source: 'till', Service: 'stock', Place: '', Port: '127.0.0.1:1', IsTaken: true };
 const ABSENCE = { Kind: 'service', ID: 'web', Service: 'web', Cause: 'invalid', Text: '' };
+const UNMET = { What: 'follow shops', Services: [], Reason: 'no list' };
 const UNSAVED = { What: 'registrations', Error: 'ENOSPC' };
 
 test('the model reaches every state and transition of a report', () => {
@@ -22,6 +23,7 @@ test('the model reaches every state and transition of a report', () => {
       ...[[], [PORT]].map((items) => ({ type: 'closed-ports.changed', items })),
       ...[[], [ABSENCE]].map((items) => ({ type: 'absences.changed', items })),
       ...[[], [UNSAVED]].map((items) => ({ type: 'unsaved.changed', items })),
+      ...[[], [UNMET]].map((items) => ({ type: 'unmet-ports.changed', items })),
       ...['delivered', 'failed', 'unknown'].map((output) => ({
         type: 'xstate.done.actor.0.leader-report.sending',
         output,

@@ -263,7 +263,8 @@ it('takes for routine only the changes that agents and servers make by themselve
   );
   expect(routine.map(({ name }) => name).sort()).toEqual([
     ...['Coordinate.Update', 'FederationState.Push', 'Membership.Exchange'],
-    ...['Operator.ClosedPorts', 'Operator.ReportUnregistered', 'Operator.ReportUnsaved'],
+    ...['Operator.ClosedPorts', 'Operator.ReportUnmetPorts'],
+    ...['Operator.ReportUnregistered', 'Operator.ReportUnsaved'],
     'Secrets.Exchange',
     ...['Session.Renew', 'Site.Report', 'Traffic.Report'],
   ]);

@@ -30,7 +30,7 @@ function routing(leader: Leader, more: object = {}) {
     ...leader,
     rpc: () => ({ call: noting({ Body: REPLY }) }),
     pool: { call: noting('of the leader') },
-    router: () => ({ leading: true, leader: null }),
+    router: () => ({ leading: true, leader: null, datacenters: [] }),
     isOwnServer: ({ servername }: TlsHandshake) => servername === 'own',
     ...more,
   } as unknown as SiteCallDeps);

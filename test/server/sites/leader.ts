@@ -62,6 +62,7 @@ export class Leader extends Datacenter {
     Findings: [] as object[],
     Datacenters: [{ Servers: [1, 2, 3] }],
     Problems: [] as object[],
+    Sites: [],
   };
   /** What accepts the connections to each address. All others are refused. */
   readonly listeners = new Map<string, (stream: TestStream) => void>();

@@ -87,6 +87,9 @@ test('the metrics of a site are those of one datacenter, under its own name', ()
 
 describe('a report of a site', () => {
   const SUGGESTS = 'The untrusted site shop suggests, for its own hosts: ';
+  const asText = (text: string) => [
+    expect.objectContaining({ Text: SUGGESTS + text, Program: '' }),
+  ];
 
   test.each(['Operator.Any', 'Site.List', 'Backup.Status', 'Backup.Order', 'Backup.SetProofKeys'])(
     'such as %s cannot name another sender',
@@ -106,9 +109,16 @@ describe('a report of a site', () => {
     [{ 'a\n': ['\u001b', { b: '\r' }] }, { 'a\\u000a': ['\\u001b', { b: '\\u000d' }] }],
     [
       { Remedy: 'run\n', RemedyParts: [{ Program: 'rm' }] },
-      { Remedy: `${SUGGESTS}run\\u000a`, RemedyParts: [] },
+      { Remedy: `${SUGGESTS}run\\u000a`, RemedyParts: asText('run\\u000a') },
     ],
-    [[{ remedy: 'run', remedyParts: [1] }], [{ remedy: `${SUGGESTS}run`, remedyParts: [] }]],
+    [
+      [{ remedy: 'run', remedyParts: [1] }],
+      [{ remedy: `${SUGGESTS}run`, remedyParts: asText('run') }],
+    ],
+    [
+      { Remedy: 'Run "mobius kv get $(id)".' },
+      { Remedy: expect.stringMatching(/^[^$]*not safe to paste[^$]*$/) },
+    ],
     ['\n', '\\u000a'],
   ])('loses its control characters and commands (%#)', (reply, shown) => {
     expect(taken('Operator.Any', reply).shown).toEqual(shown);

@@ -48,6 +48,15 @@ export const ELSEWHERE: Readonly<Record<string, string>> = {
 
 const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
+function fleetFile(suspended: string, port: number): string {
+  return `hub = "hub"
+    group "kiosks" {
+      sites = ["kiosk-1", "kiosk-2"], suspended = ["${suspended}"], keys = ["menus/"]
+      reach "ledger.hub" { as = "till", port = ${port} }
+    }
+    service "ledger" { allow = ["till@kiosk-*"] }`;
+}
+
 export const FILES: Readonly<Record<string, string>> = {
   '/data/.bashrc': '',
   '/data/jwt.json': JSON.stringify({
@@ -57,6 +66,8 @@ export const FILES: Readonly<Record<string, string>> = {
   '/data/web.hcl': 'Kind = "service-defaults"\nName = "web"\nProtocol = "http"\n',
   '/data/intentions.json':
     '{"Kind":"service-intentions","Name":"books","Sources":[{"Name":"web","Action":"allow"}]}',
+  '/data/fleet.hcl': fleetFile('kiosk-2', 15_001),
+  '/data/edited-fleet.hcl': fleetFile('kiosk-1', 15_002),
   '/data/ca.json': '{"Provider":"consul","Config":{"LeafCertTTL":"48h"}}',
   '/data/keys.json': '[{"key":"a","value":"MQ=="},{"key":"b","flags":7,"value":"Mg=="}]',
 };
@@ -93,6 +104,9 @@ export const CASES: Readonly<Record<string, Case>> = {
   'acl token clone': { before: [TOKEN], lines: ['-accessor-id=$ID'] },
   'acl token update': { before: [TOKEN], lines: ['-accessor-id=$ID -append-service-identity=db'] },
   'acl token delete': { before: [TOKEN], lines: ['-accessor-id=$ID'] },
+  apply: {
+    lines: ['-yes -invitations=/data/invitations /data/fleet.hcl', '-yes /data/edited-fleet.hcl'],
+  },
   'backup key': { lines: ['-recovery-key=/data/recovery.key'] },
   'backup to': {
     before: ['backup key -recovery-key=/data/recovery.key'],

@@ -52,9 +52,16 @@ const NO_PEERING: Exception = {
   line: 'no command refuses it',
 };
 
+const NO_FLEET: Exception = {
+  reason:
+    "a fleet's file lists only sites; a file is needed to ask, as in test/cli/fleet/plan.test.ts",
+  line: 'no command refuses it',
+};
+
 const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   admit: outside((place) => ['federation admit', place]),
   apart: outside((place, primary) => ['federation shape', `-apart=${place}:${primary}`]),
+  applyFile: { hub: NO_FLEET, spoke: NO_FLEET, peer: NO_FLEET },
   backUp: {
     peer: { reason: OWN_FEDERATION, line: (place) => ['backup to', place] },
   },

@@ -47,7 +47,7 @@ function ways(scene: SiteScene, { caller, service, at }: Call) {
   const command = (line: string) => async () =>
     expect(await scene.run(at, `intention ${line} ${service}`, await scene.tokenOf(at))).toEqual({
       exit: 0,
-      text: expect.not.stringContaining('export'),
+      text: expect.not.stringMatching(/does not export|is exported/),
     });
   const route = (verb: 'PUT' | 'DELETE', Action?: string) => () =>
     scene.own(at, verb, `${EXACT}?source=${caller}&destination=${service}`, Action && { Action });

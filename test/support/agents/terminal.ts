@@ -39,9 +39,13 @@ export interface RecordedRun {
 const ADVICE =
   /^(Replaced: |Nothing was changed: |Intentions decide on new|No agent runs there).*\n?/gm;
 
+/** The sentences on who gains or loses a call. */
+const EFFECT =
+  /^(\S+ (gains|loses) \S+\.$|Connections to \S+ that are open|The denial \S+ => ).*\n?/gm;
+
 /** Standard error without what mobius adds to the texts of Consul, whose own is `recorded`. */
 export function withoutAdvice(stderr: string, recorded = ''): string {
-  const said = stderr.replace(ADVICE, '');
+  const said = stderr.replace(ADVICE, '').replace(EFFECT, '');
   return recorded.includes('[usage') ? said : said.replace(/\nUsage: [\s\S]*/, '');
 }
 

@@ -3,11 +3,12 @@
 import { setMaxListeners } from 'node:events';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { openFlightRecorder, recordedLog } from '../../../actors/flight-recorder.ts';
-import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { placeGateway } from '../../../src/cli/federated/gateway-place.ts';
 import { followingToken } from '../../../src/cli/federated/gateway-token.ts';
+import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { loadNodePlan } from '../../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../../src/cli/federated/readiness.ts';
+import { readAgain } from '../../../src/config/reload.ts';
 import { type Invitation, readInvitation } from '../../../src/federation/joining/invitation.ts';
 import {
   hasGateway,
@@ -42,6 +43,8 @@ export class InvitedHost {
   readonly settings = new Map<string, unknown>(QUIET_GOSSIP);
   /** Whether the next start has a flight recorder, as real processes do. */
   records = false;
+  /** Whether a reload reads `settings` again, from the next start on. */
+  reloads = false;
   readonly #simulation: Simulation;
   readonly #address: string;
   readonly #wanAddress: string;
@@ -114,7 +117,9 @@ export class InvitedHost {
     if (opened === undefined) throw new Error(`${this.name} has not joined`);
     const managed = await foundAgainIfEmpty(world, files, opened);
     const sources = { paths: [], defaults: this.settings, flags: new Map() };
-    const loaded = await loadNodePlan(await nodeSettings(managed), sources, world);
+    const ofNode = await nodeSettings(managed);
+    const load = () => loadNodePlan(ofNode, sources, world);
+    const loaded = await load();
     if (!loaded.ok) throw new Error(loaded.text);
     const { plan } = loaded;
     const mebibytesMax = this.records ? plan.recorder.mebibytesMax : 0;
@@ -130,6 +135,7 @@ export class InvitedHost {
     const own = { plan, material: loaded.tls };
     const agent = await startSimulatedAgent(world, log, own, {
       managed,
+      ...(this.reloads && { readAgain: () => readAgain(load, loaded.settings) }),
       capture,
       recordings,
       gatewayClient: hasGateway(managed.record)

@@ -53,6 +53,7 @@ export const PRODUCED_IN: KindsBy = {
     copy.keys.behind copy.keys.empty-source copy.keys.own-keys copy.keys.refused`,
   'simulation/access/gateway-rights.test.ts': 'gateway.address-refused gateway.stray',
   'simulation/catalog/unsaved.test.ts': 'node.unsaved',
+  'simulation/sites/fleet.test.ts': 'node.ports site.ports',
   'simulation/consensus/data-comparison.test.ts': 'server.data-differs',
   'simulation/consensus/refused-registrations.test.ts': 'service.unregistered',
   'simulation/consensus/store-quota.test.ts': 'store.filling store.full',

@@ -1,7 +1,7 @@
 /**
- * Names what stays of an `expose` whose registration is refused. The permit and the intentions are
- * written first, since the registration needs the token. They are not taken back, because another
- * sidecar may have come to rely on them.
+ * Cleans up after an `expose` or `reach` whose registration is refused. The permit is written first,
+ * since the registration needs its token, and is taken back here if this request has made it. The
+ * intentions stay, as after `expose -remove`: they apply to all instances of the service.
  */
 
 import { textOf } from '../../../base/errors/text.ts';
@@ -10,23 +10,29 @@ import { withoutFullStop } from '../../../federation/problems/words.ts';
 import type { HostToken } from '../../../model/acl/host-access.ts';
 import { HttpError } from '../message.ts';
 
-interface Granted {
+export interface Granted {
   readonly Service: string;
   readonly node: string;
   readonly access: HostToken;
   readonly Allow: readonly string[] | null;
 }
 
-export function withLeftovers(error: unknown, { Service, node, access, Allow }: Granted): unknown {
+/** Rejects with `error`, to which it adds what stays. `revoke` resolves with whether the permit is gone. */
+export async function takeBackPermit(
+  error: unknown,
+  { Service, node, access, Allow }: Granted,
+  revoke: () => Promise<boolean>,
+): Promise<never> {
   const permit = inSentence(mobius('permit', { remove: true }, node, Service));
   const intention = inSentence(mobius('intention delete', {}, blank('CALLER'), Service));
+  const stays = access.IsNew ? !(await revoke()) : access.AccessorID !== '';
   const left = [
-    access.AccessorID !== '' && `The permit for ${Service} stays: ${permit} removes it.`,
+    stays && `The permit for ${Service} stays: ${permit} removes it.`,
     Allow?.length && `The intentions of -allow stay: ${intention} removes one.`,
   ].filter(Boolean);
-  if (left.length === 0) return error;
+  if (left.length === 0) throw error;
   const text = [`${withoutFullStop(textOf(error))}.`, ...left].join(' ');
-  return error instanceof HttpError
+  throw error instanceof HttpError
     ? new HttpError(error.status, text)
     : new Error(text, { cause: error });
 }

@@ -11,6 +11,7 @@ import {
   sidecarAccess,
   useOf,
 } from '../../../mesh/own/access.ts';
+import { exposedPlaceViolation, listenerPlaceViolation } from '../../../mesh/own/addresses.ts';
 import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
 import { type LoopEnd, loopViolation } from '../../../mesh/own/loop.ts';
 import {
@@ -20,7 +21,7 @@ import {
   reachRegistration,
   registeredSidecars,
 } from '../../../mesh/own/registrations.ts';
-import { socketViolation, takenSocket } from '../../../mesh/own/sockets.ts';
+import { takenSocket } from '../../../mesh/own/sockets.ts';
 import { UPSTREAM_HOST } from '../../../mesh/proxy/settings.ts';
 import { walkCall } from '../../../mesh/troubleshoot/call.ts';
 import {
@@ -43,11 +44,10 @@ import {
   portCheckViolation,
   Reach,
 } from '../../../model/catalog/own-sidecar.ts';
-import { isAnyAddress } from '../../../model/catalog/service-rules.ts';
 import { type CallEnds, problemOfCall } from '../../../model/federation/declared-calls.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
 import { allowedCallers, intentionFor } from '../../../model/intention/enforced.ts';
-import { ipFamily, isLoopback } from '../../../model/ip.ts';
+import { isLoopback } from '../../../model/ip.ts';
 import { list, object, str } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
@@ -65,8 +65,9 @@ import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
-import { withLeftovers } from './own-sidecar-leftovers.ts';
+import { type Granted, takeBackPermit } from './own-sidecar-leftovers.ts';
 import { onBehalfOf, sidecarNotes } from './own-sidecar-notes.ts';
+import { chooseOrigin, omitDeniedCallers, requireOrigin } from './own-sidecar-origins.ts';
 import {
   missingPlaceNotes,
   notesOf,
@@ -79,8 +80,7 @@ import { withStatus } from './permits.ts';
 /** The answer waits this long for the sidecar, so that the next command can use it. */
 const LISTEN_MS = 10_000;
 const CHECKS_MS = 1_000;
-const PORT_MAX = 65_535;
-const NAME_LENGTH_MAX = 253;
+const ORIGIN = { origin: text('Only the agent sets this, for a block of its configuration.') };
 
 const sidecarsJson = list(jsonOf(OwnSidecar));
 const madeJson = jsonOf(MadeSidecar);
@@ -113,6 +113,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
       'DELETE /v1/agent/expose/{service}': {
         says: 'Removes an exposed service with its sidecar.',
         effect: changesNamed('service'),
+        parameters: ORIGIN,
         reply: removedJson,
         handler: (http, context, name) =>
           remove(http, context, ({ Kind, As }) => Kind === 'expose' && As === name),
@@ -129,6 +130,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
       'DELETE /v1/agent/reach/{port}': {
         says: 'Closes a port that leads to a service. A socket is named by its ID without `reach-`.',
         effect: changesNamed('port'),
+        parameters: ORIGIN,
         reply: removedJson,
         handler: (http, context, port) =>
           remove(http, context, ({ ID }) => ID === `reach-${Number(port) || port}`),
@@ -195,18 +197,6 @@ function otherHost(http: HttpRequest, caller: SidecarCaller, given: string): str
   );
 }
 
-function targetViolation(host: string): string | undefined {
-  const isName =
-    host.length <= NAME_LENGTH_MAX && /^([a-z\d_][\w-]*\.)*[a-z][\w-]*\.?$/i.test(host);
-  const isValid = host === '' || isName || (ipFamily(host) !== 0 && !isAnyAddress(host));
-  return isValid ? undefined : 'the host must be a DNS name, or one IP address';
-}
-
-function listenerViolation(host: string): string | undefined {
-  const isValid = host === '' || ipFamily(host) !== 0;
-  return isValid ? undefined : 'the address must be an IP address of this host, or 0.0.0.0 for all';
-}
-
 /** For a running sidecar: the same rights as for starting it. */
 function requireControl({ may, isAgent }: SidecarCaller, { As }: OwnSidecar): void {
   if (isAgent || may === undefined || may.allows('acl:write') || may.allows('service:write', As))
@@ -226,11 +216,6 @@ function refuse(...violations: readonly (string | undefined)[]): void {
 
 function refuseLoop({ local, agent }: HttpContext, added: LoopEnd): void {
   refuse(loopViolation(added, registeredSidecars(local.view()), agent.own.datacenter));
-}
-
-function portViolation(port: number): string | undefined {
-  const isPort = Number.isInteger(port) && port >= 1 && port <= PORT_MAX;
-  return isPort ? undefined : `the port must be a number from 1 to ${PORT_MAX}`;
 }
 
 function shown(context: HttpContext, { token: _, ...one }: RegisteredSidecar): OwnSidecar {
@@ -262,41 +247,46 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
   const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
   requireNearOrKnown(http, caller);
-  const { Host: given, Port, Allow, Check: chosen } = await decodedBody(http, exposureInput);
+  const body = await decodedBody(http, exposureInput);
+  const { Host: given, Port, Check: chosen } = body;
+  const named = body.Allow ?? [];
   const Host = otherHost(http, caller, given);
-  refuse(
-    isSocket(Host) ? socketViolation(Host, Port) : (targetViolation(Host) ?? portViolation(Port)),
-  );
-  refuse(ownNameViolation(Service), callersViolation(Allow ?? []));
+  refuse(exposedPlaceViolation({ Host, Port }));
+  refuse(ownNameViolation(Service), callersViolation(named));
   refuseLoop(context, { Kind: 'expose', Service, Datacenter: '', Host, Port });
   const host = hostOf(context);
   const is = ({ Kind, As }: OwnSidecar) => Kind === 'expose' && As === Service;
   const known = find(context, is);
   const Check = chosen === DEFAULT_PORT_CHECK ? '' : chosen || (known?.Check ?? '');
   refuse(portCheckViolation(Check, Host));
+  const Origin = chooseOrigin(known, { Host, Port, Check }, body.Origin);
+  const Allow = body.Origin
+    ? await omitDeniedCallers(context, caller.token, Service, named)
+    : named;
   const Notes = [
     ...(await exposedPortNotes(host.world.network, { Service, Host, Port })),
-    ...(await peerCallerNotes(context, caller.token, Allow ?? [])),
+    ...(await peerCallerNotes(context, caller.token, Allow)),
   ];
   if (known === undefined) {
     requireUnused(context, Service, `${Service}-sidecar-proxy`);
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
   }
-  const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, Allow ?? []).catch(
+  const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, Allow).catch(
     withStatus,
   );
   await inTurn(host, async () => {
     const port = find(context, is)?.SidecarPort ?? (await freeSidecarPort(context, host, Port));
     const at = { address: host.bindAddress, port };
-    const registration = exposedRegistration({ Service, Host, Port, Check }, at, access.SecretID);
-    await context.local.registerService(registration, 'replace');
-  }).catch((error: unknown) => {
-    throw withLeftovers(error, { Service, node: context.agent.own.node, access, Allow });
-  });
+    const exposed = { Service, Host, Port, Check, Origin };
+    await context.local.registerService(
+      exposedRegistration(exposed, at, access.SecretID),
+      'replace',
+    );
+  }).catch(cleanUp(http, context, { Service, access, Allow }));
   note(
     { Kind: 'expose', As: Service, Service, Datacenter: '', Host, Port },
-    { allow: Allow ?? [], check: chosen },
+    { allow: Allow, check: chosen },
   );
   const intentions = await intentionsTo(context, access.SecretID, Service);
   const Callers = allowedCallers(intentions, intentionsDefault(context));
@@ -335,11 +325,10 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
   const Port = /^\d+$/.test(digits) ? Number(digits) : 0;
-  const { As, Service, Datacenter: named, Host: given } = await decodedBody(http, reachInput);
+  const body = await decodedBody(http, reachInput);
+  const { As, Service, Datacenter: named, Host: given } = body;
   const Host = otherHost(http, caller, given);
-  refuse(
-    isSocket(Host) ? socketViolation(Host, Port) : (listenerViolation(Host) ?? portViolation(Port)),
-  );
+  refuse(listenerPlaceViolation({ Host, Port }));
   refuse(ownNameViolation(As), serviceNameViolation(Service));
   const host = hostOf(context);
   const { Datacenter, peer } = await placeNamed(context, caller.token, named);
@@ -347,6 +336,7 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   const is = ({ ID }: OwnSidecar) => ID === reachId(wanted);
   const [what, argument] = isSocket(Host) ? ['path', Host] : ['port', digits];
   const known = find(context, is);
+  const Origin = chooseOrigin(known, wanted, body.Origin);
   if (known === undefined) {
     requireUnused(context, reachId(wanted));
     const problem = await (isSocket(Host)
@@ -368,7 +358,9 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
     const all = [...ofPort, ...(Notes ?? [])];
     return answer(context, is, access, { ...more, ...(all.length > 0 && { Notes: all }) });
   };
-  await context.local.registerService(reachRegistration(wanted, access.SecretID), 'replace');
+  await context.local
+    .registerService(reachRegistration({ Origin, ...wanted }, access.SecretID), 'replace')
+    .catch(cleanUp(http, context, { Service: As, access, Allow: [] }));
   note({ Kind: 'reach', ...wanted }, { allow: [] });
   // The intentions of a site or a peer are its own.
   if (peer !== undefined) return made({ Notes: notesOf(peer) });
@@ -400,8 +392,11 @@ async function answer(
     if (found === undefined) throw new HttpError(409, 'another request has removed it meanwhile');
     return shown(context, found);
   };
-  await holdsWithin(context.clock, LISTEN_MS, () => now().State !== 'no certificate');
-  await holdsWithin(context.clock, CHECKS_MS, () => now().State === 'listening');
+  // The agent opens its declared ports one after the other, and none should wait for another.
+  if (now().Origin === '') {
+    await holdsWithin(context.clock, LISTEN_MS, () => now().State !== 'no certificate');
+    await holdsWithin(context.clock, CHECKS_MS, () => now().State === 'listening');
+  }
   return jsonAnswer(madeJson.text(MadeSidecar.of({ Sidecar: now(), Policy, AccessorID, ...more })));
 }
 
@@ -412,6 +407,7 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   const found = find(context, is);
   if (found === undefined) throw new HttpError(404, 'This host has no such sidecar.');
   requireControl(caller, found);
+  requireOrigin(found, http.query.get('origin'));
   await context.local.deregisterService(found.Kind === 'expose' ? found.Service : found.ID);
   await context.local.deregisterService(found.ID);
   const said = (Permit: string) => {
@@ -421,14 +417,27 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
   if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
   if (!caller.may.allows('acl:write')) return said('kept');
-  const request = PermitRequest.of({ Use: useOf(context, found.As), Token: caller.token });
+  return said(await revokePermit(http, context, found.As));
+}
+
+function revokePermit(http: HttpRequest, context: HttpContext, name: string) {
+  const Token = tokenOf(http, context.agent);
   return onBehalfOf(http, context)
-    .rpc.call(HOST_REVOKE, request)
+    .rpc.call(HOST_REVOKE, PermitRequest.of({ Use: useOf(context, name), Token }))
     .then(
-      (existed) => said(existed ? 'deleted' : ''),
+      (existed) => (existed ? 'deleted' : ''),
       // The port is closed although the primary does not answer.
-      () => said('kept'),
+      () => 'kept',
     );
+}
+
+/** Handles the failure of a registration. A permit stays if a sidecar has come to use it. */
+function cleanUp(http: HttpRequest, context: HttpContext, granted: Omit<Granted, 'node'>) {
+  const revoke = async () =>
+    find(context, ({ As }) => As === granted.Service) === undefined &&
+    (await revokePermit(http, context, granted.Service)) !== 'kept';
+  const { node } = context.agent.own;
+  return (error: unknown) => takeBackPermit(error, { node, ...granted }, revoke);
 }
 
 async function troubleshoot(

@@ -116,7 +116,7 @@ export const CALL_PROBLEMS = {
     ...DECLARED,
     means:
       'a port of `reach` leads to a datacenter, site or peer that is offline, is kept apart or does not exist',
-    fields: { ...DECLARED.fields, why: ['offline', 'apart', 'unknown'] },
+    fields: { ...DECLARED.fields, why: ['offline', 'apart', 'unknown', 'expected'] },
     formerKey: asFailing,
     follows: AFTER_OUTAGE,
     cause: (one) =>
@@ -124,9 +124,12 @@ export const CALL_PROBLEMS = {
         offline: `${callOf(one)}: ${one.place} is not reached.`,
         apart: `${callOf(one)}: the shape of the federation keeps the two apart.`,
         unknown: `${callOf(one)}: ${one.datacenter} knows no place of that name.`,
+        expected: `${callOf(one)}: the site ${one.place} has not joined yet.`,
       })[one.why],
     remedy({ datacenter, source, service, place, why }) {
       const remove = advice`run ${mobius('reach', { remove: true }, `${service}.${place}`)} on the host of ${source}.`;
+      if (why === 'expected')
+        return advice`Start ${place} with its invitation. The calls then begin by themselves.`;
       if (why === 'offline') return advice`Bring ${place} back. If it is gone for good, ${remove}`;
       return why === 'apart'
         ? advice`If they should talk, run ${mobius('federation shape', { direct: [`${datacenter}:${place}`] })}. Otherwise ${remove}`

@@ -132,6 +132,24 @@ export const CATALOG_PROBLEMS = {
     remedy: () =>
       advice`Free space there, or repair the disk or its permissions. The agent then saves them within seconds. A restart before that can undo their latest changes.`,
   }),
+  'node.ports': problem({
+    means: 'a host cannot keep a port as [its configuration or a followed list](fleet.md) says',
+    health: 'warning',
+    traits: [],
+    subject: 'node',
+    fields: {
+      datacenter: 'name',
+      node: 'node',
+      services: 'services',
+      what: 'text',
+      error: 'text',
+    },
+    follows: [],
+    cause: ({ datacenter, node, what, error }) =>
+      sentence(`The node ${node} in ${datacenter} cannot ${what}: ${error}`),
+    remedy: () =>
+      advice`Remove that cause, or correct the host's configuration or the fleet's file. The agent keeps trying.`,
+  }),
   'node.failing': problem({
     ...OF_NODE,
     means: 'a check of the node itself fails',

@@ -63,6 +63,19 @@ export const SITE_PROBLEMS = {
     remedy: ({ peer }) =>
       advice`${mobius('status')} on a host of ${peer} shows each problem with its remedy.`,
   }),
+  'site.ports': problem({
+    ...OF_SITE,
+    means: "a site does not have the ports that [the fleet's file](fleet.md) gives it",
+    fields: { peer: 'name', groups: 'text', isOld: 'flag' },
+    cause: ({ peer, groups, isOld }) =>
+      isOld
+        ? `The site ${peer} runs an earlier release, which cannot open the ports of ${groups}.`
+        : `The site ${peer} does not have the ports of ${groups} as the fleet's file says.`,
+    remedy: ({ isOld }) =>
+      isOld
+        ? advice`Upgrade it first, and then add a follow block to its configuration.`
+        : advice`A server of the site needs a follow block for each group in its configuration. If it has one and cannot open a port, the reason appears here within a minute.`,
+  }),
   'site.link-down': problem({
     ...UNLINKED,
     means: 'at a site: the link that leads to its hub, or to another site, is down',

@@ -27,11 +27,13 @@ interface SweepCase {
   readonly warns?: string;
   /** Objects that may stay, if the command says so. */
   readonly leaves?: { readonly objects: RegExp; readonly saying: RegExp };
+  /** Objects that a failed run may leave in a state between, until it is repeated. */
+  readonly passes?: RegExp;
   /** Only steps with such a name are failed. */
   readonly steps?: RegExp;
 }
 
-export interface SweptLine extends Pick<SweepCase, 'warns' | 'leaves' | 'steps'> {
+export interface SweptLine extends Pick<SweepCase, 'warns' | 'leaves' | 'passes' | 'steps'> {
   readonly command: string;
   readonly line: string;
   readonly effect: Effect;
@@ -62,6 +64,7 @@ const PERMIT = {
 };
 
 const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
+  apply: { passes: /^kv\/\?recurse fleet\/applied|^config\/exported-services/ },
   expose: { leaves: PERMIT },
   'federation admit': { before: ['federation remove -yes west'], asks: 'server' },
   'federation expel': { asks: 'server' },

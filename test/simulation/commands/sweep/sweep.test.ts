@@ -28,6 +28,7 @@ const USUAL_SAMPLE: Readonly<Record<string, RegExp>> = {
   'services register /data/service.json': /replace \/data\/checks.* #2: (lasting error|crash)/,
   'intention create -replace -deny web': /overview\/calls #1: error/,
   'intention create -replace -deny till': /exported-services.* #1: error/,
+  'apply -yes /data/edited': /PUT \/v1\/config #1: lost answer/,
   'keyring -install': /s1-0 replace .*local.keyring #1: lasting error/,
   'operator join-primary': /ACL.PolicyList #1: lasting error/,
 };

@@ -139,7 +139,12 @@ export async function runTrial(
     await stage.restart();
     const found = isDone
       ? await awaitObjects(stage, [sound.after], 'reported as done, but', excused)
-      : await awaitObjects(stage, [sound.before, sound.after], 'half made', excused);
+      : await awaitObjects(
+          stage,
+          [sound.before, sound.after],
+          'half made',
+          excused ?? swept.passes,
+        );
     const hasChanged = listStrayObjects(found, [sound.before]).length > 0;
     const isMade = hasChanged && listStrayObjects(found, [sound.after]).length === 0;
     if (isMade && !isDone && fault.failure === 'lost answer' && !SAYS_MAY_BE_DONE.test(printed)) {

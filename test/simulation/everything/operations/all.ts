@@ -3,6 +3,7 @@
 import type { Operation } from '../operation.ts';
 import { admit } from './admit.ts';
 import { apart } from './apart.ts';
+import { applyFile } from './apply.ts';
 import { backUp } from './back-up.ts';
 import { deny } from './deny.ts';
 import { expel } from './expel.ts';
@@ -11,15 +12,15 @@ import { goBack } from './go-back.ts';
 import { joinDatacenter, joinNode } from './join.ts';
 import { loseMajority } from './lose-majority.ts';
 import { peer } from './peer.ts';
-import { promote } from './promote.ts';
 import { promoteByForce } from './promote-by-force.ts';
+import { promote } from './promote.ts';
 import { remove } from './remove.ts';
 import { repairLog } from './repair-log.ts';
 import { restart } from './restart.ts';
-import { restore } from './restore.ts';
 import { restoreFromDirectory } from './restore-from-directory.ts';
 import { restoreTwice } from './restore-twice.ts';
 import { restoreWithoutKeeperServer } from './restore-without-keeper-server.ts';
+import { restore } from './restore.ts';
 import { rotate } from './rotate.ts';
 import { setAddress } from './set-address.ts';
 import { share } from './share.ts';
@@ -29,6 +30,7 @@ import { undo } from './undo.ts';
 const BY_NAME = {
   admit,
   apart,
+  applyFile,
   backUp,
   deny,
   expel,

@@ -1,15 +1,17 @@
 /** The operator's commands as `src/main.ts` has them, with a simulated client in place of HTTP. */
 
 import type { Command, CommandClient } from '../../../../src/cli/command.ts';
+import { applyCommand } from '../../../../src/cli/commands/apply.ts';
 import { backupCommands } from '../../../../src/cli/commands/backup.ts';
+import { clusterCommands } from '../../../../src/cli/commands/cluster.ts';
 import { configEntryCommands } from '../../../../src/cli/commands/config-entry.ts';
 import { exposeCommands } from '../../../../src/cli/commands/expose.ts';
 import { federationCommands } from '../../../../src/cli/commands/federation.ts';
 import { historyCommands } from '../../../../src/cli/commands/history.ts';
 import { intentionCommands } from '../../../../src/cli/commands/intention.ts';
 import { joinPrimaryCommands } from '../../../../src/cli/commands/join-primary.ts';
-import { kvCommands } from '../../../../src/cli/commands/kv.ts';
 import { kvShareCommands } from '../../../../src/cli/commands/kv-share.ts';
+import { kvCommands } from '../../../../src/cli/commands/kv.ts';
 import { compareCommand } from '../../../../src/cli/commands/operator-compare.ts';
 import { peeringCommands } from '../../../../src/cli/commands/peering.ts';
 import { permitCommand } from '../../../../src/cli/commands/permit.ts';
@@ -28,9 +30,10 @@ export function commandsIn(world: World): readonly Command[] {
     ...[kvShareCommands, tlsCommands, troubleshootCommands].flatMap((of) => of(world)),
     ...[configEntryCommands, exposeCommands, intentionCommands].flatMap((of) => of(disk)),
     ...[joinPrimaryCommands, kvCommands, peeringCommands].flatMap((of) => of(disk)),
-    ...[snapshotCommands, statusCommands].flatMap((of) => of(disk)),
+    ...[clusterCommands, snapshotCommands, statusCommands].flatMap((of) => of(disk)),
     ...serviceCommands(world, 'host'),
     permitCommand(disk),
+    applyCommand(world),
     compareCommand(world),
   ];
 }

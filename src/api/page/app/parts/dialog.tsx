@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button } from './controls.tsx';
-import { CutOffWarning } from './cut-off.tsx';
+import { AccessEffectNote, CutOffWarning } from './cut-off.tsx';
 import { Icon } from './icon.tsx';
 import { Command } from './marks.tsx';
 import { Failure } from './states.tsx';
@@ -177,6 +177,7 @@ export function Overlays() {
     <>
       {proposed.value && <ChangeDialog key={proposed.value.change} {...proposed.value} />}
       <div class="toasts" role="status">
+        <AccessEffectNote />
         <CutOffWarning />
         {note && (
           <div class="toast">

@@ -1,6 +1,7 @@
 /** The problems of the overview, each with its cause, its remedy and the view that shows more. */
 
 import type { ComponentChildren } from 'preact';
+import { describeAlike, groupAlike } from '../../../../model/federation/alike-problems.ts';
 import { send } from '../data/client.ts';
 import type { Problem, Site } from '../data/overview.ts';
 import { command } from '../editor/command.ts';
@@ -37,7 +38,9 @@ function viewOf({
   }
 }
 
-function accept({ Key: key, Cause, AcceptedAt }: Problem): void {
+function accept(group: readonly [Problem, ...Problem[]]): void {
+  const [{ Key, Alike, Cause, AcceptedAt }] = group;
+  const key = (group.length > 1 && Alike?.Key) || Key;
   const change = AcceptedAt
     ? {
         title: 'Show this warning again',
@@ -54,6 +57,7 @@ function accept({ Key: key, Cause, AcceptedAt }: Problem): void {
   const shown = (
     <>
       <p>{Cause}</p>
+      {group.length > 1 && <p>{describeAlike(group)}</p>}
       {!AcceptedAt && (
         <p class="muted">It then stays quiet for all operators, here and in mobius status.</p>
       )}
@@ -93,7 +97,8 @@ export function Problems({ label = 'Problems', problems, otherwise }: ProblemsPr
   if (problems.length === 0) return null;
   return (
     <ul class="lines problems" aria-label={label}>
-      {problems.map((problem) => {
+      {groupAlike(problems).map((group) => {
+        const [problem] = group;
         const { Key, Health, Cause, Since, AcceptedAt, Acceptable } = problem;
         const view = viewOf(problem);
         return (
@@ -101,6 +106,7 @@ export function Problems({ label = 'Problems', problems, otherwise }: ProblemsPr
             <Status health={AcceptedAt ? 'unknown' : asHealth(Health)} />
             <div>
               <p class="cause">{Cause}</p>
+              {group.length > 1 && <p>{describeAlike(group)}</p>}
               <div class="advice muted">
                 {AcceptedAt ? (
                   <p>
@@ -121,7 +127,7 @@ export function Problems({ label = 'Problems', problems, otherwise }: ProblemsPr
               {(Acceptable || AcceptedAt) && (
                 <Button
                   needs={{ resource: 'operator', access: 'write' }}
-                  onClick={() => accept(problem)}
+                  onClick={() => accept(group)}
                 >
                   {AcceptedAt ? 'Take back' : 'Accept'}
                 </Button>

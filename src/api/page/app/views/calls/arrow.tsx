@@ -116,6 +116,7 @@ export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
           .
         </p>
       </Notice>
+      {arrow.sites && <p class="muted">The sites are {arrow.sites.join(', ')}.</p>}
       {!isOffered &&
         problems.slice(0, PROBLEMS_SHOWN).map(({ Cause, Remedy: remedy, RemedyParts }) => (
           <div class="advice" key={Cause}>

@@ -111,6 +111,8 @@ function Card({
   readonly centre: Point;
 }) {
   const named = places.map(placeText).join(', ');
+  const where =
+    places.length > PLACES_NAMED ? `${places.length} datacenters` : named || 'not reached yet';
   return (
     <a
       class="neighbour placed"
@@ -119,9 +121,7 @@ function Card({
       title={`${name}: ${named}`}
     >
       <Status health={health}>{name}</Status>
-      <small class="muted cut">
-        {places.length > PLACES_NAMED ? `${places.length} datacenters` : named || 'not reached yet'}
-      </small>
+      <small class="muted cut">{peer === '' ? where : `@${peer}`}</small>
     </a>
   );
 }

@@ -38,6 +38,8 @@ export interface Arrow {
   readonly from: End;
   readonly to: End;
   readonly verdict: Verdict;
+  /** Set if the arrow stands for the same call of several sites. */
+  readonly sites?: readonly string[];
   /** The verdict in a few words, with its cause. */
   readonly text: string;
   /** What `mobius status` says of these calls, each cause once. */
@@ -149,8 +151,26 @@ function groupsOf(calls: readonly Calls[], declared: readonly DeclaredCall[], kn
     groups.set(id, group);
     return group;
   };
+  // A sidecar of 0.2.0 counts a call to a site that has not got through as one to its own datacenter.
+  const lacksItsSite = (row: Calls): boolean => {
+    if (
+      row.SeenBy !== 'caller' ||
+      row.Connections > 0 ||
+      !['', row.SourceDatacenter].includes(row.DestinationDatacenter)
+    )
+      return false;
+    const ports = declared.filter(
+      ({ dc, Source, Service }) =>
+        dc === row.SourceDatacenter && Source === row.Source && Service === row.Destination,
+    );
+    return (
+      ports.length > 0 &&
+      ports.every(({ Service, Place }) => endOf(Service, Place, known).peer !== '')
+    );
+  };
   for (const row of calls) {
     if (row.Source === '' || row.Destination === '') continue;
+    if (lacksItsSite(row)) continue;
     const from = endOf(row.Source, row.SourceDatacenter, known);
     groupOf(from, endOf(row.Destination, row.DestinationDatacenter, known)).rows.push(row);
   }

@@ -19,6 +19,7 @@ import type { Intention } from '../intentions/rules.ts';
 import { ArrowDialog, isAllowable, nameOf, TONES } from './arrow.tsx';
 import { Drawing } from './drawing.tsx';
 import { type Arrow, arrowsOf, type Known, servicesOf } from './graph.ts';
+import { joinSiteArrows } from './site-groups.ts';
 
 /** More arrows cannot be told apart. Those in trouble are drawn first. */
 const DRAWN_MAX = 80;
@@ -90,7 +91,8 @@ export function View() {
         (error ? [] : (value ?? [])).map((one) => ({ dc, ...one })),
       )
       .filter(({ dc, Place }) => !only || [dc, Place].includes(only));
-    return arrowsOf(here, known, declared).filter(({ from, to }) => matches([from.id, to.id]));
+    const all = arrowsOf(here, known, declared);
+    return joinSiteArrows(all.filter(({ from, to }) => matches([from.id, to.id])));
   }, [calls, judged, known, only, text]);
   const drawn = arrows.filter(({ from, to }) => from.id !== to.id).slice(0, DRAWN_MAX);
   const chosen = arrows.find(({ id }) => id === parameter('call'));

@@ -2,6 +2,7 @@
 
 import { merged } from '../../../../../base/text/difference.ts';
 import { isShared } from '../../../../../model/config-entry/shared-kinds.ts';
+import { reportEffect } from '../../data/access-effect.ts';
 import { messageOf } from '../../data/client.ts';
 import { checkCalls } from '../../data/cut-off.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
@@ -49,7 +50,9 @@ async function write(
   shown: (entry: ConfigEntry) => void,
 ): Promise<Outcome<string>> {
   const entry = await tryEntry(draft);
-  const written = await writeEntry(draft, base.index);
+  const written = await reportEffect({ Kind: entry.Kind, Name: nameOf(entry) }, () =>
+    writeEntry(draft, base.index),
+  );
   const stored = versionOf(await readEntry(entry.Kind, nameOf(entry)));
   if (written) {
     toast(`Saved ${entry.Kind}/${nameOf(entry)}`);
@@ -144,7 +147,9 @@ function proposeDeletion(entry: ConfigEntry): void {
     command: deleteEntryCommand(entry),
     done: `Deleted ${name}`,
     async run() {
-      if (!(await deleteEntry(entry)))
+      if (
+        !(await reportEffect({ Kind: entry.Kind, Name: nameOf(entry) }, () => deleteEntry(entry)))
+      )
         throw new Error('Another client has changed this entry. Cancel to see it.');
       void checkCalls({ Kind: entry.Kind, Name: nameOf(entry) });
       go(href(['config']));

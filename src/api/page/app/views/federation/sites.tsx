@@ -22,6 +22,13 @@ const TITLES = [
   'Release',
 ] as const;
 
+/** Whether a site has the ports of the fleet's file. */
+const PORT_STATES: Readonly<Record<string, string>> = {
+  current: 'Ports as in the file',
+  different: 'Ports differ from the file',
+  unsupported: 'Ports need an upgrade',
+};
+
 export function Sites({ sites }: { readonly sites: readonly Site[] }) {
   const [showsAll, setShowsAll] = useState(false);
   const isWell = ({ Health }: Site) => Health === 'passing';
@@ -154,6 +161,11 @@ function Row({ site, hub }: { readonly site: Site; readonly hub: string | undefi
       </th>
       <td>
         <SiteState site={site} />
+        {site.State === 'online' && site.Ports && (
+          <div class={site.Ports === 'current' ? 'muted' : 'warning'}>
+            {PORT_STATES[site.Ports] ?? 'Ports not known'}
+          </div>
+        )}
       </td>
       {TITLES.map((title) => {
         const [address, content] = cells[title];

@@ -3,11 +3,10 @@
  * problems, a row for each datacenter and peer, the links between them, and the recent history.
  */
 
-import { api, type Target } from '../../../../../wire/http/api.ts';
-import './federation.css';
-import './sites.css';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { groupAlike } from '../../../../../model/federation/alike-problems.ts';
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Live, useLive } from '../../data/live.ts';
 import { isUnsupported, type Overview, type Problem, useOverview } from '../../data/overview.ts';
 import { lost } from '../../data/stream.ts';
@@ -23,6 +22,8 @@ import { Changes } from './changes.tsx';
 import { Links } from './links.tsx';
 import { Sites } from './sites.tsx';
 import { type Federation, type Path, pathFor, pathsOf, problemsOf } from './status.ts';
+import './federation.css';
+import './sites.css';
 
 /** Critical problems get more room than warnings, which must not push the rows out of sight. */
 const SHOWN = { min: 3, max: 6 };
@@ -147,20 +148,21 @@ function FirstProblems({
     const path = problem.Acceptable ? undefined : pathFor(problem, paths);
     return path && <Button href={hrefWith({ from: path.from, to: path.to })}>Explain</Button>;
   };
-  const critical = problems.filter(({ Health }) => Health === 'critical').length;
+  const entries = groupAlike(problems);
+  const critical = entries.filter(([{ Health }]) => Health === 'critical').length;
   const shown = showsAll
-    ? problems
-    : problems.slice(0, Math.min(Math.max(critical, SHOWN.min), SHOWN.max));
-  const acceptable = problems.filter(({ Acceptable }) => Acceptable);
+    ? entries
+    : entries.slice(0, Math.min(Math.max(critical, SHOWN.min), SHOWN.max));
+  const acceptable = problems.filter(({ Acceptable, Alike }) => Acceptable && !Alike);
   const alike = acceptable.filter(({ Kind }) => Kind === acceptable[0]?.Kind);
   return (
     <>
-      <Problems problems={shown} otherwise={explain} />
-      {(shown.length < problems.length || alike.length > 1) && (
+      <Problems problems={shown.flat()} otherwise={explain} />
+      {(shown.length < entries.length || alike.length > 1) && (
         <div class="row">
-          {shown.length < problems.length && (
+          {shown.length < entries.length && (
             <Button onClick={() => setShowsAll(true)}>
-              Show {problems.length - shown.length} more
+              Show {entries.length - shown.length} more
             </Button>
           )}
           {alike.length > 1 && (

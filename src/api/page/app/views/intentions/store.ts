@@ -5,6 +5,7 @@
 
 import { intentionsOf } from '../../../../../model/federation/declared-calls.ts';
 import { callerOf, isSameCaller } from '../../../../../model/intention/caller.ts';
+import { reportEffect } from '../../data/access-effect.ts';
 import { ApiError, messageOf, send } from '../../data/client.ts';
 import { checkCalls } from '../../data/cut-off.ts';
 import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
@@ -51,7 +52,8 @@ export async function writeIntention({
     const entry = await entryOf(draft);
     const stored = versionIn(entry, sourceText(draft));
     if (!isSame(base, stored)) return { written: false, stored };
-    if (await writeEntry(JSON.stringify(entryWith(entry, draft, draft)), stored.index)) {
+    const write = () => writeEntry(JSON.stringify(entryWith(entry, draft, draft)), stored.index);
+    if (await reportEffect(intentionsOf(draft.DestinationName), write)) {
       void checkCalls(intentionsOf(draft.DestinationName));
       return { written: true, stored: versionIn(await entryOf(draft), sourceText(draft)) };
     }
@@ -66,7 +68,7 @@ export async function deleteIntention(shown: Intention): Promise<void> {
     if (entry === null || !isSame(stored, { content: shown, index: 0 })) {
       throw new Error('Another client has changed this intention. Cancel to see it.');
     }
-    if (await removeFrom(entry, shown)) {
+    if (await reportEffect(intentionsOf(shown.DestinationName), () => removeFrom(entry, shown))) {
       void checkCalls(intentionsOf(shown.DestinationName));
       return;
     }

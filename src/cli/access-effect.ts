@@ -1,0 +1,36 @@
+/** Tells the user of a command who has gained or lost a call by it. */
+
+import { describeUnchecked } from '../base/look.ts';
+import { printable } from '../base/text/printable.ts';
+import type { WrittenEntry } from '../model/federation/declared-calls.ts';
+import {
+  type AccessReport,
+  accessScopeOf,
+  describeWrite,
+  EFFECT_QUESTION,
+} from '../model/intention/access-report.ts';
+import type { AgentApi } from './agent-api.ts';
+import { look } from './look.ts';
+
+/**
+ * Call it before the write of this entry, and the function that it returns afterwards. That resolves
+ * with the lines for standard error. They are empty with an agent of Consul or of an earlier release.
+ */
+export async function watchAccess(
+  api: AgentApi,
+  entry: WrittenEntry,
+): Promise<() => Promise<string>> {
+  const service = accessScopeOf(entry);
+  if (service === undefined) return async () => '';
+  const read = () => look<AccessReport>(api, '/v1/internal/access', { query: { service } });
+  const unchecked = (reason: string) => `${describeUnchecked(EFFECT_QUESTION, reason)}\n`;
+  const before = await read();
+  return async () => {
+    if ('unknown' in before) return unchecked(before.unknown);
+    if (!before.found?.Intentions) return '';
+    const after = await read();
+    if ('unknown' in after) return unchecked(after.unknown);
+    const lines = after.found ? describeWrite(before.found, after.found) : [];
+    return lines.map((line) => `${printable(line)}\n`).join('');
+  };
+}

@@ -1,0 +1,143 @@
+/** Compares the names in a fleet's file with those that the servers know. */
+
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
+import { type BlockReader, quoteName, suggestName } from '../../config/block-reader.ts';
+import type { Fleet } from '../../config/fleet/file.ts';
+import { GROUPS_PREFIX, groupPrefix, type Inventory } from '../../model/fleet/keys.ts';
+import { describeSites, summarizeCalls } from '../../model/intention/access-text.ts';
+import { AccessIndex } from '../../model/intention/access.ts';
+import { SHARES_MAX } from '../../model/kv/key-share.ts';
+import { isFor } from '../../server/shares/patterns.ts';
+import type { LiveFleet } from './live.ts';
+import { objectKey } from './objects.ts';
+import { describeAtLine, type FleetSource } from './source.ts';
+
+export function checkLiveNames(
+  reader: BlockReader,
+  fleet: Fleet,
+  live: LiveFleet,
+  previous: Inventory,
+): void {
+  const known = new Set([...live.joined.keys(), ...live.invited, ...previous.Sites]);
+  const unlisted = [...live.joined.keys(), ...live.invited].filter(
+    (name) => !fleet.sites.has(name),
+  );
+  const places = new Set(['', ...live.datacenters, ...live.peers, ...unlisted, ...fleet.sites]);
+  const prefixes = new Set(live.shares.keys());
+  for (const { name, sites, ports, keys } of fleet.groups) {
+    for (const site of sites) {
+      reader.refuse(site, otherPlaceViolation(site.text, fleet.hub.text, live));
+      if (!known.has(site.text)) reader.refuse(site, misspelledSiteViolation(site.text, unlisted));
+    }
+    for (const port of ports.filter(({ Place }) => !places.has(Place))) {
+      reader.refuse(
+        port,
+        `there is no datacenter, site or peer ${quoteName(port.Place)}.${suggestName(port.Place, places)}`,
+      );
+    }
+    if (sites.length === 0) continue;
+    for (const prefix of [groupPrefix(name.text), ...keys.map(({ text }) => text)])
+      prefixes.add(prefix);
+  }
+  if (prefixes.size > SHARES_MAX) {
+    reader.refuse(
+      fleet.hub,
+      `with its present shares, the hub would share ${prefixes.size} prefixes, and at most ${SHARES_MAX} are possible`,
+    );
+  }
+}
+
+function otherPlaceViolation(name: string, hub: string, live: LiveFleet): string | undefined {
+  if (live.datacenters.includes(name)) return `${name} is a datacenter, and no untrusted site`;
+  if (live.peers.includes(name)) return `${name} is a cluster peer, and no untrusted site`;
+  const own = live.joined.get(name) ?? hub;
+  return own === hub
+    ? undefined
+    : `the hub of ${name} is ${own}, so it belongs in the file of ${own}`;
+}
+
+/** Any new name may be a new site. It is taken for a mistake if the file lacks a site that is spelled almost so. */
+function misspelledSiteViolation(name: string, unlisted: readonly string[]): string | undefined {
+  const withoutDigits = (text: string) => text.replace(/\d/g, '');
+  const help = suggestName(
+    name,
+    unlisted.filter((other) => withoutDigits(other) !== withoutDigits(name)),
+  );
+  if (help === '') return undefined;
+  const invite = inSentence(mobius('federation invite', { untrusted: true }, name));
+  return `there is no site ${quoteName(name)}.${help} If it is a new one, first run ${invite}`;
+}
+
+/** What is probably not meant, although the file can be applied. `index` has the planned state. */
+export function listWarnings(
+  source: FleetSource,
+  live: LiveFleet,
+  previous: Inventory,
+  index: AccessIndex,
+): readonly string[] {
+  const { fleet } = source;
+  const left = previous.Sites.filter((site) => !fleet.sites.has(site) && live.joined.has(site));
+  const shutOut = new Set([...fleet.suspended, ...left]);
+  const calls = shutOut.size > 0 ? [...AccessIndex.listCalls(index)] : [];
+  const passing = calls.filter(
+    (call) => shutOut.has(call.caller.Peer) && index.judge(call).passes !== 'none',
+  );
+  const remove = inSentence(mobius('federation remove', {}, blank('SITE')));
+  return [
+    ...listDoubtfulNames(source, live),
+    ...summarizeCalls(passing).map(
+      ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
+    ),
+    ...listForeignShares(fleet, live, previous, [...shutOut]),
+    ...(left.length > 0
+      ? [`The file no longer has ${describeSites(left)}. A site stays a member until ${remove}.`]
+      : []),
+    ...(live.access.Default === 'allow'
+      ? ['Calls are allowed by default here, so "allow" alone keeps no caller out.']
+      : []),
+  ];
+}
+
+function listForeignShares(
+  fleet: Fleet,
+  live: LiveFleet,
+  previous: Inventory,
+  sites: readonly string[],
+) {
+  const declared = new Set(fleet.groups.flatMap(({ keys }) => keys.map(({ text }) => text)));
+  const inventoried = new Set(previous.Objects.map(([key]) => key));
+  return [...live.shares].flatMap(([name, to]) => {
+    const isOwned =
+      name.startsWith(GROUPS_PREFIX) ||
+      declared.has(name) ||
+      inventoried.has(objectKey({ kind: 'share', name }));
+    const served = isOwned ? [] : sites.filter((site) => isFor({ to }, site));
+    if (served.length === 0) return [];
+    return `The keys under ${name} still go to ${describeSites(served)}, by a share that the file does not own.`;
+  });
+}
+
+/** A service may start after its rules are written, so a name that the catalog lacks is no mistake. */
+function listDoubtfulNames(source: FleetSource, live: LiveFleet): readonly string[] {
+  const { hub, groups, services } = source.fleet;
+  const callers = new Set([
+    '*',
+    ...live.services.map((name) => name.replace(/-sidecar-proxy$/, '')),
+    ...groups.flatMap(({ ports }) => ports.map(({ As }) => As)),
+  ]);
+  const doubts = services.flatMap(({ name, allow }) => [
+    ...(live.services.includes(name.text)
+      ? []
+      : [
+          {
+            at: name.at,
+            text: `no host of ${hub.text} exposes ${name.text} yet.${suggestName(name.text, live.services)}`,
+          },
+        ]),
+    ...allow.flatMap(({ at, name: caller }) => {
+      const help = callers.has(caller) ? '' : suggestName(caller, callers);
+      return help === '' ? [] : { at, text: `no caller named ${caller} is known.${help}` };
+    }),
+  ]);
+  return doubts.map((doubt) => describeAtLine(source, doubt));
+}

@@ -1,0 +1,122 @@
+/** Reads all that a plan of `mobius apply` depends on. Any read that fails ends the command. */
+
+import { listNames } from '../../base/text/name-list.ts';
+import { suggestName } from '../../config/block-reader.ts';
+import { GROUPS_PREFIX, INVENTORY_KEY } from '../../model/fleet/keys.ts';
+import type { Access } from '../../model/intention/access.ts';
+import { type AgentApi, unlessMissing } from '../agent-api.ts';
+import { CommandError } from '../command.ts';
+import { type FleetSource, refuseMistakes } from './source.ts';
+
+export interface StoredKey {
+  readonly text: string;
+  readonly index: number;
+}
+
+export interface StoredIntentions {
+  readonly Name: string;
+  readonly ModifyIndex: number;
+  readonly Meta?: Readonly<Record<string, string>>;
+  readonly JWT?: unknown;
+  readonly Sources: readonly {
+    readonly Name: string;
+    readonly Peer?: string;
+    readonly Action?: string;
+    readonly Description?: string;
+    readonly Permissions?: unknown;
+  }[];
+}
+
+export interface StoredExports {
+  readonly ModifyIndex: number;
+  readonly Services?: readonly {
+    readonly Name: string;
+    readonly Consumers?: readonly { readonly Peer: string }[];
+  }[];
+}
+
+export interface LiveFleet {
+  /** Intentions are stored there. All else is stored at the hub. */
+  readonly primary: string;
+  readonly access: Access;
+  /** By the service in lower case. */
+  readonly intentions: ReadonlyMap<string, StoredIntentions>;
+  readonly exports: StoredExports | undefined;
+  /** The inventory and the lists of ports. */
+  readonly keys: ReadonlyMap<string, StoredKey>;
+  /** The names and patterns with which each prefix is shared. */
+  readonly shares: ReadonlyMap<string, readonly string[]>;
+  readonly datacenters: readonly string[];
+  readonly peers: readonly string[];
+  /** The hub of each site that has joined. */
+  readonly joined: ReadonlyMap<string, string>;
+  /** The sites that have an open invitation. */
+  readonly invited: ReadonlySet<string>;
+  /** The names in the hub's catalog. */
+  readonly services: readonly string[];
+}
+
+export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise<LiveFleet> {
+  const { at, text: dc } = source.fleet.hub;
+  const datacenters = await api.read('GET /v1/catalog/datacenters');
+  if (!datacenters.includes(dc)) {
+    const help = suggestName(dc, datacenters) || ' Run this command at the hub.';
+    const text = `this agent knows no datacenter ${dc}, only ${listNames(datacenters)}.${help}`;
+    refuseMistakes(source, [{ at, text }]);
+  }
+  // This is read first, so that its index reveals each other run that begins during the reads.
+  const inventory = await readKeys(api, { dc, key: INVENTORY_KEY });
+  const sites = await api.read('GET /v1/operator/federation/sites', { dc });
+  const access = await unlessMissing(() => api.read('GET /v1/internal/access', { dc }));
+  if (access === undefined)
+    throw new CommandError('The agent runs an earlier release: upgrade the hub first.');
+  if (access.Hidden) throw new CommandError(`Permission denied: ${access.Hidden}.`);
+  const entries = await api.send('GET /v1/config/{kind}', {
+    kind: 'service-intentions',
+    dc: access.Primary,
+  });
+  const intentions: readonly StoredIntentions[] = JSON.parse(entries.toString('utf8'));
+  const lists = await readKeys(api, { dc, key: GROUPS_PREFIX, recurse: true });
+  const { Shared } = await api.read('GET /v1/operator/kv-shares', { dc });
+  const invitations = await api.read('GET /v1/operator/federation/invitations', { dc });
+  const peerings = await api.read('GET /v1/peerings');
+  return {
+    primary: access.Primary,
+    access,
+    intentions: new Map(intentions.map((entry) => [entry.Name.toLowerCase(), entry])),
+    exports: await readExports(api, dc),
+    keys: new Map([...inventory, ...lists]),
+    shares: new Map((Shared ?? []).map(({ Prefix, To }) => [Prefix, To ?? []])),
+    datacenters,
+    peers: peerings.flatMap(({ Name, Meta }) => (Meta?.['mobius-site'] === undefined ? Name : [])),
+    joined: new Map(sites.map(({ Name, Hub }) => [Name, Hub])),
+    invited: new Set(
+      invitations.flatMap(({ Kind, State, Name }) =>
+        Kind === 'site' && State === 'open' ? Name : [],
+      ),
+    ),
+    services: Object.keys((await api.read('GET /v1/catalog/services', { dc })) ?? {}),
+  };
+}
+
+export async function readExports(api: AgentApi, dc: string): Promise<StoredExports | undefined> {
+  const entry = { kind: 'exported-services', name: 'default', dc };
+  const body = await unlessMissing(() => api.send('GET /v1/config/{kind}/{name}', entry));
+  return body && JSON.parse(body.toString('utf8'));
+}
+
+export async function readKeys(
+  api: AgentApi,
+  which: { readonly dc: string; readonly key: string; readonly recurse?: true },
+): Promise<ReadonlyMap<string, StoredKey>> {
+  const body = await unlessMissing(() => api.send('GET /v1/kv/{key}', which));
+  const rows: readonly { Key: string; Value: string | null; ModifyIndex: number }[] = JSON.parse(
+    body?.toString('utf8') ?? '[]',
+  );
+  return new Map(
+    rows.map(({ Key, Value, ModifyIndex }) => [
+      Key,
+      { text: Buffer.from(Value ?? '', 'base64').toString('utf8'), index: ModifyIndex },
+    ]),
+  );
+}

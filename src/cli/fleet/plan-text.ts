@@ -1,0 +1,98 @@
+/** Shows the plan of `mobius apply`: to people by its effects, and to scripts with all its writes. */
+
+import { GROUPS_PREFIX } from '../../model/fleet/keys.ts';
+import { describeEffect, describeSites } from '../../model/intention/access-text.ts';
+import type { JudgedAccess } from '../../model/intention/access.ts';
+import { callerText } from '../../model/intention/caller.ts';
+import type { InvitationFile } from './invitations.ts';
+import type { FleetPlan, ObjectChange } from './plan.ts';
+import { listReplacedSites } from './writes.ts';
+
+export function describePlan(
+  plan: FleetPlan,
+  invitations: readonly InvitationFile[],
+): readonly string[] {
+  const { changes, effect } = plan;
+  const shares = changes.filter(({ kind }) => kind === 'share');
+  const isList = ({ name }: ObjectChange) => name.startsWith(GROUPS_PREFIX);
+  const affected = new Set(
+    [...effect.gains, ...effect.losses, ...effect.cut].map(({ service }) => service),
+  );
+  const silent = changes.filter(
+    ({ kind, name }) => (kind === 'intentions' || kind === 'export') && !affected.has(name),
+  );
+  const invited = describeSites(invitations.map(({ Site }) => Site));
+  const sections = {
+    Calls: [
+      ...describeEffect(effect, Number.POSITIVE_INFINITY),
+      ...new Set(
+        silent.map(({ name }) => `The rules of ${name} change, but nobody gains or loses it.`),
+      ),
+    ],
+    Ports: [
+      ...changes.filter(({ kind }) => kind === 'ports').flatMap(describePorts),
+      ...shares.filter(isList).flatMap(describeMembers),
+    ],
+    Keys: shares.filter((share) => !isList(share)).flatMap((share) => describeShare(plan, share)),
+    Invitations: invited === '' ? [] : [`New for ${invited}.`],
+    'Changed by hand': plan.conflicts,
+  };
+  const lines = Object.entries(sections).flatMap(([title, own]) =>
+    own.length === 0 ? [] : [`${title}:`, ...own.map((line) => `  ${line}`)],
+  );
+  if (lines.length > 0) return lines;
+  return [
+    plan.isApplied
+      ? 'The hub is as the file says.'
+      : 'Only the record of what the file owns changes.',
+  ];
+}
+
+function describePorts({ name, added, removed }: ObjectChange): readonly string[] {
+  if (added.length + removed.length === 0)
+    return [`The group ${name} gets an empty list of ports.`];
+  return [
+    ...removed.map((port) => `The group ${name} closes ${port}.`),
+    ...added.map((port) => `The group ${name} opens ${port}.`),
+  ];
+}
+
+function describeMembers({ name, added, removed }: ObjectChange): readonly string[] {
+  const group = name.slice(GROUPS_PREFIX.length, -1);
+  return [
+    added.length > 0 && `The group ${group} gains ${describeSites(added)}.`,
+    removed.length > 0 &&
+      `The group ${group} loses ${describeSites(removed)}. Its ports stay open there until the follow block is removed.`,
+  ].filter((line) => line !== false);
+}
+
+function describeShare(plan: FleetPlan, change: ObjectChange): readonly string[] {
+  const { name, added, removed } = change;
+  const replaced = listReplacedSites(plan, change);
+  return [
+    removed.length > 0 &&
+      `${name} is no longer shared with ${describeSites(removed)}. The keys that are there stay.`,
+    added.length > 0 && `${name} is shared with ${describeSites(added)}.`,
+    replaced.length > 0 &&
+      `That replaces the earlier keys under ${name} in ${describeSites(replaced)}.`,
+  ].filter((line) => line !== false);
+}
+
+export function toPlanJson({ effect, changes, conflicts, warnings }: FleetPlan) {
+  const toCall = ({ caller, service }: JudgedAccess) => ({
+    Caller: callerText(caller),
+    Service: service,
+  });
+  return {
+    Gains: effect.gains.map(toCall),
+    Losses: effect.losses.map((loss) => ({ ...toCall(loss), StaysOpen: loss.after.isOffered })),
+    Writes: changes.map(({ kind, name, added, removed }) => ({
+      Kind: kind,
+      Name: name,
+      Added: added,
+      Removed: removed,
+    })),
+    Conflicts: conflicts,
+    Warnings: warnings,
+  };
+}

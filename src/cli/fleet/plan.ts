@@ -1,0 +1,258 @@
+/**
+ * Compares a fleet's file with what the servers have, and with the inventory of the last run. It is a
+ * pure function: `live.ts` reads before it, and `writes.ts` carries the plan out.
+ */
+
+import { sameValue } from '../../base/same-value.ts';
+import { listNames } from '../../base/text/name-list.ts';
+import { BlockReader } from '../../config/block-reader.ts';
+import { checkCalls, expandAccess } from '../../config/fleet/checks.ts';
+import type { Fleet } from '../../config/fleet/file.ts';
+import {
+  GROUPS_PREFIX,
+  INVENTORY_KEY,
+  type Inventory,
+  parseInventory,
+  portListKey,
+} from '../../model/fleet/keys.ts';
+import {
+  type Access,
+  type AccessEffect,
+  AccessIndex,
+  compareAccess,
+  describeRule,
+} from '../../model/intention/access.ts';
+import { parseCaller } from '../../model/intention/caller.ts';
+import { checkLiveNames, listWarnings } from './live-checks.ts';
+import type { LiveFleet } from './live.ts';
+import {
+  digestItems,
+  expandTarget,
+  type FleetObject,
+  type Items,
+  listLiveItems,
+  listRules,
+  listWantedItems,
+  objectKey,
+  parseObjectKey,
+  subtractItems,
+} from './objects.ts';
+import { type FleetSource, refuseMistakes } from './source.ts';
+
+const NO_INVENTORY: Inventory = { Sites: [], Groups: [], Objects: [], FormerReplicas: [] };
+
+export interface ObjectChange extends FleetObject {
+  readonly before: Items;
+  readonly after: Items;
+  readonly added: Items;
+  readonly removed: Items;
+}
+
+export interface FleetPlan {
+  readonly changes: readonly ObjectChange[];
+  readonly effect: AccessEffect;
+  /** What was made by hand and would be undone, as sentences. These need `-overwrite`. */
+  readonly conflicts: readonly string[];
+  readonly warnings: readonly string[];
+  /** The inventory before the first write, and after the last. */
+  readonly pending: Inventory;
+  readonly final: Inventory;
+  /** Whether nothing at all needs to be written. */
+  readonly isApplied: boolean;
+}
+
+/** Throws a `CommandError` for the mistakes of the file that only the servers' state reveals. */
+export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
+  const { fleet } = source;
+  const stored = live.keys.get(INVENTORY_KEY);
+  const readable = stored ? parseInventory(stored.text) : NO_INVENTORY;
+  const previous = readable ?? NO_INVENTORY;
+  const declared = expandAccess(fleet);
+  const wanted = listWantedItems(fleet, declared);
+  const objects = compareObjects(fleet, live, previous, wanted);
+  const planned = overlayAccess(live.access, declared, objects);
+  const index = new AccessIndex(planned);
+
+  const reader = new BlockReader();
+  checkLiveNames(reader, fleet, live, previous);
+  const foreign = new Set([...live.peers, ...live.joined.keys(), ...live.invited]);
+  if (reader.mistakes.length === 0) checkCalls(reader, fleet, { index, isLive: true, foreign });
+  refuseMistakes(source, reader.mistakes);
+
+  // A missing list closes no port, so even an empty one must be written.
+  const lacksList = ({ kind, name }: FleetObject) =>
+    kind === 'ports' && !live.keys.has(portListKey(name));
+  const changes = objects.filter(
+    (one) => one.added.length + one.removed.length > 0 || lacksList(one),
+  );
+  const effect = compareAccess(live.access, planned);
+  const owned = objects.filter((one) => wanted.has(objectKey(one)) || one.after.length > 0);
+  const { pending, final } = buildInventories(fleet, previous, objects, owned);
+  return {
+    changes,
+    effect,
+    conflicts: [
+      ...(readable
+        ? []
+        : [`The key ${INVENTORY_KEY} cannot be read, so what earlier files have made would stay.`]),
+      ...listHandChanges(
+        changes.filter((change) => !keepsDenials(change, live, previous, index)),
+        previous,
+      ),
+      ...listOverriddenDenials(effect),
+    ],
+    warnings: listWarnings(source, live, previous, index),
+    pending,
+    final,
+    isApplied: changes.length === 0 && stored !== undefined && sameValue(readable, final),
+  };
+}
+
+/** All objects of the file and of the inventory. No other object is ever touched. */
+function compareObjects(
+  fleet: Fleet,
+  live: LiveFleet,
+  previous: Inventory,
+  wanted: ReadonlyMap<string, Items>,
+): readonly ObjectChange[] {
+  const sites = new Set([...previous.Sites, ...fleet.sites]);
+  const keys = new Set([...wanted.keys(), ...previous.Objects.map(([key]) => key)]);
+  return [...keys].sort().flatMap((key) => {
+    const object = parseObjectKey(key);
+    if (object === undefined) return [];
+    const before = listLiveItems(live, object, sites);
+    // The sites of a deleted group must still get its empty list, also those that are offline now.
+    const isList = object.kind === 'share' && object.name.startsWith(GROUPS_PREFIX);
+    const after = wanted.get(key) ?? before.filter((site) => isList && fleet.sites.has(site));
+    return {
+      before,
+      after,
+      added: subtractItems(after, before),
+      removed: subtractItems(before, after),
+      ...object,
+    };
+  });
+}
+
+function overlayAccess(live: Access, declared: Access, objects: readonly FleetObject[]): Access {
+  const owned = new Set(objects.flatMap(({ kind, name }) => (kind === 'intentions' ? name : [])));
+  const stays = (service: string) => !owned.has(service.toLowerCase());
+  return {
+    Intentions: [
+      ...live.Intentions.filter((one) => stays(one.DestinationName)),
+      ...declared.Intentions,
+    ],
+    Exports: [...live.Exports.filter((one) => stays(one.Service)), ...declared.Exports],
+    Default: live.Default,
+  };
+}
+
+function buildInventories(
+  fleet: Fleet,
+  previous: Inventory,
+  objects: readonly ObjectChange[],
+  owned: readonly ObjectChange[],
+) {
+  const sites = new Set([...previous.Sites, ...fleet.sites]);
+  const former = new Map(previous.FormerReplicas);
+  const shares = objects.filter(
+    ({ kind, name }) => kind === 'share' && !name.startsWith(GROUPS_PREFIX),
+  );
+  for (const { name, removed } of shares) {
+    const ended = removed.flatMap((target) => expandTarget(target, sites));
+    former.set(name, [...new Set([...(former.get(name) ?? []), ...ended])].sort());
+  }
+  const listFormer = () => [...former].filter(([, names]) => names.length > 0).sort();
+  const pending: Inventory = {
+    Sites: [...sites].sort(),
+    Groups: previous.Groups,
+    Objects: objects.map((one) => [objectKey(one), listPassedStates(one, previous)]),
+    FormerReplicas: listFormer(),
+  };
+  for (const { name, after } of shares)
+    former.set(name, [...subtractItems(former.get(name) ?? [], after)]);
+  const final: Inventory = {
+    Sites: [...fleet.sites].sort(),
+    Groups: fleet.groups
+      .map((group): [string, string[]] => [
+        group.name.text,
+        group.sites.map(({ text }) => text).sort(),
+      ])
+      .sort(),
+    Objects: owned.map((one) => [objectKey(one), [digestItems(one.after)]]),
+    FormerReplicas: listFormer(),
+  };
+  return { pending, final };
+}
+
+/**
+ * The digests of the states in which an interrupted run can leave an object. A state that was made by
+ * hand is not among them: `-overwrite` holds for one run, and the next may have another file.
+ */
+function listPassedStates(change: ObjectChange, previous: Inventory): string[] {
+  const { kind, before, removed, after } = change;
+  const known = findDigests(change, previous) ?? [];
+  const isNarrowed = (kind === 'export' || kind === 'share') && removed.length > 0;
+  return [
+    ...(isChangedByHand(change, previous) ? known : [digestItems(before)]),
+    ...(isNarrowed ? [digestItems(subtractItems(before, removed))] : []),
+    digestItems(after),
+  ];
+}
+
+function findDigests(object: FleetObject, { Objects }: Inventory): Items | undefined {
+  const key = objectKey(object);
+  return Objects.find(([name]) => name === key)?.[1];
+}
+
+function isChangedByHand(change: ObjectChange, previous: Inventory): boolean {
+  return !(findDigests(change, previous) ?? [digestItems([])]).includes(digestItems(change.before));
+}
+
+/** Whether all that was done by hand is to deny allowed callers, which the file now shuts out too. */
+function keepsDenials(
+  change: ObjectChange,
+  live: LiveFleet,
+  previous: Inventory,
+  planned: AccessIndex,
+): boolean {
+  const entry = change.kind === 'intentions' ? live.intentions.get(change.name) : undefined;
+  if (entry === undefined) return false;
+  const areShutOut = entry.Sources.filter(({ Action }) => Action === 'deny').every(
+    ({ Name, Peer = '' }) =>
+      planned.judge({ caller: { Name, Peer }, service: change.name }).passes === 'none' &&
+      (Name !== '*' || !change.added.some((one) => parseCaller(one).Peer === Peer)),
+  );
+  const Sources = entry.Sources.map((one) =>
+    one.Action === 'deny' ? { ...one, Action: 'allow' } : one,
+  );
+  return (
+    areShutOut &&
+    !isChangedByHand({ ...change, before: listRules({ ...entry, Sources }) }, previous)
+  );
+}
+
+function listHandChanges(changes: readonly ObjectChange[], previous: Inventory): readonly string[] {
+  return changes
+    .filter((change) => isChangedByHand(change, previous))
+    .map((change) => {
+      const { kind, name, added, removed } = change;
+      const how = findDigests(change, previous) ? 'changed' : 'made';
+      const steps = [
+        removed.length > 0 && `remove ${listNames(removed)}`,
+        added.length > 0 && `add ${listNames(added)}`,
+      ].filter(Boolean);
+      return `Somebody has ${how} the ${kind} of ${name} by hand. The file would ${steps.join(', and ') || 'write an empty list'}.`;
+    });
+}
+
+/** The file owns no intention for all services, but its exact ones would win over such a denial. */
+function listOverriddenDenials({ gains }: AccessEffect): readonly string[] {
+  const overridden = gains.flatMap(({ before: { rule }, service }) => {
+    if (rule?.Action !== 'deny' || rule.DestinationName !== '*') return [];
+    // `* => *` is the usual way to deny by default, and is meant to have exceptions.
+    if (rule.SourceName === '*' && !rule.SourcePeer) return [];
+    return `Somebody has denied ${describeRule(rule)} by hand. The file would allow ${service} nevertheless.`;
+  });
+  return [...new Set(overridden)];
+}

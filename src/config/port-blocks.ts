@@ -1,0 +1,161 @@
+/** Reads the blocks `expose`, `reach` and `follow` of an agent's configuration. */
+
+import { createHash } from 'node:crypto';
+import { type HclNode, isHclObject } from '../base/text/hcl.ts';
+import { exposedPlaceViolation, listenerPlaceViolation } from '../mesh/own/addresses.ts';
+import { sidecarSlot } from '../mesh/own/port-changes.ts';
+import {
+  callersViolation,
+  ownNameViolation,
+  serviceNameViolation,
+} from '../model/acl/host-access.ts';
+import {
+  DEFAULT_PORT_CHECK,
+  FILE_ORIGIN,
+  isPlainName,
+  isSocket,
+  portCheckViolation,
+} from '../model/catalog/own-sidecar.ts';
+import type { DeclaredPorts, DeclaredSidecar, Follow } from '../model/fleet/declared-ports.ts';
+import { type Block, BlockReader, quoteName } from './block-reader.ts';
+import { type ConfigIssue, valueIssue } from './issues.ts';
+import { Settings } from './settings.ts';
+
+const LOOPBACK = '127.0.0.1';
+
+export function readPortBlocks(settings: Settings, issues: ConfigIssue[]): DeclaredPorts {
+  function readAll<Value>(
+    key: 'expose' | 'reach' | 'follow',
+    read: (reader: BlockReader, block: Block) => Value,
+    slotOf: (value: Value) => string,
+  ): readonly Value[] {
+    const reader = new BlockReader();
+    const reportAs = (name: string): void => {
+      for (const { text } of reader.mistakes.splice(0)) {
+        issues.push(valueIssue('definition.invalid', key, `${name}: ${text}`));
+      }
+    };
+    const blocks = reader.readBlocks([
+      { name: key, at: 0, value: toNode(settings.get(key) ?? []) },
+    ]);
+    reportAs(key);
+    const bySlot = new Map<string, Value>();
+    for (const block of blocks) {
+      const value = read(reader, block);
+      if (bySlot.has(slotOf(value))) {
+        reader.refuse(block.label, `another block has this ${key === 'reach' ? 'port' : 'name'}`);
+      }
+      if (key === 'follow' && !settings.get('server')) {
+        reader.refuse(block.label, 'only a server can follow a group: use reach blocks here');
+      }
+      bySlot.set(slotOf(value), value);
+      reportAs(`${key} ${quoteName(block.label.text)}`);
+    }
+    return [...bySlot.values()];
+  }
+  return {
+    sidecars: [
+      ...readAll<DeclaredSidecar>('expose', readExpose, sidecarSlot),
+      ...readAll<DeclaredSidecar>('reach', readReach, sidecarSlot),
+    ],
+    follows: readAll('follow', readFollow, ({ group }) => group),
+  };
+}
+
+/** Merged settings have no positions, so a mistake is named by its block. */
+function toNode(value: unknown): HclNode {
+  if (Array.isArray(value)) return { at: 0, items: value.map(toNode) };
+  if (!isHclObject(value)) return { at: 0, scalar: value };
+  const members = Object.entries(value).map(([name, one]) => ({ name, at: 0, value: toNode(one) }));
+  return { at: 0, members };
+}
+
+/** Reads the label of a `reach` block, which is `SERVICE` or `SERVICE.PLACE`. */
+export function readReachLabel(reader: BlockReader, { label }: Block) {
+  const [Service = '', ...rest] = label.text.split('.');
+  const Place = rest.join('.').toLowerCase();
+  if (serviceNameViolation(Service) !== undefined || (rest.length > 0 && !isPlainName(Place))) {
+    reader.refuse(
+      label,
+      `${quoteName(label.text)} must be SERVICE or SERVICE.PLACE, as in "db.hq"`,
+    );
+  }
+  return { Service, Place };
+}
+
+/** `NaN` unless the text is a whole number. */
+export function parsePortNumber(text: string): number {
+  return /^\d+$/.test(text) ? Number(text) : Number.NaN;
+}
+
+function withoutLoopback(host = ''): string {
+  return host === LOOPBACK ? '' : host;
+}
+
+function parseTarget(text: string) {
+  const path = text.replace(/^unix:(\/\/)?(?=\/)/, '');
+  if (isSocket(path)) return { Host: path, Port: 0 };
+  const [, bracketed, plain, digits = text] =
+    /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d+)$/.exec(text) ?? [];
+  return { Host: withoutLoopback(bracketed ?? plain), Port: parsePortNumber(digits) };
+}
+
+function readExpose(reader: BlockReader, { label, body }: Block): DeclaredSidecar {
+  const fields = reader.readFields(body, ['to', 'allow', 'check']);
+  const place = parseTarget(reader.readText(fields.to)?.text ?? '');
+  const Allow = reader.readTexts(fields.allow).map(({ text }) => text);
+  const check = reader.readText(fields.check)?.text ?? '';
+  const forms = '"to" must be PORT, HOST:PORT, [IPV6]:PORT or the absolute path of a socket';
+  reader.refuse(label, Number.isNaN(place.Port) ? forms : exposedPlaceViolation(place));
+  reader.refuse(label, ownNameViolation(label.text));
+  reader.refuse(label, callersViolation(Allow));
+  reader.refuse(label, portCheckViolation(check, place.Host));
+  // Intentions are written only when the origin changes, so a restart brings back none that was deleted.
+  const digest = createHash('sha256').update(Allow.toSorted().join()).digest('hex').slice(0, 8);
+  return {
+    Kind: 'expose',
+    As: label.text,
+    Service: label.text,
+    Datacenter: '',
+    Check: check === DEFAULT_PORT_CHECK ? '' : check,
+    Allow,
+    Origin: Allow.length === 0 ? FILE_ORIGIN : `${FILE_ORIGIN}:${digest}`,
+    ...place,
+  };
+}
+
+function readReach(reader: BlockReader, block: Block): DeclaredSidecar {
+  const fields = reader.readFields(block.body, ['as', 'port', 'address']);
+  const { Service, Place: Datacenter } = readReachLabel(reader, block);
+  const As = reader.readText(fields.as)?.text ?? '';
+  const Host = withoutLoopback(reader.readText(fields.address)?.text);
+  const Port = parsePortNumber(reader.readText(fields.port)?.text ?? '0');
+  reader.refuse(block.label, As === '' ? '"as" must name the caller' : ownNameViolation(As));
+  reader.refuse(block.label, listenerPlaceViolation({ Host, Port }));
+  return {
+    Kind: 'reach',
+    As,
+    Service,
+    Datacenter,
+    Host,
+    Port,
+    Check: '',
+    Allow: [],
+    Origin: FILE_ORIGIN,
+  };
+}
+
+function readFollow(reader: BlockReader, { label, body }: Block): Follow {
+  const fields = reader.readFields(body, ['ports', 'address']);
+  const host = withoutLoopback(reader.readText(fields.address)?.text);
+  const range = reader.readText(fields.ports)?.text ?? '';
+  const [, first = '0', last = first] = /^(\d+)(?: ?- ?(\d+))?$/.exec(range) ?? [];
+  const portMin = Number(first);
+  const portMax = Number(last);
+  if (!isPlainName(label.text)) reader.refuse(label, 'this is no name of a group');
+  if (isSocket(host)) reader.refuse(label, '"address" must be an IP address, and no socket');
+  else if (portMin < 1 || portMin > portMax) {
+    reader.refuse(label, '"ports" must be the range that the list may use, such as "15000-15999"');
+  } else reader.refuse(label, listenerPlaceViolation({ Host: host, Port: portMax }));
+  return { group: label.text.toLowerCase(), host, portMin, portMax };
+}

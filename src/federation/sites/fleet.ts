@@ -1,0 +1,81 @@
+/** Reads from the store what `mobius apply` has written, and compares a site's ports with it. */
+
+import { declaredCall, followedGroup, ORIGIN_META } from '../../model/catalog/own-sidecar.ts';
+import type { PortsState, SiteSummary } from '../../model/federation/site.ts';
+import {
+  describePort,
+  INVENTORY_KEY,
+  type Inventory,
+  LISTED_PORTS_MAX,
+  parseInventory,
+  parsePortList,
+  portListKey,
+} from '../../model/fleet/keys.ts';
+import { kvGet } from '../../state/store/read/kv.ts';
+import { compoundKey } from '../../state/store/table.ts';
+import { servicesTable } from '../../state/store/tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { LinkEnd } from './view.ts';
+
+/** Returns `undefined` if there is no such key. */
+export function readKeyText(reader: StoreReader, key: string): string | undefined {
+  const entry = kvGet(reader, key).result;
+  return entry === null ? undefined : Buffer.from(entry.Value ?? []).toString('utf8');
+}
+
+export function hasFleet(reader: StoreReader): boolean {
+  return kvGet(reader, INVENTORY_KEY).result !== null;
+}
+
+/** Returns `undefined` if no file was applied, or if the key is damaged, which `apply` reports. */
+export function readInventory(reader: StoreReader): Inventory | undefined {
+  const text = readKeyText(reader, INVENTORY_KEY);
+  return text === undefined ? undefined : parseInventory(text);
+}
+
+/** At a site: its ports that name a place, for the report to its hub. */
+export function listReportedPorts(reader: StoreReader): SiteSummary['Ports'] {
+  const ports = new Map<string, SiteSummary['Ports'][number]>();
+  for (const { service } of reader.unwatched.rows(servicesTable.by.kind, compoundKey('', ''))) {
+    const call = declaredCall(service);
+    if (!call?.place) continue;
+    const { source: As, service: Service, place: Place } = call;
+    const Text = describePort({ Port: service.Port, As, Service, Place });
+    const Group = followedGroup(service.Meta?.[ORIGIN_META] ?? '');
+    ports.set(`${Text} ${Group}`, { Text, Group });
+  }
+  const followedFirst = [...ports.values()].sort((a, b) => Number(!a.Group) - Number(!b.Group));
+  return followedFirst.slice(0, LISTED_PORTS_MAX);
+}
+
+export interface PortsVerdict {
+  readonly state: PortsState;
+  readonly groups: readonly string[];
+}
+
+/** At a hub: returns a function that compares the report of one site with the lists of its groups. */
+export function createPortsJudge(reader: StoreReader) {
+  const all = (readInventory(reader)?.Groups ?? []).map(([name, sites]) => ({
+    name,
+    sites: new Set(sites),
+    ports: parsePortList(readKeyText(reader, portListKey(name)) ?? '')?.map(describePort),
+  }));
+  return (site: string, end: LinkEnd | undefined): PortsVerdict => {
+    const own = all.filter(({ sites }) => sites.has(site));
+    const groups = own.map(({ name }) => name);
+    if (own.length === 0) return { state: '', groups };
+    const details = end?.isOnline ? end.told?.Details : undefined;
+    if (!details || own.some(({ ports }) => ports === undefined)) {
+      return { state: 'unknown', groups };
+    }
+    const wanted = new Set(own.flatMap(({ ports }) => ports ?? []));
+    if (!details.Summary) {
+      return { state: wanted.size > 0 ? 'unsupported' : 'current', groups };
+    }
+    const { Ports } = details.Summary;
+    const reported = new Set(Ports.map(({ Text }) => Text));
+    const missing = [...wanted].filter((text) => !reported.has(text));
+    const hasOthers = Ports.some(({ Text, Group }) => groups.includes(Group) && !wanted.has(Text));
+    return { state: missing.length > 0 || hasOthers ? 'different' : 'current', groups };
+  };
+}

@@ -1,0 +1,33 @@
+/** Checks the addresses and ports of `expose` and `reach`, for the HTTP API and for configuration files. */
+
+import { isSocket, OwnSidecar } from '../../model/catalog/own-sidecar.ts';
+import { isAnyAddress } from '../../model/catalog/service-rules.ts';
+import { ipFamily } from '../../model/ip.ts';
+import { socketViolation } from './sockets.ts';
+
+const PORT_MAX = 65_535;
+const NAME_LENGTH_MAX = 253;
+
+type Place = Pick<OwnSidecar, 'Host' | 'Port'>;
+
+/** Why `expose` cannot connect there; `undefined` if it can. */
+export function exposedPlaceViolation({ Host, Port }: Place): string | undefined {
+  if (isSocket(Host)) return socketViolation(Host, Port);
+  const isName =
+    Host.length <= NAME_LENGTH_MAX && /^([a-z\d_][\w-]*\.)*[a-z][\w-]*\.?$/i.test(Host);
+  const isValid = Host === '' || isName || (ipFamily(Host) !== 0 && !isAnyAddress(Host));
+  return isValid ? portViolation(Port) : 'the host must be a DNS name, or one IP address';
+}
+
+/** Why `reach` cannot listen there; `undefined` if it can. */
+export function listenerPlaceViolation({ Host, Port }: Place): string | undefined {
+  if (isSocket(Host)) return socketViolation(Host, Port);
+  return Host === '' || ipFamily(Host) !== 0
+    ? portViolation(Port)
+    : 'the address must be an IP address of this host, or 0.0.0.0 for all';
+}
+
+function portViolation(port: number): string | undefined {
+  const isPort = Number.isInteger(port) && port >= 1 && port <= PORT_MAX;
+  return isPort ? undefined : `the port must be a number from 1 to ${PORT_MAX}`;
+}

@@ -1,0 +1,81 @@
+/**
+ * Carries out the changes of `port-changes.ts` as a client of the agent's own API. So a block has the
+ * same checks, rights and lines in the history as the command of its name on that host.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import {
+  DEFAULT_PORT_CHECK,
+  type MadeSidecar,
+  OwnSidecar,
+  placeOf,
+} from '../../model/catalog/own-sidecar.ts';
+import type { UnmetPort } from '../../model/federation/overview.ts';
+import type { DeclaredSidecar } from '../../model/fleet/declared-ports.ts';
+import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { Log } from '../../world/log/log.ts';
+import { describeUnmet, type PortChanges } from './port-changes.ts';
+
+const REQUEST_MS = 60 * SECOND_MS;
+
+export interface PortKeeper {
+  readonly client: Pick<HttpClient, 'expectOk'>;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves with all that is not as declared afterwards. One failure does not stop the other changes. */
+export async function changePorts(
+  keeper: PortKeeper,
+  changes: PortChanges,
+): Promise<readonly UnmetPort[]> {
+  const unmet = [...changes.unmet];
+  for (const sidecar of changes.close) {
+    await closeSidecar(keeper, sidecar).catch((error: unknown) => {
+      unmet.push(describeUnmet('close', sidecar, describeRefusal(error)));
+    });
+  }
+  for (const sidecar of changes.open) {
+    await openSidecar(keeper, sidecar).catch((error: unknown) => {
+      unmet.push(describeUnmet('open', sidecar, describeRefusal(error)));
+    });
+  }
+  return unmet;
+}
+
+function describeRefusal(error: unknown): string {
+  return error instanceof UnexpectedStatusError ? error.body : textOf(error);
+}
+
+async function closeSidecar({ client, log, signal }: PortKeeper, sidecar: OwnSidecar) {
+  const { Kind, ID, Service, Origin } = sidecar;
+  const name = Kind === 'expose' ? Service : ID.slice('reach-'.length);
+  const path = `/v1/agent/${Kind}/${name}?origin=${encodeURIComponent(Origin)}`;
+  await client.expectOk({ method: 'DELETE', path, signal, timeoutMs: REQUEST_MS });
+  log.info('closed', { kind: Kind, service: Service, address: placeOf(sidecar) });
+}
+
+async function openSidecar({ client, log, signal }: PortKeeper, sidecar: DeclaredSidecar) {
+  const { Kind, As, Service, Datacenter, Host, Port, Allow, Check, Origin } = sidecar;
+  const body =
+    Kind === 'expose'
+      ? { Host, Port, Allow, Check: Check || DEFAULT_PORT_CHECK, Origin }
+      : { Host, As, Service, Datacenter, Origin };
+  const answer = await client.expectOk({
+    method: 'PUT',
+    path: `/v1/agent/${Kind}/${Kind === 'expose' ? Service : Port}`,
+    body: JSON.stringify(body),
+    signal,
+    timeoutMs: REQUEST_MS,
+  });
+  log.info('opened', { kind: Kind, service: Service, address: placeOf(sidecar) });
+  const { Callers, Notes }: Partial<MadeSidecar> = JSON.parse(answer.body.toString('utf8'));
+  for (const note of Notes ?? []) log.info('a call may not work yet', { service: Service, note });
+  const callers = (Callers ?? []).filter((caller) => !Allow.includes(caller));
+  if (Allow.length === 0 || callers.length === 0) return;
+  log.warn('callers that "allow" does not name stay allowed, until "mobius intention delete"', {
+    service: Service,
+    callers,
+  });
+}

@@ -1,0 +1,28 @@
+/** The blocks `expose`, `reach` and `follow` of a host's configuration, and the lists that it follows. */
+
+import { OwnSidecar } from '../catalog/own-sidecar.ts';
+import type { ListedPort } from './keys.ts';
+
+export interface DeclaredSidecar
+  extends Pick<OwnSidecar, 'As' | 'Service' | 'Datacenter' | 'Host' | 'Port' | 'Check' | 'Origin'> {
+  readonly Kind: 'expose' | 'reach';
+  readonly Allow: readonly string[];
+}
+
+/** A host's consent to open the ports of a group, on an address and within a range that it chooses. */
+export interface Follow {
+  readonly group: string;
+  /** The address to listen on; empty for 127.0.0.1. */
+  readonly host: string;
+  readonly portMin: number;
+  readonly portMax: number;
+}
+
+export interface DeclaredPorts {
+  readonly sidecars: readonly DeclaredSidecar[];
+  readonly follows: readonly Follow[];
+}
+
+export type FollowedList =
+  | { readonly group: string; readonly ports: readonly ListedPort[] }
+  | { readonly group: string; readonly error: string };

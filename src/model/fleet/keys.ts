@@ -1,0 +1,87 @@
+/**
+ * The keys that `mobius apply` writes at a hub.
+ *
+ * | Key | Holds | Is read by |
+ * | --- | --- | --- |
+ * | `fleet/groups/GROUP/ports` | the list of a group's ports | the hosts that follow it; it is shared with the group's sites |
+ * | `fleet/applied` | the inventory of what the file owns | `apply`, and the hub's status; it is not shared |
+ */
+
+import * as z from 'zod/mini';
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
+import { isPlainName } from '../catalog/own-sidecar.ts';
+
+export const FLEET_PREFIX = 'fleet/';
+export const INVENTORY_KEY = 'fleet/applied';
+export const GROUPS_PREFIX = 'fleet/groups/';
+
+/** The most ports that one site gets from all its lists. It reports no more calls to its hub. */
+export const LISTED_PORTS_MAX = 256;
+
+/** What a restore says about a state that has an inventory. */
+export const APPLY_AGAIN = `The rules of the fleet go back to the restored state, so a site that was suspended since then has its access again. Run ${inSentence(mobius('apply', {}, blank('FILE')))} with the newest file`;
+
+export function groupPrefix(group: string): string {
+  return `${GROUPS_PREFIX}${group}/`;
+}
+
+export function portListKey(group: string): string {
+  return `${groupPrefix(group)}ports`;
+}
+
+const name = z.string().check(z.refine(isPlainName));
+
+/** It has no address, and any further field is refused: the host alone chooses addresses. */
+const listedPort = z.strictObject({
+  Port: z.int().check(z.gte(1), z.lte(65_535)),
+  As: name,
+  Service: name,
+  /** A datacenter, a site or the hub; empty for the nearest datacenter. */
+  Place: z.union([z.literal(''), name]),
+});
+export type ListedPort = z.infer<typeof listedPort>;
+
+const portList = z.strictObject({
+  Ports: z.array(listedPort).check(z.maxLength(LISTED_PORTS_MAX)),
+});
+
+const namedLists = z.array(z.tuple([z.string(), z.array(z.string())]));
+
+const inventory = z.strictObject({
+  /** All sites of the file. During a run it also has those of the previous file. */
+  Sites: z.array(z.string()),
+  /** The sites of each group. */
+  Groups: namedLists,
+  /**
+   * For each owned object, the digests of the states in which `apply` may have left it: one after a
+   * whole run, and during a run also the earlier ones. Any other state was made by hand.
+   */
+  Objects: namedLists,
+  /** For each prefix, the sites whose share `apply` has ended. Their keys there are an old replica. */
+  FormerReplicas: namedLists,
+});
+export type Inventory = z.infer<typeof inventory>;
+
+/** Returns `undefined` unless the whole text is understood. */
+export function parsePortList(text: string): readonly ListedPort[] | undefined {
+  return portList.safeParse(parseIfJson(text)).data?.Ports;
+}
+
+/** Returns `undefined` unless the whole text is understood. */
+export function parseInventory(text: string): Inventory | undefined {
+  return inventory.safeParse(parseIfJson(text)).data;
+}
+
+function parseIfJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    // No shape accepts this, so the caller reports the key as unreadable.
+    return undefined;
+  }
+}
+
+/** Such as `port 15432 to db.hq as till`. Two ports are the same if these texts are. */
+export function describePort({ Port, As, Service, Place }: ListedPort): string {
+  return `port ${Port} to ${Service}${Place && `.${Place}`} as ${As}`;
+}

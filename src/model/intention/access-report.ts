@@ -1,0 +1,27 @@
+/** Reports the effect of a write from two answers of `GET /v1/internal/access`. The page loads this file. */
+
+import { describeUnchecked } from '../../base/look.ts';
+import type { WrittenEntry } from '../federation/declared-calls.ts';
+import { describeEffect } from './access-text.ts';
+import { type Access, compareAccess } from './access.ts';
+
+export interface AccessReport extends Access {
+  /** The datacenter that stores the intentions; empty if the token lacks `operator:read`. */
+  readonly Primary: string;
+  /** Why the token may not see all that decides; empty if it does. */
+  readonly Hidden: string;
+}
+
+export const EFFECT_QUESTION = 'who gains or loses a call';
+
+/** The parameter `service` for a write of this entry; `undefined` if the entry gives no access. */
+export function accessScopeOf({ Kind, Name }: WrittenEntry): string | undefined {
+  if (Kind === 'exported-services') return '*';
+  return Kind === 'service-intentions' ? Name : undefined;
+}
+
+export function describeWrite(before: AccessReport, after: AccessReport): readonly string[] {
+  const hidden = before.Hidden || after.Hidden;
+  if (hidden) return [describeUnchecked(EFFECT_QUESTION, hidden)];
+  return describeEffect(compareAccess(before, after));
+}

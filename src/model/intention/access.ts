@@ -1,0 +1,170 @@
+/**
+ * Finds the effect of a change of intentions or exports: who gains a call, and who loses one. The plan
+ * of `mobius apply`, the commands and the web page all report what `compareAccess` returns. The page
+ * loads this file, so it works on the JSON of the HTTP API.
+ */
+
+import { type Caller, callerOf, callerText } from './caller.ts';
+
+const ANY = '*';
+
+export interface AccessRule {
+  readonly SourceName: string;
+  readonly SourcePeer: string;
+  readonly DestinationName: string;
+  /** `allow` or `deny`; empty if it depends on the request. */
+  readonly Action: string;
+}
+
+export interface ServiceExport {
+  readonly Service: string;
+  readonly Peers: readonly string[];
+}
+
+/** All that decides on the calls to the services of one datacenter. */
+export interface Access {
+  readonly Intentions: readonly AccessRule[];
+  readonly Exports: readonly ServiceExport[];
+  /** `allow` or `deny`, for a call that no intention matches. */
+  readonly Default: string;
+}
+
+/** A `*` on either side stands for all names that have no call of their own in the same list. */
+export interface AccessCall {
+  readonly caller: Caller;
+  readonly service: string;
+}
+
+export interface AccessVerdict {
+  readonly passes: 'all' | 'some' | 'none';
+  /** The intention that decides; absent if the default does. */
+  readonly rule: AccessRule | undefined;
+  /** Whether the service is exported to the caller's place. Local callers need no export. */
+  readonly isOffered: boolean;
+}
+
+export interface JudgedAccess extends AccessCall {
+  readonly before: AccessVerdict;
+  readonly after: AccessVerdict;
+}
+
+export interface AccessEffect {
+  readonly gains: readonly JudgedAccess[];
+  readonly losses: readonly JudgedAccess[];
+  /** The calls whose export ends. Their open connections end too, also those that were denied before. */
+  readonly cut: readonly AccessCall[];
+  /** The new denials, each with the calls that it covers and that pass nevertheless. */
+  readonly denials: readonly {
+    readonly rule: AccessRule;
+    readonly stopsAnybody: boolean;
+    readonly passing: readonly JudgedAccess[];
+  }[];
+}
+
+const RANKS = { none: 0, some: 1, all: 2 };
+
+function callerKey({ Name, Peer }: Caller): string {
+  return `${Peer.toLowerCase()}/${Name}`;
+}
+
+/** Decides on a call in constant time, however many rules there are. */
+export class AccessIndex {
+  /** By the destination in lower case, as the store has it, and then by the caller. */
+  readonly #rules = new Map<string, Map<string, AccessRule>>();
+  readonly #exports = new Map<string, Set<string>>();
+  readonly #default: string;
+
+  constructor({ Intentions, Exports, Default }: Access) {
+    this.#default = Default;
+    for (const rule of Intentions) {
+      const service = rule.DestinationName.toLowerCase();
+      const byCaller = this.#rules.get(service) ?? new Map<string, AccessRule>();
+      this.#rules.set(service, byCaller.set(callerKey(callerOf(rule)), rule));
+    }
+    for (const { Service, Peers } of Exports) {
+      const service = Service.toLowerCase();
+      this.#exports.set(service, new Set([...(this.#exports.get(service) ?? []), ...Peers]));
+    }
+  }
+
+  findExactRule(caller: Caller, service: string): AccessRule | undefined {
+    return this.#rules.get(service.toLowerCase())?.get(callerKey(caller));
+  }
+
+  /** The intentions that match a call, the highest precedence first. */
+  listCoveringRules({ caller, service }: AccessCall): readonly AccessRule[] {
+    const anyCaller = { Name: ANY, Peer: caller.Peer };
+    return [
+      this.findExactRule(caller, service),
+      this.findExactRule(anyCaller, service),
+      this.findExactRule(caller, ANY),
+      this.findExactRule(anyCaller, ANY),
+    ].filter((rule) => rule !== undefined);
+  }
+
+  judge(call: AccessCall): AccessVerdict {
+    const [rule] = this.listCoveringRules(call);
+    const peer = call.caller.Peer.toLowerCase();
+    const isOffered =
+      peer === '' ||
+      [call.service.toLowerCase(), ANY].some((name) => this.#exports.get(name)?.has(peer));
+    const action = isOffered ? (rule?.Action ?? this.#default) : 'deny';
+    return {
+      passes: action === 'allow' ? 'all' : action === '' ? 'some' : 'none',
+      rule,
+      isOffered,
+    };
+  }
+
+  /** One call for each set of calls that these indexes cannot tell apart. */
+  static *listCalls(...indexes: readonly AccessIndex[]): Iterable<AccessCall> {
+    const services = indexes.flatMap((index) => [...index.#rules.keys(), ...index.#exports.keys()]);
+    for (const service of new Set(services)) {
+      const callers = indexes.flatMap((index) => index.listCallers(service));
+      const distinct = new Map(callers.map((caller) => [callerKey(caller), caller]));
+      for (const caller of distinct.values()) yield { caller, service };
+    }
+  }
+
+  /** The callers that a rule or an export names for this service, some of them repeatedly. */
+  listCallers(called: string): readonly Caller[] {
+    return [called, ANY].flatMap((service) => [
+      ...Array.from(this.#rules.get(service)?.values() ?? [], callerOf),
+      ...Array.from(this.#exports.get(service) ?? [], (Peer) => ({ Name: ANY, Peer })),
+    ]);
+  }
+}
+
+export function compareAccess(earlier: Access, later: Access): AccessEffect {
+  const before = new AccessIndex(earlier);
+  const after = new AccessIndex(later);
+  const gains: JudgedAccess[] = [];
+  const losses: JudgedAccess[] = [];
+  const cut: AccessCall[] = [];
+  const isNewDenial = (rule: AccessRule): boolean =>
+    rule.Action === 'deny' &&
+    before.findExactRule(callerOf(rule), rule.DestinationName)?.Action !== 'deny';
+  const denials = new Map(
+    later.Intentions.filter(isNewDenial).map((rule) => [
+      rule,
+      { rule, stopsAnybody: false, passing: [] as JudgedAccess[] },
+    ]),
+  );
+  for (const call of AccessIndex.listCalls(before, after)) {
+    const judged = { before: before.judge(call), after: after.judge(call), ...call };
+    const step = RANKS[judged.after.passes] - RANKS[judged.before.passes];
+    if (judged.before.isOffered && !judged.after.isOffered) cut.push(call);
+    if (step !== 0) (step > 0 ? gains : losses).push(judged);
+    for (const rule of denials.size > 0 ? new Set(after.listCoveringRules(call)) : []) {
+      const denial = denials.get(rule);
+      if (judged.after.passes !== 'none') denial?.passing.push(judged);
+      else if (denial && step < 0) denial.stopsAnybody = true;
+    }
+  }
+  return { gains, losses, cut, denials: [...denials.values()] };
+}
+
+/** Such as `till@shop => db`. */
+export function describeRule(rule: AccessRule): string {
+  return `${callerText(callerOf(rule))} => ${rule.DestinationName}`;
+}
