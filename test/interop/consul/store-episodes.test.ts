@@ -74,7 +74,7 @@ test('an episode shrinks to the operation and the field that make it fail', asyn
   expect(smallest.map((operation) => operation.body)).toEqual([{ Service: { Tags: ['culprit'] } }]);
 });
 
-// Starting a pair is mostly waiting, so the pairs of one program run side by side.
+// The start of this Consul is mostly waiting, so its two pairs run side by side.
 describe.skipIf(!consul)('beside Consul', LIMIT, () => {
   test.concurrent.for(GROUPS)('%s', (mode, context) =>
     playEpisodes(context, { consul }, mode, 'of 1.8'),
@@ -85,12 +85,10 @@ describe.for([
   ['a newer Consul', { consul: newer }, newer],
   ['an earlier mobius', { build }, build],
 ] as const)('beside %s', LIMIT, ([, other, path]) => {
-  test.skipIf(!path).concurrent.for(GROUPS)('%s', (mode, context) =>
+  test.skipIf(!path).for(GROUPS)('%s', (mode, context) =>
     playEpisodes(context, other, mode, 'all'),
   );
-  test
-    .skipIf(!path)
-    .concurrent('as twins', (context) => playEpisodes(context, other, 'twins', 'of twins'));
+  test.skipIf(!path)('as twins', (context) => playEpisodes(context, other, 'twins', 'of twins'));
 });
 
 test.skipIf(!newer)('beside a newer Consul we take over', LIMIT, (context) =>
