@@ -75,11 +75,12 @@ export class Datacenter {
     return this.#running.get(host)?.child.pid ?? 0;
   }
 
-  async start(): Promise<void> {
+  /** `writeData` fills the store; by default with the data of the everyday mix. */
+  async start(writeData = fill): Promise<void> {
     for (const server of SERVERS) this.#run(server);
     for (const host of this.#servers) await this.#ready(host);
     const leader = await this.leader();
-    await fill(async (path, body) => {
+    await writeData(async (path, body) => {
       const answer = await ask(leader, path, JSON.stringify(body));
       const text = await answer.text();
       if (!answer.ok) throw new Error(`${this.title} has answered ${path} with ${text}`);

@@ -54,7 +54,8 @@ export class Lab {
   }
 
   async start(): Promise<void> {
-    await this.datacenter.start();
+    // Each load writes its own data.
+    await this.datacenter.start(async () => {});
     await this.#findLeader();
     await this.put('acl/token', [
       { SecretID: QUIET_TOKEN, Policies: [{ Name: 'global-management' }] },
