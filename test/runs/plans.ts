@@ -80,6 +80,7 @@ export function releaseParts(tests: readonly string[], times: Times): Parts {
     faults: [prepared, alone(faultStep(rest, NO_OTHER_SKIPS))],
     simulations: [alone(simulationStep(tests, 'all'))],
     raft: [[[raftStep(RAFT_SEEDS_BEFORE_RELEASE), grown]]],
+    sweep: [[[BUILD, { name: 'sweep', command: npmRun('sim:sweep') }]]],
     fuzz: [alone({ name: 'fuzz', command: npmRun('fuzz', '--seconds', '600') })],
     ...divided('planted-bugs', PLANTED_BUG_PARTS, bugs, 'sim:mutants', []),
     ...divided('drills', DRILL_PARTS, ofKind('drill', rest), 'test:drills', [prepared]),

@@ -8,6 +8,7 @@ import { createNodeWorld } from '../../../../src/world/node/node-world.ts';
 import { allCommands, nameOf } from '../../../support/agents/all-commands.ts';
 import { CASES, ELSEWHERE, effectOfLine, FILES } from '../cases.ts';
 import {
+  buildAgedFederation,
   buildByHand,
   buildEmptiedPrimary,
   buildFederation,
@@ -31,9 +32,14 @@ interface SweepCase {
   readonly passes?: RegExp;
   /** Only steps with such a name are failed. */
   readonly steps?: RegExp;
+  /** The line finds nothing to change, so only its calls fail. */
+  readonly changesNothing?: true;
 }
 
-export interface SweptLine extends Pick<SweepCase, 'warns' | 'leaves' | 'passes' | 'steps'> {
+export interface SweptLine
+  extends Pick<SweepCase, 'warns' | 'leaves' | 'passes' | 'steps' | 'changesNothing'> {
+  /** The command and its line together. */
+  readonly title: string;
   readonly command: string;
   readonly line: string;
   readonly effect: Effect;
@@ -65,29 +71,46 @@ const PERMIT = {
 
 const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
   apply: { passes: /^kv\/\?recurse fleet\/applied|^config\/exported-services/ },
-  expose: { leaves: PERMIT },
+  event: { changesNothing: true },
+  expose: {
+    lines: ['-allow=till stock 5432', '-remove stock', '-allow=till@shop stock 5432'],
+    leaves: PERMIT,
+  },
   'federation admit': { before: ['federation remove -yes west'], asks: 'server' },
   'federation expel': { asks: 'server' },
   'federation remove': { asks: 'server' },
+  'federation promote': { lines: ['-yes west'] },
+  'federation shape': { lines: ['-relays=hub', '-reset', '-through=hub:west'] },
+  'force-leave': { changesNothing: true },
+  'history undo': {
+    lines: ['-key=undone -at=2027-01-01T00:00:04Z -force -yes'],
+    build: buildAgedFederation,
+  },
   'intention create': {
     before: ['expose -allow=web mail 2525', 'reach -as=web mail 12525'],
     lines: ['-replace -deny web mail', '-replace -deny till@shpo db'],
   },
+  join: { changesNothing: true },
   keyring: {
     build: buildByHand,
     lines: [`-install=${NEW_KEY}`, `-use=${NEW_KEY}`, `-remove=${FIRST_GOSSIP_KEY}`],
   },
+  'kv put': { lines: ['shop/price 12'] },
   'kv unshare': { before: ['kv share prices/ shop west'] },
+  logout: { changesNothing: true },
+  'operator raft remove-peer': { changesNothing: true },
   'operator join-primary': {
+    changesNothing: true,
     build: buildEmptiedPrimary,
     lines: [''],
     warns: 'payroll',
     steps: /List|primary-join/,
   },
-  reach: { leaves: PERMIT },
+  reach: { lines: ['-as=till stock 15432', '-remove 15432'], leaves: PERMIT },
   'services register': { lines: ['/data/service.json', '/data/moved-service.json'] },
   'services deregister': { before: ['services register /data/service.json'] },
-  'status unaccept': { before: ['status accept spare.server:hub'] },
+  'status accept': { lines: ['spare.server:west'] },
+  'status unaccept': { before: ['status accept spare.server:west'], lines: ['spare.server:west'] },
 };
 
 function listLines(described: Command): readonly SweptLine[] {
@@ -103,7 +126,9 @@ function listLines(described: Command): readonly SweptLine[] {
     const earlier = lines.slice(0, position);
     const words = [...before, command, ...earlier, line].join(' ');
     const build = own?.build ?? (() => buildFederation(words, own?.asks ?? 'client'));
-    return { ...own, command, line, effect: effectOfLine(described, line), before, earlier, build };
+    const title = `${command} ${line}`.trim();
+    const effect = effectOfLine(described, line);
+    return { ...own, title, command, line, effect, before, earlier, build };
   });
 }
 

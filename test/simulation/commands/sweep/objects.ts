@@ -49,6 +49,7 @@ export async function readObjects(stage: Stage): Promise<Objects> {
       objects.set(`${path} ${name.replace(UUID, 'ID') || stableText(row)}`, stableText(row));
     }
   }
+  const randomKeys = new Set<string>();
   for (const node of stage.nodes) {
     const services = (await read<Record<string, Row>>(node, 'agent/services')) ?? {};
     const checks = Object.values((await read<Record<string, Row>>(node, 'agent/checks')) ?? {});
@@ -60,13 +61,15 @@ export async function readObjects(stage: Stage): Promise<Objects> {
       const service = stableText(services[String(id)] ?? null);
       objects.set(`${node.host.name} service ${id}`, `${own.sort()} of ${service}`);
     }
-    // The keys of a rotation are random, and `start` stores them elsewhere too.
-    if (node.agent()?.context.isStarted) continue;
     for (const path of node.host.disk.files.filter((file) => file.endsWith('.keyring'))) {
-      const keys = await stage.simulation.settle(node.host.world.disk.readFile(path));
-      objects.set(`${node.host.name} ${path}`, Buffer.from(keys).toString());
+      const bytes = await stage.simulation.settle(node.host.world.disk.readFile(path));
+      const ring = Buffer.from(bytes).toString();
+      if (node.agent()?.context.isStarted) for (const key of JSON.parse(ring)) randomKeys.add(key);
+      else objects.set(`${node.host.name} ${path}`, ring);
     }
   }
+  // The keys of `start` are random. After a rotation, all hosts again have the same single one.
+  objects.set('the number of gossip keys', String(randomKeys.size));
   return objects;
 }
 

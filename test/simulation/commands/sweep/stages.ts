@@ -2,16 +2,16 @@
 
 import { setMaxListeners } from 'node:events';
 import type { RunningAgent } from '../../../../actors/assembly/start.ts';
+import { DAY_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import {
   createSimulation,
   type SimulatedHost,
   type Simulation,
 } from '../../../../src/world/simulated/simulation.ts';
 import { ROOT } from '../../../support/acl/acl-agent.ts';
-import type { InvitedHost } from '../../../support/federation/invited-hosts.ts';
+import { InvitedHost } from '../../../support/federation/invited-hosts.ts';
 import { WanDatacenter } from '../../../support/federation/wan-datacenter.ts';
 import { type AgentClient, createSimulatedClient } from '../../../support/whole/agent-client.ts';
-import { SiteScene } from '../../sites/scene.ts';
 
 export const FIRST_GOSSIP_KEY = Buffer.alloc(32, 1).toString('base64');
 
@@ -89,17 +89,33 @@ function invitedNode(invited: InvitedHost): StageNode {
  * `west` and the site `shop` are there only if the command lines name them.
  */
 export async function buildFederation(lines: string, asked: 'client' | 'server'): Promise<Stage> {
-  const scene = await SiteScene.of(1, { 'backup.enabled': lines.includes('backup') });
+  const simulation = createSimulation({ seed: 1 });
+  const hub = new InvitedHost(simulation, 'hub-1', '10.1.0.11', 'gateway');
+  hub.settings.set('backup.enabled', lines.includes('backup'));
+  const token = await hub.found('hub', 90 * DAY_MS);
   const others: InvitedHost[] = [];
   if (lines.includes('west')) {
-    const west = scene.host('west-1', 'gateway');
-    west.settings.set('backup.enabled', true).set('backup.keeper_max_mb', 64);
-    others.push(await scene.add(west, 'kind=datacenter&name=west'));
+    const west = new InvitedHost(simulation, 'west-1', '10.1.0.12', 'gateway');
+    west.settings.set('backup.enabled', lines.includes('backup')).set('backup.keeper_max_mb', 64);
+    await west.join(await hub.invite(token, 'kind=datacenter&name=west'));
+    others.push(west);
   }
-  if (/shop(?!\/)/.test(lines)) await scene.site('shop');
-  const client = await scene.add(scene.host('app-1', 'none'), 'kind=client&name=app-1');
-  const hosts = asked === 'client' ? [scene.hub, ...others, client] : [scene.hub];
-  return new Stage(scene.simulation, hosts.map(invitedNode), scene.token);
+  if (/shop(?!\/)/.test(lines)) {
+    const shop = new InvitedHost(simulation, 'shop-1', '10.1.0.13', 'dials out');
+    await shop.join(await hub.invite(token, 'kind=site&name=shop'));
+    await hub.until(token, '/v1/catalog/nodes?dc=shop');
+  }
+  const client = new InvitedHost(simulation, 'app-1', '10.1.0.14', 'none');
+  await client.join(await hub.invite(token, 'kind=client&name=app-1'));
+  const hosts = asked === 'client' ? [hub, ...others, client] : [hub];
+  return new Stage(simulation, hosts.map(invitedNode), token);
+}
+
+/** The same hub after its first five seconds, so that its history has a time to go back to. */
+export async function buildAgedFederation(): Promise<Stage> {
+  const stage = await buildFederation('', 'client');
+  await stage.simulation.run(5 * SECOND_MS);
+  return stage;
 }
 
 async function startByHand() {

@@ -16,8 +16,8 @@ import type { Stage } from './stages.ts';
  * has ended. A disk crashes before its step, and a called server after it.
  */
 export const FAILURES = {
-  disk: ['error', 'lasting error', 'crash'],
-  rpc: ['error', 'lasting error', 'lost answer', 'crash'],
+  disk: ['lasting error', 'error', 'crash'],
+  rpc: ['lasting error', 'error', 'lost answer', 'crash'],
   request: ['error', 'lost answer'],
 } as const;
 
@@ -32,6 +32,7 @@ export interface Step {
   readonly earlier: number;
   /** How many lines the command had printed. A procedure prints one for each of its phases. */
   readonly phase: number;
+  readonly onlyReads?: boolean;
 }
 
 export interface Fault {
@@ -48,7 +49,7 @@ export function describeFault({ step, failure }: Fault): string {
 
 export class StepWatch {
   readonly steps: Step[] = [];
-  hasStruck = false;
+  failedSteps = 0;
   phase = (): number => 0;
   readonly #stage: Stage;
   readonly #fault: Fault | undefined;
@@ -74,7 +75,9 @@ export class StepWatch {
 
   watchRequests(client: AgentClient): AgentClient {
     const request: AgentClient['request'] = async (asked) => {
-      const failure = this.#take('request', 'desk', `${asked.method} ${asked.path.split('?')[0]}`);
+      const name = `${asked.method} ${asked.path.split('?')[0]}`;
+      const onlyReads = asked.method === 'GET';
+      const failure = this.#take({ kind: 'request', host: 'desk', name, onlyReads });
       if (failure === 'error') return { status: 500, headers: {}, body: Buffer.from(INJECTED) };
       const answer = await client.request(asked);
       if (failure === undefined) return answer;
@@ -85,7 +88,7 @@ export class StepWatch {
 
   #failDisk(host: string, { kind, path }: DiskOperation): string | undefined {
     if (ONLY_READING.includes(kind)) return undefined;
-    const failure = this.#take('disk', host, `${kind} ${path}`);
+    const failure = this.#take({ kind: 'disk', host, name: `${kind} ${path}` });
     if (failure === 'crash') this.#stage.crash(host);
     return failure && 'ENOSPC';
   }
@@ -99,7 +102,9 @@ export class StepWatch {
     let doomed: { method: string; node: string; failure: Failure } | undefined;
     RpcPool.prototype.call = function (this: RpcPool, server, method, request, options) {
       const isWatch = routeOf(method, request).blockingMs !== undefined;
-      const failure = isWatch ? undefined : take('rpc', server.node, method.name);
+      const onlyReads = method.effect.does !== 'change';
+      const step = { kind: 'rpc', host: server.node, name: method.name, onlyReads } as const;
+      const failure = isWatch ? undefined : take(step);
       if (failure === 'error' || failure === 'lasting error') {
         return Promise.reject(new RpcError(`${MAKING_CALL}${INJECTED}`));
       }
@@ -123,19 +128,21 @@ export class StepWatch {
   }
 
   /** Records a step, and returns how it fails. */
-  #take(kind: Step['kind'], host: string, text: string): Failure | undefined {
-    const name = text.replace(/[0-9a-f-]{16,}|\d{2,}/g, '*');
+  #take(taken: Omit<Step, 'earlier' | 'phase'>): Failure | undefined {
+    const { kind, host } = taken;
+    const name = taken.name.replace(/[0-9a-f-]{16,}|\d{2,}/g, '*');
     const earlier = this.#counts.get(`${host} ${name}`) ?? 0;
     this.#counts.set(`${host} ${name}`, earlier + 1);
-    this.steps.push({ kind, host, name, earlier, phase: this.phase() });
+    this.steps.push({ ...taken, name, earlier, phase: this.phase() });
     if (this.#fault === undefined) return undefined;
     const { step, failure } = this.#fault;
     if (step.kind !== kind || step.host !== host) return undefined;
-    if (this.hasStruck) {
-      const lasts = failure === 'lasting error' && (kind === 'disk' || step.name === name);
-      return lasts ? failure : undefined;
-    }
-    this.hasStruck = step.name === name && step.earlier === earlier;
-    return this.hasStruck ? failure : undefined;
+    const fails =
+      this.failedSteps === 0
+        ? step.name === name && step.earlier === earlier
+        : failure === 'lasting error' && (kind === 'disk' || step.name === name);
+    if (!fails) return undefined;
+    this.failedSteps += 1;
+    return failure;
   }
 }

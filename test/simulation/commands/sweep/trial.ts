@@ -12,7 +12,7 @@ import type { Stage } from './stages.ts';
 import { type Fault, type Step, StepWatch } from './steps.ts';
 
 /** A command that follows a procedure waits for a crashed server. After this time it is interrupted. */
-const COMMAND_MS = 3 * MINUTE_MS;
+const COMMAND_MS = 70 * SECOND_MS;
 const HEALING_MS = 2 * MINUTE_MS;
 const SAYS_UNCHECKED = /Not checked: |is not known/;
 const SAYS_MAY_BE_DONE = /may have been made/;
@@ -83,7 +83,8 @@ function awaitObjects(
   });
 }
 
-async function play(swept: SweptLine, fault?: Fault) {
+/** Builds the stage, and brings it to the moment before the command. */
+async function prepareStage(swept: SweptLine) {
   const stage = await swept.build();
   const { simulation, desk } = stage;
   await simulation.settle(desk.world.disk.makeDirectory('/data'));
@@ -98,6 +99,13 @@ async function play(swept: SweptLine, fault?: Fault) {
   // Replicas catch up, and the steps of the set-up end.
   await simulation.run(5 * SECOND_MS);
   const before = await insist(stage, () => readObjects(stage));
+  return { stage, before, complete };
+}
+
+export type PreparedStage = Awaited<ReturnType<typeof prepareStage>>;
+
+async function play(swept: SweptLine, fault?: Fault, prepared?: PreparedStage) {
+  const { stage, before, complete } = prepared ?? (await prepareStage(swept));
   const watch = new StepWatch(stage, fault);
   const outcome = await watch.during(async () => {
     await stage.prelude();
@@ -112,6 +120,11 @@ export async function runSoundly(swept: SweptLine): Promise<SoundRun> {
   if (exit !== 0 || !stdout.includes(swept.warns ?? '')) {
     throw new Error(`the command is wrong although no step fails: ${stdout}${stderr}`);
   }
+  if (!swept.changesNothing && watch.steps.every(({ kind }) => kind !== 'disk')) {
+    throw new Error(
+      `the command writes nothing, so give it a case in lines.ts: ${stdout}${stderr}`,
+    );
+  }
   await stage.simulation.run(5 * SECOND_MS);
   const after = await insist(stage, () => readObjects(stage));
   const warnings =
@@ -119,14 +132,50 @@ export async function runSoundly(swept: SweptLine): Promise<SoundRun> {
   return { steps: watch.steps, before, after, warnings: [...warnings, swept.warns ?? ''] };
 }
 
-/** Resolves with the promises that the command has broken. */
+export interface Trial {
+  readonly failedSteps: number;
+  readonly broken: readonly string[];
+  /** The stage, if the command has failed and left it as it was. The next trial is then its repetition. */
+  readonly untouched?: PreparedStage;
+}
+
 export async function runTrial(
   swept: SweptLine,
   sound: SoundRun,
   fault: Fault,
+  prepared?: PreparedStage,
+): Promise<Trial> {
+  const played = await play(swept, fault, prepared);
+  const { stage, watch, outcome } = played;
+  const { failedSteps } = watch;
+  if (failedSteps === 0) {
+    // A stage that was used before may have the answer of that step in a cache.
+    if (prepared !== undefined) return runTrial(swept, sound, fault);
+    throw new Error('the step was not reached, so the run is not repeatable');
+  }
+  const hasWritten = watch.steps.some(({ kind }) => kind === 'disk');
+  if (outcome.exit === 1 && !hasWritten && fault.failure !== 'crash') {
+    const found = await insist(stage, () => readObjects(stage));
+    const isUntouched = listStrayObjects(found, [sound.before]).length === 0;
+    if (isUntouched) return { failedSteps, broken: [], untouched: played };
+  }
+  return { failedSteps, broken: await judgeTrial(swept, sound, fault, played) };
+}
+
+function listMissingBackups({ nodes }: Stage, stdout: string): readonly string[] {
+  const files = nodes.flatMap(({ host }) => host.disk.files);
+  return (stdout.match(/\b\w{1,20}-\d{8}T\d{6}Z-\d{1,20}\.snap/g) ?? [])
+    .filter((name) => !files.some((path) => path.endsWith(name)))
+    .map((name) => `the backup ${name} is reported, but on no disk`);
+}
+
+/** Resolves with the promises that the command has broken. */
+async function judgeTrial(
+  swept: SweptLine,
+  sound: SoundRun,
+  fault: Fault,
+  { stage, outcome, complete }: Awaited<ReturnType<typeof play>>,
 ): Promise<readonly string[]> {
-  const { stage, watch, outcome, complete } = await play(swept, fault);
-  if (!watch.hasStruck) return ['the step was not reached, so the run is not repeatable'];
   const broken: string[] = [];
   const isDone = outcome.exit === 0;
   const printed = `${outcome.stdout}${outcome.stderr}`;
@@ -136,7 +185,10 @@ export async function runTrial(
   }
   const excused = swept.leaves?.saying.test(printed) ? swept.leaves.objects : undefined;
   try {
-    await stage.restart();
+    // A command that has succeeded without one of its reads has written as in all other trials.
+    const lacksOnlyRead = isDone && fault.step.onlyReads && fault.failure !== 'crash';
+    if (!lacksOnlyRead) await stage.restart();
+    if (isDone) broken.push(...listMissingBackups(stage, outcome.stdout));
     const found = isDone
       ? await awaitObjects(stage, [sound.after], 'reported as done, but', excused)
       : await awaitObjects(
