@@ -12,9 +12,6 @@ import {
   type MeshFeature,
   olderServersViolation,
 } from '../../model/config-entry/server-versions.ts';
-import { ChainError } from '../../model/discovery-chain/chain-error.ts';
-import { compileChain } from '../../model/discovery-chain/compile.ts';
-import { ChainSizeError, sendable } from '../../model/discovery-chain/size.ts';
 import { checkedEntry } from '../../model/envoy/entries.ts';
 import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
 import type { Caller } from '../../model/intention/caller.ts';
@@ -22,9 +19,6 @@ import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { providersOfEntry } from '../../model/intention/jwt.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
-import { chainEntries } from '../../state/store/read/chain-entries.ts';
-import { CHAIN_KINDS } from '../../state/store/read/exports.ts';
-import { ANYWHERE } from '../../state/store/write/chain-rules.ts';
 import { hasPeerSource, misreadingViolation } from '../peering/older-members.ts';
 import type { Needs } from './deps.ts';
 
@@ -60,21 +54,6 @@ export function requirePeersKnown(
     ...(deps.wanMembers?.() ?? []),
   ]);
   if (violation !== null) throw new RpcError(`${violation}. Upgrade or remove them first`);
-}
-
-/**
- * Throws an `RpcError` if the entry would make the chain of its service too large. The state machine
- * cannot refuse that, since other servers would accept it; it does refuse every other broken chain.
- */
-export function requireSmallChain({ store }: Needs<'store'>, row: ConfigEntryRow): void {
-  if (!CHAIN_KINDS.includes(row.Kind)) return;
-  const entries = chainEntries(store.view(), { kind: row.Kind, name: row.Name, row });
-  try {
-    sendable(compileChain({ ...ANYWHERE, service: row.Name }, entries));
-  } catch (error) {
-    if (error instanceof ChainSizeError) throw new RpcError(error.message);
-    if (!(error instanceof ChainError)) throw error;
-  }
 }
 
 /** Only agents of Consul send such entries: the API of mobius refuses them. */

@@ -36,6 +36,7 @@ import { inTurns, type Steps } from '../../world/turns.ts';
 import { applyFor } from '../history/authors.ts';
 import { entriesFor } from '../peering/older-members.ts';
 import { bindGateways } from './api-gateway-status.ts';
+import { requireSmallChains } from './chain-sizes.ts';
 import {
   callersOf,
   jwtProvidersOf,
@@ -44,7 +45,6 @@ import {
   requireFeature,
   requireJwtProviders,
   requirePeersKnown,
-  requireSmallChain,
   warnOfForeign,
   warnOfSecretKeys,
 } from './config-entry-write.ts';
@@ -162,7 +162,8 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   const Entry = withStoredStatus(prepared, stored);
   requireFeature(deps, featureOfEntry(Entry));
   requirePeersKnown(deps, Entry);
-  requireSmallChain(deps, Entry);
+  const changed = { kind: Entry.Kind, name: Entry.Name, row: Entry };
+  await inTurns(requireSmallChains(deps.store.view(), changed), deps.clock);
   if (Entry.Kind === SERVICE_INTENTIONS)
     refuseMisreadCallers(deps.store.view(), Entry.Name, callersOf(Entry));
   requireJwtProviders(deps, jwtProvidersOf(Entry));
@@ -179,6 +180,8 @@ async function deleteCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   if (request.Op === 'delete-cas') requireFeature(deps, DELETE_CAS);
   if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
   requireFeature(deps, featureOfKind(request.Kind));
+  const changed = { kind: request.Kind, name: request.Entry.Name, row: null };
+  await inTurns(requireSmallChains(deps.store.view(), changed), deps.clock);
   return { ...request, Op: request.Op === 'delete-cas' ? 'delete-cas' : 'delete' };
 }
 

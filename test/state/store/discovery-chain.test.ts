@@ -8,12 +8,13 @@ import {
   configEntryRow,
 } from '../../../src/model/config-entry/config-entry.ts';
 import { DiscoveryChainRequest } from '../../../src/model/discovery-chain/discovery-chain.ts';
-import { requireSmallChain } from '../../../src/server/endpoints/config-entry-write.ts';
+import { requireSmallChains } from '../../../src/server/endpoints/chain-sizes.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import type { FsmResponse } from '../../../src/state/fsm/commands.ts';
 import { discoveryChain } from '../../../src/state/store/read/discovery-chain.ts';
 import type { MsgpackAny } from '../../../src/wire/msgpack/reader.ts';
 import { any, decode, encode } from '../../../src/wire/msgpack/schema.ts';
+import { atOnce } from '../../../src/world/turns.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
 
 type Fields = Readonly<Record<string, MsgpackAny>>;
@@ -163,10 +164,32 @@ describe('entries that multiply', () => {
       Failover: { '*': { Datacenters: names(datacenters, 'd') } },
     });
     const Routes = names(subsets, 's').map((ServiceSubset) => ({ Destination: { ServiceSubset } }));
-    const router = configEntryRow(encode(any, { Kind: 'service-router', Name: 'web', Routes }));
-    const leader = { store: { view: () => store.view } } as Parameters<typeof requireSmallChain>[0];
-    return { store, Routes, check: () => requireSmallChain(leader, router) };
+    return { store, Routes, check: () => checkSizes(store, 'service-router', 'web', { Routes }) };
   }
+
+  function checkSizes(store: StoreHarness, kind: string, name: string, fields: Fields | null) {
+    const row = fields && configEntryRow(encode(any, { Kind: kind, Name: name, ...fields }));
+    atOnce(requireSmallChains(store.view, { kind, name, row }));
+  }
+
+  test('are refused if they make the chain of another service too large, unless it is so already', () => {
+    const { store } = multiplied(110, 1);
+    const subsets = names(110, 's');
+    const Routes = subsets.map((ServiceSubset) => ({
+      Destination: { Service: 'web', ServiceSubset },
+    }));
+    put(store, 'service-defaults', 'Shop', { Protocol: 'http' });
+    expect(put(store, 'service-router', 'Shop', { Routes })).toBeNull();
+    const resolver = {
+      Subsets: Object.fromEntries(subsets.map((name) => [name, {}])),
+      Failover: { '*': { Datacenters: names(100, 'd') } },
+    };
+    const check = () => checkSizes(store, 'service-resolver', 'web', resolver);
+    expect(check).toThrow('the chain of "shop" is too large');
+    put(store, 'service-resolver', 'web', resolver);
+    expect(check).not.toThrow();
+    expect(() => checkSizes(store, 'service-router', 'Shop', null)).not.toThrow();
+  });
 
   test('are accepted for 20 subsets in 100 datacenters', () => {
     const { store, Routes, check } = multiplied(20, 100);
@@ -234,10 +257,11 @@ describe('entries that multiply', () => {
       })),
     });
     const Splits = [{ Service: 'api', Weight: 100, ...changing(headers) }];
-    const row = configEntryRow(encode(any, { Kind: 'service-splitter', Name: 'web', Splits }));
-    const leader = { store: { view: () => store.view } } as Parameters<typeof requireSmallChain>[0];
     expect(put(store, 'service-splitter', 'web', { Splits })).toBeNull();
-    const uses = [() => requireSmallChain(leader, row), () => chainOf(store, { Name: 'web' })];
+    const uses = [
+      () => checkSizes(store, 'service-splitter', 'web', { Splits }),
+      () => chainOf(store, { Name: 'web' }),
+    ];
     for (const use of uses) {
       if (limit === '') expect(use).not.toThrow();
       else expect(use).toThrow(`it has more than ${limit}`);

@@ -21,6 +21,7 @@ import { configEntries, configEntry } from '../read/small-tables.ts';
 import { nameKey } from '../table.ts';
 import { configEntriesTable } from '../tables.ts';
 import type { Transaction } from '../transaction.ts';
+import type { StoreReader } from '../view.ts';
 import { followsConsulRule } from './consul-rules.ts';
 import { quoted, refuse } from './errors.ts';
 
@@ -122,7 +123,7 @@ function affectedByService(tx: Transaction, kind: string, name: string): Affecte
   return { services: new Set(services), gateways, intentions };
 }
 
-function linksTo(tx: Transaction, name: string): readonly ConfigEntryRow[] {
+function linksTo(tx: StoreReader, name: string): readonly ConfigEntryRow[] {
   return tx.lookup(configEntriesTable.by.link, nameKey(name));
 }
 
@@ -131,7 +132,7 @@ function isGateway({ Kind }: ConfigEntryRow): boolean {
 }
 
 /** Keys of the services whose chains may pass through this one, itself included. */
-function leadingTo(tx: Transaction, name: string): Iterable<string> {
+export function leadingTo(tx: StoreReader, name: string): Iterable<string> {
   const found = new Set([nameKey(name)]);
   // The set grows during the loop.
   for (const one of found) {
