@@ -20,6 +20,7 @@ export type { Look };
 
 interface Asked {
   readonly query?: Query;
+  readonly timeoutMs?: number;
   /** Makes it a POST. */
   readonly body?: string;
   /** In place of `JSON.parse`. */
@@ -30,14 +31,14 @@ interface Asked {
 export async function look<Value = object>(
   api: Pick<AgentApi, 'ask'>,
   path: string,
-  { query, body, parse = JSON.parse }: Asked = {},
+  { query, body, parse = JSON.parse, timeoutMs = LOOK_MS }: Asked = {},
 ): Promise<Look<Value>> {
   try {
     const answer = await api.ask({
       ...(body === undefined ? { method: 'GET' } : { method: 'POST', body }),
       path,
       query: { ...query, stale: undefined },
-      timeoutMs: LOOK_MS,
+      timeoutMs,
     });
     const text = answer.body.toString('utf8');
     if (answer.status === OK) return { found: parse(text) as Value };

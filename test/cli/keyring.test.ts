@@ -12,13 +12,17 @@ const KEY = 'pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=';
 let server: http.Server;
 let asked: string[];
 let answer: { status: number; body: string };
+/** The answer to a list, if it differs from that to a change. */
+let listed: readonly object[] | undefined;
 
 beforeEach(async () => {
+  listed = undefined;
   asked = [];
   server = http.createServer(async (request, response) => {
     let body = '';
     for await (const chunk of request) body += chunk;
     asked.push(`${request.method} ${request.url} ${body}`.trim());
+    if (listed && request.method === 'GET') return void response.end(JSON.stringify(listed));
     response.writeHead(answer.status);
     response.end(answer.body);
   });
@@ -65,6 +69,7 @@ test('changes keys, and prints the responses of the members', async () => {
   const refused = readRecordedRun('keyring-remove-primary');
   const body = /500 \(([\s\S]*)\)\n$/.exec(refused.stderr)?.[1] ?? '';
   answer = { status: 500, body };
+  listed = [pool('dc1', false, 2)];
   const { exit, stdout, stderr } = refused;
   expect(await run('-remove', KEY)).toEqual({ exit, stdout, stderr });
   expect(asked).toEqual([
@@ -85,6 +90,23 @@ test('reports that all members that answered have changed, though one did not', 
   expect(stderr).toContain('6/7 nodes reported success');
   expect(stderr).toContain('The members that answered have made the change.');
   expect((await run('-list')).stderr).not.toContain('have made the change');
+});
+
+test.each([
+  ['-use', { Keys: { [KEY]: 2 } }, '1 of 3 members of dc2 (LAN) lack this key'],
+  ['-remove', { PrimaryKeys: { [KEY]: 1 } }, '1 of 3 members of dc2 (LAN) still encrypt with'],
+  ['-use', undefined, 'Not checked: whether -install has reached all members'],
+  ['-remove', undefined, 'Not checked: whether -use has reached all members'],
+])('%s after an incomplete step (%j) needs -force', async (flag, keys, text) => {
+  listed = keys && [{ ...pool('dc2', false, 3), ...keys }];
+  answer = { status: 500, body: '2/3 nodes reported success' };
+  const { exit, stderr } = await run(flag, KEY);
+  expect([exit, asked]).toEqual([1, ['GET /v1/operator/keyring']]);
+  expect(stderr).toContain(text);
+  expect(stderr).not.toContain('have made the change');
+  answer = { status: 200, body: '[]' };
+  expect(await run('-force', flag, KEY)).toMatchObject({ exit: 0 });
+  expect(asked.at(-1)).toContain(KEY);
 });
 
 test('rejects invalid operations before it sends a request', async () => {

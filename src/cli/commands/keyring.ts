@@ -1,6 +1,9 @@
 /** `keyring`: lists and changes the keys that encrypt gossip. */
 
+import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { describeUnchecked, type Look } from '../../base/look.ts';
+import { MINUTE_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-api.ts';
@@ -10,6 +13,11 @@ import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts
 import { judged, look } from '../look.ts';
 
 const RELAY_FACTOR_MAX = 5;
+/** A list waits for silent members in one pool after the other. */
+const SURVEY_MS = 2 * MINUTE_MS;
+
+/** A step that the command has not sent, because it could split a pool. */
+class UnsafeStep extends CommandError {}
 
 /** The actions, of which each call allows one: flag → the line that announces it. */
 const ACTIONS = {
@@ -70,6 +78,11 @@ export function keyringCommand(disk: Disk): Command {
         kind: 'bool',
         help: 'With -list: ask only the LAN pool of this datacenter.',
       },
+      {
+        name: 'force',
+        kind: 'bool',
+        help: 'With -use or -remove: go on although that can cut members off from gossip.',
+      },
     ],
     json: POOLS,
     run: (flags, terminal) => {
@@ -99,7 +112,9 @@ function wantedAction(flags: Flags): Action {
       'Error validating local-only: local-only can only be set for list requests',
     );
   }
-
+  if (flags.bool('force') && action !== 'use' && action !== 'remove') {
+    throw new UsageError('-force applies only to -use and -remove');
+  }
   return action;
 }
 
@@ -122,7 +137,10 @@ async function perform(
       return ONLY_SHOWN;
     }
     const Key = flags.string(action) ?? '';
-    const before = await look<readonly PoolKeys[]>(api, '/v1/operator/keyring', { query });
+    const isGuarded = action !== 'install' && !flags.bool('force');
+    const asked = { query, ...(isGuarded && { timeoutMs: SURVEY_MS }) };
+    const before = await look<readonly PoolKeys[]>(api, '/v1/operator/keyring', asked);
+    if (isGuarded) refuseCuttingOff(before, action, Key);
     const body = JSON.stringify({ Key });
     if (action === 'install') await api.send('POST /v1/operator/keyring', query, body);
     else if (action === 'use') await api.send('PUT /v1/operator/keyring', query, body);
@@ -131,9 +149,43 @@ async function perform(
       changed: pools.some((pool) => differs(pool, action, Key)),
     }));
   } catch (error) {
+    if (error instanceof UnsafeStep) throw error;
     const text = textOf(error);
     throw new CommandError(`error: ${text}${adviceFor(action, text)}`, { cause: error });
   }
+}
+
+/**
+ * A step that has reached only some members does no harm, but the next one would cut the others off.
+ * A step for which no member is ready is sent, since each member then refuses it by itself.
+ */
+function refuseCuttingOff(before: Look<readonly PoolKeys[]>, action: Action, key: string): void {
+  const earlier = action === 'use' ? '-install' : '-use';
+  const refuse = (cause: string, remedy: string) =>
+    new UnsafeStep(`${cause}\nNothing was changed. ${remedy}, or add -force.`);
+  if ('unknown' in before) {
+    // A token that may not read the keys may not change them either, and gets the usual refusal.
+    if ([PERMISSION_DENIED, ACL_NOT_FOUND].some((text) => before.unknown.includes(text))) return;
+    throw refuse(
+      describeUnchecked(`whether ${earlier} has reached all members`, before.unknown),
+      'Repeat the command when all members answer, or count as failed',
+    );
+  }
+  const pools = before.found ?? [];
+  const countUnready = ({ Keys, PrimaryKeys, NumNodes }: PoolKeys): number =>
+    action === 'use' ? NumNodes - (Keys?.[key] ?? 0) : (PrimaryKeys?.[key] ?? 0);
+  const behind = pools.find((pool) => countUnready(pool) > 0);
+  if (behind === undefined || pools.every((pool) => countUnready(pool) === pool.NumNodes)) return;
+  const members = `${countUnready(behind)} of ${behind.NumNodes} members of ${namePool(behind)}`;
+  const state = action === 'use' ? 'lack this key' : 'still encrypt with this key';
+  throw refuse(
+    `${members} ${state}, and would be cut off from gossip.`,
+    `First repeat ${earlier} with the new key`,
+  );
+}
+
+function namePool({ WAN, Datacenter }: PoolKeys): string {
+  return WAN ? 'WAN' : `${Datacenter} (LAN)`;
 }
 
 /** Whether some member of the pool is not yet as the action wants it. */
@@ -155,7 +207,7 @@ function adviceFor(action: Action, text: string): string {
 }
 
 function poolText(pool: PoolKeys, action: 'list' | 'list-primary'): string {
-  const name = pool.WAN ? 'WAN' : `${pool.Datacenter} (LAN)`;
+  const name = namePool(pool);
   const segment = pool.Segment === '' ? '' : ` [${pool.Segment}]`;
   const keys = action === 'list' ? pool.Keys : pool.PrimaryKeys;
   const lines = [
