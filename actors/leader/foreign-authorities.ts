@@ -4,6 +4,8 @@
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { toError } from '../../src/base/errors/text.ts';
+import type { Look } from '../../src/base/look.ts';
 import { fault, identityOf } from '../../src/federation/problems/found.ts';
 import {
   logConflictChanges,
@@ -31,42 +33,55 @@ export interface ForeignAuthoritiesDeps {
 }
 
 interface Conflicts {
-  /** Found by the last run. A conflict is reported only when two runs in a row find it. */
-  readonly suspected: readonly PrimaryConflict[];
+  /** What each datacenter has shown last. A conflict is reported only when two answers in a row show it. */
+  readonly suspected: ReadonlyMap<string, PrimaryConflict>;
   readonly reported: readonly PrimaryConflict[];
 }
 
 export function foreignAuthoritiesDuty(deps: ForeignAuthoritiesDeps): ChildSpec {
   return periodicDuty<Conflicts>('foreign-authorities', {
     intervalMs: INTERVAL_MS,
-    memory: { suspected: [], reported: [] },
-    async run({ suspected, reported }, signal) {
-      const asked = await Promise.all(
-        deps.silent().map((name) => conflictWith(deps, name, signal)),
-      );
-      const found = asked.filter((conflict) => conflict !== null);
-      const lasting = found.filter((one) =>
-        suspected.some((before) => identityOf(before) === identityOf(one)),
-      );
-      logConflictChanges(deps.log, reported, lasting);
-      deps.publish(lasting);
-      return { suspected: found, reported: lasting };
+    memory: { suspected: new Map(), reported: [] },
+    async run(before, signal) {
+      const ask = async (name: string) => [name, await conflictWith(deps, name, signal)] as const;
+      const after = updateConflicts(before, await Promise.all(deps.silent().map(ask)));
+      logConflictChanges(deps.log, before.reported, after.reported);
+      deps.publish(after.reported);
+      return after;
     },
     failed: (error) => deps.log.error('failed to look for a second primary, will retry', { error }),
   });
+}
+
+/** A datacenter that has not answered keeps its verdict: silence neither confirms a conflict nor ends it. */
+export function updateConflicts(
+  before: Conflicts,
+  looks: readonly (readonly [datacenter: string, look: Look<PrimaryConflict>])[],
+): Conflicts {
+  const suspected = new Map<string, PrimaryConflict>();
+  const reported: PrimaryConflict[] = [];
+  for (const [datacenter, look] of looks) {
+    const conflict = 'found' in look ? look.found : before.suspected.get(datacenter);
+    if (conflict === undefined) continue;
+    suspected.set(datacenter, conflict);
+    const earlier = 'found' in look ? [...before.suspected.values()] : before.reported;
+    if (earlier.some((one) => identityOf(one) === identityOf(conflict))) reported.push(conflict);
+  }
+  return { suspected, reported };
 }
 
 async function conflictWith(
   { rpc, store, datacenter: own }: ForeignAuthoritiesDeps,
   datacenter: string,
   signal: AbortSignal,
-): Promise<PrimaryConflict | null> {
+): Promise<Look<PrimaryConflict>> {
   const request = DCSpecificRequest.of({ Datacenter: datacenter, AllowStale: true });
-  // A datacenter that does not answer, or has no CA, shows no conflict.
-  const theirs = await rpc.call(CONNECT_CA_ROOTS, request, signal).catch(() => null);
+  const theirs = await rpc.call(CONNECT_CA_ROOTS, request, signal).catch(toError);
+  if (theirs instanceof Error) return { unknown: theirs.message };
   const ours = caRoots(store.view()).result;
-  if (!theirs?.ActiveRootID || ours.length === 0) return null;
-  if (ours.some(({ ID }) => ID === theirs.ActiveRootID)) return null;
-  const ends = { datacenter: own, source: datacenter };
-  return fault('primary.two-primaries', { ...ends, seen: 'root', trustDomain: theirs.TrustDomain });
+  // A datacenter without a CA shows no conflict.
+  if (!theirs.ActiveRootID || ours.length === 0) return { found: undefined };
+  if (ours.some(({ ID }) => ID === theirs.ActiveRootID)) return { found: undefined };
+  const fields = { datacenter: own, source: datacenter, trustDomain: theirs.TrustDomain };
+  return { found: fault('primary.two-primaries', { ...fields, seen: 'root' }) };
 }

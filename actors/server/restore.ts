@@ -66,6 +66,7 @@ interface Materials {
   present: federated.Present;
   later: Promise<LaterSearch>;
   risk: RestoreRisk;
+  probeNotes: readonly string[];
   removalNotes: readonly string[];
   /** Why the hub of a site could not confirm that it is lost. */
   hubDoubts: readonly string[];
@@ -174,9 +175,13 @@ class RestoreSteps {
     return asked;
   }
 
-  probe(): Promise<void> {
-    const { place } = this.made('order');
-    return federated.refuseIfAlive(this.#world, this.made('draft'), place, this.#made.standing);
+  async probe(): Promise<void> {
+    this.#made.probeNotes = await federated.refuseIfAlive(
+      this.#world,
+      this.made('draft'),
+      this.made('order'),
+      this.#made.standing,
+    );
   }
 
   async recall(): Promise<void> {
@@ -235,6 +240,7 @@ class RestoreSteps {
     const ofSidecars = await writeSidecars(this.#world, draft, this.made('sidecars'), host);
     const datacenter = order?.place.datacenter ?? PLAIN_DATACENTER;
     const notes = [
+      ...(this.#made.probeNotes ?? []),
       ...ofSidecars,
       ...(hasFleet(draft.store.view()) ? [APPLY_AGAIN] : []),
       ...(this.#made.removalNotes ?? []),

@@ -4,13 +4,18 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { describeUnchecked } from '../../base/look.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { WorkQueue } from '../../base/work-queue.ts';
+import { codeOf } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { ByteStream, Clock, Endpoint, Listener, Network } from '../../world/world.ts';
 import type { ListenerSettings } from './settings.ts';
+
+/** Errors of a dial after which a socket's path may be taken. A busy or a foreign socket has others. */
+const NOBODY_LISTENS = ['ENOENT', 'ECONNREFUSED', 'ENOTSOCK', 'ENOTDIR', 'ENOTSUP'];
 
 export interface OpenedListeners {
   readonly open: readonly OpenListener[];
@@ -122,8 +127,12 @@ export class ProxyListeners {
 
   /** Listening replaces a socket at the path, which another program may have taken since the last start. */
   async #listenUnix(socket: { path: string; mode: string }, accept: (stream: ByteStream) => void) {
-    // Without an answer, the attempt to listen reports what is wrong with the path.
-    const other = await this.#network.connectUnix(socket.path).catch(() => undefined);
+    const other = await this.#network.connectUnix(socket.path).catch((cause: unknown) => {
+      if (NOBODY_LISTENS.includes(codeOf(cause) ?? '')) return undefined;
+      throw new Error(describeUnchecked('whether another program listens there', textOf(cause)), {
+        cause,
+      });
+    });
     if (other === undefined)
       return this.#network.listenUnix({ ...socket, user: '', group: '' }, accept);
     discard(other);

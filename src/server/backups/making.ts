@@ -140,14 +140,21 @@ export async function seal(deps: StepDeps, { plain, owner }: TakenBackup): Promi
 }
 
 /**
- * Whether the store has a file of this name. A store that cannot be listed may still take the
- * backup, so this rejects only if the store hangs: the upload would hang too.
+ * Whether the store has a file of this name. If the list fails, the file itself is asked for. A store
+ * that can only be written may still take the backup, so this rejects only if the store hangs: the
+ * upload would hang too.
  */
-export function isListed(store: BackupStore, name: string): Promise<boolean> {
-  return store.list().then(
-    (files) => files.some(({ Name }) => Name === name),
-    (error: unknown) => (isSilence(error) ? Promise.reject(error) : false),
-  );
+export async function isListed(store: BackupStore, name: string): Promise<boolean> {
+  try {
+    return (await store.list()).some(({ Name }) => Name === name);
+  } catch (error) {
+    if (isSilence(error)) throw error;
+    if (error instanceof StoreDenial) return false;
+    return store.piece({ Name: name, Bytes: 1, Node: '' }, 0).then(
+      ({ length }) => length > 0,
+      (cause: unknown) => (isSilence(cause) ? Promise.reject(cause) : false),
+    );
+  }
 }
 
 export function upload(deps: StepDeps, store: BackupStore, sealed: HashedFile): Promise<Upload> {

@@ -16,6 +16,7 @@ import { RESTORE_ASK } from '../../rpc/methods/restore.ts';
 import { STATUS_PING } from '../../rpc/methods/status.ts';
 import { policies } from '../../state/store/read/acl.ts';
 import { federationStates } from '../../state/store/read/small-tables.ts';
+import { TlsError } from '../../world/errors.ts';
 import { pause } from '../../world/pause.ts';
 import { allTokens } from '../joining/access-writes.ts';
 import { isManagedPolicy, isManagedToken } from '../restoring/access.ts';
@@ -54,9 +55,20 @@ export function restoreEndpoint(deps: RestoreDeps): ServedMethod {
 /** Gossip takes a minute to notice a loss, so the servers are asked. */
 function answeringServer({ router, pool, status }: RestoreDeps, lost: string): Promise<string> {
   const servers = router().datacenters.find(({ name }) => name === lost)?.servers ?? [];
-  const pings = servers.map((server) => pool.call(server, STATUS_PING, {}).then(() => server.node));
+  const pings = servers.map(async (server) => {
+    await pool.call(server, STATUS_PING, {}).catch((error: unknown) => {
+      if (!isSignOfLife(error)) throw error;
+    });
+    return server.node;
+  });
   const silence = pause(status.clock, PING_MS).then(() => '');
   return Promise.race([Promise.any(pings).catch(() => ''), silence]);
+}
+
+/** A server whose certificate has expired fails every call from here, but still takes writes at home. */
+function isSignOfLife(error: unknown): boolean {
+  if (error instanceof TlsError) return error.failure === 'expired';
+  return error instanceof Error && isSignOfLife(error.cause);
 }
 
 function presentFederation(deps: RestoreDeps, lost: string): PresentFederation {

@@ -120,20 +120,20 @@ export async function standingIn(files: NodeFolder, draft: Draft, order: Restore
   return order.invitation === undefined ? ownStanding(draft, order.place, kept) : undefined;
 }
 
-/** Refuses if a server of the datacenter answers at an address that the backup knows. */
+/** Refuses if a server of the datacenter answers at an address that the backup knows. Resolves with its doubts. */
 export function refuseIfAlive(
   world: Pick<World, 'network' | 'clock'>,
   { store, meta }: Draft,
-  { datacenter }: Place,
+  { place: { datacenter }, silence }: RestoreOrder,
   standing: Standing | undefined,
-): Promise<void> {
+): Promise<readonly string[]> {
   const view = store.view();
   const addresses = [
     ...meta.Configuration.Servers.map(({ Address }) => Address),
     ...gatewaysOf(federationState(view, datacenter).result),
   ];
   const caPem = standing?.caPem ?? [...trustedAuthorities(view, datacenter).values()];
-  return refuseIfRunning(world, datacenter, addresses, caPem);
+  return refuseIfRunning(world, { lost: datacenter, caPem, silence }, addresses);
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { describeUnchecked } from '../../base/look.ts';
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { printable } from '../../base/text/printable.ts';
@@ -18,6 +19,7 @@ import { exchangeOnce } from '../../rpc/client/one-shot.ts';
 import { DIAL_KINDS } from '../../rpc/dialer.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { RESTORE_ASK } from '../../rpc/methods/restore.ts';
+import { TlsError } from '../../world/errors.ts';
 import { pause } from '../../world/pause.ts';
 import type { ByteStream, TlsClientOptions, TlsIdentity, World } from '../../world/world.ts';
 import { RestoreRefusal } from './refusal.ts';
@@ -58,21 +60,44 @@ export function gatewaysOf(state: FederationState | null | undefined): readonly 
 
 /**
  * Refuses if a server of the lost datacenter answers at one of `addresses`, its former server ports
- * and gateways.
+ * and gateways. Resolves with a note for each address at which that could not be decided.
  */
 export async function refuseIfRunning(
   world: InquiryWorld,
-  lost: string,
+  { lost, caPem, silence }: Pick<Inquiry, 'lost' | 'caPem' | 'silence'>,
   addresses: readonly string[],
-  caPem: readonly string[],
-): Promise<void> {
-  const probes = addresses.map(async (address) => {
-    const plain = await connect(world, address);
-    (await secured(world, plain, lost, { caPem, alpn: [JOIN_ALPN] })).destroy();
-    return address;
-  });
-  const address = await Promise.any(probes).catch(() => undefined);
-  if (address !== undefined) throw stillRuns(lost, `a server of it answers at ${address}`);
+): Promise<readonly string[]> {
+  const probe = async (address: string): Promise<readonly string[]> => {
+    try {
+      const plain = await connect(world, address);
+      (await secured(world, plain, lost, { caPem, alpn: [JOIN_ALPN] })).destroy();
+    } catch (error) {
+      return judgeFailedProbe({ lost, silence }, address, error);
+    }
+    throw stillRuns(lost, `a server of it answers at ${address}`);
+  };
+  return (await Promise.all(addresses.map(probe))).flat();
+}
+
+/**
+ * A lost host accepts no connection. One that shows a certificate of the datacenter runs, although the
+ * backup may not trust it after a rotation. One that stays silent may be frozen, or only a forwarder.
+ */
+function judgeFailedProbe(
+  { lost, silence }: Pick<Inquiry, 'lost' | 'silence'>,
+  address: string,
+  error: unknown,
+): readonly string[] {
+  if (!(error instanceof TlsError)) return [];
+  const doubt = describeUnchecked(`whether a server of ${lost} runs at ${address}`, error.message);
+  const hasItsName = error.certificate?.dnsNames.includes(`server.${lost}.${DOMAIN}`);
+  if (hasItsName && silence === 'refuse') {
+    throw new RestoreRefusal(
+      `${lost} may not be lost. ${doubt} That host shows a certificate for ${lost}, as a server does ` +
+        'after a later rotation. Stop it. If it belongs to another federation, add -force',
+    );
+  }
+  return hasItsName || error.failure === 'timeout' ? [`${doubt} If one does, stop it.`] : [];
 }
 
 function stillRuns(lost: string, sign: string): RestoreRefusal {

@@ -3,6 +3,8 @@
  * store the new tokens and certificates, so its datacenter would be cut off when the old ones end.
  */
 
+import { textOf } from '../../base/errors/text.ts';
+import { describeUnchecked } from '../../base/look.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { RotationPlan } from '../../model/federation/rotation.ts';
 import { OPERATOR_FEDERATION_STATUS } from '../../rpc/methods/federation-status.ts';
@@ -12,7 +14,7 @@ import type { SecretsDeps } from './keeping.ts';
 
 /**
  * For a new root of the mesh, which this leader would date. `names` are the datacenters that have
- * just answered; one that fails to do so now is waited for by the rotation itself.
+ * just answered; one that fails to do so now is named in a warning.
  */
 export async function rootObstacles(
   deps: Pick<SecretsDeps, 'rpc' | 'clock' | 'datacenter'>,
@@ -24,7 +26,13 @@ export async function rootObstacles(
     names.map((Datacenter) => askStanding(deps, { Datacenter }, signal)),
   );
   const standings = asked.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-  return clockObstacles(clockReadings(deps.clock, beganMs, standings), deps.datacenter);
+  const found = clockObstacles(clockReadings(deps.clock, beganMs, standings), deps.datacenter);
+  const unchecked = asked.flatMap((one, position) =>
+    one.status === 'rejected'
+      ? describeUnchecked(`whether the clock of ${names[position]} is right`, textOf(one.reason))
+      : [],
+  );
+  return { ...found, Warnings: [...found.Warnings, ...unchecked] };
 }
 
 /**

@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { ProxyListeners } from '../../../src/mesh/proxy/listeners.ts';
 import type { UpstreamSettings } from '../../../src/mesh/proxy/settings.ts';
+import { systemError } from '../../../src/world/errors.ts';
 import { discard } from '../../../src/world/join.ts';
 import { listen } from '../../../src/world/node/api-listener.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
@@ -29,6 +30,16 @@ const upstreamAt = (path: string): UpstreamSettings => ({
   ...{ kind: 'upstream', at: { host: '127.0.0.1', port: 0 }, socket: { path, mode: '0666' } },
   ...{ by: 'service', name: 'stock', datacenter: '', connectTimeoutMs: 1_000 },
 });
+
+test.each(['EAGAIN', 'EACCES'])(
+  'a proxy leaves a socket whose dial fails with %s',
+  async (code) => {
+    const connectUnix = () => Promise.reject(systemError(code, 'dial unix'));
+    const listeners = new ProxyListeners({ ...createNodeWorld().network, connectUnix }, discard);
+    const { open, problems } = await listeners.set([upstreamAt(join(folder, 'busy.sock'))]);
+    expect([open, problems]).toEqual([[], [expect.stringContaining('Not checked: ')]]);
+  },
+);
 
 test('a proxy leaves the socket of another program, and takes the path when that has ended', async () => {
   const path = join(folder, 'taken.sock');

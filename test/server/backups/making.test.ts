@@ -134,6 +134,9 @@ describe('a store', () => {
     expect(await listed(storeInMemory({ a: '', b: '' }))).toBe(true);
     expect(await listed(storeInMemory({ a: '' }))).toBe(false);
     expect(await listed(storeInMemory({}, { list: failing(new StoreDenial()) }))).toBe(false);
+    const broken = { list: failing(new Error('internal error')) };
+    expect(await listed(storeInMemory({ b: 'of another federation' }, broken))).toBe(true);
+    expect(await listed(storeInMemory({}, broken))).toBe(false);
     const hung = systemError('EHUNG', 'open');
     await expect(listed(storeInMemory({}, { list: failing(hung) }))).rejects.toBe(hung);
   });

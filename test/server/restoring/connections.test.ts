@@ -71,7 +71,7 @@ describe('a restore', () => {
       return world.network.tlsClient(plain, options);
     };
     const network = { ...world.network, tlsClient };
-    await simulation.settle(refuseIfAlive({ ...world, network }, draft, ORDER.place, standing));
+    await simulation.settle(refuseIfAlive({ ...world, network }, draft, ORDER, standing));
     await ask({}, network);
     const strict = { verify: 'name', minVersion: 'TLSv1.3' };
     expect(demands).toMatchObject([

@@ -69,10 +69,24 @@ describe('the probe', () => {
     await setGateways(draft, 'east', gateway(9002));
     await answering(port, datacenter);
     const probe = (standing?: Standing) =>
-      errorOf(simulation.settle(refuseIfAlive(world, draft, ORDER.place, standing)));
-    expect([await probe(standingOf()), await probe()]).toEqual([text, 'no error']);
+      errorOf(simulation.settle(refuseIfAlive(world, draft, ORDER, standing)));
+    expect(await probe(standingOf())).toBe(text);
+    // Without a CA that it trusts, it goes by the name in the certificate.
+    expect(await probe()).toMatch(datacenter === 'east' ? /^east may not be lost.*-force$/ : text);
     await trust(draft, 'east');
     expect(await probe()).toBe(text);
+  });
+
+  test('names a host that is silent, and with -force one that it does not trust', async () => {
+    const { draft, answering, world, simulation } = scene();
+    await setGateways(draft, 'east', gateway(9002), gateway(9003));
+    await answering(9001, 'east');
+    await simulation.settle(world.network.listenTcp({ address: '0.0.0.0', port: 9002 }, () => {}));
+    const probing = refuseIfAlive(world, draft, { ...ORDER, silence: 'force' }, undefined);
+    expect(await simulation.settle(probing)).toEqual([
+      expect.stringMatching(/^Not checked: .*:9001 .*unknown authority/),
+      expect.stringMatching(/^Not checked: .*:9002 .*timeout/),
+    ]);
   });
 });
 

@@ -18,6 +18,7 @@ import { takePresent } from '../../../src/server/restoring/present.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { policies, policyById } from '../../../src/state/store/read/acl.ts';
 import { federationStates } from '../../../src/state/store/read/small-tables.ts';
+import { TlsError } from '../../../src/world/errors.ts';
 import { errorOf, never, routerOf, SECOND } from '../../federation/backups/builders.ts';
 import { writeRecord } from '../../support/raw-rows.ts';
 import { from, isServerOf } from '../backups/keeper-servers.ts';
@@ -97,6 +98,15 @@ describe('the answer of west about east', () => {
       node === 'e1' ? never() : Promise.resolve(undefined as never);
     const { ask } = west({ router: lost, pool: { call }, inviting: invitingWith() });
     expect(await ask()).toEqual(PresentFederation.of({ Datacenter: 'west', Alive: 'e2' }));
+  });
+
+  test.each([
+    ['expired', 'e1'],
+    ['untrusted', ''],
+    ['closed', ''],
+  ] as const)('names as alive, if the handshakes end as %s: %j', async (failure, alive) => {
+    const call = () => Promise.reject(new Error('no client', { cause: new TlsError(failure, '') }));
+    expect((await west({ router: lost, pool: { call } }).ask()).Alive).toBe(alive);
   });
 
   test('waits three seconds for silent servers, and until the store is readable', async () => {
