@@ -54,7 +54,8 @@ function poolOf(
   waiting: Map<string, CheckResult>,
   parent: AnyActorRef,
 ): CheckPool {
-  const isStored = ({ id, status, output }: CheckResult): boolean => {
+  const isStored = ({ id, status, output, isAssumed }: CheckResult): boolean => {
+    if (pool.stored(id)?.isAssumed !== isAssumed) return false;
     const stored = pool.stored(id)?.check;
     const sameOutput = deps.settings.outputs === 'discard' || stored?.Output === output;
     return stored?.Status === status && sameOutput;

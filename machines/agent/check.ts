@@ -150,11 +150,14 @@ const takeResult = s.assign(({ context, event }) => {
   const failing = status === null ? context.failing : status === 'critical';
   const intervalMs = intervalOf(context);
   const retryMs = result.status === 'critical' ? context.retryMs : intervalMs;
+  const evidence = result.evidence ?? context.evidence;
+  const isAssumed = evidence === 'accepted' || undefined;
   return {
     streak,
-    reported: status === null ? null : { id: definition.id, status, output: result.output },
+    reported:
+      status === null ? null : { id: definition.id, status, output: result.output, isAssumed },
     failing,
-    evidence: result.evidence ?? context.evidence,
+    evidence,
     pauseMs: failing ? retryMs : intervalMs,
     retryMs: failing ? Math.min(RETRY_GROWTH * retryMs, intervalMs) : retryMs,
   };

@@ -166,6 +166,8 @@ export interface PortRange {
 export interface LocalCheck {
   readonly check: HealthCheck;
   readonly definition: CheckDefinition;
+  /** The check passes only because the last connection was accepted, and tries no new one. */
+  readonly isAssumed?: true | undefined;
 }
 
 /** Why the catalog lacks a registration. */

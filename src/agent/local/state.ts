@@ -117,6 +117,7 @@ export interface CheckResult {
   readonly id: string;
   readonly status: string;
   readonly output: string;
+  readonly isAssumed?: LocalCheck['isAssumed'];
 }
 
 /** Adds or replaces a service and its sidecar. A port for the sidecar must be available. */
@@ -238,7 +239,8 @@ function entryOf(state: LocalState, definition: CheckDefinition): CheckEntry {
     Timeout: definition.shownTimeout ?? '',
   });
   const token = definition.token || (state.services.get(definition.serviceId)?.token ?? '');
-  return { local: { check, definition }, sync: 'pending', token };
+  const isAssumed = keeps ? before.isAssumed : undefined;
+  return { local: { check, definition, isAssumed }, sync: 'pending', token };
 }
 
 export function withoutCheck(state: LocalState, id: string): LocalState {
@@ -261,17 +263,22 @@ export function withResults(state: LocalState, results: readonly CheckResult[]):
 
 function withOwnResults(state: LocalState, results: readonly CheckResult[]): LocalState {
   let checks: MapDraft<string, CheckEntry> | undefined;
-  for (const { id, status, output } of results) {
+  for (const { id, status, output, isAssumed } of results) {
     const entry = (checks ?? state.checks).get(id);
     const local = entry?.local;
     if (entry === undefined || local === null || local === undefined) continue;
     const { check } = local;
-    if (check.Status === status && check.Output === output) continue;
+    if (check.Status === status && check.Output === output && local.isAssumed === isAssumed)
+      continue;
     checks ??= LayeredMap.over(state.checks);
     const onlyOutput = check.Status === status && entry.sync !== 'pending';
     checks.set(id, {
       ...entry,
-      local: { ...local, check: { ...check, Status: status, Output: output } },
+      local: {
+        check: { ...check, Status: status, Output: output },
+        definition: local.definition,
+        isAssumed,
+      },
       sync: onlyOutput ? 'output waits' : 'pending',
     });
   }

@@ -25,15 +25,9 @@ export function takenPortOutput(address: string): string {
   return `${TAKEN}, ${address}`;
 }
 
-const UNCHECKED = 'Not checked between calls';
-
 /** The output of the default check of `expose`, for a service whose listener this host cannot see. */
 export function uncheckedOutput(address: string): string {
-  return `${UNCHECKED}: ${address} has accepted the last connection, and is tried again when a call fails`;
-}
-
-export function isUncheckedOutput(output: string): boolean {
-  return output.startsWith(UNCHECKED);
+  return `Not checked between calls: ${address} has accepted the last connection, and is tried again when a call fails`;
 }
 
 /** One line, which ends as the check's output does. */

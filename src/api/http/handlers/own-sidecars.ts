@@ -32,7 +32,6 @@ import {
   serviceNameViolation,
 } from '../../../model/acl/host-access.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
-import { isUncheckedOutput } from '../../../model/catalog/check-words.ts';
 import {
   CallHop,
   DEFAULT_PORT_CHECK,
@@ -220,11 +219,11 @@ function refuseLoop({ local, agent }: HttpContext, added: LoopEnd): void {
 
 function shown(context: HttpContext, { token: _, ...one }: RegisteredSidecar): OwnSidecar {
   const state = context.sidecars?.states().get(one.ID) ?? 'no certificate';
-  const check = context.local.view().checks.get(`service:${one.Service}`)?.check;
+  const local = context.local.view().checks.get(`service:${one.Service}`);
+  const check = local?.check;
   const isEmpty = state === 'listening' && one.Kind === 'expose' && check?.Status === 'critical';
   const failure = check?.Type === 'http' ? 'check fails' : 'nothing at the port';
-  const IsUnchecked =
-    one.Kind === 'expose' && (check === undefined || isUncheckedOutput(check.Output));
+  const IsUnchecked = one.Kind === 'expose' && (local === undefined || local.isAssumed === true);
   return { ...one, IsUnchecked, State: isEmpty ? failure : state };
 }
 
