@@ -1,8 +1,8 @@
 /** Binds the agent's services and checks to the clock, the network, the disk and the catalog. */
 
 import { fromCallback } from 'xstate';
-import type { LocalServicesContext } from '../../machines/agent/local-services.steps.ts';
 import { localServicesMachine } from '../../machines/agent/local-services.ts';
+import type { LocalServicesContext } from '../../machines/agent/local-services.steps.ts';
 import type { Message, Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
@@ -18,7 +18,7 @@ import {
 } from '../../src/agent/local/definitions.ts';
 import type { CatalogIdentity, RemoteCopy } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
-import { textOf, toError } from '../../src/base/errors/text.ts';
+import { toError } from '../../src/base/errors/text.ts';
 import { reportedAbsences } from '../../src/federation/overview/unregistered.ts';
 import { NodeServiceListRequest } from '../../src/model/catalog/catalog.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
@@ -26,13 +26,15 @@ import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { CATALOG_NODE_SERVICE_LIST } from '../../src/rpc/methods/catalog.ts';
 import { HEALTH_NODE_CHECKS } from '../../src/rpc/methods/health.ts';
+import { UnconfirmedError } from '../../src/rpc/outcome.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { AskTimeoutError } from '../bus.ts';
 import type { Bus } from '../bus.ts';
 import { answer, refuse } from '../replies.ts';
 import { tell } from '../tell.ts';
-import { saveRequest } from './agent-files.ts';
+import { explainUnsaved, saveRequest } from './agent-files.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
 import { LocalUpkeep } from './local-upkeep.ts';
@@ -133,9 +135,12 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   });
 }
 
-function explainUnsaved(cause: unknown): never {
-  throw new Error(
-    `The change is in force, but not saved: ${textOf(cause)}. Free space on the agent's disk, or repair it. The agent keeps trying to save the change, which a restart before that can undo.`,
+/** A change applies at once, and its answer waits for the disk. So a time limit does not undo it. */
+function explainDelay(cause: unknown): never {
+  if (!(cause instanceof AskTimeoutError)) throw cause;
+  throw new UnconfirmedError(
+    `The change may be in force, but is not confirmed as saved: ${cause.message}. Check whether the agent's disk hangs, and repeat the change.`,
+    'the agent',
     { cause },
   );
 }
@@ -210,17 +215,23 @@ export function createLocalServicesFacade(
         sidecar: sidecar && { ...sidecar, service: await completed(sidecar.service) },
       };
       const question = { type: 'local-service.register', registration, others } as const;
-      await post.ask('local-services', question, limit);
+      await post.ask('local-services', question, limit).catch(explainDelay);
     },
     async deregisterService(id) {
-      await post.ask('local-services', { type: 'local-service.deregister', id }, limit);
+      await post
+        .ask('local-services', { type: 'local-service.deregister', id }, limit)
+        .catch(explainDelay);
     },
     async registerCheck(definition) {
       refuseScripts([definition]);
-      await post.ask('local-services', { type: 'local-check.register', definition }, limit);
+      await post
+        .ask('local-services', { type: 'local-check.register', definition }, limit)
+        .catch(explainDelay);
     },
     async deregisterCheck(id) {
-      await post.ask('local-services', { type: 'local-check.deregister', id }, limit);
+      await post
+        .ask('local-services', { type: 'local-check.deregister', id }, limit)
+        .catch(explainDelay);
     },
     proxyListens(id) {
       post.send('checks', { type: 'local-proxy.listens', id });
@@ -230,7 +241,7 @@ export function createLocalServicesFacade(
     },
     async updateTtl(id, status, output) {
       const question = { type: 'local-check.feed', id, status, output } as const;
-      await post.ask('local-services', question, limit);
+      await post.ask('local-services', question, limit).catch(explainDelay);
     },
   };
 }

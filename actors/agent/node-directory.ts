@@ -25,6 +25,7 @@ import type { TlsIdentity } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { type Foundation, STORE_LIMIT } from '../assembly/foundation.ts';
 import { answer, refuse } from '../replies.ts';
+import { saveRequest } from './agent-files.ts';
 
 const ROTATED = {
   certificate: 'the agent certificate is from the new certificate authority',
@@ -67,11 +68,16 @@ class DirectoryWriter {
   constructor(base: Foundation, node: ManagedNode) {
     this.#base = base;
     this.#node = node;
-    this.#files = new NodeFolder(base.world.disk, node.files.folder);
+    const post = base.bus.postFor('node-directory');
+    // The one writer repeats a write that has failed, and has `status` name it until then.
+    const writeFileAtomic = async (path: string, content: Uint8Array, mode?: number) => {
+      await post.ask(...saveRequest({ kind: 'federation files', path, content, mode }));
+    };
+    this.#files = new NodeFolder({ ...base.world.disk, writeFileAtomic }, node.files.folder);
     const publish = base.own('storedNode');
     this.#publish = (stored) => {
       publish(new Concealed(stored));
-      base.bus.postFor('node-directory').send('own-gateway', { type: 'node.stored' });
+      post.send('own-gateway', { type: 'node.stored' });
     };
   }
 

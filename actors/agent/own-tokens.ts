@@ -6,11 +6,12 @@
 
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import { type AgentTokenName, AgentTokens, type KeepTokens } from '../../src/acl/agent-tokens.ts';
-import { KEPT_TOKENS_FILE, keptTokensFields, readKeptTokens } from '../../src/acl/kept-tokens.ts';
+import { KEPT_TOKENS_FILE, readKeptTokens } from '../../src/acl/kept-tokens.ts';
 import { CheckedFiles, type FileKind } from '../../src/agent/data/checked-files.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Disk } from '../../src/world/world.ts';
+import { explainUnsaved, saveRequest } from './agent-files.ts';
 
 const NONE: ReadonlyMap<AgentTokenName, string> = new Map();
 
@@ -27,8 +28,8 @@ export async function ownTokens(
   post: Post<'agent'>,
 ): Promise<AgentTokens> {
   const { defaultPolicy, tokens: configured, tokenPersistence } = acls;
-  const files =
-    tokenPersistence && dataDir !== undefined ? new CheckedFiles(disk, log, dataDir) : null;
+  const folder = tokenPersistence ? dataDir : undefined;
+  const files = folder === undefined ? null : new CheckedFiles(disk, log, folder);
   const kept = (await files?.read(KEPT_TOKENS_FILE, TOKENS_FILE)) ?? NONE;
   for (const name of kept.keys()) {
     if (configured[name] === '') continue;
@@ -38,7 +39,10 @@ export async function ownTokens(
     );
   }
   const keep: KeepTokens | null =
-    files && ((tokens) => files.write(KEPT_TOKENS_FILE, keptTokensFields(tokens)));
+    folder === undefined
+      ? null
+      : (tokens) =>
+          post.ask(...saveRequest({ kind: 'tokens', folder, tokens })).catch(explainUnsaved);
   const tokens = new AgentTokens(node.name, defaultPolicy, keep, kept, () => {
     for (const to of receiversOf('agent', 'tokens.changed'))
       post.send(to, { type: 'tokens.changed' });

@@ -1,5 +1,5 @@
 /**
- * Brings the files of an agent's registrations and gossip keys to the state that other actors want. It
+ * Brings the files of an agent's registrations and secrets to the state that other actors want. It
  * writes one part at a time, and answers only after the write. If a write fails, its askers are refused,
  * and the part is written again until the disk agrees. Until then `mobius status` names it.
  */
@@ -13,6 +13,8 @@ import type { Message, Reply } from '../messages.ts';
 import type { WantedFiles } from '../routes/files.ts';
 
 const RETRY_MS = 5 * SECOND_MS;
+/** A write that takes longer counts as unsaved, since a disk that hangs reports no error. */
+const OVERDUE_MS = 20 * SECOND_MS;
 /** While a disk hangs, only so many askers of one part are kept. Earlier ones end by their time limit. */
 const REPLIES_MAX = 65_536;
 
@@ -26,13 +28,13 @@ interface Write {
 export interface AgentFilesContext {
   readonly running: Write | null;
   readonly waiting: readonly Write[];
-  /** The parts whose last write has failed. */
+  /** The parts whose last write has failed, or is overdue. */
   readonly unsaved: readonly { readonly write: Write; readonly error: string }[];
 }
 
 function namePart(wanted: WantedFiles): string {
   if (wanted.kind === 'TTL result') return `result of ${wanted.check.definition.id}`;
-  return wanted.kind === 'gossip keys' ? wanted.path : wanted.kind;
+  return 'path' in wanted ? wanted.path : wanted.kind;
 }
 
 /** A part keeps its place in the queue, so that frequent changes cannot put it off for ever. */
@@ -59,6 +61,11 @@ function listOtherUnsaved({ unsaved, running }: AgentFilesContext) {
   return unsaved.filter(({ write }) => write.part !== running?.part);
 }
 
+function addRunningAsUnsaved(context: AgentFilesContext, error: string) {
+  const write = { ...requireRunning(context), replies: [] };
+  return [...listOtherUnsaved(context), { write, error }];
+}
+
 const s = setup({
   types: { context: {} as AgentFilesContext, events: {} as Message<'files.save'> },
   actors: { write: fromPromise<void, Concealed<WantedFiles>>(async () => {}) },
@@ -69,10 +76,16 @@ const s = setup({
     announceFailure: (_, _params: { readonly items: readonly Unsaved[] }) => {},
     announceRecovery: () => {},
     endWrite: assign(({ context }) => ({ running: null, unsaved: listOtherUnsaved(context) })),
-    noteUnsaved: assign(({ context }, { error }: { readonly error: string }) => {
-      const write = { ...requireRunning(context), replies: [] };
-      return { running: null, unsaved: [...listOtherUnsaved(context), { write, error }] };
-    }),
+    noteUnsaved: assign(({ context }, { error }: { readonly error: string }) => ({
+      running: null,
+      unsaved: addRunningAsUnsaved(context, error),
+    })),
+    noteOverdue: assign(({ context }) => ({
+      unsaved: addRunningAsUnsaved(
+        context,
+        `a write has not ended within ${OVERDUE_MS / SECOND_MS} s`,
+      ),
+    })),
   },
   guards: {
     hasWaiting: ({ context }) => context.waiting.length > 0,
@@ -81,7 +94,7 @@ const s = setup({
     /** A result that is written late would outlast its TTL, and the next one replaces it anyway. */
     isTtlResult: ({ context }) => context.running?.wanted.value.kind === 'TTL result',
   },
-  delays: { retry: RETRY_MS },
+  delays: { retry: RETRY_MS, overdue: OVERDUE_MS },
 });
 
 type Step = { readonly context: AgentFilesContext };
@@ -122,7 +135,7 @@ const noteUnsaved = {
 export const agentFilesMachine = s.createMachine({
   id: 'agent-files',
   description:
-    'Saves the registrations and gossip keys of this agent, and tries again until the disk has them.',
+    'Saves the registrations, keys, tokens and certificates of this agent, and tries again until the disk has them.',
   options: { maxIterations: 1000 },
   context: { running: null, waiting: [], unsaved: [] },
   on: { 'files.save': { actions: queueWrite } },
@@ -140,6 +153,7 @@ export const agentFilesMachine = s.createMachine({
         writing: {
           description: 'It writes a part, whose askers wait for the outcome.',
           tags: 'routine',
+          after: { overdue: { actions: ['noteOverdue', report] } },
           invoke: {
             id: 'write',
             src: 'write',
@@ -149,7 +163,7 @@ export const agentFilesMachine = s.createMachine({
               { target: 'idle', actions: [answer, 'endWrite'] },
             ],
             onError: [
-              { guard: 'isTtlResult', target: 'idle', actions: [refuse, 'endWrite'] },
+              { guard: 'isTtlResult', target: 'idle', actions: [refuse, 'endWrite', report] },
               { target: 'idle', actions: [refuse, noteUnsaved, report] },
             ],
           },
@@ -170,7 +184,7 @@ export const agentFilesMachine = s.createMachine({
           },
         },
         behind: {
-          description: 'A write has failed, and is repeated every few seconds.',
+          description: 'A write hangs, or has failed and is repeated every few seconds.',
           tags: 'trouble',
           always: { guard: 'isAllSaved', target: 'current', actions: 'announceRecovery' },
           after: { retry: { target: 'behind', reenter: true, actions: queueRetries } },

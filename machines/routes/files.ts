@@ -1,5 +1,6 @@
-/** Messages to and from `agent-files`, which writes an agent's registrations and gossip keys. */
+/** Messages to and from `agent-files`, which writes an agent's registrations, keys, tokens and certificates. */
 
+import type { AgentTokenName } from '../../src/acl/agent-tokens.ts';
 import type { LocalCheck, LocalView } from '../../src/agent/local/definitions.ts';
 import type { Concealed } from '../../src/base/concealed.ts';
 import type { Unsaved } from '../../src/model/federation/overview.ts';
@@ -11,6 +12,17 @@ import type { RouteShape } from './shape.ts';
 export type WantedFiles =
   | { readonly kind: 'registrations'; readonly view: LocalView }
   | { readonly kind: 'gossip keys'; readonly path: string; readonly ring: KeyRing }
+  | {
+      readonly kind: 'tokens';
+      readonly folder: string;
+      readonly tokens: ReadonlyMap<AgentTokenName, string>;
+    }
+  | {
+      readonly kind: 'federation files';
+      readonly path: string;
+      readonly content: Uint8Array;
+      readonly mode: number | undefined;
+    }
   | { readonly kind: 'TTL result'; readonly check: LocalCheck };
 
 export interface FilesMessages {
@@ -28,6 +40,8 @@ export const FILES_ROUTES = [
   { from: 'gossip.lan', type, to, why: 'a gossip key is confirmed only when it is saved' },
   { from: 'gossip.wan', type, to, why: 'a gossip key is confirmed only when it is saved' },
   { from: 'secrets-keeper', type, to, why: 'the keys of a rotation are saved before their use' },
+  { from: 'agent', type, to, why: 'a token of the agent is confirmed only when it is saved' },
+  { from: 'node-directory', type, to, why: 'secrets and certificates are saved before their use' },
   {
     from: 'agent-files',
     type: 'unsaved.changed',

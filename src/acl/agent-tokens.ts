@@ -35,7 +35,7 @@ export function agentTokenName(name: string): AgentTokenName | undefined {
 }
 
 /** Saves the tokens that were set through the API, so that they survive a restart. */
-export type KeepTokens = (tokens: ReadonlyMap<AgentTokenName, string>) => Promise<void>;
+export type KeepTokens = (tokens: ReadonlyMap<AgentTokenName, string>) => Promise<unknown>;
 
 export class AgentTokens {
   readonly #secrets = new Map<AgentTokenName, string>();
@@ -100,27 +100,26 @@ export class AgentTokens {
   }
 
   /**
-   * Sets a token through the API. Rejects if it cannot be saved; the old one then stays in effect.
+   * Sets a token through the API. It applies at once, so that an expired token can be replaced on a full
+   * disk too. Rejects if it could not be saved yet.
    */
   async change(name: AgentTokenName, secret: string): Promise<void> {
-    if (this.#keep !== null) await this.#save(name, secret);
     this.#set(name, secret);
+    if (this.#keep !== null) await this.#save(name, secret);
   }
 
   /** Sets a token that the caller stores itself. One that was set through the API is forgotten. */
   async replace(name: AgentTokenName, secret: string): Promise<void> {
-    if (this.#kept.has(name)) await this.#save(name, '');
     this.#set(name, secret);
+    if (this.#kept.has(name)) await this.#save(name, '');
   }
 
-  /** Saves again if another token was saved meanwhile, which this write has left out. */
+  /** Each write has all earlier changes, also those whose own write has not ended. */
   async #save(name: AgentTokenName, secret: string): Promise<void> {
-    const before = this.#kept;
-    const kept = new Map(before).set(name, secret);
+    const kept = new Map(this.#kept).set(name, secret);
     if (secret === '') kept.delete(name);
-    await this.#keep?.(kept);
-    if (this.#kept !== before) return this.#save(name, secret);
     this.#kept = kept;
+    await this.#keep?.(kept);
   }
 
   #set(name: AgentTokenName, secret: string): void {

@@ -102,17 +102,17 @@ describe('a token that is set through the API', () => {
   it('is saved although another one is set at the same time', async () => {
     const { tokens, seen } = persistent();
     await Promise.all([tokens.change('agent', 'a'), tokens.change('dns', 'n')]);
-    expect(seen.files.at(-1)).toEqual({ agent: 'a', dns: 'n' });
+    expect(seen.files).toEqual([{ agent: 'a' }, { agent: 'a', dns: 'n' }]);
   });
 
-  it('has no effect, now or later, if it cannot be saved', async () => {
+  it('applies, but is not confirmed, if it cannot be saved', async () => {
     const { tokens, seen } = persistent({ agent: 'kept' });
     seen.isFull = true;
     await expect(tokens.change('agent', 'new')).rejects.toThrow('disk full');
-    expect(tokens.own()).toBe('kept');
+    expect(tokens.own()).toBe('new');
     seen.isFull = false;
     await tokens.change('dns', 'n');
-    expect(seen.files).toEqual([{ agent: 'kept', dns: 'n' }]);
+    expect(seen.files).toEqual([{ agent: 'new', dns: 'n' }]);
   });
 
   it('is reported only if the secret differs', async () => {

@@ -121,7 +121,8 @@ export const CATALOG_PROBLEMS = {
     remedy: () => advice`If it runs, it finds its servers within a minute. If not, start it.`,
   }),
   'node.unsaved': problem({
-    means: 'an agent could not write a change of its registrations or gossip keys to its disk',
+    means:
+      'an agent could not write a change of its registrations, keys, tokens or certificates to its disk',
     health: 'critical',
     traits: [],
     subject: 'node',
