@@ -1,8 +1,8 @@
 /** Binds the agent's services and checks to the clock, the network, the disk and the catalog. */
 
 import { fromCallback } from 'xstate';
-import { localServicesMachine } from '../../machines/agent/local-services.ts';
 import type { LocalServicesContext } from '../../machines/agent/local-services.steps.ts';
+import { localServicesMachine } from '../../machines/agent/local-services.ts';
 import type { Message, Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';

@@ -80,7 +80,7 @@ const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
   'federation expel': { asks: 'server' },
   'federation remove': { asks: 'server' },
   'federation promote': { lines: ['-yes west'] },
-  'federation shape': { lines: ['-relays=hub', '-reset', '-through=hub:west'] },
+  'federation shape': { lines: ['-relays=hub', '-through=hub:west', '-reset'] },
   'force-leave': { changesNothing: true },
   'history undo': {
     lines: ['-key=undone -at=2027-01-01T00:00:04Z -force -yes'],
