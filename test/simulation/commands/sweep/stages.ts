@@ -150,9 +150,10 @@ export async function buildByHand(): Promise<Stage> {
 /** The same, and the primary returns without its data. Only the secondary then has the policy `payroll`. */
 export async function buildEmptiedPrimary(): Promise<Stage> {
   const { east, west, stage } = await startByHand();
-  await east.replaceDisks();
-  await east.start();
+  // The secondary compares as soon as it notices the loss, so those calls must be among the steps.
   stage.prelude = async () => {
+    await east.replaceDisks();
+    await east.start();
     const endMs = stage.simulation.nowMs + 120_000;
     const hasStopped = async () =>
       /"Cause": ?"\w/.test((await west.ask('GET', '/v1/operator/primary-join')).text);
