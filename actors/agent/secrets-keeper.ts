@@ -259,8 +259,9 @@ class FetchRound {
     const wasCutOff = !texts.includes(ownRing(this.#base)[0] ?? '');
     const hasWan = plan.role === 'server' && views.wanKeys.length > 0;
     const limit = { timeoutMs: POOL_TIMEOUT_MS };
+    // The LAN pool comes last, because its keys tell the next round whether anything is left to do.
     for (const pool of hasWan
-      ? (['gossip.lan', 'gossip.wan'] as const)
+      ? (['gossip.wan', 'gossip.lan'] as const)
       : (['gossip.lan'] as const)) {
       const path = filesOf(this.#base, pool === 'gossip.lan' ? 'local' : 'remote').keyRing;
       if (path !== null)

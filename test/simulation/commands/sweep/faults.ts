@@ -52,9 +52,11 @@ export function chooseFaults(
   const listFailures = (step: Step, position: number): readonly Failure[] => {
     if (depth === 'exhaustive') return FAILURES[step.kind];
     if (swept.steps?.test(step.name) === false || isFailedElsewhere(swept, step)) return [];
-    // Each file of a registration is a step of its own, since they must change together.
-    const isRegistration = /^(replace|remove) \/data\/(services|checks)/.test(step.name);
-    if (taken.length > SHORT_STEPS_MAX && !isFirstInPhase(step) && !isRegistration) return [];
+    // The files of a registration must change together, and so must the keys of both pools.
+    const isPartOfWhole = /^(replace|remove) \/data\/(services|checks)|remote\.keyring$/.test(
+      step.name,
+    );
+    if (taken.length > SHORT_STEPS_MAX && !isFirstInPhase(step) && !isPartOfWhole) return [];
     return listUsualFailures(step, firstWrite >= 0 && position > firstWrite);
   };
   return taken
