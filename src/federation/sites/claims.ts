@@ -115,10 +115,12 @@ export function claimedProblems(
     }
     const rest = Key.split(':').slice(1);
     const key = keyOf(Kind, hub, [site, ...rest.slice(Number(rest[0] === site))].join(':'));
-    // This remedy is carried out at the hub, and has no word of the site.
+    // These remedies can be carried out at the hub, and have no word of the site.
     const remedy =
-      Kind === 'backup.no-copy' &&
-      sentRemedy(found(Kind, { datacenter: site, candidate: hub, isSite: true }).remedy);
+      Kind === 'node.ports'
+        ? sentRemedy(own.remedy)
+        : Kind === 'backup.no-copy' &&
+          sentRemedy(found(Kind, { datacenter: site, candidate: hub, isSite: true }).remedy);
     return claimed(one, { Kind, Key: key, Health, Fields: own.fields, ...remedy });
   });
 }
