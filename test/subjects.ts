@@ -231,7 +231,7 @@ const TABLE = {
   },
   sites: {
     paths: `sites/ federation/sites/ server/sites/ simulation/sites/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
-    names: `site federation-sites untrusted-sites lying-site fleet declared-ports port-blocks`,
+    names: `site federation-sites untrusted-sites lying-site fleet`,
     sample: 'simulation/sites/sites.',
   },
   shares: {

@@ -96,7 +96,7 @@ describe('the status of a site', () => {
     expect(siteStatus('shop', 'hub', endOf({ told: SiteReport.of({ Servers: 3 }) }))).toEqual({
       ...{ Name: 'shop', Hub: 'hub', State: 'online', Since: '2030-01-01T12:00:00Z' },
       ...{ Address: '10.0.0.2', Healthy: true, Servers: 3, Problems: [] },
-      ...{ Cause: '', Remedy: '', RemedyParts: [] },
+      ...{ Cause: '', Remedy: '', RemedyParts: [], Ports: '' },
     });
   });
 
@@ -104,7 +104,7 @@ describe('the status of a site', () => {
     expect(siteStatus('shop', 'hub', undefined)).toEqual({
       ...{ Name: 'shop', Hub: 'hub', State: 'offline', Since: '' },
       ...{ Address: '', Healthy: false, Servers: 0, Problems: [] },
-      ...{ Cause: '', Remedy: '', RemedyParts: [] },
+      ...{ Cause: '', Remedy: '', RemedyParts: [], Ports: '' },
     });
   });
 

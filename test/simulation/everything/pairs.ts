@@ -20,11 +20,14 @@ type Kind = Datacenter['kind'];
 /** `refusals` stands for all pairs that do not apply. */
 export type Pair = 'refusals' | `${OperationName} ${Kind}`;
 
+/** The seed of a pair is its position, so pairs that are added go to the end. */
+const LAST: readonly Pair[] = ['applyFile site'];
+
 export const PAIRS: readonly Pair[] = [
   'refusals',
   ...KINDS.flatMap((kind) =>
     OPERATIONS.flatMap(([name]) => (applies(name, kind) ? [`${name} ${kind}` as const] : [])),
-  ),
+  ).sort((a, b) => LAST.indexOf(a) - LAST.indexOf(b)),
 ];
 
 /** An operation may choose by chance to do nothing. */
