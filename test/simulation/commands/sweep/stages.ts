@@ -157,7 +157,11 @@ export async function buildEmptiedPrimary(): Promise<Stage> {
     const endMs = stage.simulation.nowMs + 120_000;
     const hasStopped = async () =>
       /"Cause": ?"\w/.test((await west.ask('GET', '/v1/operator/primary-join')).text);
-    await west.until('a stop', async () => stage.simulation.nowMs > endMs || hasStopped());
+    await west.until('a stop', async () => {
+      // A primary that has crashed before its first answer must return, or there is no loss to notice.
+      await east.start();
+      return stage.simulation.nowMs > endMs || hasStopped();
+    });
     await stage.simulation.run(10_000);
   };
   return stage;

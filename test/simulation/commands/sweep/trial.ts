@@ -181,7 +181,7 @@ async function judgeTrial(
   const printed = `${outcome.stdout}${outcome.stderr}`;
   if (isDone && !SAYS_UNCHECKED.test(printed)) {
     const vanished = sound.warnings.filter((warning) => !printed.includes(warning));
-    broken.push(...vanished.map((warning) => `a warning has vanished: ${warning}`));
+    broken.push(...vanished.map((warning) => `"${warning}" has vanished from: ${printed}`));
   }
   const excused = swept.leaves?.saying.test(printed) ? swept.leaves.objects : undefined;
   try {
