@@ -9,6 +9,8 @@ import { onHost } from './victim.ts';
 
 /** Of two hosts that first dial within 15 s, the manual does not promise which one is admitted. */
 const HEAD_START_MS = 20 * SECOND_MS;
+/** A hub has stored the stamp of a spoke this long after both have started. */
+const STAMPED_MS = 30 * SECOND_MS;
 
 function isOnlyServerOfSpoke({ datacenter, role, isReady }: Node): boolean {
   const isAlone = role === 'server' && serversOf(datacenter).length === 1;
@@ -35,14 +37,18 @@ export const clone = onHost(async (original, scene) => {
   return [text, () => copy.retire(), startLater(scene, original, copy)];
 }, isOnlyServerOfSpoke);
 
-/** A copy that has never run beside the original is admitted without it, as the manual says. */
+/**
+ * A copy that lacks nothing that the primary has seen looks like a restart, as the manual says. So the
+ * primary first sees the restarted original. From then on, the hubs may be off or be restored.
+ */
 async function startLater(scene: Scene, original: Node, copy: Node): Promise<void> {
-  if (!(await runsUndisturbed(scene, original))) return;
+  const doesPrimaryRun = () => serversOf(scene.primary).some(({ isReady }) => isReady);
+  if (!(await runsUndisturbed(scene, original, doesPrimaryRun, STAMPED_MS))) return;
   for (const route of scene.routes) if (route.to === original) serve({ ...route, to: copy });
   scene.say(`${copy.host.name} starts.`);
   original.freshCopy = copy;
   scene.beside(copy.setUp([`-address=${copy.host.address}`]));
-  const isFoundOut = await runsUndisturbed(scene, original, copy);
+  const isFoundOut = await runsUndisturbed(scene, original, () => copy.isReady, HEAD_START_MS);
   original.freshCopy = undefined;
   if (!isFoundOut) return;
   scene.say(`${original.host.name} is off for 20 s, while its copy runs.`);
@@ -52,13 +58,18 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
 }
 
 /**
- * Resolves with whether the original, and its `copy` if given, have been ready for 20 s without
+ * Resolves with whether the original has been ready, and `holds` true, for `durationMs` without
  * another fault. The original may be lost first.
  */
-async function runsUndisturbed(scene: Scene, original: Node, copy?: Node): Promise<boolean> {
-  const isCalm = () => original.isReady && (copy?.isReady ?? true) && scene.faults.open === 1;
+async function runsUndisturbed(
+  scene: Scene,
+  original: Node,
+  holds: () => boolean,
+  durationMs: number,
+): Promise<boolean> {
+  const isCalm = () => original.isReady && holds() && scene.faults.open === 1;
   const endMs = scene.stage.nowMs() + 2 * MINUTE_MS;
-  for (let calmMs = 0; calmMs < HEAD_START_MS; calmMs = isCalm() ? calmMs + SECOND_MS : 0) {
+  for (let calmMs = 0; calmMs < durationMs; calmMs = isCalm() ? calmMs + SECOND_MS : 0) {
     if (scene.stage.nowMs() > endMs || !original.datacenter.nodes.includes(original)) return false;
     await scene.stage.pause(SECOND_MS);
   }
