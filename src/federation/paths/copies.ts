@@ -17,7 +17,6 @@ import type { CopyReport, LogProgress } from '../../wire/tunnel/messages.ts';
 import { judgeHistory } from '../lineage/judge.ts';
 import { timeText } from '../links/faults.ts';
 import type { Applicant, Circumstances, Remote } from './admission.types.ts';
-import { lacksWrites } from './progress.ts';
 import { type Claimant, COPY_REMEDY, prevails, rivalryOf } from './rivals.ts';
 import type { Greeting, Objection } from './tunnel.ts';
 
@@ -189,6 +188,16 @@ function isOldImage({ runs }: Remote, run: Run, listed: ReadonlySet<string> | un
       lacksWrites(run.host?.progress, other.host?.progress) &&
       prevails(other, run, listed),
   );
+}
+
+/**
+ * Whether a process lacks writes that an `earlier` one with the same key has acknowledged. After
+ * `start -take-over` the operator has chosen a host, and the logs no longer matter.
+ */
+function lacksWrites(own: LogProgress | undefined, earlier: LogProgress | undefined): boolean {
+  if (own === undefined || earlier === undefined) return false;
+  if (own.tookOverAtMs !== earlier.tookOverAtMs) return own.tookOverAtMs < earlier.tookOverAtMs;
+  return own.began < earlier.committed;
 }
 
 /**

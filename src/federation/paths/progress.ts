@@ -40,16 +40,3 @@ export function progressReader(
     return { ...progress, stamp: { ...stamp, chosenAtMs } };
   };
 }
-
-/**
- * Whether a process lacks writes that an `earlier` one with the same key has acknowledged. After
- * `start -take-over` the operator has chosen a host, and the logs no longer matter.
- */
-export function lacksWrites(
-  own: LogProgress | undefined,
-  earlier: LogProgress | undefined,
-): boolean {
-  if (own === undefined || earlier === undefined) return false;
-  if (own.tookOverAtMs !== earlier.tookOverAtMs) return own.tookOverAtMs < earlier.tookOverAtMs;
-  return own.began < earlier.committed;
-}

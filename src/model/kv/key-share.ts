@@ -120,13 +120,16 @@ export type PullRequest = TypeOf<typeof PullRequest>;
 export const SitePullRequest = struct({ Datacenter: str, ...PullRequest.fields });
 export type SitePullRequest = TypeOf<typeof SitePullRequest>;
 
-export const PullReply = struct({
-  Version: str,
-  Offers: list(ShareOffer),
-  Page: pointer(SharePage),
-  /** With offers and last pages: the JSON of the source's stamp. Release 0.2.0 sends none. */
-  Stamp: str,
-});
+export const PullReply = struct(
+  {
+    Version: str,
+    Offers: list(ShareOffer),
+    Page: pointer(SharePage),
+    /** With offers and last pages: the JSON of the source's stamp. Release 0.2.0 sends none. */
+    Stamp: str,
+  },
+  { omitEmpty: ['Stamp'] },
+);
 export type PullReply = TypeOf<typeof PullReply>;
 
 /** Tells `Datacenter` that `Source` has something for it. */
