@@ -58,10 +58,13 @@ function otherPlaceViolation(name: string, hub: string, live: LiveFleet): string
 
 /** Any new name may be a new site. It is taken for a mistake if the file lacks a site that is spelled almost so. */
 function misspelledSiteViolation(name: string, unlisted: readonly string[]): string | undefined {
-  const withoutDigits = (text: string) => text.replace(/\d/g, '');
+  const lettersOf = (text: string) => text.replace(/[\d-]/g, '');
+  const digitsOf = (text: string) => text.replace(/\D/g, '');
+  const hasOtherNumber = (other: string) =>
+    lettersOf(other) === lettersOf(name) && digitsOf(other) !== digitsOf(name);
   const help = suggestName(
     name,
-    unlisted.filter((other) => withoutDigits(other) !== withoutDigits(name)),
+    unlisted.filter((other) => !hasOtherNumber(other)),
   );
   if (help === '') return undefined;
   const invite = inSentence(mobius('federation invite', { untrusted: true }, name));

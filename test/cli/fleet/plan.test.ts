@@ -168,3 +168,10 @@ test('the plan names what a suspended site keeps, and a doubtful caller', () => 
     'The keys under news/ still go to shop-3, by a share that the file does not own.',
   ]);
 });
+
+test('a site with another number is a new one, and no misspelling', () => {
+  const planBeside = (...names: string[]) =>
+    planFleet(read(FILE), { ...EMPTY_HUB, invited: new Set(names) });
+  expect(planBeside('shop', 'shop-2').isApplied).toBe(false);
+  expect(() => planBeside('shop1')).toThrow('Did you mean "shop1"?');
+});
