@@ -1,5 +1,6 @@
 /** `operator restart`: restarts the nodes of a datacenter onto the release that each has installed. */
 
+import { counted } from '../../federation/problems/words.ts';
 import { restartInTurn } from '../../../actors/agent/rolling-restart.ts';
 import { unhealthyServers } from '../../../machines/agent/rolling-restart.ts';
 import { textOf } from '../../base/errors/text.ts';
@@ -113,7 +114,7 @@ async function restart(session: Session): Promise<number> {
   if (flags.bool('plan')) return 0;
   if (able.length > 0) {
     await refuseIfBlind(api);
-    await confirm(session, `Restart ${counted(able)}?`);
+    await confirm(session, `Restart ${counted(able.length, 'node')}?`);
     await restartAll(session, able, limitMs);
   } else terminal.out('No node was restarted.\n');
   if (left.length === 0) return 0;
@@ -241,7 +242,7 @@ async function restartAll(
     },
     { pending: nodes.map(({ Node }) => Node), limitMs },
   );
-  terminal.out(`Restarted ${counted(restarted)}.\n`);
+  terminal.out(`Restarted ${counted(restarted.length, 'node')}.\n`);
   const others = restarted.filter(({ Release }) => Release !== OWN_RELEASE);
   if (others.length > 0) {
     terminal.err(
@@ -295,9 +296,6 @@ async function passingOf(api: AgentApi, node: string): Promise<readonly string[]
     .filter((id) => !OF_THE_LEADER.test(id));
 }
 
-function counted({ length }: readonly RestartNode[]): string {
-  return length === 1 ? '1 node' : `${length} nodes`;
-}
 
 function namesOf(nodes: readonly RestartNode[]): string {
   return nodes.map(({ Node }) => printable(Node)).join(', ');

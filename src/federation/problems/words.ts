@@ -16,8 +16,8 @@ export function listed(names: readonly string[], total = names.length): string {
 }
 
 /** `1 node`, `2 nodes`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+export function counted(count: number, noun: string, plural = `${noun}s`): string {
+  return `${count} ${count === 1 ? noun : plural}`;
 }
 
 /** Ends a text with a full stop. */

@@ -2,6 +2,7 @@
  * Describes a loaded backup for `backup verify`: what it holds, and which command would restore it.
  */
 
+import { counted } from '../../federation/problems/words.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { configEntries, kvList, listNodes, policies } from '../../state/store/index.ts';
 import { servicesTable } from '../../state/store/tables.ts';
@@ -30,11 +31,11 @@ export function isPlain(draft: Draft): boolean {
 export function contentsOf(draft: Draft): { holds: string; restoredBy: string } {
   const view = draft.store.view();
   const counts = [
-    counted(kvList(view, '').result, 'key', 'keys'),
-    counted(listNodes(view).result, 'node', 'nodes'),
-    counted(view.scan(servicesTable, ''), 'service instance', 'service instances'),
-    counted(configEntries(view).result, 'config entry', 'config entries'),
-    counted(allTokens(view), 'ACL token', 'ACL tokens'),
+    countRows(kvList(view, '').result, 'key', 'keys'),
+    countRows(listNodes(view).result, 'node', 'nodes'),
+    countRows(view.scan(servicesTable, ''), 'service instance', 'service instances'),
+    countRows(configEntries(view).result, 'config entry', 'config entries'),
+    countRows(allTokens(view), 'ACL token', 'ACL tokens'),
   ];
   const holds = `${counts.join(', ')}, up to raft index ${draft.meta.Index}`;
   return { holds, restoredBy: restoredBy(draft) };
@@ -53,8 +54,8 @@ function restoredBy(draft: Draft): string {
   return `as the datacenter ${datacenter}, with ${start}${hasKey ? '' : lack}`;
 }
 
-function counted(rows: Iterable<unknown>, one: string, many: string): string {
+function countRows(rows: Iterable<unknown>, one: string, many: string): string {
   let count = 0;
   for (const _ of rows) count += 1;
-  return `${count} ${count === 1 ? one : many}`;
+  return counted(count, one, many);
 }

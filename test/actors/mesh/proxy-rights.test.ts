@@ -1,5 +1,7 @@
 /** Goal: a proxy receives its service's configuration and private key only by the right token. */
 
+import { createProxyJob } from '../../../src/world/queue/job.ts';
+import { findFairQueue } from '../../../src/world/queue/fair-queue.ts';
 import { expect, test } from 'vitest';
 import { proxyCalls, streamRights } from '../../../actors/mesh/proxy-rights.ts';
 import { AgentTokens } from '../../../src/acl/agent-tokens.ts';
@@ -64,7 +66,9 @@ test('the data of proxies is shared only between those with the same token', asy
   const ends = ['web-proxy', 'other-proxy', 'edge', 'web-proxy'].map((proxy) =>
     callsOf(proxy).reads.follow(CONNECT_CA_ROOTS, question, () => {}),
   );
-  expect(asked).toEqual(['a', 'b', 'd']);
+  // Each read begins in a turn of the fair queue.
+  await findFairQueue(clock).yieldTurn(createProxyJob());
+  await expect.poll(() => asked).toEqual(['a', 'b', 'd']);
   for (const end of ends) end();
 });
 

@@ -26,11 +26,12 @@ const member = (name: string, status: Member['status'], role: string): Member =>
 
 it('lists the members for which an expression holds', async () => {
   const members = [member('a', 'alive', 'consul'), member('b', 'failed', 'node')];
+  const world = createNodeWorld();
   const listener = await listenHttp({
-    world: createNodeWorld(),
+    world,
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable(AGENT_ROUTES),
-    context: { agent: { own: {}, members: () => members } } as unknown as HttpContext,
+    context: { clock: world.clock, agent: { own: {}, members: () => members } } as unknown as HttpContext,
     aclDefaultPolicy: 'allow',
   });
   const named = async (filter: string): Promise<readonly string[]> => {
