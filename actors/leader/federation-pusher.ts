@@ -1,6 +1,5 @@
 /** Binds the pusher to the local store and the servers of the secondaries. */
 
-import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import { federationPusherMachine, gatewayText } from '../../machines/leader/federation-pusher.ts';
 import type { PushTarget } from '../../machines/leader/push-targets.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -11,6 +10,7 @@ import {
 } from '../../src/model/federation/federation-state.ts';
 import type { PrimaryStamp } from '../../src/model/federation/primary-stamp.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
+import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import { STAMPED_PUSH } from '../../src/rpc/methods/copied.ts';
 import { FEDERATION_STATE_GET } from '../../src/rpc/methods/federation-state.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';

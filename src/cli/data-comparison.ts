@@ -1,6 +1,5 @@
 /** Asks the agent to compare or repair the data of its servers, and words the answers. */
 
-import { isUnknownMethod } from '../rpc/errors.ts';
 import { printable } from '../base/text/printable.ts';
 import {
   COMPARISON_LIMIT_MS,
@@ -10,6 +9,7 @@ import {
   type RecordDifference,
   type RecordDifferences,
 } from '../model/cluster/comparison.ts';
+import { isUnknownMethod } from '../rpc/errors.ts';
 import { UnexpectedStatusError } from '../wire/http/client.ts';
 import type { AgentApi, Query } from './agent-api.ts';
 import { columns } from './columns.ts';

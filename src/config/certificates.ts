@@ -4,9 +4,9 @@
  * would fail.
  */
 
-import { splitCertificates } from '../base/text/pem-certificates.ts';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { afterSentence, mobius } from '../base/shell/command.ts';
+import { splitCertificates } from '../base/text/pem-certificates.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
 import type { AgentPlan } from './plan.ts';

@@ -19,7 +19,7 @@ import {
 import type { DeclaredPorts, DeclaredSidecar, Follow } from '../model/fleet/declared-ports.ts';
 import { type Block, BlockReader, quoteName } from './block-reader.ts';
 import { type ConfigIssue, valueIssue } from './issues.ts';
-import { Settings } from './settings.ts';
+import type { Settings } from './settings.ts';
 
 const LOOPBACK = '127.0.0.1';
 

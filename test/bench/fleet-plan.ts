@@ -10,8 +10,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describePlan } from '../../src/cli/fleet/plan-text.ts';
 import { planFleet } from '../../src/cli/fleet/plan.ts';
+import { describePlan } from '../../src/cli/fleet/plan-text.ts';
 import { parseFleetSource } from '../../src/cli/fleet/source.ts';
 import { buildAppliedHub } from '../cli/fleet/live-fleets.ts';
 import { setup as build } from '../interop/build.ts';

@@ -18,8 +18,8 @@ import { type Change, type Command, CommandError, type Terminal, UsageError } fr
 import { confirm } from '../federation-change/session.ts';
 import { type InvitationFile, planInvitations, writeInvitation } from '../fleet/invitations.ts';
 import { readLiveFleet } from '../fleet/live.ts';
-import { describePlan, toPlanJson } from '../fleet/plan-text.ts';
 import { planFleet } from '../fleet/plan.ts';
+import { describePlan, toPlanJson } from '../fleet/plan-text.ts';
 import { awaitSites, describeOutcomes, type SiteOutcome } from '../fleet/sites.ts';
 import { type FleetSource, parseFleetSource } from '../fleet/source.ts';
 import { type FleetRun, tryEntries, writePlan } from '../fleet/writes.ts';

@@ -1,6 +1,5 @@
 /** `operator restart`: restarts the nodes of a datacenter onto the release that each has installed. */
 
-import { counted } from '../../federation/problems/words.ts';
 import { restartInTurn } from '../../../actors/agent/rolling-restart.ts';
 import { unhealthyServers } from '../../../machines/agent/rolling-restart.ts';
 import { textOf } from '../../base/errors/text.ts';
@@ -8,6 +7,7 @@ import { parseGoDurationMs } from '../../base/go/duration.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
+import { counted } from '../../federation/problems/words.ts';
 import { NEEDS_SNAPSHOT } from '../../model/cluster/comparison.ts';
 import { OF_THE_LEADER } from '../../model/cluster/leader-checks.ts';
 import { releaseOf, releaseTags } from '../../model/cluster/release.ts';
@@ -295,7 +295,6 @@ async function passingOf(api: AgentApi, node: string): Promise<readonly string[]
     .map(({ CheckID }) => CheckID)
     .filter((id) => !OF_THE_LEADER.test(id));
 }
-
 
 function namesOf(nodes: readonly RestartNode[]): string {
   return nodes.map(({ Node }) => printable(Node)).join(', ');

@@ -3,11 +3,11 @@
  * that cannot be had is noted as missing, and the others are collected all the same.
  */
 
-import { isUnknownMethod } from '../../rpc/errors.ts';
 import { filesSince } from '../../agent/recording/ring.ts';
 import { withoutSecrets } from '../../agent/recording/scrub.ts';
 import type { Recording } from '../../model/cluster/recording.ts';
 import type { History } from '../../model/history/entry.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Clock } from '../../world/world.ts';
 import type { AgentApi, Query } from '../agent-api.ts';

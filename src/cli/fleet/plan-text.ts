@@ -1,8 +1,8 @@
 /** Shows the plan of `mobius apply`: to people by its effects, and to scripts with all its writes. */
 
 import { GROUPS_PREFIX } from '../../model/fleet/keys.ts';
-import { describeEffect, describeSites } from '../../model/intention/access-text.ts';
 import type { JudgedAccess } from '../../model/intention/access.ts';
+import { describeEffect, describeSites } from '../../model/intention/access-text.ts';
 import { callerText } from '../../model/intention/caller.ts';
 import type { InvitationFile } from './invitations.ts';
 import type { FleetPlan, ObjectChange } from './plan.ts';

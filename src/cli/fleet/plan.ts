@@ -23,8 +23,8 @@ import {
   describeRule,
 } from '../../model/intention/access.ts';
 import { parseCaller } from '../../model/intention/caller.ts';
-import { checkLiveNames, listWarnings } from './live-checks.ts';
 import type { LiveFleet } from './live.ts';
+import { checkLiveNames, listWarnings } from './live-checks.ts';
 import {
   digestItems,
   expandTarget,

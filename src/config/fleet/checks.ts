@@ -1,13 +1,13 @@
 /** Checks that the parts of a fleet's file fit together, and runs its tests. Nothing here needs a server. */
 
 import { LISTED_PORTS_MAX } from '../../model/fleet/keys.ts';
-import { describeSites } from '../../model/intention/access-text.ts';
 import {
   type Access,
   type AccessIndex,
   type AccessVerdict,
   describeRule,
 } from '../../model/intention/access.ts';
+import { describeSites } from '../../model/intention/access-text.ts';
 import { type Caller, callerText } from '../../model/intention/caller.ts';
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import { MANY } from '../../model/limits/limits.ts';

@@ -11,7 +11,13 @@ import { isPlainName } from '../../model/catalog/own-sidecar.ts';
 import { FLEET_PREFIX, type ListedPort } from '../../model/fleet/keys.ts';
 import type { Caller } from '../../model/intention/caller.ts';
 import { matches } from '../../server/shares/patterns.ts';
-import { type Block, BlockReader, type Located, quoteName, suggestName } from '../block-reader.ts';
+import {
+  type Block,
+  type BlockReader,
+  type Located,
+  quoteName,
+  suggestName,
+} from '../block-reader.ts';
 import { parsePortNumber, readReachLabel } from '../port-blocks.ts';
 
 const PREFIX_LENGTH_MAX = 512;

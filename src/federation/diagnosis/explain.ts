@@ -3,10 +3,10 @@
  * the other (`survey.ts`), and passes both results to `verdict.ts`, which names the cause.
  */
 
-import { isUnknownMethod } from '../../rpc/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Explanation, Survey } from '../../model/federation/federation-explain.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { FEDERATION_SURVEY } from '../../rpc/methods/federation-explain.ts';
 import { STATUS_PING } from '../../rpc/methods/status.ts';
 import type { RouterView } from '../../rpc/router-view.ts';

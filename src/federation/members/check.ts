@@ -8,9 +8,9 @@
  * (`passes.ts`).
  */
 
-import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { DOMAIN } from '../joining/authority.ts';
 import { digestOf } from './digest.ts';

@@ -7,8 +7,8 @@
  * from which it fetches the new secrets.
  */
 
-import { replaceCertificates, splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
+import { replaceCertificates, splitCertificates } from '../../base/text/pem-certificates.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import type { ROWS } from '../../state/rows/table.ts';
 import type { Making } from '../../wire/tls/pki/certificate.ts';

@@ -3,8 +3,8 @@
  * warns before they do.
  */
 
-import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { DAY_MS } from '../../base/time.ts';
 import type { CARoot } from '../../model/ca/connect-ca.ts';
 import type { CertificateStatus, Finding } from '../../model/federation/federation-status.ts';

@@ -1,6 +1,6 @@
 /** Checks the addresses and ports of `expose` and `reach`, for the HTTP API and for configuration files. */
 
-import { isSocket, OwnSidecar } from '../../model/catalog/own-sidecar.ts';
+import { isSocket, type OwnSidecar } from '../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../model/catalog/service-rules.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { socketViolation } from './sockets.ts';

@@ -8,7 +8,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import {
   DEFAULT_PORT_CHECK,
   type MadeSidecar,
-  OwnSidecar,
+  type OwnSidecar,
   placeOf,
 } from '../../model/catalog/own-sidecar.ts';
 import type { UnmetPort } from '../../model/federation/overview.ts';

@@ -10,7 +10,7 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import {
   followedGroup,
   followOrigin,
-  OwnSidecar,
+  type OwnSidecar,
   placeArgument,
 } from '../../model/catalog/own-sidecar.ts';
 import type { UnmetPort } from '../../model/federation/overview.ts';

@@ -23,10 +23,10 @@ import { joinHostPort } from '../../base/text/host-port.ts';
 import {
   EXPOSE_CHECK_META,
   isSocket,
+  REACH_META as META,
   ORIGIN_META,
   OwnSidecar,
   portCheckViolation,
-  REACH_META as META,
   REACH_PEER_META,
 } from '../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../model/catalog/service-rules.ts';

@@ -1,6 +1,6 @@
 /** The blocks `expose`, `reach` and `follow` of a host's configuration, and the lists that it follows. */
 
-import { OwnSidecar } from '../catalog/own-sidecar.ts';
+import type { OwnSidecar } from '../catalog/own-sidecar.ts';
 import type { ListedPort } from './keys.ts';
 
 export interface DeclaredSidecar

@@ -2,8 +2,8 @@
 
 import { describeUnchecked } from '../../base/look.ts';
 import type { WrittenEntry } from '../federation/declared-calls.ts';
-import { describeEffect } from './access-text.ts';
 import { type Access, compareAccess } from './access.ts';
+import { describeEffect } from './access-text.ts';
 
 export interface AccessReport extends Access {
   /** The datacenter that stores the intentions; empty if the token lacks `operator:read`. */

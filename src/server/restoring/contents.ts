@@ -2,8 +2,8 @@
  * Describes a loaded backup for `backup verify`: what it holds, and which command would restore it.
  */
 
-import { counted } from '../../federation/problems/words.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { counted } from '../../federation/problems/words.ts';
 import { configEntries, kvList, listNodes, policies } from '../../state/store/index.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import { allTokens } from '../joining/access-writes.ts';

@@ -4,8 +4,8 @@
  * replaced while running (reload); existing connections keep the old ones.
  */
 
-import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import type {
   TlsClientOptions,
   TlsHandshake,

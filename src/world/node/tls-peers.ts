@@ -1,12 +1,12 @@
 /** What the certificates of a TLS peer say. */
 
-import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
 import type {
   DetailedPeerCertificate,
   PeerCertificate as NodeCertificate,
   TLSSocket,
 } from 'node:tls';
+import { splitCertificates } from '../../base/text/pem-certificates.ts';
 import type { CertificateSummary, PeerCertificate } from '../world.ts';
 
 /** Limit of certificates from a leaf to its root; no chain that verifies is longer. */

@@ -1,7 +1,5 @@
 /** Goal: a proxy receives its service's configuration and private key only by the right token. */
 
-import { createProxyJob } from '../../../src/world/queue/job.ts';
-import { findFairQueue } from '../../../src/world/queue/fair-queue.ts';
 import { expect, test } from 'vitest';
 import { proxyCalls, streamRights } from '../../../actors/mesh/proxy-rights.ts';
 import { AgentTokens } from '../../../src/acl/agent-tokens.ts';
@@ -15,6 +13,8 @@ import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { CONNECT_CA_ROOTS } from '../../../src/rpc/methods/connect-ca.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { findFairQueue } from '../../../src/world/queue/fair-queue.ts';
+import { createProxyJob } from '../../../src/world/queue/job.ts';
 
 const SIDECAR = { ...NodeService.of({}).Proxy, DestinationServiceName: 'web' };
 

@@ -31,7 +31,10 @@ it('lists the members for which an expression holds', async () => {
     world,
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable(AGENT_ROUTES),
-    context: { clock: world.clock, agent: { own: {}, members: () => members } } as unknown as HttpContext,
+    context: {
+      clock: world.clock,
+      agent: { own: {}, members: () => members },
+    } as unknown as HttpContext,
     aclDefaultPolicy: 'allow',
   });
   const named = async (filter: string): Promise<readonly string[]> => {

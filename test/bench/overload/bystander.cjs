@@ -17,8 +17,11 @@ function readCpuMs() {
 function readKey() {
   return new Promise((resolve) => {
     const options = { agent, headers: { 'X-Consul-Token': token } };
-    const answered = (answer) => answer.resume().on('close', () => resolve(answer.statusCode === 200));
-    http.get(`http://${host}:8500/v1/kv/quiet`, options, answered).on('error', () => resolve(false));
+    const answered = (answer) =>
+      answer.resume().on('close', () => resolve(answer.statusCode === 200));
+    http
+      .get(`http://${host}:8500/v1/kv/quiet`, options, answered)
+      .on('error', () => resolve(false));
   });
 }
 

@@ -1,13 +1,13 @@
 /** Goal: the reported effect of a change is what sidecars then decide, in words that name the cause. */
 
 import { expect, test } from 'vitest';
-import { describeEffect } from '../../../src/model/intention/access-text.ts';
 import {
   type Access,
   type AccessCall,
   AccessIndex,
   compareAccess,
 } from '../../../src/model/intention/access.ts';
+import { describeEffect } from '../../../src/model/intention/access-text.ts';
 import { coversCaller, parseCaller } from '../../../src/model/intention/caller.ts';
 import { intentionFor } from '../../../src/model/intention/enforced.ts';
 import { Intention, SourceIntention } from '../../../src/model/intention/intention.ts';

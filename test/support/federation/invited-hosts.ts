@@ -3,9 +3,9 @@
 import { setMaxListeners } from 'node:events';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { openFlightRecorder, recordedLog } from '../../../actors/flight-recorder.ts';
+import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { placeGateway } from '../../../src/cli/federated/gateway-place.ts';
 import { followingToken } from '../../../src/cli/federated/gateway-token.ts';
-import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { loadNodePlan } from '../../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../../src/cli/federated/readiness.ts';
 import { readAgain } from '../../../src/config/reload.ts';

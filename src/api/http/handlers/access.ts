@@ -10,8 +10,8 @@ import {
 } from '../../../model/config-entry/exported-services.ts';
 import { EXPORTED_SERVICES } from '../../../model/config-entry/shared-kinds.ts';
 import { StandingRequest } from '../../../model/federation/standing.ts';
-import type { AccessReport } from '../../../model/intention/access-report.ts';
 import type { AccessRule, ServiceExport } from '../../../model/intention/access.ts';
+import type { AccessReport } from '../../../model/intention/access-report.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
 import {
   type Intention,

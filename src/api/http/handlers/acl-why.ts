@@ -1,10 +1,10 @@
 /** `/v1/internal/acl/why`, a route of our own: why a token may or may not do something. */
 
-import { unknownMethodText } from '../../../rpc/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { ACLExplainRequest, type ACLExplanation, type ACLReason } from '../../../model/acl/rpc.ts';
 import * as input from '../../../model/json/input.ts';
 import { bool, int, list, object, str } from '../../../model/json/output.ts';
+import { unknownMethodText } from '../../../rpc/errors.ts';
 import { ACL_EXPLAIN } from '../../../rpc/methods/acl.ts';
 import type { HttpContext } from '../context.ts';
 import {

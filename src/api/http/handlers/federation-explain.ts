@@ -1,6 +1,5 @@
 /** `/v1/federation/explain`: walks the way between two datacenters now. */
 
-import { isUnknownMethod } from '../../../rpc/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { remedyText } from '../../../base/shell/remedy.ts';
 import { found } from '../../../federation/problems/found.ts';
@@ -13,6 +12,7 @@ import {
 import type { SiteStatus } from '../../../model/federation/site.ts';
 import { anyObject } from '../../../model/json/output.ts';
 import { PEERING_STATE, type Peering } from '../../../model/peering/peering.ts';
+import { isUnknownMethod } from '../../../rpc/errors.ts';
 import {
   FEDERATION_EXPLAIN,
   FEDERATION_EXPLAIN_OWN,

@@ -5,7 +5,6 @@
  * may see.
  */
 
-import { unknownMethodText } from '../../../rpc/errors.ts';
 import type { Authorizer, Right } from '../../../acl/authorizer.ts';
 import { isRight } from '../../../acl/authorizer.ts';
 import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
@@ -16,6 +15,7 @@ import {
   type ACLReason,
   ACLTokenGetRequest,
 } from '../../../model/acl/rpc.ts';
+import { unknownMethodText } from '../../../rpc/errors.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { policyById, roleById } from '../../../state/store/index.ts';

@@ -1,7 +1,7 @@
 /** Renews a certificate that a CA has issued. */
 
-import { splitCertificates } from '../../../base/text/pem-certificates.ts';
 import { X509Certificate } from 'node:crypto';
+import { splitCertificates } from '../../../base/text/pem-certificates.ts';
 import { DAY_MS } from '../../../base/time.ts';
 import { signAgain } from './certificate.ts';
 import { PkiError } from './pki-error.ts';
