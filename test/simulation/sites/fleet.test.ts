@@ -348,7 +348,8 @@ test(
 test('the same warning of many sites is one entry, and is accepted at once', LONG, async () => {
   const fleet = await FleetScene.start(1);
   const names = ['shop-1', 'shop-2', 'shop-3'];
-  for (const name of names) await fleet.openShop(name, '');
+  const shops: InvitedHost[] = [];
+  for (const name of names) shops.push(await fleet.openShop(name, ''));
   await fleet.apply(shopsFile(names));
   const readStatus = async (flag = '') => (await fleet.scene.run(fleet.hub, `status${flag}`)).text;
   const text = await readStatus();
@@ -363,6 +364,13 @@ test('the same warning of many sites is one entry, and is accepted at once', LON
   );
   await fleet.succeed(`status unaccept ${key}`);
   await fleet.awaitProblem('site.ports', 'shop-3');
+
+  for (const shop of shops) shop.kill();
+  await fleet.scene.simulation.run(90 * SECOND_MS);
+  const offline = await readStatus();
+  expect(offline.match(/^Warning: .*shop.*\n.*/gm), offline).toEqual([
+    expect.stringMatching(/is offline.\n  The same for 2 more sites/),
+  ]);
 });
 
 test('a refused expose or reach takes back the permit that it has made', LONG, async () => {
