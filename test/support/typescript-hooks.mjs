@@ -15,6 +15,8 @@ import { transform } from 'esbuild';
 /** Translating the sources would take most of the time of a run of one file. */
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/typescript/', import.meta.url));
 
+const TESTS = fileURLToPath(new URL('..', import.meta.url));
+
 // Node loads this file a second time, in the thread that runs the hooks.
 if (isMainThread) {
   mkdirSync(CACHE, { recursive: true });
@@ -23,7 +25,25 @@ if (isMainThread) {
 
 export async function load(url, context, loadOtherwise) {
   if (!new URL(url).pathname.endsWith('.ts')) return loadOtherwise(url, context);
-  return { format: 'module', source: await translate(fileURLToPath(url)), shortCircuit: true };
+  const path = fileURLToPath(url);
+  const code = await translate(path);
+  // The entry of a program imports other programs, which would start at once.
+  const isLibrary = !path.startsWith(TESTS) && !path.endsWith('main.ts');
+  return { format: 'module', source: isLibrary ? hoistImports(code) : code, shortCircuit: true };
+}
+
+/**
+ * Loads at once what a source would load when it is first needed. Each `import()` asks this thread,
+ * even for a loaded module, and minutes of simulated time would pass meanwhile.
+ */
+function hoistImports(code) {
+  const imports = [];
+  const rest = code.replace(/\bimport\(("[^"]+")\)/g, (_, specifier) => {
+    const name = `hoistedImport${imports.length}`;
+    imports.push(`import * as ${name} from ${specifier};\n`);
+    return `Promise.resolve(${name})`;
+  });
+  return rest + imports.join('');
 }
 
 async function translate(path) {
