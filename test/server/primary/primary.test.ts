@@ -285,7 +285,14 @@ describe('a secondary of the first version, which did not record its join', () =
   async function downgrade(east: WanDatacenter, west: WanDatacenter): Promise<void> {
     const { simulation, agent } = west;
     simulation.network.partition(east.names, west.names);
-    const proposals = ['primary-followed', 'replication-source', 'intention-format'].map((Key) => {
+    const laterRows = [
+      'primary-followed',
+      'replication-source',
+      'intention-format',
+      'primary-lineage',
+      'lineage-of/east',
+    ];
+    const proposals = laterRows.map((Key) => {
       const request = SystemMetadataRequest.of({
         Op: 'delete',
         Entry: SystemMetadataEntry.of({ Key }),
