@@ -69,7 +69,7 @@ export const FEDERATION_FLAGS: readonly FlagSpec[] = [
   {
     name: 'take-over',
     kind: 'bool',
-    help: 'Keep this host although it was refused as a second copy of its datacenter, be it the original or its replacement. The other host must be off. Give it once.',
+    help: 'Keep this host although it was refused as a second copy of its datacenter, be it the original or its replacement. The other host must be off. Give it once: it gives up all changes that this host lacks, also in replicas.',
   },
   {
     name: 'print-config',

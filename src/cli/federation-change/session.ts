@@ -86,6 +86,9 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
   const error = `Error: cannot ${action} ${name}: ${new UnexpectedStatusError(status, text).message}`;
   const isForced = verb === 'promote' && flags.bool('force');
   const asked = isForced ? name : 'the primary';
+  if (verb === 'accept-revert' && text.includes('this is an untrusted site')) {
+    return `${error}\nRun this command on a host of ${name}.`;
+  }
   if (status === 403) return `${error}\nThe token needs operator:write and acl:write.`;
   const isOlder = status === 404 || isUnknownMethod(text);
   if (verb === 'expel' || verb === 'accept-revert') {

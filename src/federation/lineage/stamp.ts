@@ -58,6 +58,18 @@ export function readChosenAtMs(reader: StoreReader, datacenter: string): number 
   return Math.max(lineageIn(reader)?.restoredAtMs ?? 0, findLastRestoreMs(reader, datacenter));
 }
 
+/**
+ * The last index that the present history can have in common with a snapshot. Only a place that has gone
+ * back in time finds later changes in a snapshot of its own. Infinite if no common epoch has ended.
+ */
+export function findBranchIndex(present: StoreReader, snapshot: StoreReader): number {
+  const now = lineageIn(present);
+  const then = lineageIn(snapshot);
+  const epochs = new Set(then?.earlier.map(([epoch]) => epoch)).add(then?.epoch ?? '');
+  if (now === null || epochs.has(now.epoch)) return Number.POSITIVE_INFINITY;
+  return now.earlier.findLast(([epoch]) => epochs.has(epoch))?.[1] ?? Number.POSITIVE_INFINITY;
+}
+
 function readChangeIndex(reader: StoreReader): number {
   return ROWS_THAT_MATTER.flatMap((name) => reader.scan(tables.systemMetadataTable, name)).reduce(
     (highest, { ModifyIndex }) => Math.max(highest, ModifyIndex),

@@ -24,7 +24,7 @@ import { charterIn } from '../charter/charter.ts';
 import { isNewer, isSameMove } from '../charter/order.ts';
 import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { isSuperseded } from '../secrets/managed-tokens.ts';
-import { sharedSecretsIn } from '../secrets/shared-secrets.ts';
+import { merged, sharedSecretsIn } from '../secrets/shared-secrets.ts';
 import { digestOf } from './digest.ts';
 import { holderOf, invitedDatacenters } from './holders.ts';
 import {
@@ -101,8 +101,26 @@ function restoredMetadata(merge: Merge): readonly SystemMetadataEntry[] {
     ...snapshot.scan(tables.systemMetadataTable, '').filter(returns),
     ...present.scan(tables.systemMetadataTable, '').filter(stays),
     ...laterCharter(merge),
+    ...(isSameAuthority ? mergeSites(merge) : []),
   ];
   return lastOfEach(rows, ({ Key }) => Key.toLowerCase()).filter((row) => !isExpelledNode(row));
+}
+
+/**
+ * Returns the row of the sites with the later entry of each, if the snapshot has any later one. A hub
+ * on an old image would otherwise keep the sites that were removed since, and lack those that joined.
+ */
+function mergeSites({ present, snapshot }: Merge): readonly SystemMetadataEntry[] {
+  const row = systemMetadata(snapshot, ROWS.sites.name).result;
+  const now = checkedRecordIn(present, ROWS.sites);
+  if (row === null || now === null) return [];
+  const versions = new Map(now.sites?.map(([name, { version }]) => [name, version]));
+  const later = (checkedRow(row, ROWS.sites).sites ?? []).filter(
+    ([name, { version }]) => version > (versions.get(name) ?? 0),
+  );
+  if (later.length === 0) return [];
+  const { sites } = merged(sharedSecretsIn(present), { sites: later });
+  return [{ ...row, Value: JSON.stringify({ ...now, sites }) }];
 }
 
 function isOf({ Datacenter, Node, Key, AtMs }: Expulsion, datacenter: string, node: MemberNode) {

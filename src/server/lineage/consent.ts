@@ -8,6 +8,8 @@ import { describeUnchecked } from '../../base/look.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { readOwnGap } from '../../federation/lineage/records.ts';
 import { describeOwnGap } from '../../federation/lineage/warnings.ts';
+import { onlyDialsOut } from '../../federation/sites/places.ts';
+import { hubIn } from '../../federation/sites/records.ts';
 import { ChangePlan, type ChangeRequest } from '../../model/federation/federation-change.ts';
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
@@ -29,7 +31,7 @@ export async function acceptRevert(
   const gap = readOwnGap(store.view(), datacenter);
   if (gap === undefined) return ChangePlan.of({ ...names, Warnings: unchecked });
   const { cause } = describeOwnGap(store.view(), datacenter, gap);
-  const Warnings = [cause, ...listUndoneRemovals(deps), ...unchecked];
+  const Warnings = [cause, ...listUndoneRemovals(deps), ...listSpokeAdvice(deps), ...unchecked];
   const plan = ChangePlan.of({ ...names, Steps: listLosses(deps), Warnings });
   if (Plan) return plan;
   await deps.changeCharter('choose-history', {});
@@ -76,13 +78,21 @@ function listLosses({ datacenter, store, role, listPlaces }: RoundDeps): readonl
   ];
 }
 
+/** The gateway of a hub keeps its verdict on a running process, whatever the lineage says later. */
+function listSpokeAdvice({ store, datacenter }: RoundDeps): readonly string[] {
+  if (!onlyDialsOut(store.view(), datacenter)) return [];
+  return [`If a hub takes ${datacenter} for a copy, also start its host once with -take-over.`];
+}
+
 function listUndoneRemovals({ store, listConnected }: RoundDeps): readonly string[] {
   const noted = checkedRecordIn(store.view(), ROWS.connectedSinceGap);
   const now = listConnected();
   const list = (part: 'places' | 'nodes'): string =>
     [...new Set([...(noted?.[part] ?? []), ...now[part]])].sort().join(', ') || 'none';
+  const ofPlaces = `If you had removed one of these datacenters and sites, remove it again: ${list('places')}.`;
   return [
-    `If you had removed one of these datacenters and sites, remove it again: ${list('places')}.`,
+    // A site cannot remove its hub.
+    ...(hubIn(store.view()) === null ? [ofPlaces] : []),
     `If you had expelled one of these nodes, expel it again: ${list('nodes')}.`,
     'Intentions, tokens, permits and shares that you had taken away are valid again: check them.',
   ];

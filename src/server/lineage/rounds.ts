@@ -29,6 +29,8 @@ const AGAIN_MS = 4 * SECOND_MS;
 const IDLE_MS = 5 * MINUTE_MS;
 /** A gateway may take 15 s to choose between a spoke and its copy. The loser must not become the known one. */
 const SPOKE_PROBATION_MS = 20 * SECOND_MS;
+/** If the time of day has advanced this far between two rounds, the host has stood still. */
+const STANDSTILL_MS = MINUTE_MS;
 /** Further places, and further nodes, are not noted as connected. */
 const CONNECTED_MAX = 2_000;
 
@@ -62,6 +64,8 @@ export interface Rounds {
   readonly visits: ReadonlyMap<string, Visit>;
   /** The places whose gaps are in the log. */
   readonly logged: readonly string[];
+  /** When the latest round began, in Unix time. */
+  readonly beganAtMs?: number;
 }
 
 export const NO_ROUNDS: Rounds = { visits: new Map(), logged: [] };
@@ -72,7 +76,14 @@ export async function runRound(
   signal: AbortSignal,
 ): Promise<Rounds> {
   if (!deps.isEnabled()) return last;
-  const { store } = deps;
+  const { store, clock } = deps;
+  const beganAtMs = clock.now();
+  const hasStoodStill = beganAtMs - (last.beganAtMs ?? beganAtMs) > STANDSTILL_MS;
+  if (hasStoodStill && deps.peekStamp()?.servers.length === 1) {
+    // An image with memory resumes without an election. In its old epoch, new writes would hide lost ones.
+    await deps.changeCharter('renew-epoch', {});
+    return { ...last, beganAtMs };
+  }
   for (const stored of checkedRecordsIn(store.view(), ROWS.neighbours)) {
     if (isFormerNeighbour(store.view(), stored))
       await deps.changeCharter('forget-neighbour', stored);
@@ -80,7 +91,7 @@ export async function runRound(
   const visits = await visitNeighbours(deps, last.visits, signal);
   signal.throwIfAborted();
   await noteConnected(deps);
-  return { visits, logged: logGaps(deps, last.logged) };
+  return { visits, beganAtMs, logged: logGaps(deps, last.logged) };
 }
 
 /** Two secondaries that hold nothing of each other do not compare. */

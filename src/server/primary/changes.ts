@@ -35,6 +35,8 @@ export interface CharterChanges {
   settle(details: NoDetails): Promise<void>;
   /** Records the epoch of this leader in the lineage, when a neighbour asks for a stamp. */
   'begin-epoch'(details: NoDetails): Promise<void>;
+  /** Begins another epoch on the only server of a place, which may have been resumed from an image. */
+  'renew-epoch'(details: NoDetails): Promise<void>;
   /** Records an operator's consent to the history that this place has now. */
   'choose-history'(details: NoDetails): Promise<void>;
   /** Stores one part of `after`, if that part is still as in `before`. Resolves with whether it was. */

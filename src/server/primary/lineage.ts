@@ -59,6 +59,7 @@ export interface LineageDeps {
 export class LineageKeeper {
   readonly #deps: LineageDeps;
   #isRestoring = false;
+  #hasEpochEnded = false;
 
   constructor(deps: LineageDeps) {
     this.#deps = deps;
@@ -107,6 +108,7 @@ export class LineageKeeper {
    */
   get isSettled(): boolean {
     const { store, consensus } = this.#deps;
+    if (this.#hasEpochEnded) return false;
     return !this.#isRestoring && lineageIn(store.view())?.term === consensus.view().term;
   }
 
@@ -115,6 +117,15 @@ export class LineageKeeper {
    * The store must be current.
    */
   settle(): Promise<void> {
+    return this.#beginEpoch();
+  }
+
+  /**
+   * Begins another epoch within a leader's term. No stamp is made until it is recorded, since that could
+   * name an index after the end of its epoch. Followers would make such stamps, so there must be none.
+   */
+  renew(): Promise<void> {
+    this.#hasEpochEnded = true;
     return this.#beginEpoch();
   }
 
@@ -248,6 +259,7 @@ export class LineageKeeper {
       epoch: Buffer.from(random.bytes(EPOCH_BYTES)).toString('hex'),
       term: consensus.view().term,
     });
+    this.#hasEpochEnded = false;
   }
 }
 

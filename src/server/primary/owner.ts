@@ -19,7 +19,7 @@ export type CharterOwnerDeps = Pick<
 export function charterChanges(
   deps: CharterOwnerDeps,
   succession: Succession,
-  lineage: Pick<LineageKeeper, 'leads' | 'settle' | 'choose'>,
+  lineage: Pick<LineageKeeper, 'leads' | 'settle' | 'renew' | 'choose'>,
 ): CharterChanges {
   const { barrier, raftApply } = deps;
   return {
@@ -31,6 +31,7 @@ export function charterChanges(
       await lineage.leads();
     },
     'begin-epoch': () => lineage.settle(),
+    'renew-epoch': () => lineage.renew(),
     'choose-history': () => lineage.choose(),
     'store-neighbour': (change) => storeNeighbour(deps, change),
     'forget-neighbour': ({ name }) => writeRecord(raftApply, ROWS.neighbours.at(name), null),

@@ -1,9 +1,11 @@
 /**
  * What a restore does with the shares of a source. A share gives another datacenter the right to read
  * keys, so a restore neither brings back one that was ended, nor ends one without a word. Only a
- * datacenter that has never shared anything, such as a new one, takes the shares of the snapshot.
+ * datacenter that has never shared anything, such as a new one, takes the shares of the snapshot,
+ * and one whose shares are those of an image that is older than the snapshot.
  */
 
+import { findBranchIndex } from '../../federation/lineage/stamp.ts';
 import type { WriteCommand } from '../../federation/replication/identity.ts';
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
@@ -18,8 +20,13 @@ function withoutConsents(shares: readonly Share[]): readonly Share[] {
 }
 
 /** Whether the present shares stay. A damaged record is replaced by that of the snapshot. */
-function presentStay(present: StoreReader): boolean {
-  return rowIn(present) !== null && readableShares(present) !== undefined;
+function presentStay(present: StoreReader, snapshot: StoreReader): boolean {
+  const now = rowIn(present);
+  if (now === null || readableShares(present) === undefined) return false;
+  const thenIndex = rowIn(snapshot)?.ModifyIndex ?? 0;
+  if (thenIndex <= now.ModifyIndex || readableShares(snapshot) === undefined) return true;
+  const branchIndex = findBranchIndex(present, snapshot);
+  return now.ModifyIndex > branchIndex || thenIndex <= branchIndex;
 }
 
 function rowIn(reader: StoreReader): SystemMetadataEntry | null {
@@ -31,7 +38,7 @@ export function restoredSharesRow(
   present: StoreReader,
   snapshot: StoreReader,
 ): SystemMetadataEntry | undefined {
-  if (presentStay(present)) return rowIn(present) ?? undefined;
+  if (presentStay(present, snapshot)) return rowIn(present) ?? undefined;
   const [row, shares] = [rowIn(snapshot), readableShares(snapshot)];
   if (row === null || shares === undefined) return undefined;
   return { ...row, Value: JSON.stringify({ shares: withoutConsents(shares) }) };
@@ -50,6 +57,6 @@ export function sharesAfterRestore(present: StoreReader, snapshot: StoreReader) 
     (readableShares(reader) ?? []).flatMap(({ prefix, to }) =>
       to.map((name) => `${JSON.stringify(prefix)} in ${name}`),
     );
-  const holding = new Set(named(presentStay(present) ? present : snapshot));
+  const holding = new Set(named(presentStay(present, snapshot) ? present : snapshot));
   return { holding: [...holding], ended: named(snapshot).filter((one) => !holding.has(one)) };
 }

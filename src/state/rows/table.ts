@@ -130,6 +130,7 @@ export const ROWS = {
     forgottenOn: 'new-authority',
   }),
   /** Apart from `sharedSecrets`, which a leader of a release without sites rewrites without them. */
+  // A restore also takes the later entries of an own snapshot, in `members/restoring.ts`.
   sites: row('members-secret-sites', federation.StoredSites, {
     isSecret: true,
     triggersBackup: true,

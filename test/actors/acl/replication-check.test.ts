@@ -123,7 +123,7 @@ it('sums up the copies of ACL objects, and no others', async () => {
   );
   copies.stopped({ reason: 'identity', fault: fault('copy.stopped.identity', ENDS) });
   expect(text()).toMatch(
-    /^Stopped: dc1 has no cluster ID, .*"mobius operator join-primary dc1" there\. .*"mobius kv export PREFIX" there$/,
+    /^Stopped: dc1 has no cluster ID, .*"mobius operator join-primary dc1" there\. .*"mobius kv export PREFIX" there, and in each site that has one$/,
   );
 });
 

@@ -46,8 +46,8 @@ test.each<[string, LinkFault, string, string]>([
   [
     'site.unknown',
     refused('unknown'),
-    'hub does not know the key of this site. It was restored from an earlier backup, or has invited another shop.',
-    `To join again, ${INVITE}`,
+    'hub does not know the key of this site. It runs on an earlier image or backup, or has invited another shop.',
+    `If hub has a backup from after this site joined, restore that there. Otherwise ${INVITE}`,
   ],
   [
     'site.copy',

@@ -297,6 +297,42 @@ describe('a restore', () => {
     expect(rowsAfter(edit, snapshot)).toEqual(['history-rule-a "now"', 'key-shares', 'other']);
   });
 
+  async function readRowAfter(east: Leader, snapshot: Stored, name: string): Promise<unknown> {
+    const [edit] = await editsOf(east, snapshot);
+    const row = Array.from(edit?.metadata?.([]) ?? []).find(({ Key }) => Key === name);
+    return JSON.parse(row?.Value ?? 'null');
+  }
+
+  test('keeps the later entry of each site, unless the snapshot is of another authority', async () => {
+    const row = 'members-secret-sites';
+    const joined = { version: 1, removed: false, hub: 'east', key: '' };
+    const removed = { ...joined, version: 2, removed: true };
+    const list = (sites: object) => ({ sites: Object.entries(sites) });
+    const now = list({ a: joined, b: removed });
+    const then = list({ a: removed, b: joined, c: joined });
+    const restoreFrom = (owner: string) =>
+      readRowAfter(
+        new Leader().founded().record(row, now),
+        new Stored().founded(owner).record(row, then),
+        row,
+      );
+    expect(await restoreFrom('east')).toEqual(list({ a: removed, b: removed, c: joined }));
+    expect(await restoreFrom('west')).toEqual(now);
+  });
+
+  test.each([
+    ['ends a share that only an old image has', 'a', 500, []],
+    ['keeps shares that were changed after a revert', 'a', 0, [{ prefix: 'a/' }]],
+    ['keeps shares if the snapshot is of another history', 'x', 500, [{ prefix: 'a/' }]],
+  ])('%s', async (_, epoch, imageIndex, shares) => {
+    const lineage = { name: 'east', clusterId: '', generation: 1, term: 1, restoredAtMs: 0 };
+    const east = sharing(new Leader(), 'a/');
+    east.record('primary-lineage', { ...lineage, epoch: 'b', earlier: [['a', imageIndex]] });
+    const snapshot = new Stored().record('primary-lineage', { ...lineage, epoch, earlier: [] });
+    snapshot.index = 1000;
+    expect(await readRowAfter(east, sharing(snapshot), 'key-shares')).toMatchObject({ shares });
+  });
+
   test('writes the members of the current store into the snapshot, with their access', async () => {
     const [gateway, authority] = [token('g', 'Datacenter west: gateway'), policy('agent-ca-west')];
     const east = new Leader().founded().tokens(gateway).policies(authority).gateways('west');

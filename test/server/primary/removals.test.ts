@@ -25,6 +25,7 @@ test('admitting a removed name changes the charter once', async () => {
     charterChanges(deps, new Succession(deps), {
       leads: async () => {},
       settle: async () => {},
+      renew: async () => {},
       choose: async () => {},
     }),
   );

@@ -54,6 +54,9 @@ test('a site is idle, and is then reverted twice', { timeout: 600_000 }, async (
 
   const first = await revertAfterWrite(scene, shop);
   expect((await scene.run(hub, 'federation accept-revert shop')).text).toContain('Add -yes');
+  expect((await scene.run(shop, 'federation accept-revert hub')).text).toContain(
+    'on a host of hub',
+  );
   await cure(scene, first, { confirms: true });
   expect((await scene.run(hub, 'federation accept-revert shop')).text).toContain(
     'No neighbour has',

@@ -27,8 +27,8 @@ function describeGap(gap: Values<typeof GAP>): string {
     `${place} has gone back in time, as on an old image of its disk: it lacks changes that were seen by ${witnesses}.`,
     gap.isClaim && 'Only untrusted sites say so.',
     since === ''
-      ? `They were made up to ${until} at least, and it is not known since when.`
-      : `They were made after ${since}, and up to ${until} at least.`,
+      ? `They were last seen at ${until}, and it is not known when they began.`
+      : `They were made after ${since}, and last seen at ${until}.`,
     'Removals and denials of that time may be undone.',
     connected.length > 0 && `Connected since: ${listed(connected, gap.connectedCount)}.`,
     !isOwn && `${datacenter} keeps the keys and backups that it has of ${place}.`,
@@ -46,6 +46,6 @@ export const LINEAGE_PROBLEMS = {
     follows: [],
     cause: describeGap,
     remedy: ({ place }) =>
-      advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes. To go on without them, run ${mobius('federation accept-revert', {}, place)}, which first lists what is given up.`,
+      advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes, and then check that what you had revoked is gone. To go on without them, run ${mobius('federation accept-revert', {}, place)}, which first lists what is given up.`,
   }),
 };

@@ -53,7 +53,7 @@ function restoreRemedy(primary: string, secondary: string): Remedy {
     mobius('snapshot restore', {}, `${secondary}.snap`),
   );
   const keep = runAt({ datacenter: secondary }, mobius('kv export', {}, blank('PREFIX')));
-  return advice`To restore ${primary} from ${secondary}, run ${save(secondary)} in ${secondary}, then ${restore} in ${primary}; a recent snapshot of ${primary} itself works too. ${giveUp(primary, secondary)} In both cases ${secondary} goes back to the shared keys and values of ${primary}, so first save each shared prefix with ${keep} there.`;
+  return advice`To restore ${primary} from ${secondary}, run ${save(secondary)} in ${secondary}, then ${restore} in ${primary}; a recent snapshot of ${primary} itself works too. ${giveUp(primary, secondary)} In both cases ${secondary} goes back to the shared keys and values of ${primary}, so first save each shared prefix with ${keep} there, and in each site that has one.`;
 }
 
 /** Consul and earlier versions take all of a snapshot, and do not replace a missing root key. */

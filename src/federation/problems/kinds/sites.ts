@@ -97,8 +97,9 @@ export const SITE_PROBLEMS = {
     means: 'at a site: its hub does not know its key',
     fields: AT_SITE,
     cause: ({ datacenter, peer }) =>
-      `${peer} does not know the key of this site. It was restored from an earlier backup, or has invited another ${datacenter}.`,
-    remedy: ({ datacenter }) => advice`To join again, ${inviteAgain(datacenter)}`,
+      `${peer} does not know the key of this site. It runs on an earlier image or backup, or has invited another ${datacenter}.`,
+    remedy: ({ datacenter, peer }) =>
+      advice`If ${peer} has a backup from after this site joined, restore that there. Otherwise ${inviteAgain(datacenter)}`,
   }),
   'site.not-taken': problem({
     ...DIAL_FAILED,
