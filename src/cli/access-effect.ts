@@ -30,7 +30,7 @@ export async function watchAccess(
     if (!before.found?.Intentions) return '';
     const after = await read();
     if ('unknown' in after) return unchecked(after.unknown);
-    const lines = after.found ? describeWrite(before.found, after.found) : [];
+    const lines = after.found ? describeWrite(before.found, after.found, api.datacenter) : [];
     return lines.map((line) => `${printable(line)}\n`).join('');
   };
 }

@@ -111,6 +111,8 @@ export function otherDatacenters(
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */
 export interface AgentApi {
   readonly connection: Connection;
+  /** The value of `-datacenter`, which a suggested command must repeat to act in the same place. */
+  readonly datacenter: string | undefined;
   /** Whether the answers so far may lack what the token must not read. */
   mayBeFiltered(): boolean;
   /** The body of the answer to a described operation. */
@@ -277,8 +279,9 @@ function blamesToken({ status, body }: HttpAnswer | UnexpectedStatusError): bool
 
 function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen: Seen): AgentApi {
   const { url, token } = connection;
+  const datacenter = flags.has('datacenter') ? flags.string('datacenter') : undefined;
   const common: Query = {
-    dc: flags.has('datacenter') ? flags.string('datacenter') : undefined,
+    dc: datacenter,
     stale: flags.has('stale') ? flags.bool('stale') : undefined,
   };
   /** Adds method and URL to the error of a failed request. */
@@ -327,6 +330,7 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
     read: async (key, values, body) =>
       JSON.parse((await described(key, values, body)).toString('utf8')),
     connection,
+    datacenter,
     mayBeFiltered: () => seen.denyByDefault || token !== '',
     get: (path, query = {}) => send('GET', path, query),
     put: (path, query = {}, body) => send('PUT', path, query, body),

@@ -16,6 +16,8 @@ const AUTHORIZE = '/v1/internal/acl/authorize';
 const OTHER_TOKEN = 'Name a token that may, with -token-file or CONSUL_HTTP_TOKEN.';
 /** So many datacenters are asked for the rights of the token at once. */
 const ASKED_MAX = 8;
+/** An agent checks at most so many rights in one request. */
+const RIGHTS_MAX = 64;
 
 /**
  * For an empty list: warns if the token may not read all that begins with `prefix`, and returns
@@ -101,7 +103,24 @@ export async function firstUnreadable(
   Segment: string,
   place: Place = {},
 ): Promise<Listed | undefined> {
-  const body = JSON.stringify(listed.map((Resource) => ({ Resource, Segment, Access: 'read' })));
+  const resources = listed.map((Resource) => ({ Resource, Segment }));
+  return (await findUnreadable(api, resources, place))?.Resource;
+}
+
+interface NamedResource {
+  readonly Resource: Listed;
+  readonly Segment: string;
+}
+
+/** The same for any number of resources, each with its own name. */
+export async function findUnreadable(
+  api: AgentApi,
+  resources: readonly NamedResource[],
+  place: Place,
+): Promise<NamedResource | undefined> {
+  if (resources.length === 0) return undefined;
+  const listed = resources.slice(0, RIGHTS_MAX);
+  const body = JSON.stringify(listed.map((resource) => ({ ...resource, Access: 'read' })));
   const answer = await api.post(AUTHORIZE, { ...place, stale: undefined }, body).catch((error) => {
     if (!(error instanceof UnexpectedStatusError && error.body.includes(ACL_DISABLED))) throw error;
   });
@@ -110,5 +129,8 @@ export async function firstUnreadable(
   if (listed.some((_, at) => typeof rights?.[at]?.Allow !== 'boolean')) {
     throw new Error('the answer of the agent is incomplete');
   }
-  return listed.find((_, at) => rights?.[at]?.Allow === false);
+  return (
+    listed.find((_, at) => rights?.[at]?.Allow === false) ??
+    findUnreadable(api, resources.slice(RIGHTS_MAX), place)
+  );
 }

@@ -41,7 +41,11 @@ export async function unexportedNote(api: AgentApi, caller: Caller, service: str
   if (places.length > 0 && !places.includes(caller.Peer) && !(await isInvited(api, caller.Peer))) {
     return `This datacenter has no site or peer named ${caller.Peer}, so no call to it comes from ${callerText(caller)}. It has ${printable(listed(places))}.\n`;
   }
-  const command = mobius('services export', { name: service, 'consumer-peers': caller.Peer });
+  const command = mobius('services export', {
+    datacenter: api.datacenter,
+    name: service,
+    'consumer-peers': caller.Peer,
+  });
   return `This datacenter does not export ${service} to ${caller.Peer}, so ${callerText(caller)} cannot call it here, whatever the intentions say. To export it, run ${inSentence(command)}.\n`;
 }
 

@@ -46,7 +46,10 @@ export function readPortBlocks(settings: Settings, issues: ConfigIssue[]): Decla
         reader.refuse(block.label, `another block has this ${key === 'reach' ? 'port' : 'name'}`);
       }
       if (key === 'follow' && !settings.get('server')) {
-        reader.refuse(block.label, 'only a server can follow a group: use reach blocks here');
+        reader.refuse(
+          block.label,
+          'only a server can follow a group, and these settings lack "server = true". On a client agent, use reach blocks',
+        );
       }
       bySlot.set(slotOf(value), value);
       reportAs(`${key} ${quoteName(block.label.text)}`);

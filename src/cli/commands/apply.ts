@@ -16,6 +16,7 @@ import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
 import { ONLY_SHOWN, said } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
+import { refuseHiddenObjects } from '../fleet/hidden.ts';
 import { type InvitationFile, planInvitations, writeInvitation } from '../fleet/invitations.ts';
 import { readLiveFleet } from '../fleet/live.ts';
 import { planFleet } from '../fleet/plan.ts';
@@ -51,7 +52,7 @@ export function applyCommand(world: Session['world']): Command {
   return {
     path: ['apply'],
     does: { usually: 'sets', readsSecrets: (flags) => flags.isOn('plan') },
-    synonyms: ['fleet', 'suspend'],
+    synonyms: ['fleet', 'plan', 'suspend'],
     synopsis: 'Makes the access and the ports of many sites as one file says',
     group: 'Calls',
     explanation: `
@@ -129,6 +130,7 @@ function printLines({ flags, terminal }: Session, lines: readonly string[]): voi
 
 async function preparePlan({ world, flags }: Session, api: AgentApi, source: FleetSource) {
   const live = await readLiveFleet(api, source);
+  await refuseHiddenObjects(api, source.fleet, live);
   const run = { api, fleet: source.fleet, live, plan: planFleet(source, live) };
   const directory = flags.string('invitations');
   const invitations = directory ? await planInvitations(run, world.disk, directory) : [];

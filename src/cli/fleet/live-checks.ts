@@ -9,7 +9,7 @@ import { describeSites, summarizeCalls } from '../../model/intention/access-text
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import { isFor } from '../../server/shares/patterns.ts';
 import type { LiveFleet } from './live.ts';
-import { objectKey } from './objects.ts';
+import { objectKey, parseObjectKey } from './objects.ts';
 import { describeAtLine, type FleetSource } from './source.ts';
 
 export function checkLiveNames(
@@ -25,6 +25,7 @@ export function checkLiveNames(
   const places = new Set(['', ...live.datacenters, ...live.peers, ...unlisted, ...fleet.sites]);
   const prefixes = new Set(live.shares.keys());
   for (const { name, sites, ports, keys } of fleet.groups) {
+    reader.refuse(name, misspelledGroupViolation(name.text, fleet, previous));
     for (const site of sites) {
       reader.refuse(site, otherPlaceViolation(site.text, fleet.hub.text, live));
       if (!known.has(site.text)) reader.refuse(site, misspelledSiteViolation(site.text, unlisted));
@@ -56,16 +57,35 @@ function otherPlaceViolation(name: string, hub: string, live: LiveFleet): string
     : `the hub of ${name} is ${own}, so it belongs in the file of ${own}`;
 }
 
-/** Any new name may be a new site. It is taken for a mistake if the file lacks a site that is spelled almost so. */
-function misspelledSiteViolation(name: string, unlisted: readonly string[]): string | undefined {
+/** A name that differs only in its number is the next of a series, and no mistake. */
+function suggestUnlessNumbered(name: string, others: readonly string[]): string {
   const lettersOf = (text: string) => text.replace(/[\d-]/g, '');
   const digitsOf = (text: string) => text.replace(/\D/g, '');
   const hasOtherNumber = (other: string) =>
     lettersOf(other) === lettersOf(name) && digitsOf(other) !== digitsOf(name);
-  const help = suggestName(
+  return suggestName(
     name,
-    unlisted.filter((other) => !hasOtherNumber(other)),
+    others.filter((other) => !hasOtherNumber(other)),
   );
+}
+
+/** Hosts follow a group by its name, so a slip in that name would close the ports of all of them. */
+function misspelledGroupViolation(
+  name: string,
+  fleet: Fleet,
+  previous: Inventory,
+): string | undefined {
+  const applied = previous.Groups.map(([group]) => group);
+  if (applied.includes(name)) return undefined;
+  const dropped = applied.filter((old) => !fleet.groups.some((group) => group.name.text === old));
+  const help = suggestUnlessNumbered(name, dropped);
+  if (help === '') return undefined;
+  return `the applied file has no group ${quoteName(name)}.${help} To rename a group, keep an empty block with its old name for one run`;
+}
+
+/** Any new name may be a new site. It is taken for a mistake if the file lacks a site that is spelled almost so. */
+function misspelledSiteViolation(name: string, unlisted: readonly string[]): string | undefined {
+  const help = suggestUnlessNumbered(name, unlisted);
   if (help === '') return undefined;
   const invite = inSentence(mobius('federation invite', { untrusted: true }, name));
   return `there is no site ${quoteName(name)}.${help} If it is a new one, first run ${invite}`;
@@ -88,6 +108,8 @@ export function listWarnings(
   const remove = inSentence(mobius('federation remove', {}, blank('SITE')));
   return [
     ...listDoubtfulNames(source, live),
+    ...listDoubtfulPrefixes(source, live, previous),
+    ...listCallsBetweenSites(fleet, live),
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
@@ -99,6 +121,45 @@ export function listWarnings(
       ? ['Calls are allowed by default here, so "allow" alone keeps no caller out.']
       : []),
   ];
+}
+
+/** A site decides itself who calls it, so a suspension leaves these ports of the file working. */
+function listCallsBetweenSites({ groups, suspended }: Fleet, live: LiveFleet): readonly string[] {
+  const calls = groups.flatMap(({ sites, ports }) =>
+    sites
+      .filter(({ text }) => suspended.has(text) && live.joined.has(text))
+      .flatMap(({ text: Peer }) =>
+        ports
+          .filter(({ Place }) => Place !== Peer && live.joined.has(Place))
+          .map(({ As, Service, Place }) => ({
+            caller: { Name: As, Peer },
+            service: `${Service}.${Place}`,
+          })),
+      ),
+  );
+  const remove = inSentence(mobius('federation remove', {}, blank('SITE')));
+  return summarizeCalls(calls).map(
+    ({ who, what }) =>
+      `The suspension does not keep ${who} from calling ${what}, since the called site decides that. Deny the call there, or run ${remove} for the suspended site.`,
+  );
+}
+
+/** The new prefixes that are spelled almost like one whose share ends. */
+function listDoubtfulPrefixes(
+  source: FleetSource,
+  live: LiveFleet,
+  previous: Inventory,
+): readonly string[] {
+  const declared = source.fleet.groups.flatMap(({ keys }) => keys);
+  const dropped = previous.Objects.flatMap(([key]) => parseObjectKey(key) ?? [])
+    .filter(({ kind, name }) => kind === 'share' && !declared.some(({ text }) => text === name))
+    .map(({ name }) => name);
+  return declared.flatMap(({ at, text: prefix }) => {
+    const help = live.shares.has(prefix) ? '' : suggestUnlessNumbered(prefix, dropped);
+    return help === ''
+      ? []
+      : describeAtLine(source, { at, text: `the prefix ${prefix} is new.${help}` });
+  });
 }
 
 function listForeignShares(

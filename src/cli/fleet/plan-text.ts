@@ -24,7 +24,7 @@ export function describePlan(
   const invited = describeSites(invitations.map(({ Site }) => Site));
   const sections = {
     Calls: [
-      ...describeEffect(effect, Number.POSITIVE_INFINITY),
+      ...describeEffect(effect, { linesMax: Number.POSITIVE_INFINITY }),
       ...new Set(
         silent.map(({ name }) => `The rules of ${name} change, but nobody gains or loses it.`),
       ),

@@ -96,8 +96,7 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
   const told = sources.links.get(Name)?.told;
   if (isSite && told) problems.push(...claimedProblems(datacenter, Name, told));
   const isOld = ports.state === 'unsupported';
-  const isExplained = told?.Details?.Problems.some(({ Kind }) => Kind === 'node.ports');
-  if (isOld || (ports.state === 'different' && !isExplained)) {
+  if (isOld || (ports.state === 'different' && !ports.isExplained)) {
     problems.push(
       problem(found('site.ports', { peer: Name, groups: listed(ports.groups), isOld })),
     );

@@ -1,7 +1,7 @@
 /** Reads from the store what `mobius apply` has written, and compares a site's ports with it. */
 
 import { declaredCall, followedGroup, ORIGIN_META } from '../../model/catalog/own-sidecar.ts';
-import type { PortsState, SiteSummary } from '../../model/federation/site.ts';
+import type { ClaimedProblem, PortsState, SiteSummary } from '../../model/federation/site.ts';
 import {
   describePort,
   INVENTORY_KEY,
@@ -51,6 +51,22 @@ export function listReportedPorts(reader: StoreReader): SiteSummary['Ports'] {
 export interface PortsVerdict {
   readonly state: PortsState;
   readonly groups: readonly string[];
+  /** Whether the site itself reports why its ports differ. */
+  readonly isExplained?: boolean;
+}
+
+/** The ports that a site has registered, but that another program took first, as after a reboot. */
+function listTakenPorts(problems: readonly ClaimedProblem[]): readonly string[] {
+  return problems.flatMap(({ Kind, Fields }) => {
+    const read = (name: string) => Fields?.[name]?.[0] ?? '';
+    if (Kind !== 'calls.port' || read('lacks') !== 'port') return [];
+    return describePort({
+      Port: Number(read('port').split(':').at(-1)),
+      As: read('source'),
+      Service: read('service'),
+      Place: read('place'),
+    });
+  });
 }
 
 /** At a hub: returns a function that compares the report of one site with the lists of its groups. */
@@ -76,6 +92,11 @@ export function createPortsJudge(reader: StoreReader) {
     const reported = new Set(Ports.map(({ Text }) => Text));
     const missing = [...wanted].filter((text) => !reported.has(text));
     const hasOthers = Ports.some(({ Text, Group }) => groups.includes(Group) && !wanted.has(Text));
-    return { state: missing.length > 0 || hasOthers ? 'different' : 'current', groups };
+    const isTaken = listTakenPorts(details.Problems).some((text) => wanted.has(text));
+    return {
+      state: missing.length > 0 || hasOthers || isTaken ? 'different' : 'current',
+      groups,
+      isExplained: isTaken || details.Problems.some(({ Kind }) => Kind === 'node.ports'),
+    };
   };
 }

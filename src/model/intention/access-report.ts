@@ -20,8 +20,12 @@ export function accessScopeOf({ Kind, Name }: WrittenEntry): string | undefined 
   return Kind === 'service-intentions' ? Name : undefined;
 }
 
-export function describeWrite(before: AccessReport, after: AccessReport): readonly string[] {
+export function describeWrite(
+  before: AccessReport,
+  after: AccessReport,
+  datacenter?: string,
+): readonly string[] {
   const hidden = before.Hidden || after.Hidden;
   if (hidden) return [describeUnchecked(EFFECT_QUESTION, hidden)];
-  return describeEffect(compareAccess(before, after));
+  return describeEffect(compareAccess(before, after), { datacenter });
 }

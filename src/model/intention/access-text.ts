@@ -18,9 +18,13 @@ export function summarizeCalls(calls: readonly AccessCall[]) {
     const name = caller.Name === '*' ? 'every other caller' : caller.Name;
     return {
       who: caller.Peer === '' ? name : `${name} in ${describeSites(peers)}`,
-      what: service === '*' ? 'every other service' : service,
+      what: nameService(service),
     };
   });
+}
+
+function nameService(service: string): string {
+  return service === '*' ? 'every other service' : service;
 }
 
 export function describeSites(sites: readonly string[]): string {
@@ -37,33 +41,52 @@ function describeCalls(calls: readonly JudgedAccess[], verb: string): readonly s
 }
 
 /** A sidecar ends the connections of a place to which its service is no longer exported, and no others. */
-function describeOpenConnections(
-  losses: readonly JudgedAccess[],
-  ended: readonly AccessCall[],
-): readonly string[] {
+function describeEndedConnections(ended: readonly AccessCall[]): readonly string[] {
+  const placesByService = new Map<string, Set<string>>();
+  for (const { caller, service } of ended) {
+    placesByService.set(
+      service,
+      (placesByService.get(service) ?? new Set<string>()).add(caller.Peer),
+    );
+  }
+  // Services share a sentence only if they lose the same places.
+  const groups = new Map<string, { places: string[]; services: string[] }>();
+  for (const [service, places] of placesByService) {
+    const key = [...places].sort().join();
+    const group = groups.get(key) ?? { places: [...places], services: [] };
+    group.services.push(nameService(service));
+    groups.set(key, group);
+  }
+  return Array.from(
+    groups.values(),
+    ({ places, services }) =>
+      `Built-in sidecars end the open connections from ${describeSites(places)} to ${listNames(services)}.`,
+  );
+}
+
+function describeOpenConnections(losses: readonly JudgedAccess[]): readonly string[] {
   const staying = losses.filter(({ after }) => after.isOffered);
-  const nameServices = (calls: readonly AccessCall[]) =>
-    listNames(new Set(summarizeCalls(calls).map(({ what }) => what)));
+  if (staying.length === 0) return [];
+  const services = listNames(new Set(staying.map(({ service }) => nameService(service))));
   const forSites = staying.some(({ caller }) => caller.Peer !== '')
     ? ", or end its export to that site, as suspending the site in a fleet's file does"
     : '';
-  const places = [...new Set(ended.map(({ caller }) => caller.Peer))];
   return [
-    ended.length > 0 &&
-      `Built-in sidecars end the open connections from ${describeSites(places)} to ${nameServices(ended)}.`,
-    staying.length > 0 &&
-      `Connections to ${nameServices(staying)} that are open stay open. To end them, restart the service${forSites}.`,
-  ].filter((text) => text !== false);
+    `Connections to ${services} that are open stay open. To end them, restart the service${forSites}.`,
+  ];
 }
 
-function describeDenial({ rule, stopsAnybody, passing }: AccessEffect['denials'][number]) {
+function describeDenial(
+  { rule, stopsAnybody, passing }: AccessEffect['denials'][number],
+  datacenter: string | undefined,
+) {
   const denial = `The denial ${describeRule(rule)}`;
   const winners = [...new Set(passing.flatMap(({ after }) => after.rule ?? []))];
   const [first] = winners;
   if (first === undefined) {
     return stopsAnybody ? [] : `${denial} stops nobody: no such call was allowed here.`;
   }
-  const flags = { replace: true, deny: true };
+  const flags = { datacenter, replace: true, deny: true };
   const deny = mobius(
     'intention create',
     flags,
@@ -74,10 +97,17 @@ function describeDenial({ rule, stopsAnybody, passing }: AccessEffect['denials']
   return `${denial} ${stopsAnybody ? 'does not stop everybody' : 'stops nobody'}: ${listNames(winners.map(describeRule))} ${win}. To deny such a call, run ${inSentence(deny)}.`;
 }
 
-/** Whole sentences; none if no call changes. Gains and losses each take at most `linesMax`. */
+interface EffectWording {
+  /** The most lines that gains, losses and denials each take. */
+  readonly linesMax?: number;
+  /** The place of the change, if a suggested command must name it. */
+  readonly datacenter?: string | undefined;
+}
+
+/** Whole sentences; none if no call changes. */
 export function describeEffect(
   { gains, losses, cut, denials }: AccessEffect,
-  linesMax = 10,
+  { linesMax = 10, datacenter }: EffectWording = {},
 ): readonly string[] {
   const limit = (lines: readonly string[], what: string) =>
     lines.length > linesMax
@@ -86,7 +116,11 @@ export function describeEffect(
   return [
     ...limit(describeCalls(gains, 'gains'), 'gains'),
     ...limit(describeCalls(losses, 'loses'), 'losses'),
-    ...describeOpenConnections(losses, cut),
-    ...limit(denials.flatMap(describeDenial), 'such denials'),
+    ...limit(describeEndedConnections(cut), 'such groups of connections'),
+    ...describeOpenConnections(losses),
+    ...limit(
+      denials.flatMap((denial) => describeDenial(denial, datacenter)),
+      'such denials',
+    ),
   ];
 }

@@ -129,6 +129,7 @@ test('a fleet that outgrows a limit is refused', () => {
 test.each([
   ['"shop-51"', '"shop-51", "west"', 'west is a datacenter'],
   ['"shop-51"', '"shpo-51"', 'f:3:36: there is no site "shpo-51". Did you mean "shop-51"?'],
+  ['"shops"', '"shpos"', 'f:2:7: the applied file has no group "shpos". Did you mean "shops"?'],
   ['printer.shop-1', 'printer.wset', 'Did you mean "west"?'],
   ['db.hq', 'ledger.hq', 'may not call ledger'],
 ])('the servers reveal that %s written as %s is a mistake', (right, wrong, error) => {
@@ -174,4 +175,24 @@ test('a site with another number is a new one, and no misspelling', () => {
     planFleet(read(FILE), { ...EMPTY_HUB, invited: new Set(names) });
   expect(planBeside('shop', 'shop-2').isApplied).toBe(false);
   expect(() => planBeside('shop1')).toThrow('Did you mean "shop1"?');
+});
+
+test('a group can get a similar name while an empty block has the old one', () => {
+  const renamed = FILE.replace('"shops"', '"shop"');
+  const both = read(`${renamed} group "shops" {}`);
+  expect(planFleet(both, APPLIED).conflicts).toEqual([]);
+  expect(planFleet(read(renamed), buildAppliedHub(both)).conflicts).toEqual([]);
+});
+
+test.each([
+  ['prices/', 'prcies/', 'f:5:16: the prefix prcies/ is new. Did you mean "prices/"?'],
+  [
+    '15432 }',
+    '$& reach "printer.shop-1" { as = "till", port = 15001 }',
+    'does not keep till in shop-3 from calling printer.shop-1',
+  ],
+])('the plan warns if %s becomes %s', (before, after, words) => {
+  expect(planFleet(read(FILE.replace(before, after)), APPLIED).warnings).toEqual([
+    expect.stringContaining(words),
+  ]);
 });

@@ -107,3 +107,11 @@ test.each([
     words,
   );
 });
+
+test('only the connections whose export ends are said to end', () => {
+  const Exports = ['db', 'mail', 'news'].map((Service) => ({ Service, Peers: ['kiosk', 'shop'] }));
+  expect(describeEffect(compareAccess({ ...accessOf([]), Exports }, accessOf([])))).toEqual([
+    'Built-in sidecars end the open connections from kiosk to db.',
+    'Built-in sidecars end the open connections from kiosk and shop to mail and news.',
+  ]);
+});

@@ -292,6 +292,45 @@ test(
   },
 );
 
+test('a token that cannot see what the file owns gets no plan', LONG, async () => {
+  const fleet = await FleetScene.start(1);
+  const { scene, hub } = fleet;
+  await fleet.apply(FILE);
+  await scene.simulation.settle(
+    hub.host.world.disk.writeFileAtomic('/empty.hcl', Buffer.from('hub = "hub"')),
+  );
+  const readsAll =
+    'operator = "read" service_prefix "" { policy = "read" } key_prefix "" { policy = "read" }';
+  for (const [Name, rule, words] of [
+    ['all', '', 'prices/ is no longer shared'],
+    ['share', 'key_prefix "prices/" { policy = "deny" }', 'lacks key:read on "prices/"'],
+    ['list', 'key "fleet/groups/shops/ports" { policy = "deny" }', 'lacks key:read on "fleet/'],
+    ['rules', 'service "db" { policy = "read", intentions = "deny" }', 'lacks intention:read'],
+  ] as const) {
+    await scene.json(hub, 'PUT', '/v1/acl/policy', { Name, Rules: `${readsAll} ${rule}` });
+    const { SecretID } = await scene.json(hub, 'PUT', '/v1/acl/token', { Policies: [{ Name }] });
+    expect((await scene.run(hub, 'apply -plan /empty.hcl', SecretID)).text).toContain(words);
+  }
+});
+
+test(
+  "the hub reports the effect of a change in a site, and a site's taken port",
+  LONG,
+  async () => {
+    const { fleet, scene, shop } = await startFleet(`${FOLLOW} ${PRINTER}`);
+    const create = (words: string) => fleet.succeed(`intention create -datacenter=shop-1 ${words}`);
+    expect(await create('desk@hub printer')).toContain('desk in hub gains printer.');
+    expect(await create('-deny *@hub *')).toContain('intention create -datacenter=shop-1 -replace');
+    expect(await create('desk@hub db')).toContain('services export -datacenter=shop-1 -name=db');
+
+    await shop.stop();
+    await scene.serve(shop, 15_432);
+    await shop.start();
+    await fleet.awaitProblem('calls.port', 'in use by another program');
+    expect(await fleet.apply(FILE)).toContain('The ports are not as the file says in shop-1.');
+  },
+);
+
 test('after a promotion the file still applies, but invites no site', LONG, async () => {
   const { fleet, scene, hub, shop } = await startFleet();
   await scene.add(scene.host('west-1', 'gateway'), 'kind=datacenter&name=west');

@@ -84,15 +84,16 @@ function toRule(intention: Intention): AccessRule {
 async function findPrimary(http: HttpRequest, context: HttpContext): Promise<string> {
   const { Datacenter } = written(http, context);
   try {
-    const request = StandingRequest.of({ Datacenter });
-    const standing = await context.rpc.call(STATUS_STANDING, request, http.signal);
     // An untrusted site is its own primary, and must not choose another place that is asked.
     const known = await context.rpc.call(
       CATALOG_LIST_DATACENTERS,
       DCSpecificRequest.zero(),
       http.signal,
     );
-    return (known?.includes(Datacenter) && standing.Primary) || Datacenter;
+    if (!known?.includes(Datacenter)) return Datacenter;
+    const request = StandingRequest.of({ Datacenter });
+    const standing = await context.rpc.call(STATUS_STANDING, request, http.signal);
+    return standing.Primary || Datacenter;
   } catch (error) {
     if (!isUnknownMethod(textOf(error))) throw error;
     return String((await context.agent.self()).debugConfig['PrimaryDatacenter'] || Datacenter);
