@@ -28,6 +28,7 @@ import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import { WatchedStream } from '../../src/server/port/watched-stream.ts';
 import type { SitePort } from '../../src/server/sites/port.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
+import { TlsError } from '../../src/world/errors.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type {
   ByteStream,
@@ -129,6 +130,8 @@ interface Unsorted {
   head: Uint8Array | undefined;
   /** Whether the peer had to present a certificate. */
   authenticated: boolean;
+  /** Set if the peer has left during the handshake, as a gateway does whose other hop was faster. */
+  hasLeft?: boolean;
   /** The wrapper of the stream that was handed over. */
   watched: WatchedStream | undefined;
   readonly send: (event: ConnectionEvent) => void;
@@ -313,6 +316,7 @@ export class PortConnections {
         ...this.#raftRefusal(connection),
       });
     } catch (error) {
+      connection.hasLeft = error instanceof TlsError && error.failure === 'closed';
       const text = textOf(error);
       connection.send({ type: 'tls.failed', text });
     }
@@ -437,7 +441,7 @@ export class PortConnections {
 
   #refuse(id: number, connection: Unsorted, reason: string): void {
     this.#options.counts.refused += 1;
-    this.#logRefusal(connection.stream.remote, reason);
+    this.#logRefusal(connection.stream.remote, reason, connection.hasLeft ? 'info' : 'warn');
     this.#drop(id, connection);
   }
 

@@ -7,10 +7,10 @@ import type { Clock, Endpoint } from '../../world/world.ts';
 
 export function refusalLog(log: Log, clock: Clock, text = 'connection refused') {
   const repeats = new Repeats(clock, { intervalMs: SECOND_MS, linesMax: 10 });
-  return ({ address, port }: Endpoint, reason: string): void => {
+  return ({ address, port }: Endpoint, reason: string, level: 'warn' | 'info' = 'warn'): void => {
     const times = repeats.happened(text);
     if (times === undefined) return;
-    log.warn(text, {
+    log[level](text, {
       from: `${address}:${port}`,
       reason,
       ...(times > 1 && { suppressed: times - 1 }),
