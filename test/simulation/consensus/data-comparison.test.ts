@@ -24,6 +24,11 @@ import { unpacked } from '../../support/store/archives.ts';
 import { sampleRow } from '../../support/store/sample-rows.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
+// The exports of a module cannot be replaced, but those of this copy can.
+vi.mock('../../../src/server/comparison/servers.ts', async (original) => ({
+  ...(await original<typeof groups>()),
+}));
+
 useRepeatableSignatures();
 useSynchronousZlib();
 afterEach(() => vi.restoreAllMocks());
