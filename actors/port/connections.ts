@@ -21,6 +21,7 @@ import { textOf } from '../../src/base/errors/text.ts';
 import { FairShare } from '../../src/base/fair-share.ts';
 import { JOIN_ALPN } from '../../src/federation/joining/channel.ts';
 import type { PeerPort } from '../../src/server/peering/accept.ts';
+import { addressKey, clientKey, peerKey } from '../../src/server/port/client-keys.ts';
 import { type HandshakeQueue, TOO_MANY_HANDSHAKES } from '../../src/server/port/handshake-queue.ts';
 import { helloOf } from '../../src/server/port/hello.ts';
 import { receivePackets } from '../../src/server/port/packet-link.ts';
@@ -489,15 +490,3 @@ function joinOptions(tls: TlsConfigurator, timeoutMs: number): TlsServerOptions 
   const options = tls.incomingInsecure(timeoutMs);
   return options && { ...options, alpn: [JOIN_ALPN] };
 }
-
-/** Behind a gateway all peers have the same address, so there the certificate identifies them. */
-const clientKey = (stream: ByteStream): string =>
-  (stream.tls?.alpn ?? null) === null ? addressKey(stream) : certificateKey(stream);
-
-/** Peers come through gateways beside servers, and must not use up the connections of those. */
-const peerKey = (stream: ByteStream): string => `peer at ${stream.remote.address}`;
-
-const addressKey = (stream: ByteStream): string => `address ${stream.remote.address}`;
-
-const certificateKey = (stream: ByteStream): string =>
-  `certificate ${stream.tls?.peer?.fingerprint ?? 'none'}`;
