@@ -51,6 +51,7 @@ const VALUES: Readonly<Record<KeyKind, readonly unknown[]>> = {
     [{ some: 'thing' }],
     [{ type: 'nodes', args: ['/bin/true'] }],
     [{ kind: 'proxy-defaults' }],
+    [{ label: { some: 'thing' } }],
   ],
 };
 

@@ -15,7 +15,8 @@ export function summarizeCalls(calls: readonly AccessCall[]) {
     groups.set(key, group);
   }
   return Array.from(groups.values(), ({ call: { caller, service }, peers }) => {
-    const name = caller.Name === '*' ? 'every other caller' : caller.Name;
+    const name =
+      caller.Name === '*' ? 'every other caller' : callerText({ Name: caller.Name, Peer: '' });
     return {
       who: caller.Peer === '' ? name : `${name} in ${describeSites(peers)}`,
       what: nameService(service),

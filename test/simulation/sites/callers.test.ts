@@ -146,7 +146,9 @@ test("a name that could mean a site's caller is never taken for a local one", LO
     'create till shop:db',
   ])
     expect(await said(line)).toContain('only the intentions in shop decide who may call its db');
-  expect(await said('create till.eu db.eu')).toBe('Created: till.eu => db.eu (allow)\n');
+  expect(await said('create till.eu db.eu')).toBe(
+    'Created: till.eu => db.eu (allow)\ntill.eu gains db.eu.\n',
+  );
   expect(await said('match -source till@shop')).toContain('cannot be matched by source');
   expect(await said('create -deny till@shpo db')).toContain('no site or peer named shpo');
   expect(await said('create till@shpo db')).toContain('add -replace');
@@ -162,7 +164,7 @@ test("a name that could mean a site's caller is never taken for a local one", LO
     expect(await said('create ann@work db')).toContain('write default/ann@work'),
   );
   expect(await said('create default/ann@work web')).toBe(
-    'Created: default/ann@work => web (allow)\n',
+    'Created: default/ann@work => web (allow)\ndefault/ann@work gains web.\n',
   );
   expect(await said('check default/ann@work web')).toBe('Allowed\n');
 });
