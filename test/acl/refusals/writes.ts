@@ -198,7 +198,7 @@ const OPERATOR: readonly Write[] = [
   ['PUT /v1/operator/federation/invitations?name=app&kind=client'],
   ['PUT /v1/operator/federation/invitations?name=shop&kind=site'],
   ['DELETE /v1/operator/federation/invitations?id=5f1c09a27be4'],
-  ...['promote?', 'promote?force&', 'remove?', 'admit?', 'expel?'].map(
+  ...['promote?', 'promote?force&', 'remove?', 'admit?', 'expel?', 'accept-revert?'].map(
     (verb): Write => [`PUT /v1/operator/federation/${verb}name=dc1`, {}],
   ),
   ['PUT /v1/operator/federation/rotate', {}],
