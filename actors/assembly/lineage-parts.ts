@@ -61,8 +61,7 @@ interface Server {
 export function lineageParts(server: Server): LineageParts {
   const { base, rpc, endpoints } = server;
   const serving = makeDeps(server, 'rpc-endpoints');
-  const watching = makeDeps(server, 'lineage-watch');
-  const { store, datacenter, clock, log } = watching;
+  const { store, datacenter } = serving;
   const methods = [
     serveComparisons(serving),
     serve(OPERATOR_ACCEPT_REVERT, async (request, { signal }) => {
@@ -75,16 +74,21 @@ export function lineageParts(server: Server): LineageParts {
   return {
     stampFor: (replica) => makeStampFor(serving, replica, []),
     checkPulls: (pull) => checkPulls(makeDeps(server, 'key-sharing'), pull),
-    duty: periodicDuty('lineage-watch', {
-      intervalMs: LOOK_MS,
-      pauseMs: () => untilNextBeat(clock, LOOK_MS),
-      memory: NO_ROUNDS,
-      run: (last, signal) => runRound(watching, last, signal),
-      failed: (error, failures) => {
-        if (failures === 1) log.warn('cannot compare histories, will retry', { error });
-      },
-    }),
+    duty: makeWatch(makeDeps(server, 'lineage-watch')),
   };
+}
+
+function makeWatch(deps: RoundDeps): ChildSpec {
+  const { clock, log } = deps;
+  return periodicDuty('lineage-watch', {
+    intervalMs: LOOK_MS,
+    pauseMs: () => untilNextBeat(clock, LOOK_MS),
+    memory: NO_ROUNDS,
+    run: (last, signal) => runRound(deps, last, signal),
+    failed: (error, failures) => {
+      if (failures === 1) log.warn('cannot compare histories, will retry', { error });
+    },
+  });
 }
 
 function makeDeps(
