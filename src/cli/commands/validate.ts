@@ -2,6 +2,7 @@
 
 import { describeUnchecked } from '../../base/look.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { textOfFile } from '../../base/text/file.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
 import { counted } from '../../federation/problems/words.ts';
@@ -55,6 +56,8 @@ ports and tests are checked, and no server is asked.`,
       const paths: string[] = [];
       for (const path of flags.rest) {
         const bytes = await readIfFile(world.disk, path);
+        // Beside other files, an empty one is a valid part of a configuration.
+        if (bytes && flags.rest.length === 1) refuseEmptyFile(path, bytes);
         if (bytes && looksLikeFleet(bytes))
           validateFleet(parseFleetSource(path, bytes), flags, terminal);
         else paths.push(path);
@@ -78,6 +81,14 @@ async function readIfFile(disk: Disk, path: string): Promise<Uint8Array | undefi
   } catch {
     return undefined;
   }
+}
+
+function refuseEmptyFile(path: string, bytes: Uint8Array): void {
+  const read = textOfFile(bytes);
+  if (!read.ok || read.text.trim() !== '') return;
+  throw new CommandError(
+    `Config validation failed: ${path} is empty. A fleet's file needs at least "hub", and an agent's configuration "data_dir".`,
+  );
 }
 
 function validateFleet(source: FleetSource, flags: Flags, terminal: Terminal): void {
