@@ -129,14 +129,11 @@ export class ProxyConnections {
     for (const one of [...this.#open]) one.destroy();
   }
 
-  #join([near, far]: Pair, settings: ListenerSettings, identity: ProxyIdentity): void {
-    const { kind } = settings;
+  #join([near, far]: Pair, { kind }: ListenerSettings, identity: ProxyIdentity): void {
     const tally =
-      settings.kind === 'inbound'
+      kind === 'inbound'
         ? this.#tally('service', near, identity)
-        : settings.peer
-          ? this.#options.traffic.of('caller', settings.name, `${PEER_PLACE}${settings.peer}`)
-          : this.#tally('caller', far, identity);
+        : this.#tally('caller', far, identity);
     countConnection(tally);
     const listener: JoinListener = {
       forward: (bytes) => {
@@ -227,8 +224,7 @@ export class ProxyConnections {
       return [near, await this.#options.dialer.dial(upstream, identity)];
     } catch (error) {
       const datacenter = upstream.datacenter || (upstream.nearest ? '' : identity.datacenter);
-      const place = upstream.peer ? `${PEER_PLACE}${upstream.peer}` : datacenter;
-      countRefusal(this.#options.traffic.of('caller', upstream.name, place), textOf(error));
+      countRefusal(this.#options.traffic.of('caller', upstream.name, datacenter), textOf(error));
       turnAway(near);
       throw error;
     }

@@ -4,7 +4,6 @@
  */
 
 import { TrafficCounts } from '../../federation/gateway/traffic.ts';
-import { PEER_PLACE } from '../../model/catalog/traffic.ts';
 import type { Clock } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
@@ -52,11 +51,7 @@ export class ConnectProxy {
       // The catalog does not list the upstreams of `reach`. They are known by their traffic counts,
       // so those must exist before the first call.
       if (settings.nearest !== undefined)
-        this.traffic.of(
-          'caller',
-          settings.name,
-          settings.peer ? `${PEER_PLACE}${settings.peer}` : settings.datacenter,
-        );
+        this.traffic.of('caller', settings.name, settings.datacenter);
     }
     return opened;
   }

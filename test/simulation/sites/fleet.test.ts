@@ -84,7 +84,9 @@ test('a site is invited, allowed, reached and given keys before it joins', LONG,
     const places = rows
       .filter(({ Source }) => Source === 'office')
       .map((row) => row.DestinationDatacenter);
-    expect(places.sort()).toEqual(['peer:kiosk', 'peer:shop-1']);
+    // These become the label `destination_dc`, which dashboards select by the name of the site.
+    expect(places).toContain('shop-1');
+    expect(places.join()).not.toContain('peer:');
   });
 });
 

@@ -151,7 +151,7 @@ function groupsOf(calls: readonly Calls[], declared: readonly DeclaredCall[], kn
     groups.set(id, group);
     return group;
   };
-  // A sidecar of 0.2.0 counts a call to a site that has not got through as one to its own datacenter.
+  // A sidecar counts a call to a site that has not got through as one to its own datacenter.
   const lacksItsSite = (row: Calls): boolean => {
     if (
       row.SeenBy !== 'caller' ||
