@@ -78,6 +78,9 @@ const s = setup({
     hasRoom: ({ context }) => context.queue.length < REQUESTS_MAX,
     isResponsible: ({ context }) => context.group !== '',
     needsSnapshots: ({ event }) => event.type === 'group.changed' && event.needsSnapshots,
+    isComparingSnapshots: stateIn({ work: 'comparingSnapshots' }),
+    isWaiting: stateIn({ work: 'waiting' }),
+    areSnapshotsDue: stateIn({ snapshots: 'due' }),
     isRelieved: ({ context }) => context.group === '',
   },
   delays: {
@@ -155,12 +158,12 @@ export const dataComparisonMachine = s.createMachine({
         due: {
           description: 'The snapshots are compared as soon as no other comparison runs.',
           tags: 'routine',
-          always: { guard: stateIn({ work: 'comparingSnapshots' }), target: 'running' },
+          always: { guard: 'isComparingSnapshots', target: 'running' },
         },
         running: {
           description: 'The snapshots are being compared.',
           tags: 'routine',
-          always: { guard: stateIn({ work: 'waiting' }), target: 'resting' },
+          always: { guard: 'isWaiting', target: 'resting' },
         },
         resting: {
           description: 'Waits until the snapshots are due again.',
@@ -192,7 +195,7 @@ export const dataComparisonMachine = s.createMachine({
           always: [
             { guard: 'hasRequest', target: 'serving' },
             { guard: 'isRelieved', target: 'standby' },
-            { guard: stateIn({ snapshots: 'due' }), target: 'comparingSnapshots' },
+            { guard: 'areSnapshotsDue', target: 'comparingSnapshots' },
           ],
           on: { 'group.changed': { target: 'waiting', reenter: true, actions: noteGroup } },
           after: { pause: 'comparing' },
