@@ -9,7 +9,6 @@ const PART_OF_PATHS =
 /** Values that several actors change, by the name of their class or variable. */
 export const SHARED_VALUES: Reasons = {
   // Services that all actors call. What they change is their own bookkeeping.
-  QueueBus: 'it carries the messages, and each supervisor tells it which of its actors start',
   RpcForwarder: 'it makes calls for all actors; a call leaves nothing that another actor reads',
   RpcPool: 'it holds the connections of all calls; one that is closed is dialed again by the next',
   Store: 'readers only register their watches; rows are written by the state machine alone',
@@ -22,13 +21,11 @@ export const SHARED_VALUES: Reasons = {
   AgentCache:
     'it caches answers of servers; these files only close the cache of their own listener or request',
   Allowance: 'it counts the requests of all ways into a server against one limit',
+  UnfinishedMessages: 'it counts the bytes of all answers that are arriving against one limit',
   createPeerPort: 'the server port and its pool of connections only hand it new connections',
   createSitePort: 'the same, for the connections of untrusted sites',
   byNumber: 'it is the table behind the handles in events; each entry is written once',
   tables: 'it finds the open questions of each asker, such as a bus; each entry is written once',
-  spareBuffers:
-    'it is an allocator of memory; whoever takes a buffer overwrites it before reading it',
-  userCounts: 'it belongs to the same allocator',
   keptTemplates: 'it caches compiled templates; one that is missing is compiled again, to the same',
   // Reports in which each writer has entries of its own.
   Warnings: 'each actor sets the warnings under its own name, and only the status reads them',
@@ -59,6 +56,7 @@ export const SHARED_VALUES: Reasons = {
 /** Values through which one actor waits for another. */
 export const LOCKS: Reasons = {
   NEXT_VERIFICATIONS: 'reads share the answer of one check of leadership; none keeps another out',
+  CALLERS: 'requests share the result of one long read; none keeps another out',
   FlightRecorder: 'readers wait until its latest lines are on the disk; none keeps another out',
   AgentHttp:
     'it is an HTTP client of which each user has its own; its requests wait for connections',
