@@ -126,7 +126,7 @@ describe('a primary that has lost its disk', () => {
     expect(await west.json('GET', JOIN)).toMatchObject({
       Joined: false,
       Cause: expect.stringMatching(/it has lost its data.* replicates nothing$/),
-      Remedy: expect.stringMatching(/ there$/),
+      Remedy: expect.stringMatching(/ there, and in each site that has one$/),
       Losses: expect.arrayContaining([{ Kind: 'policy', Name: 'keys' }]),
     });
 
