@@ -35,6 +35,13 @@ describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %
     return false;
   };
 
+  /** The lab configures its node IDs, so east knows the emptied server, and misses its data. */
+  const acceptLoss = async (): Promise<boolean> => {
+    const path = '/v1/operator/federation/accept-revert?name=west';
+    const { status, body } = await lab.ask('east', path, { method: 'PUT', body: {} });
+    return status === 200 && body.includes('west has gone back in time');
+  };
+
   for (const row of [...ROWS, MAINTENANCE]) {
     it(`when ${row.name}`, async () => {
       // The status is checked with the usual seed only.
@@ -42,6 +49,7 @@ describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %
       // Only a trial sends large packets.
       const limitMs = row.id === 'packet.lost' ? TRIED_WITHIN_MS : undefined;
       await playRow(lab, row, () => lab.until('a problem in the status', isReported, limitMs));
+      if (row.name.startsWith('a new datacenter')) await lab.until('the consent', acceptLoss);
       await lab.until('a status without problems', async () => (await problemsAt('east')) === 0);
     });
   }
