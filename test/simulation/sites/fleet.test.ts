@@ -410,7 +410,7 @@ test('the same warning of many sites is one entry, and is accepted at once', LON
   await fleet.scene.simulation.run(90 * SECOND_MS);
   const offline = await readStatus();
   expect(offline.match(/^Warning: .*shop.*\n.*/gm), offline).toEqual([
-    expect.stringMatching(/is offline.\n  The same for 2 more sites/),
+    expect.stringMatching(/is offline.\n {2}The same for 2 more sites/),
   ]);
 });
 
