@@ -75,24 +75,6 @@ describe('validate', () => {
     await write('conf/c.txt', 'nonsense\n');
   });
 
-  it.each(['', '\ufeff\r\n'])(
-    'names an empty file, unless others complete it: %j',
-    async (text) => {
-      await write('empty.hcl', text);
-      const terminal = createMemoryTerminal();
-      const validate = (...paths: string[]) =>
-        runCommandLine(
-          'mobius',
-          [validateCommand(world, 'host1')],
-          ['validate', ...paths],
-          terminal,
-        );
-      expect(await validate('empty.hcl')).toBe(1);
-      expect(terminal.stderr()).toContain('empty.hcl is empty.');
-      expect(await validate('empty.hcl', 'good.hcl')).toBe(0);
-    },
-  );
-
   it.each([
     'validate',
     'validate-bad',

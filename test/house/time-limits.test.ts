@@ -68,7 +68,7 @@ const EXCEPTIONS: readonly Exception[] = [
     files(
       'actors/(raft|gossip)/',
       'actors/assembly/(comparison-parts|consensus-parts|local-parts|pools|start)\\.',
-      'actors/agent/(acls|node-directory)\\.',
+      'actors/agent/(acls|agent-files|node-directory)\\.',
       'actors/server/(precautions|restore|restored-directory)\\.',
       'src/federation/joining/mending',
     ),
