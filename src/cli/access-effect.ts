@@ -1,4 +1,4 @@
-/** Tells the user of a command who has gained or lost a call by it. */
+/** Prints which callers a command has newly allowed or denied. */
 
 import { describeUnchecked } from '../base/look.ts';
 import { printable } from '../base/text/printable.ts';

@@ -16,7 +16,7 @@ export function asHost<Result>(disk: Disk, work: ApiWork<Result>): Run<Result> {
 /** The output of `expose`, `reach` or `permit`, and what the command has changed. */
 export interface Reported extends Change {
   readonly text: string;
-  /** Who has gained a call, as lines for standard error. */
+  /** The callers that are newly allowed, as lines for standard error. */
   readonly effect?: string;
 }
 

@@ -123,7 +123,7 @@ export function listWarnings(
   ];
 }
 
-/** A site decides itself who calls it, so a suspension leaves these ports of the file working. */
+/** These ports work despite a suspension: they lead to other sites, which have their own intentions. */
 function listCallsBetweenSites({ groups, suspended }: Fleet, live: LiveFleet): readonly string[] {
   const calls = groups.flatMap(({ sites, ports }) =>
     sites

@@ -5,7 +5,7 @@ import { listNames } from '../../base/text/name-list.ts';
 import { type AccessCall, type AccessEffect, describeRule, type JudgedAccess } from './access.ts';
 import { callerOf, callerText } from './caller.ts';
 
-/** Groups calls so that fifty shops take one line. `who` is such as `till in 50 sites (…)`. */
+/** Groups the same call of many sites into one line. An example of `who` is `till in 50 sites (…)`. */
 export function summarizeCalls(calls: readonly AccessCall[]) {
   const groups = new Map<string, { call: AccessCall; peers: string[] }>();
   for (const call of calls) {

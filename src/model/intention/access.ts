@@ -1,5 +1,5 @@
 /**
- * Finds the effect of a change of intentions or exports: who gains a call, and who loses one. The plan
+ * Finds the effect of a change of intentions or exports: which calls it allows or denies. The plan
  * of `mobius apply`, the commands and the web page all report what `compareAccess` returns. The page
  * loads this file, so it works on the JSON of the HTTP API.
  */

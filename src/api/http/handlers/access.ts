@@ -1,4 +1,4 @@
-/** `/v1/internal/access`: all that decides who may call, for clients that report the effect of a change. */
+/** `/v1/internal/access`: returns the access rules, from which clients compute the effect of a change. */
 
 import { isRefusal } from '../../../acl/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';

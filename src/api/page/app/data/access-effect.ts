@@ -1,4 +1,4 @@
-/** Who has gained or lost a call by the latest write of an intention or an export. */
+/** The callers that the latest write of an intention or an export has allowed or denied. */
 
 import { signal } from '@preact/signals';
 import { describeUnchecked } from '../../../../base/look.ts';

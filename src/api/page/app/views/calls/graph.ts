@@ -151,7 +151,7 @@ function groupsOf(calls: readonly Calls[], declared: readonly DeclaredCall[], kn
     groups.set(id, group);
     return group;
   };
-  // A sidecar counts a call to a site that has not got through as one to its own datacenter.
+  // If a call fails before it reaches a site, the sidecar counts it under its own datacenter.
   const lacksItsSite = (row: Calls): boolean => {
     if (
       row.SeenBy !== 'caller' ||
