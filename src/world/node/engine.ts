@@ -7,6 +7,7 @@
 import { collector, memoryLimits, OTHER_BYTES } from './memory.ts';
 
 const IS_NODE_20 = process.versions.node.startsWith('20.');
+const IS_NODE_26 = process.versions.node.startsWith('26.');
 /** A later V8 may lack the flags for its collector, and would print an error each time. */
 const HAS_COLLECTOR_FLAGS = Number.parseInt(process.versions.node, 10) <= 26;
 
@@ -50,8 +51,11 @@ const INTERRUPT_BUDGET = 8_000;
 /** The flags for the size of the heap, as they are by default. V8 reads them only to create a heap. */
 const NO_HEAP_SIZES = '--max-old-space-size=0 --max-semi-space-size=0';
 
-/** V8 collects after this many new bytes of buffers in any case. */
+/** V8 collects after this many new bytes of buffers, unless `sizeBuffers` allows more. */
 const BUFFER_GROWTH_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The most that `sizeBuffers` lets long-lived buffers grow between two full collections. */
+const OLD_BUFFER_GROWTH_BYTES_MAX = 256 * 1024 * 1024;
 
 /** By its own rules, V8 lets the heap grow by at most this percentage between two full collections. */
 const GROWTH_PERCENT_MAX = 300;
@@ -142,6 +146,27 @@ function sizeHeap(): void {
   // After any change of a flag, new threads must compile Node's own modules again.
   if (percent !== growthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
   growthPercent = percent;
+  if (IS_NODE_26) sizeBuffers(bufferBytes, freeBytes);
+}
+
+const USUAL_BUFFER_FLAGS = '--no-external-memory-accounted-in-global-limit';
+let bufferFlags = USUAL_BUFFER_FLAGS;
+
+/**
+ * Spares a process with many buffers most of its full collections, if it has memory to spare.
+ *
+ * By default each 64 MiB of new buffers cause one, although most are pieces from sockets, which a
+ * collection of young objects frees as well. Under writes of 256 KB that takes a third of the CPU time.
+ */
+function sizeBuffers(bufferBytes: number, freeBytes: number): void {
+  const isWorthIt =
+    bufferBytes > BUFFER_GROWTH_BYTES_MAX / 2 && freeBytes > 8 * OLD_BUFFER_GROWTH_BYTES_MAX;
+  const factor = (1 + Math.min(1, OLD_BUFFER_GROWTH_BYTES_MAX / bufferBytes)).toFixed(2);
+  const flags = isWorthIt
+    ? `--external-memory-accounted-in-global-limit --external-memory-max-growing-factor=${factor}`
+    : USUAL_BUFFER_FLAGS;
+  if (flags !== bufferFlags) process.getBuiltinModule('node:v8').setFlagsFromString(flags);
+  bufferFlags = flags;
 }
 
 /** Only a full collection finalizes an object. A registry must be reachable to report that. */
