@@ -40,17 +40,19 @@ try {
   printRow('---', ...labs.map(() => '---'), '---');
   for (const load of LOADS.filter(({ title }) => WANTED.test(title))) {
     const outcomes: Outcome[] = [];
-    for (const lab of labs) {
+    const measured = load.isOnlyForMobius ? labs.slice(0, 1) : labs;
+    for (const lab of measured) {
       const outcome = await load.run(lab);
       if (typeof outcome === 'string') printRow(load.title, `not measured: ${outcome}`);
       else outcomes.push(outcome);
     }
     const [ours, theirs] = outcomes;
-    if (ours === undefined || outcomes.length < labs.length) continue;
+    if (ours === undefined || outcomes.length < measured.length) continue;
     const goalMs = load.goalMs ?? Math.max(100, theirs?.waitMs ?? 0);
     const isMet = ours.waitMs <= goalMs && ours.elections === 0 && ours.failedReads === 0;
     if (!isMet) process.exitCode = 1;
-    printRow(load.title, ...outcomes.map(describeOutcome), isMet ? 'met' : 'missed');
+    const cells = labs.map((_, at) => outcomes[at]).map((one) => (one ? describeOutcome(one) : ''));
+    printRow(load.title, ...cells, isMet ? 'met' : 'missed');
   }
 } finally {
   await Promise.all(labs.map(({ datacenter }) => datacenter.end()));

@@ -21,6 +21,8 @@ interface Load {
   readonly title: string;
   /** The longest wait that is good. Absent: 100 ms, or the wait in Consul. */
   readonly goalMs?: number;
+  /** Set if Consul is not measured. */
+  readonly isOnlyForMobius?: true;
   /** A text says why the load cannot be run here. */
   run(lab: Lab): Promise<Outcome | string>;
 }
@@ -192,5 +194,9 @@ export const LOADS: readonly Load[] = [
   },
   describeFilters('One costly filter without a token', 'hidden', 1, 2),
   describeFilters('16 larger filters without a token', 'hidden', 16, 10),
-  describeFilters('16 such filters on records that need no token', 'public', 16, 10),
+  // Consul goes on with the filters of the previous row for minutes after their callers have left.
+  {
+    ...describeFilters('16 such filters on records that need no token', 'public', 16, 10),
+    isOnlyForMobius: true,
+  },
 ];
