@@ -6,6 +6,7 @@
 import { wakeQueue } from '../../state/store/wake-turns.ts';
 import { unmapped } from '../../world/addresses.ts';
 import type { ApiAcceptor, ApiSession } from '../../world/api-sockets.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { ApiListenOptions, Clock, Endpoint, World } from '../../world/world.ts';
 import { ClientConnections, type ConnectionLimits, STREAMS_MAX } from './client-connections.ts';
 import type { Serve } from './exchange.ts';
@@ -46,6 +47,7 @@ export async function openServer(options: ServerOptions, serve: Serve): Promise<
     dateLine: createDateLine(clock),
     clock,
     inTurn: (run: () => void) => wakeQueue(clock).inTurn(run),
+    queue: findFairQueue(clock),
     batch: new RequestBatch((run) => clock.setTimeout(run, 0)),
   };
   const acceptor: ApiAcceptor = {

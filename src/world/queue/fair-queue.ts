@@ -16,8 +16,11 @@ import type { Clock } from '../world.ts';
 import { type Job, OWN_JOB } from './job.ts';
 import { TimeShare } from './time-share.ts';
 
-/** The time for callers in one round of the event loop. A write needs about six rounds. */
-export const ROUND_MS = 4;
+/**
+ * The time for callers in one round of the event loop. A write needs about six rounds. In shorter ones
+ * fewer requests share a packet, which costs all servers more time.
+ */
+export const ROUND_MS = 8;
 /** Less work than this is carried over to the next round, which spares a lone client a timer for each request. */
 const CARRIED_MS_MAX = ROUND_MS / 8;
 /**
@@ -35,7 +38,7 @@ interface Piece {
   readonly work: () => void;
 }
 
-class FairQueue {
+export class FairQueue {
   readonly #clock: Clock;
   readonly #afterMicrotasks: Clock['afterMicrotasks'];
   #waiting = new TimeShare<Piece>();
@@ -56,6 +59,11 @@ class FairQueue {
   /** The job whose piece is running. Work that will wait reads it first, to go on as the same job. */
   get current(): Job {
     return this.#running ?? OWN_JOB;
+  }
+
+  /** Whether a piece is running, and another one waits for it. */
+  get hasNextPiece(): boolean {
+    return this.#running !== undefined && this.#waiting.size > 0;
   }
 
   /**
@@ -122,7 +130,7 @@ class FairQueue {
 
   /** Calls `flush` after the pieces that run in a row, so that what they send can share a packet. */
   afterPieces(flush: () => void): void {
-    if (this.#running !== undefined && this.#waiting.size > 0) this.#afterPieces.push(flush);
+    if (this.hasNextPiece) this.#afterPieces.push(flush);
     else if (this.#afterMicrotasks === undefined) soon(flush);
     else {
       this.#afterMicrotasks(() => {
@@ -159,6 +167,8 @@ class FairQueue {
     this.#begin(job, kind);
     // First, because `work` may throw.
     this.#afterMicrotasks?.(this.#endAndContinue);
+    // It will use up the round, and finished answers must not wait for that.
+    if (kind === 'long') this.#flush();
     work();
   }
 
@@ -189,7 +199,11 @@ class FairQueue {
   #continue(): void {
     const next = this.#hasRoom() ? this.#waiting.take() : undefined;
     if (next !== undefined) this.#run(next);
-    else if (this.#afterPieces.length > 0) for (const flush of this.#afterPieces.splice(0)) flush();
+    else this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#afterPieces.length > 0) for (const flush of this.#afterPieces.splice(0)) flush();
   }
 
   #arm(): void {

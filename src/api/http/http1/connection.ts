@@ -5,6 +5,7 @@
 
 import { unmapped } from '../../../world/addresses.ts';
 import type { ApiSocket } from '../../../world/api-sockets.ts';
+import type { FairQueue } from '../../../world/queue/fair-queue.ts';
 import type { Clock } from '../../../world/world.ts';
 import { respond, type Serve } from '../exchange.ts';
 import { probeHalfClosed } from '../half-closed.ts';
@@ -57,6 +58,8 @@ export interface Http1Settings {
   readonly dateLine: () => string;
   /** Shared by the connections of a server; absent: each request is handled when it arrives. */
   readonly batch?: RequestBatch;
+  /** Absent: a response that has waited is sent by itself. */
+  readonly queue?: Pick<FairQueue, 'hasNextPiece' | 'afterPieces'>;
   /** Calls back soon, a few in each turn: thousands may disconnect at once. Absent: at once. */
   readonly inTurn?: (run: () => void) => void;
   /** Shared by all listeners; absent: no limit. */
@@ -71,6 +74,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
   readonly #socket: ApiSocket;
   readonly #serve: Serve;
   readonly #batch: RequestBatch | undefined;
+  readonly #queue: Http1Settings['queue'];
   /** The bytes in `#ahead` wait for their batch, or are being read in it. */
   #isBatched = false;
   readonly #heads: HeadReader;
@@ -108,6 +112,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
     this.#socket = socket;
     this.#serve = serve;
     this.#batch = settings.batch;
+    this.#queue = settings.queue;
     this.#clock = settings.clock;
     this.#usedAtMs = this.#clock?.monotonic() ?? 0;
     this.#heads = new HeadReader(settings.headerBytesMax);
@@ -228,6 +233,12 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
     this.#isBatched = false;
   }
 
+  #holdResponses(): void {
+    if (this.#isHolding) return;
+    this.#isHolding = true;
+    this.#socket.cork();
+  }
+
   /** Sends the responses that were held back, in one write. */
   sendHeld(): void {
     if (!this.#isHolding) return;
@@ -305,10 +316,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
     // Most bodies arrive with their head, and can be read before the handler starts.
     const end = this.#body === null ? at : this.#readBody(this.#body, bytes, at);
     if (request.method !== 'GET') this.sendHeld();
-    else if ((this.#isBatched || end < bytes.length) && !this.#isHolding) {
-      this.#isHolding = true;
-      this.#socket.cork();
-    }
+    else if (this.#isBatched || end < bytes.length) this.#holdResponses();
     if (this.#isReachable()) this.#answer(request);
     return end;
   }
@@ -338,8 +346,17 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
 
   #answer(request: Http1Request): void {
     const answer = this.#serve.answer(request);
-    if (answer instanceof Promise) void answer.then((late) => this.#respond(request, late));
+    if (answer instanceof Promise) void answer.then((late) => this.#respondLate(request, late));
     else this.#respond(request, answer);
+  }
+
+  /** The responses of pieces that run in a row are sent together, for the reason in `request-batch.ts`. */
+  #respondLate(request: Http1Request, answer: HttpAnswer): void {
+    if (request.method === 'GET' && this.#queue?.hasNextPiece) {
+      this.#holdResponses();
+      this.#queue.afterPieces(() => this.sendHeld());
+    }
+    this.#respond(request, answer);
   }
 
   #respond(request: Http1Request, answer: HttpAnswer): void {
