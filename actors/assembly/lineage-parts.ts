@@ -2,6 +2,7 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
+import { watchFormerAuthorities } from '../../src/federation/lineage/former-authority.ts';
 import { readStamp } from '../../src/federation/lineage/stamp.ts';
 import { listGapWarnings } from '../../src/federation/lineage/warnings.ts';
 import { lineageIn } from '../../src/federation/replication/identity.ts';
@@ -18,7 +19,7 @@ import { leadingCurrent } from '../../src/server/endpoints/read.ts';
 import { serveComparisons } from '../../src/server/lineage/answering.ts';
 import { checkPulls } from '../../src/server/lineage/checked-pull.ts';
 import { makeStampFor } from '../../src/server/lineage/compare.ts';
-import { acceptRevert } from '../../src/server/lineage/consent.ts';
+import { acceptRevert, describeRefusal } from '../../src/server/lineage/consent.ts';
 import { NO_ROUNDS, type RoundDeps, runRound } from '../../src/server/lineage/rounds.ts';
 import type { PullFrom } from '../../src/server/shares/replica.ts';
 import { callSite } from '../../src/server/sites/calls.ts';
@@ -27,6 +28,7 @@ import type { Stamp } from '../../src/wire/lineage-stamp.ts';
 import { decode, encode } from '../../src/wire/msgpack/schema.ts';
 import { untilNextBeat } from '../../src/world/pause.ts';
 import { within } from '../../src/world/within.ts';
+import type { World } from '../../src/world/world.ts';
 import { periodicDuty } from '../leader/periodic-duty.ts';
 import { type CallerOf, changeRequester } from '../server/record-owner.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -66,16 +68,30 @@ export function lineageParts(server: Server): LineageParts {
     serveComparisons(serving),
     serve(OPERATOR_ACCEPT_REVERT, async (request, { signal }) => {
       await server.raft.consensus.barrier();
-      return acceptRevert(serving, request, signal);
+      return acceptRevert({ warnings: base.warnings, ...serving }, request, signal);
     }),
   ];
   for (const method of guardedAll(endpoints, methods)) rpc.server.registry.add(method);
-  base.warnings.derive('lineage', () => listGapWarnings(store.view(), datacenter), 'leader');
+  const listWarnings = () => listGapWarnings(store.view(), datacenter, describeRefusal(serving));
+  base.warnings.derive('lineage', listWarnings, 'leader');
   return {
     stampFor: (replica) => makeStampFor(serving, replica, []),
     checkPulls: (pull) => checkPulls(makeDeps(server, 'key-sharing'), pull),
     duty: makeWatch(makeDeps(server, 'lineage-watch')),
   };
+}
+
+/** Lets the server's port and its dials notice an image from before a rotation. */
+export function withAuthorityWatch(base: Foundation): Foundation {
+  const { plan, managed, fsm, views, warnings } = base;
+  if (managed === undefined || fsm === undefined) return base;
+  const { datacenter } = plan;
+  const deps = { datacenter, store: fsm.store, clock: base.world.clock, views, warnings };
+  const watch = (world: World) => ({
+    ...world,
+    network: watchFormerAuthorities(world.network, deps),
+  });
+  return { ...base, world: watch(base.world), clusterWorld: watch(base.clusterWorld) };
 }
 
 function makeWatch(deps: RoundDeps): ChildSpec {
@@ -112,6 +128,7 @@ function makeDeps(
   };
   return {
     ...{ datacenter, store, clock, role, raftApply, changeCharter, listPlaces, isEnabled },
+    host: base.host,
     log: base.log.child('lineage'),
     rpc: rpc.router.forwarder,
     findLink: (place) => findLink(base, place),

@@ -31,11 +31,13 @@ export function latestNode(opened: ManagedNode, views: AgentViews): ManagedNode 
   };
 }
 
-/** Lets the node's gateway store that its host is a second copy of the datacenter. */
-export function accuserStore(bus: Bus): (accuser: string | undefined) => Promise<unknown> {
+/** Lets the node's gateway store whether its host is a second copy of the datacenter. */
+export function verdictStore(
+  bus: Bus,
+): (verdict: Partial<ManagedNode['record']>) => Promise<unknown> {
   const post = bus.postFor('own-host');
-  return (refusedAsCopyBy) => {
-    const changes = new Concealed({ refusedAsCopyBy });
+  return (verdict) => {
+    const changes = new Concealed(verdict);
     return post.ask('node-directory', { type: 'record.store', changes }, STORE_LIMIT);
   };
 }

@@ -72,7 +72,7 @@ import { callRecording, historyAccess, historyCopySpecs, historyFeed } from './h
 import { joinService, withFounding } from './inviting-parts.ts';
 import { isServerAt } from './known-servers.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
-import { lineageParts } from './lineage-parts.ts';
+import { lineageParts, withAuthorityWatch } from './lineage-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { expelledPeers, membersParts } from './members-parts.ts';
 import { pathWatchSpec, withFarDials } from './path-parts.ts';
@@ -112,7 +112,7 @@ export interface ServerParts {
 
 /** Rejects when the server port is taken or the WAN pool's sockets cannot be opened. */
 export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerParts> {
-  const base: Foundation = withFarDials(given, () => picker.choices);
+  const base: Foundation = withFarDials(withAuthorityWatch(given), () => picker.choices);
   await checkServerPort(base);
   const picker = gatewayPicker(base, () => fsm.store.view());
   const refusalOf = removedPeers(base, () => fsm.store.view());
@@ -134,7 +134,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     dialer: rpc.dialer,
     clock: base.world.clock,
     router: () => rpc.router.view(),
-    isSite: (name) => findNeighbourKind(raft.store.view(), name.toLowerCase()) === 'site',
+    kindOf: (name) => findNeighbourKind(raft.store.view(), name.toLowerCase()),
     ...(rpc.leaving && { leaving: rpc.leaving }),
     local: {
       consensus: raft.consensus,

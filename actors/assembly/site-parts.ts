@@ -97,5 +97,6 @@ export function siteParts(
       fromPort.send('sites', { type: 'site.proven', name, key, offer: handleOf(offer), address });
     },
   });
+  base.warnings.derive('unknown-sites', port.listWarnings, 'leader');
   return { duties: [child('sites', logic)], port };
 }

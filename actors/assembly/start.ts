@@ -46,7 +46,7 @@ import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { agentParts, fetchRules } from './agent-parts.ts';
 import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
-import { accuserStore, latestNode } from './managed-parts.ts';
+import { latestNode, verdictStore } from './managed-parts.ts';
 import { checkedNetwork, peerCheck } from './peer-checks.ts';
 import { auditStream } from './record-parts.ts';
 import { serverCode } from './server-code.lazy.ts';
@@ -255,7 +255,7 @@ async function layFoundation({
     server?.ownHost({
       world,
       node: managed,
-      storeAccuser: accuserStore(bus),
+      storeVerdict: verdictStore(bus),
       address: plan.addresses.advertiseLan,
       store: fsm.store,
       role,

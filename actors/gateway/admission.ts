@@ -4,7 +4,7 @@ import type { AnyActorRef } from 'xstate';
 import { type AdmissionEvent, admissionMachine } from '../../machines/gateway/admission.ts';
 import type { Applicant, Circumstances } from '../../src/federation/paths/admission.types.ts';
 import type { Announcements } from '../../src/federation/paths/announcements.ts';
-import { COPY_REFUSAL } from '../../src/federation/paths/rivals.ts';
+import { COPY_REFUSAL, OLD_IMAGE_REFUSAL } from '../../src/federation/paths/rivals.ts';
 import type { Greeting, Tunnel, TunnelTrust } from '../../src/federation/paths/tunnel.ts';
 import { datacenterOf } from '../../src/wire/tunnel/gateway-id.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -39,13 +39,13 @@ export function createAdmissionActor(deps: AdmissionDeps): typeof admissionMachi
         tunnels.remove(tunnel);
       },
       check: ({ self }, { datacenter }) => check(self, datacenter),
-      storeVerdict: ({ self }, { accuser, foundBy }) => {
+      storeVerdict: ({ self }, { accuser, gap, foundBy }) => {
         void trust.host
-          ?.noteCopy(accuser)
+          ?.noteCopy(accuser, gap)
           .then(
             () => {
               if (accuser === undefined) log.info('this host is admitted again');
-              else log.error(COPY_REFUSAL, { foundBy });
+              else log.error(gap ? OLD_IMAGE_REFUSAL : COPY_REFUSAL, { foundBy });
             },
             (error) => warn('cannot store whether this host is a copy', '', { error }),
           )

@@ -134,8 +134,8 @@ class GatewayRunner {
       clock,
       latest: () => (this.#wanted ?? first).trust.value,
       beganMs: this.#beganMs ?? 0,
-      noteCopy: async (accuser) => {
-        await this.#post.ask('own-gateway', { type: 'verdict.store', accuser }, VERDICT_LIMIT);
+      noteCopy: async (accuser, gap) => {
+        await this.#post.ask('own-gateway', { type: 'verdict.store', accuser, gap }, VERDICT_LIMIT);
       },
     });
     const bus = createBus({ clock, log });

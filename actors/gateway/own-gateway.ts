@@ -41,8 +41,8 @@ export interface OwnGatewayDeps {
 
 export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpec {
   const { host, store, client, consensus } = deps;
-  const record = base.managed?.record;
-  const progress = record?.dialsOut ? progressReader(consensus, store, record) : undefined;
+  const node = base.managed;
+  const progress = node?.record.dialsOut ? progressReader(consensus, store, node) : undefined;
   const { clock } = base.world;
   const post = base.bus.postFor('own-gateway');
   const publish = base.own('gateway');
@@ -79,8 +79,8 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
       serve: (_, question) => calls.serve(question, (request) => client.request(request)),
       cancel: (_, { call }) => calls.cancel(call),
       cancelAll: () => calls.cancelAll(),
-      storeVerdict: (_, { settings, accuser, reply }) => {
-        host.noteCopy(accuser).then(
+      storeVerdict: (_, { settings, accuser, gap, reply }) => {
+        host.noteCopy(accuser, gap).then(
           () => {
             tell(settings, 'if changed');
             answer(reply, null);

@@ -332,10 +332,10 @@ export class Paths implements PathFinder {
         else this.#postToAdmission(greetingEvent(admission, tunnel, peer));
         tunnels.flush();
       },
-      refusedAsCopy: ({ endpoint, holder }) => {
+      refusedAsCopy: ({ endpoint, holder }, gap) => {
         if (endpoint === undefined) return;
         const now = circumstancesOf(admission, []);
-        this.#postToAdmission({ type: 'host.accused', endpoint, accuser: holder.key, now });
+        this.#postToAdmission({ type: 'host.accused', endpoint, accuser: holder.key, gap, now });
       },
       message: (tunnel, message) => {
         const from = { tunnel: tunnels.numberOf(tunnel), datacenter: tunnel.datacenter };

@@ -24,6 +24,7 @@ import { copyReports, withProgress } from '../../src/federation/paths/copies.ts'
 import type { GatewayTunnel } from '../../src/federation/paths/open-tunnels.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 import type { Objection } from '../../src/federation/paths/tunnel.ts';
+import type { HostGap } from '../../src/wire/lineage-stamp.ts';
 import { datacenterOf } from '../../src/wire/tunnel/gateway-id.ts';
 import type { CopyReport, LogProgress } from '../../src/wire/tunnel/messages.ts';
 
@@ -62,6 +63,7 @@ export type AdmissionEvent =
       readonly type: 'host.accused';
       readonly endpoint: GatewayEndpoint;
       readonly accuser: string;
+      readonly gap?: HostGap | undefined;
       readonly now: Circumstances;
     }
   | { readonly type: 'clock.read'; readonly nowMs: number }
@@ -80,6 +82,8 @@ export type AdmissionReport =
 interface CopyVerdict {
   /** The key of the gateway that has found this host to be a copy; `undefined` withdraws that. */
   readonly accuser: string | undefined;
+  /** What this host lacks, if it is refused as an old image. */
+  readonly gap?: HostGap | undefined;
   /** The address of the gateway that has decided. */
   readonly foundBy: string | undefined;
 }
@@ -204,8 +208,8 @@ const keepProgress = s.assign(({ context, event }) => {
 
 const storeAccusation = s.enqueueActions(({ event, enqueue }) => {
   if (event.type !== 'host.accused') return;
-  const { accuser, endpoint } = event;
-  enqueue({ type: 'storeVerdict', params: { accuser, foundBy: endpoint.text } });
+  const { accuser, gap, endpoint } = event;
+  enqueue({ type: 'storeVerdict', params: { accuser, gap, foundBy: endpoint.text } });
 });
 
 const reportVerdict = s.enqueueActions(({ context: { isCopy }, enqueue }) => {

@@ -9,6 +9,7 @@ import type { Address } from '../../src/federation/gateway/instances.ts';
 import type { Registration } from '../../src/federation/gateway/registration.ts';
 import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
 import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
+import type { HostGap } from '../../src/wire/lineage-stamp.ts';
 import type { LocalDial } from '../../src/world/local-dials.ts';
 import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
@@ -49,7 +50,11 @@ export interface OwnGatewayMessages {
   };
   'gateway.cancel': { readonly call: number };
   /** `accuser` is the key of the gateway that has found this host to be a copy, or withdraws that. */
-  'verdict.store': { readonly accuser: string | undefined; readonly reply: Reply<null> };
+  'verdict.store': {
+    readonly accuser: string | undefined;
+    readonly gap?: HostGap | undefined;
+    readonly reply: Reply<null>;
+  };
   /** The view `storedNode` has a new record or new secrets. */
   'node.stored': Record<never, never>;
 }

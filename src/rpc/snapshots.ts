@@ -13,6 +13,7 @@ import {
   type SnapshotRequest,
   SnapshotResponse,
 } from '../model/cluster/operator.ts';
+import { PLACE_KINDS, type PlaceKind } from '../model/federation/place-kinds.ts';
 import { RestorePlan } from '../model/federation/restore-plan.ts';
 import { jsonOf } from '../model/json/record-output.ts';
 import type { Consensus, StoredSnapshot } from '../state/consensus.ts';
@@ -22,7 +23,7 @@ import { readArchive } from '../state/fsm/archive/read.ts';
 import { restoreCode, rewriteCode } from '../state/fsm/restore.lazy.ts';
 import type { StateEdit } from '../state/fsm/rewrite.ts';
 import type { StoreSize } from '../state/store/size.ts';
-import type { StoreReader } from '../state/store/view.ts';
+import type { StoreView } from '../state/store/view.ts';
 import { encodePeers } from '../wire/raft/configuration.ts';
 import { paced } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
@@ -75,14 +76,14 @@ export interface LocalSnapshots {
    * is the secret of the request's token. Absent: the whole state is replaced.
    */
   readonly restoring?: (
-    shared: StoreReader,
+    shared: StoreView,
     replaceAll: (edit?: StateEdit) => Promise<void>,
     caller: string,
   ) => Promise<void>;
   /** Throws if the servers have no room for a state of this size. Absent: they have. */
   readonly admit?: (size: StoreSize) => void;
   /** Says what a restore would change. Absent: that is not served. */
-  readonly planning?: (snapshot: StoreReader, caller: string) => Promise<RestorePlan>;
+  readonly planning?: (snapshot: StoreView, caller: string) => Promise<RestorePlan>;
   /** Adds the operations that this server carries out to its history and its audit stream. */
   readonly recording?: Recording;
   /** Called when a restore is complete. */
@@ -95,8 +96,8 @@ export interface SnapshotDeps {
   readonly clock: Clock;
   /** Changes a request before it is sent to a remote datacenter. */
   readonly leaving?: (request: SnapshotRequest) => SnapshotRequest;
-  /** Whether an untrusted site has this name. Its snapshots do not travel through its link. */
-  readonly isSite?: (name: string) => boolean;
+  /** The kind of the place with this name. No snapshot travels to or from an untrusted one. */
+  readonly kindOf?: (name: string) => PlaceKind;
   /** Absent on client agents, which forward to a server. */
   readonly local?: LocalSnapshots;
 }
@@ -113,7 +114,7 @@ export function createSnapshots(deps: SnapshotDeps): SnapshotCaller {
         return forward(deps, await serverFor(deps, view, request), request, archive);
       }
       if (datacenter !== view.datacenter) {
-        if (deps.isSite?.(datacenter)) {
+        if (!PLACE_KINDS[deps.kindOf?.(datacenter) ?? 'datacenter'].isTrusted) {
           throw new RpcError(
             `a snapshot request ${NOT_FOR_SITES}: run this on a host of ${datacenter}`,
           );

@@ -61,3 +61,13 @@ export const SeenHistory = z.object({
   ),
 });
 export type SeenHistory = Readonly<z.infer<typeof SeenHistory>>;
+
+/** What the only server of a spoke lacks, according to the gateway that refuses its tunnel for that. */
+export const HostGap = z.object({
+  /** The missing changes were made after the first time, and last seen at the second; 0 if unknown. */
+  sinceMs: TIME,
+  untilMs: TIME,
+  /** The latest choice of an operator that the gateway knows of. Only a later one ends the refusal. */
+  chosenAtMs: TIME,
+});
+export type HostGap = Readonly<z.infer<typeof HostGap>>;

@@ -96,7 +96,7 @@ export type TlsFailure =
 export class TlsError extends Error {
   override readonly name = 'TlsError';
   readonly failure: TlsFailure;
-  /** The certificate of a server that the client has refused. Nothing in it is verified. */
+  /** The refused certificate: of a server, or with `describesRefused` of a client. Nothing in it is verified. */
   certificate: CertificateSummary | undefined;
   constructor(failure: TlsFailure, message: string, options?: ErrorOptions) {
     super(message, options);

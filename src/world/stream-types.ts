@@ -143,6 +143,8 @@ export interface TlsServerOptions {
   readonly handshakeTimeoutMs: number;
   /** `none`: no session can be resumed. That saves a quarter of a handshake with a client certificate. */
   readonly sessions?: 'none';
+  /** Adds the client's certificate to the error that refuses it. Each handshake then parses it. */
+  readonly describesRefused?: true;
   /** These two are as for a client. */
   readonly lends?: true;
   readonly closeNotify?: 'required';

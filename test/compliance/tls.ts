@@ -230,6 +230,14 @@ export function tlsCompliance(name: string, open: OpenBench): void {
       await bench.settle(heard.until((h) => h.ended || isClosed(h)));
     });
 
+    it('describes a refused client certificate on request, and still admits a valid one', async () => {
+      const asking = { describesRefused: true } as const;
+      const { server } = await handshake(bench, { identity: identity('foreign') }, asking);
+      const certificate = { issuer: expect.stringMatching(/./) };
+      expect(server).toMatchObject({ failure: 'untrusted', certificate });
+      expect(opened((await handshake(bench, {}, asking)).server).tls?.peer).toBeDefined();
+    });
+
     it('reports a missing client certificate, on both sides', async () => {
       const pair = await streamPair(bench);
       const { network } = bench.world;

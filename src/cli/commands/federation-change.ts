@@ -98,7 +98,8 @@ have seen. They then keep its later keys and backups, and "mobius status"
 warns. To get the changes back, restore a backup instead.
 
 This command gives them up, for all neighbours at once. It prints what would
-be lost, and asks. For a hub, run it in the hub's federation, not in a site.`,
+be lost, and asks. For a hub, run it in the hub's federation, not in a site.
+For a spoke whose tunnel is refused, run it on the host of that spoke.`,
         examples: ['-plan east', 'east'],
       },
       [PLAN, YES],

@@ -91,6 +91,9 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
   }
   if (status === 403) return `${error}\nThe token needs operator:write and acl:write.`;
   const isOlder = status === 404 || isUnknownMethod(text);
+  if (verb === 'accept-revert' && !isOlder) {
+    return `${error}\nIf ${name} is offline or its tunnel is refused, run this command on its own host.`;
+  }
   if (verb === 'expel' || verb === 'accept-revert') {
     return isOlder ? `${error}\nThis agent or the leader is Consul, or an earlier release.` : error;
   }

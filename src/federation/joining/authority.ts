@@ -62,8 +62,13 @@ function domainsOf(datacenter: string): readonly string[] {
  */
 export function createAuthority(datacenter: string, making: Making, number = 1): Issued {
   const names = { permittedDomains: domainsOf(datacenter), permittedRanges: LOOPBACK_RANGES };
+  return createRoot(nameAuthority(datacenter, number), names, making);
+}
+
+/** The common name of a datacenter's first CA, or of a later one. */
+export function nameAuthority(datacenter: string, number: number): string {
   const suffix = number === 1 ? '' : ` ${number}`;
-  return createRoot(`Agents of ${datacenter}`.slice(0, 64 - suffix.length) + suffix, names, making);
+  return `Agents of ${datacenter}`.slice(0, 64 - suffix.length) + suffix;
 }
 
 /**

@@ -13,6 +13,7 @@ import { checkedJson, readCheckedJson } from '../../agent/data/checked-json.ts';
 import { writeSpare } from '../../agent/data/spare.ts';
 import { StoredHubPlace } from '../../state/rows/federation-shapes.ts';
 import { StoredExpulsion } from '../../state/rows/member-shapes.ts';
+import { HostGap } from '../../wire/lineage-stamp.ts';
 import type { Disk } from '../../world/world.ts';
 import { KeptSecrets, NO_SECRETS } from '../secrets/delivery.ts';
 import type { Authority } from '../secrets/succession.ts';
@@ -77,7 +78,9 @@ export const NodeRecord = z.object({
   replaces: z.optional(z.readonly(z.array(z.string()))),
   /** The key of the gateway that has found this host to be a second copy of its datacenter. */
   refusedAsCopyBy: z.optional(z.string()),
-  /** When the host was last started with `-take-over`. */
+  /** With `refusedAsCopyBy`: what this host lacks, if it was refused as an old image. */
+  refusedForGap: z.optional(HostGap),
+  /** When an operator last chose this host: with `-take-over`, or after such a refusal. */
   tookOverAtMs: z.optional(z.number()),
   /**
    * The expulsions that the node knows. With this copy it refuses expelled nodes from the first
@@ -93,7 +96,7 @@ export function hasGateway(record: Pick<NodeRecord, 'wanAddress' | 'dialsOut'>):
 
 /** What `start -take-over` changes in the record. */
 export function takeOverAt(nowMs: number): Partial<NodeRecord> {
-  return { refusedAsCopyBy: undefined, tookOverAtMs: Math.floor(nowMs) };
+  return { refusedAsCopyBy: undefined, refusedForGap: undefined, tookOverAtMs: Math.floor(nowMs) };
 }
 
 export class NodeFolder {

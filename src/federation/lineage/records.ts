@@ -5,7 +5,7 @@ import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { Stamp } from '../../wire/lineage-stamp.ts';
+import type { SeenHistory } from '../../wire/lineage-stamp.ts';
 import { charterIn } from '../charter/charter.ts';
 import { findNeighbourKind } from '../sites/places.ts';
 import { hubIn, siteNamed } from '../sites/records.ts';
@@ -76,8 +76,8 @@ export function readOwnGap(reader: StoreReader, datacenter: string): OwnGap | un
  * The known stamps of the datacenters with one server, for the gateway, which refuses a host that has
  * branched off. One with an open gap was admitted already, and needs its tunnel for the remedy.
  */
-export function readLoneStamps(reader: StoreReader): readonly (readonly [string, Stamp])[] {
+export function readLoneStamps(reader: StoreReader): readonly (readonly [string, SeenHistory])[] {
   return findNeighbours(reader, ({ siteKey }) => siteKey === '').flatMap(({ name, seen }) =>
-    seen?.stamp.servers.length === 1 && seen.gap === undefined ? [[name, seen.stamp] as const] : [],
+    seen?.stamp.servers.length === 1 && seen.gap === undefined ? [[name, seen] as const] : [],
   );
 }

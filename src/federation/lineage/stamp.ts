@@ -36,10 +36,10 @@ export interface StampOptions {
   readonly asked?: readonly string[];
 }
 
-/** `undefined` if this place has no lineage yet. */
+/** `undefined` if this place has no lineage yet, or is between two epochs. */
 export function readStamp(view: StoreView, options: StampOptions): Stamp | undefined {
   const lineage = lineageIn(view);
-  if (lineage === null) return undefined;
+  if (lineage === null || lineage.hasEnded) return undefined;
   const { datacenter, servers, atMs, asked = [] } = options;
   const firstRecent = lineage.earlier.length - RECENT_EPOCHS;
   return {
@@ -56,18 +56,6 @@ export function readStamp(view: StoreView, options: StampOptions): Stamp | undef
 /** `start -restore` of every release expels the lost servers, and so leaves its time there. */
 export function readChosenAtMs(reader: StoreReader, datacenter: string): number {
   return Math.max(lineageIn(reader)?.restoredAtMs ?? 0, findLastRestoreMs(reader, datacenter));
-}
-
-/**
- * The last index that the present history can have in common with a snapshot. Only a place that has gone
- * back in time finds later changes in a snapshot of its own. Infinite if no common epoch has ended.
- */
-export function findBranchIndex(present: StoreReader, snapshot: StoreReader): number {
-  const now = lineageIn(present);
-  const then = lineageIn(snapshot);
-  const epochs = new Set(then?.earlier.map(([epoch]) => epoch)).add(then?.epoch ?? '');
-  if (now === null || epochs.has(now.epoch)) return Number.POSITIVE_INFINITY;
-  return now.earlier.findLast(([epoch]) => epochs.has(epoch))?.[1] ?? Number.POSITIVE_INFINITY;
 }
 
 function readChangeIndex(reader: StoreReader): number {

@@ -107,8 +107,8 @@ function restoredMetadata(merge: Merge): readonly SystemMetadataEntry[] {
 }
 
 /**
- * Returns the row of the sites with the later entry of each, if the snapshot has any later one. A hub
- * on an old image would otherwise keep the sites that were removed since, and lack those that joined.
+ * Returns the row of the sites with the later entry of each, if the snapshot has any later one. That
+ * needs no lineage, and so also holds on an image of release 0.2.0.
  */
 function mergeSites({ present, snapshot }: Merge): readonly SystemMetadataEntry[] {
   const row = systemMetadata(snapshot, ROWS.sites.name).result;

@@ -98,7 +98,13 @@ function seenIn(
     fieldOf({ fields }, name).replaceAll(':', ''),
   );
   const problem = {
-    ...{ Key: keyOf(Kind, Site, event?.join(':') ?? Subject), Kind, Health: health, Site, Subject },
+    ...{
+      Key: keyOf(Kind, Site, event?.filter(Boolean).join(':') ?? Subject),
+      Kind,
+      Health: health,
+      Site,
+      Subject,
+    },
     ...{ Since, Cause, Remedy, RemedyParts, Fields },
     Acceptable: health !== 'critical',
     AcceptedAt: '',

@@ -1,7 +1,7 @@
 /** The data by which a gateway decides which tunnels it admits. */
 
 import type { Shape } from '../../model/federation/shape.ts';
-import type { Stamp } from '../../wire/lineage-stamp.ts';
+import type { HostGap, SeenHistory } from '../../wire/lineage-stamp.ts';
 import type { Claimant } from './rivals.ts';
 import type { GatewayEndpoint } from './topology.ts';
 import type { Greeting } from './tunnel.ts';
@@ -39,6 +39,8 @@ interface Run extends Claimant {
    * clone. `waits`: it is not known as a member of its datacenter, but may still become one.
    */
   readonly verdict?: 'copy' | 'waits' | undefined;
+  /** With the verdict `copy`: what this host lacks, if it is refused as an old image. */
+  readonly gap?: HostGap | undefined;
 }
 
 /** What a gateway remembers about the other ends of its tunnels in one datacenter. */
@@ -77,7 +79,7 @@ export interface Circumstances {
    */
   readonly expelled: readonly { readonly key: string; readonly isSealed: boolean }[];
   /** The stored stamps of the datacenters that have one server, by name. */
-  readonly knownStamps?: ReadonlyMap<string, Stamp> | undefined;
+  readonly knownStamps?: ReadonlyMap<string, SeenHistory> | undefined;
   /** The primary datacenter; '' unless the gateway runs under `start`. */
   readonly primary: string;
   /** Whether this host has recorded on disk that it was found to be a clone of another host. */

@@ -6,18 +6,20 @@
  * If the winner still sends some seconds later, it is not a process that has just died, and the
  * loser learns that it is a copy. The copy stores that and repeats it in each greeting. So it stays
  * refused while the original or this gateway restarts, and also at gateways that have never seen
- * the original. A host that lacks writes of one that ran before it (`progress.ts`) learns the same
- * at once, also if that one is off.
+ * the original. A host that has gone back in time is refused in the same way while no other one
+ * runs, and also learns what it lacks.
  */
 
 import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import type { HostGap } from '../../wire/lineage-stamp.ts';
 import { COPIES_MAX } from '../../wire/tunnel/limits.ts';
 import type { CopyReport, LogProgress } from '../../wire/tunnel/messages.ts';
 import { judgeHistory } from '../lineage/judge.ts';
+import { findLastCommonMs } from '../lineage/seen.ts';
 import { timeText } from '../links/faults.ts';
 import type { Applicant, Circumstances, Remote } from './admission.types.ts';
-import { type Claimant, COPY_REMEDY, prevails, rivalryOf } from './rivals.ts';
+import { type Claimant, COPY_REMEDY, OLD_IMAGE_REFUSAL, prevails, rivalryOf } from './rivals.ts';
 import type { Greeting, Objection } from './tunnel.ts';
 
 /**
@@ -85,19 +87,22 @@ export function judgeHost(
     const rivalry = rivalryOf(run, rival, listed);
     return rivalry && prevails(rival, run, listed) ? { tunnel, rival, rivalry } : [];
   });
-  const rule = (change: Pick<Run, 'verdict' | 'contest'>): Ruling => {
-    const runs = remote.runs.map((one) => (one === run ? { ...run, ...change } : one));
+  const rule = (change: Pick<Run, 'verdict' | 'contest' | 'gap'>): Ruling => {
+    const { gap } = change;
+    const runs = remote.runs.map((one) => (one === run ? { ...run, ...change, gap } : one));
     const objection: Ruling['objection'] =
       change.verdict === 'copy'
-        ? { reason: copyText(remote, run), isCopy: true }
+        ? { reason: gap ? OLD_IMAGE_REFUSAL : copyText(remote, run), isCopy: true, gap }
         : lost && `another host has the tunnel of ${remote.datacenter}: ${lost.rival.text}`;
     return { remote: { ...remote, runs }, objection };
   };
   if (isStillCopy(remote, run, now) || wasFoundOut(applicant.peer, now)) {
-    return rule({ verdict: 'copy' });
+    return rule({ verdict: 'copy', gap: applicant.peer.host?.gap });
   }
-  if (hasGoneBack(remote, run, now) || isOldImage(remote, run, listed))
-    return rule({ verdict: 'copy' });
+  // A rival that still answers may be the process that was reverted. The contest below finds that out.
+  if (!lost && (hasGoneBack(remote, run, now) || isOldImage(remote, run, listed))) {
+    return rule({ verdict: 'copy', contest: undefined, gap: measureGap(remote, run, now) });
+  }
   if (lost === undefined) return rule({ verdict: undefined, contest: undefined });
   const { run: name, key, host } = lost.rival;
   const sinceMs = run.contest?.rival.run === name ? run.contest.sinceMs : now.nowMs;
@@ -119,6 +124,7 @@ export function copyReports(remotes: Iterable<Remote>, nowMs: number): readonly 
           of: remote.datacenter,
           refused: run.text,
           admitted: originalOf(remote, run),
+          gap: run.gap,
         })),
     )
     .sort((a, b) => (a.refused < b.refused ? -1 : 1))
@@ -171,10 +177,22 @@ function isStillCopy({ runs }: Remote, { verdict, contest }: Run, now: Circumsta
 
 /** Whether the only server of a spoke has left the history that this datacenter has stored of it. */
 function hasGoneBack({ datacenter }: Remote, { host }: Run, now: Circumstances): boolean {
-  const known = now.knownStamps?.get(datacenter);
+  const known = now.knownStamps?.get(datacenter)?.stamp;
   const stamp = host?.progress?.stamp;
   if (!known || !stamp || known.servers.join() !== stamp.servers.join()) return false;
   return judgeHistory(known, stamp, 'outdated') === 'went-back';
+}
+
+/** A host of release 0.2.0 does not repeat this in its next greeting, and then counts as a copy. */
+function measureGap(remote: Remote, run: Run, now: Circumstances): HostGap {
+  const stamp = run.host?.progress?.stamp;
+  const seen = now.knownStamps?.get(remote.datacenter);
+  const stamps = [seen?.stamp, ...remote.runs.map(({ host }) => host?.progress?.stamp)];
+  return {
+    sinceMs: seen && stamp ? findLastCommonMs(seen, stamp) : 0,
+    untilMs: seen !== undefined && hasGoneBack(remote, run, now) ? seen.stamp.atMs : 0,
+    chosenAtMs: Math.max(...stamps.map((one) => one?.chosenAtMs ?? 0)),
+  };
 }
 
 /** Whether a host lacks writes of a process with its key that was admitted before it. */
@@ -191,11 +209,13 @@ function isOldImage({ runs }: Remote, run: Run, listed: ReadonlySet<string> | un
 }
 
 /**
- * Whether a process lacks writes that an `earlier` one with the same key has acknowledged. After
- * `start -take-over` the operator has chosen a host, and the logs no longer matter.
+ * Whether a process lacks writes that an `earlier` one with the same key has acknowledged. The stamps
+ * decide that. The indexes are for release 0.2.0, and for a host that has not begun its epoch yet.
  */
 function lacksWrites(own: LogProgress | undefined, earlier: LogProgress | undefined): boolean {
   if (own === undefined || earlier === undefined) return false;
+  const verdict = own.stamp && earlier.stamp && judgeHistory(earlier.stamp, own.stamp, 'outdated');
+  if (verdict !== undefined && verdict !== 'undecided') return verdict !== 'continues';
   if (own.tookOverAtMs !== earlier.tookOverAtMs) return own.tookOverAtMs < earlier.tookOverAtMs;
   return own.began < earlier.committed;
 }

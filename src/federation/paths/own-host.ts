@@ -7,11 +7,12 @@
 import { joinHostPort } from '../../base/text/host-port.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import type { StoreSource } from '../../state/store/store.ts';
+import type { HostGap } from '../../wire/lineage-stamp.ts';
 import { SERVERS_MAX } from '../../wire/tunnel/limits.ts';
 import type { HostReport } from '../../wire/tunnel/messages.ts';
 import { discard } from '../../world/join.ts';
 import type { ByteStream, Network, World } from '../../world/world.ts';
-import type { ManagedNode } from '../joining/node-folder.ts';
+import { type ManagedNode, type NodeRecord, takeOverAt } from '../joining/node-folder.ts';
 import {
   expulsionsIn,
   isByRestore,
@@ -19,7 +20,7 @@ import {
   membersIn,
   mergedExpulsions,
 } from '../members/records.ts';
-import { COPY_REFUSAL } from './rivals.ts';
+import { COPY_REFUSAL, OLD_IMAGE_REFUSAL } from './rivals.ts';
 
 /**
  * How many of a server's own connections to the primary are remembered, so that they can be closed
@@ -43,7 +44,11 @@ export interface OwnHost {
    * Records on disk that this host is a clone of another. `accuser` is the key of the gateway that
    * has found that; `undefined` clears the finding.
    */
-  noteCopy(accuser: string | undefined): Promise<void>;
+  noteCopy(accuser: string | undefined, gap?: HostGap): Promise<void>;
+  /** What this host lacks, while it is refused as an old image. */
+  readGap(): HostGap | undefined;
+  /** Ends that refusal, as a start with `-take-over` does. */
+  takeOver(chosenAtMs: number): Promise<void>;
   /**
    * Wraps the network so that, if this host is found to be a clone, it opens no connection to
    * another datacenter, and loses those that it has.
@@ -54,22 +59,21 @@ export interface OwnHost {
 export interface OwnHostDeps {
   readonly world: Pick<World, 'clock' | 'random'>;
   readonly node: ManagedNode;
-  /**
-   * Saves the key of the gateway that has found this host to be a clone in the node's record
-   * (`refusedAsCopyBy`), and resolves once it is on disk.
-   */
-  readonly storeAccuser: (accuser: string | undefined) => Promise<unknown>;
+  /** Changes the node's record, and resolves once that is on disk. */
+  readonly storeVerdict: (changes: Partial<NodeRecord>) => Promise<unknown>;
   readonly address: string;
   readonly store: StoreSource;
   readonly role: { readonly primaryDatacenter: string };
 }
 
-export function ownHost({ world, node, storeAccuser, address, store, role }: OwnHostDeps): OwnHost {
+export function ownHost({ world, node, storeVerdict, address, store, role }: OwnHostDeps): OwnHost {
   const { clock, random } = world;
   const [startedAtMs, beganMs] = [Math.floor(clock.now()), clock.monotonic()];
   let run: string | undefined;
   let farStreams: readonly ByteStream[] = [];
   const isCopy = (): boolean => node.record.refusedAsCopyBy !== undefined;
+  const readGap = () => (isCopy() ? node.record.refusedForGap : undefined);
+  const makeRefusal = () => new Error(readGap() ? OLD_IMAGE_REFUSAL : COPY_REFUSAL);
   const uptimeMs = (): number => Math.floor(clock.monotonic() - beganMs);
   return {
     uptimeMs,
@@ -87,20 +91,27 @@ export function ownHost({ world, node, storeAccuser, address, store, role }: Own
           datacenter,
         ),
         servers: servers.slice(0, SERVERS_MAX).map(keyOf),
-        ...(refusedBy !== undefined && { refusedBy }),
+        ...(refusedBy !== undefined && { refusedBy, gap: readGap() }),
       };
     },
     primary: () => role.primaryDatacenter,
     isCopy,
-    noteCopy: async (accuser) => {
-      await storeAccuser(accuser);
-      for (const stream of isCopy() ? farStreams : []) stream.destroy(new Error(COPY_REFUSAL));
+    readGap,
+    takeOver: async (chosenAtMs) => {
+      const gap = readGap();
+      if (gap === undefined) return;
+      // The clock of an image may be behind.
+      await storeVerdict(takeOverAt(Math.max(chosenAtMs, gap.untilMs, gap.chosenAtMs + 1)));
+    },
+    noteCopy: async (accuser, gap) => {
+      await storeVerdict({ refusedAsCopyBy: accuser, refusedForGap: gap });
+      for (const stream of isCopy() ? farStreams : []) stream.destroy(makeRefusal());
     },
     fenced: (network, isFar) => {
       const plainStreams = new WeakSet<ByteStream>();
       const connectTcp: Network['connectTcp'] = (to) => {
         if (!isFar(joinHostPort(to.host, to.port))) return network.connectTcp(to);
-        if (isCopy()) return Promise.reject(new Error(COPY_REFUSAL));
+        if (isCopy()) return Promise.reject(makeRefusal());
         return network.connectTcp(to).then((stream) => {
           plainStreams.add(stream);
           return stream;
@@ -112,7 +123,7 @@ export function ownHost({ world, node, storeAccuser, address, store, role }: Own
           farStreams = [secure, ...farStreams.slice(0, FAR_STREAMS_MAX - 1)];
           if (!isCopy()) return secure;
           discard(secure);
-          throw new Error(COPY_REFUSAL);
+          throw makeRefusal();
         });
       };
       return { ...network, connectTcp, tlsClient };

@@ -1,31 +1,25 @@
 /**
- * Tells an old image of a spoke from a restart while the original is off. The spoke reports where
- * its Raft log ended when its process started, and how far the log has been committed since. A hub
- * remembers that for each process. A restart begins where its predecessor has ended, and a host that
- * begins before that lacks acknowledged writes.
- *
- * Only a spoke with one server counts as having committed something. Several servers bring an old
- * image up to date themselves.
- *
- * The report also has the stamp of the spoke's lineage, which a hub compares with the one in its store.
- * The two indexes are all that release 0.2.0 sends and reads, and they cover the seconds before a stamp
- * is stored.
+ * Makes the report with which a spoke's gateway greets its hubs: the stamp of its lineage, and the two
+ * indexes that release 0.2.0 reads instead. Those are where the Raft log ended when the process started,
+ * and how far it has been committed since. A spoke with several servers reports neither a stamp nor a
+ * commit, because its servers bring an old image up to date themselves.
  */
 
 import type { Consensus } from '../../state/consensus.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { LogProgress } from '../../wire/tunnel/messages.ts';
-import type { NodeRecord } from '../joining/node-folder.ts';
+import type { ManagedNode } from '../joining/node-folder.ts';
 import { readStamp } from '../lineage/stamp.ts';
 
 /** Returns the reader of this process's progress, which is `undefined` until its log is open. */
 export function progressReader(
   consensus: Pick<Consensus, 'view' | 'lastIndexUpTo'>,
   store: StoreSource,
-  { datacenter, tookOverAtMs = 0 }: Pick<NodeRecord, 'datacenter' | 'tookOverAtMs'>,
+  node: Pick<ManagedNode, 'record'>,
 ): () => LogProgress | undefined {
   let began = 0;
   return () => {
+    const { datacenter, tookOverAtMs = 0 } = node.record;
     const { role, term, lastIndex, commitIndex, configuration } = consensus.view();
     // The entries of a leader's own term were all written by this process.
     began ||= role === 'leader' ? consensus.lastIndexUpTo(term - 1) : lastIndex;

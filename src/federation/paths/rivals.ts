@@ -24,6 +24,10 @@ export const COPY_REMEDY =
  */
 export const COPY_REFUSAL = `this host is taken for a second copy of its datacenter, and talks to no other one. ${COPY_REMEDY}`;
 
+/** Takes the place of both texts above for a host that lacks changes, and has no rival that runs. */
+export const OLD_IMAGE_REFUSAL =
+  'this host has gone back in time, and talks to no other datacenter until an operator has restored it or agreed';
+
 /**
  * One process of a gateway of another datacenter that has dialed this one, with what is needed to
  * tell it from a clone.

@@ -5,7 +5,7 @@
  */
 
 import type { Expulsion } from '../../model/federation/membership.ts';
-import type { Stamp } from '../../wire/lineage-stamp.ts';
+import type { HostGap, SeenHistory } from '../../wire/lineage-stamp.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import type { HostReport } from '../../wire/tunnel/messages.ts';
 import type { Clock } from '../../world/world.ts';
@@ -31,7 +31,7 @@ export interface KnownTrust {
   /** The latest local epoch. A new one makes the agent report at once. */
   readonly epoch?: string | undefined;
   /** The stored stamps of the datacenters that have one server, by name. */
-  readonly knownStamps?: readonly (readonly [string, Stamp])[];
+  readonly knownStamps?: readonly (readonly [string, SeenHistory])[];
 }
 
 /** With a `problem`, such as a damaged record in the store, every tunnel is refused. */
@@ -43,7 +43,7 @@ export interface ReportedTrustDeps {
   /** When the agent has started, by `clock.monotonic`. */
   readonly beganMs: number;
   /** Resolves when `latest` has the finding. */
-  readonly noteCopy: (accuser: string | undefined) => Promise<void>;
+  readonly noteCopy: (accuser: string | undefined, gap?: HostGap) => Promise<void>;
 }
 
 export function reportedTrust(deps: ReportedTrustDeps): TunnelTrust {

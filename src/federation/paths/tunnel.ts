@@ -10,7 +10,7 @@
 import { X509Certificate } from 'node:crypto';
 import { printable } from '../../base/text/printable.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
-import type { Stamp } from '../../wire/lineage-stamp.ts';
+import type { HostGap, SeenHistory } from '../../wire/lineage-stamp.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import { datacenterOf } from '../../wire/tunnel/gateway-id.ts';
 import { GREETING_BYTES_MAX } from '../../wire/tunnel/limits.ts';
@@ -47,7 +47,7 @@ export interface TunnelTrust {
   /** The expulsions that `refusal` applies. */
   expulsions?(): readonly Expulsion[];
   /** The stored stamps of the datacenters that have one server, by name. */
-  knownStamps?(): ReadonlyMap<string, Stamp>;
+  knownStamps?(): ReadonlyMap<string, SeenHistory>;
   /**
    * Describes this host in greetings, and records whether it is a clone. Absent unless `mobius start`
    * runs the gateway.
@@ -60,7 +60,9 @@ export interface TunnelTrust {
 }
 
 /** The reason to refuse a tunnel. `isCopy` also tells the other side that its host is a clone. */
-export type Objection = string | { readonly reason: string; readonly isCopy: true };
+export type Objection =
+  | string
+  | { readonly reason: string; readonly isCopy: true; readonly gap?: HostGap | undefined };
 
 export type Greeting = Omit<Extract<TunnelMessage, { type: 'hello' }>, 'type'>;
 
@@ -89,7 +91,7 @@ export interface TunnelOwner {
   /**
    * Called when the dialed gateway refuses this host as a clone of another host of its datacenter.
    */
-  refusedAsCopy?(tunnel: Tunnel): void;
+  refusedAsCopy?(tunnel: Tunnel, gap?: HostGap): void;
   message(tunnel: Tunnel, message: TunnelMessage): void;
   opened(tunnel: Tunnel, stream: ByteStream, visited: readonly string[], use: StreamUse): void;
   /** Called before a tunnel is closed for good, so that its connections do not wait for another. */
@@ -350,7 +352,7 @@ export class Tunnel {
     }
     // The other end closes when it has read the refusal. Closing here could discard it.
     const sent = reason.slice(0, REASON_LENGTH_MAX);
-    const isCopy = typeof objection !== 'string' && { isCopy: true };
+    const isCopy = typeof objection !== 'string' && { isCopy: true, gap: objection.gap };
     this.session.send({ type: 'refused', reason: sent, ...isCopy });
     this.#greeted(new Error(sent));
   }
@@ -358,7 +360,8 @@ export class Tunnel {
   #message(message: TunnelMessage): void {
     if (this.#peer !== undefined) this.#owner.message(this, message);
     else if (message.type === 'refused') {
-      if (message.isCopy && this.endpoint !== undefined) this.#owner.refusedAsCopy?.(this);
+      if (message.isCopy && this.endpoint !== undefined)
+        this.#owner.refusedAsCopy?.(this, message.gap);
       this.close(`it refuses: ${printable(message.reason)}`);
     } else if (message.type !== 'hello' || this.#hasGreeted)
       this.close('the other side does not greet');

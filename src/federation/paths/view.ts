@@ -6,12 +6,13 @@
 
 import type { CopyReport, PathReport } from '../../wire/tunnel/messages.ts';
 import type { PathOutcome } from '../../wire/wanfed/inquiry.ts';
+import { describeHostGap } from '../lineage/warnings.ts';
 import { saysBeyondRelay } from '../problems/earlier.ts';
 import type { Fault } from '../problems/found.ts';
 import { fault } from '../problems/found.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
-import { COPY_REMEDY } from './rivals.ts';
+import { COPY_REMEDY, OLD_IMAGE_REFUSAL } from './rivals.ts';
 
 export interface PathsView {
   /**
@@ -82,6 +83,7 @@ export function pathFault(
         endsAtRelay,
         // The refusal of a tunnel is only a text in all releases, so it is classified here, where it enters.
         isRefusedAsCopy: account.includes(COPY_REMEDY),
+        isRefusedAsImage: account.includes(OLD_IMAGE_REFUSAL),
       });
     }
   }
@@ -100,16 +102,18 @@ export function detourWarnings(from: string, { reports }: PathsView): readonly W
 }
 
 /**
- * Returns one warning for each host that is refused as a clone of another, however many gateways of
- * `hub` it dials.
+ * Returns one warning for each host that is refused as a clone of another or as an old image, however
+ * many gateways of `hub` it dials.
  */
 export function copyWarnings(hub: string, { copies = [] }: PathsView): readonly Warning[] {
   const byHost = new Map<string, CopyReport>();
   for (const copy of copies) {
     if (!byHost.get(copy.refused)?.admitted) byHost.set(copy.refused, copy);
   }
-  return [...byHost.values()].map(({ of: spoke, refused: second, admitted: first }) =>
-    warning('server.cloned', { datacenter: hub, spoke, first, second }),
+  return [...byHost.values()].map(({ of: spoke, refused: second, admitted: first, gap }) =>
+    gap !== undefined && first === ''
+      ? describeHostGap({ datacenter: hub, place: spoke, witness: hub }, gap)
+      : warning('server.cloned', { datacenter: hub, spoke, first, second }),
   );
 }
 

@@ -51,6 +51,8 @@ export interface Lineage extends PrimaryIdentity {
   readonly earlier: readonly (readonly [epoch: string, lastIndex: number])[];
   /** Unix time at which an operator last chose this history, as by a restore; 0 = never. */
   readonly restoredAtMs: number;
+  /** Set while a leader changes from this epoch to the next within its term. */
+  readonly hasEnded?: true;
 }
 
 export interface DatacenterNames {

@@ -7,7 +7,7 @@
  * from which it fetches the new secrets.
  */
 
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { replaceCertificates, splitCertificates } from '../../base/text/pem-certificates.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import type { ROWS } from '../../state/rows/table.ts';
@@ -44,6 +44,24 @@ export function successorOf(
 /** Whether `authority` has replaced the one with this certificate, at once or through others. */
 export function succeeds(authority: Pick<Authority, 'former'> | undefined, certPem: string) {
   return authority?.former?.includes(pinOf(certPem)) ?? false;
+}
+
+/**
+ * Like `succeeds`, for a record that anybody may have written: it must have its private key, and an
+ * unbroken chain of signatures from the CA with `certPem`.
+ */
+export function provesSuccession(datacenter: string, claimed: Authority, certPem: string): boolean {
+  const chain = splitCertificates(claimed.chainPem ?? '');
+  const links = chain.slice(0, chain.findIndex((link) => isIssuedBy(link, certPem)) + 1);
+  const [first] = links;
+  if (first === undefined || !isConfinedTo(datacenter, claimed.certPem)) return false;
+  const key = createPrivateKey(claimed.keyPem);
+  return (
+    [first, claimed.certPem].every((pem) => new X509Certificate(pem).checkPrivateKey(key)) &&
+    links.every(
+      (link, at) => new X509Certificate(link).ca && isIssuedBy(link, links[at + 1] ?? certPem),
+    )
+  );
 }
 
 /** The certificate to trust in place of `certPem`: that of its last successor, or itself. */

@@ -21,6 +21,7 @@ import { caRoots } from '../../state/store/read/small-tables.ts';
 import type { TlsMaterial } from '../../wire/tls/configurator.ts';
 import type { Clock } from '../../world/world.ts';
 import { GATEWAY_KIND } from '../gateway-addresses.ts';
+import { foldConflicts } from '../lineage/warnings.ts';
 import { sameNameFault } from '../links/faults.ts';
 import type { Link, LinksView } from '../links/view.ts';
 import type { PathsView } from '../paths/view.ts';
@@ -98,6 +99,11 @@ export interface StatusSources extends SetupSources {
 
 export function serverReport(sources: StatusSources): ServerReport {
   const Leading = sources.leading();
+  const { conflicts, warnings } = foldConflicts(
+    sources.primaryDatacenter,
+    Leading ? sources.conflicts() : [],
+    sources.warnings.of(Leading ? 'leader' : 'follower'),
+  );
   return {
     Node: sources.node,
     Leading,
@@ -107,12 +113,10 @@ export function serverReport(sources: StatusSources): ServerReport {
     Copies: [...copyStatuses(sources), ...(sources.sharedKeys?.() ?? [])],
     Certificates: allCertificates(sources),
     Findings: [
-      ...(Leading ? [...disagreements(sources), ...storeFindings(sources)] : []),
+      ...(Leading ? [...disagreements(sources, conflicts), ...storeFindings(sources)] : []),
       ...voteFindings(sources),
     ].map((one) => withFittingRemedy(sources, one)),
-    Warnings: sources.warnings
-      .of(Leading ? 'leader' : 'follower')
-      .map((warning) => warningFinding(sources.datacenter, warning)),
+    Warnings: warnings.map((warning) => warningFinding(sources.datacenter, warning)),
   };
 }
 
@@ -214,13 +218,14 @@ function copyFinding(sources: StatusSources, copy: Copy, link: Link | undefined)
   );
 }
 
-function disagreements(sources: StatusSources): readonly Finding[] {
+function disagreements(
+  sources: StatusSources,
+  known: readonly PrimaryConflict[],
+): readonly Finding[] {
   const { datacenter } = sources;
   const isGrave = ({ id }: PrimaryConflict): boolean =>
     id !== 'primary.two-primaries' || sources.needsOnePrimary;
-  const conflicts = sources
-    .conflicts()
-    .map((one) => finding(isGrave(one) ? 'critical' : 'warning', one));
+  const conflicts = known.map((one) => finding(isGrave(one) ? 'critical' : 'warning', one));
   const ids = sources.ownIds();
   const strangers = sources
     .servers('wan')

@@ -22,6 +22,8 @@ interface Abilities {
   readonly isCompared: boolean;
   /** Whether what it says about this datacenter may have more effect than a warning. */
   readonly isTrusted: boolean;
+  /** Whether it is reached only through a tunnel that it opens, and that a gateway refuses to a copy. */
+  readonly hasTunnel: boolean;
 }
 
 export const PLACE_KINDS = {
@@ -33,6 +35,7 @@ export const PLACE_KINDS = {
     keepsBackups: true,
     isCompared: true,
     isTrusted: true,
+    hasTunnel: false,
   },
   /** A datacenter that only dials out. */
   spoke: {
@@ -43,6 +46,7 @@ export const PLACE_KINDS = {
     keepsBackups: true,
     isCompared: true,
     isTrusted: true,
+    hasTunnel: true,
   },
   /** An untrusted site of this hub. */
   site: {
@@ -53,6 +57,7 @@ export const PLACE_KINDS = {
     keepsBackups: false,
     isCompared: true,
     isTrusted: false,
+    hasTunnel: false,
   },
   /** In a site: its hub. */
   hub: {
@@ -63,6 +68,7 @@ export const PLACE_KINDS = {
     keepsBackups: true,
     isCompared: true,
     isTrusted: true,
+    hasTunnel: false,
   },
   /** In a site: another site of its hub, with which it exchanges services. */
   partner: {
@@ -73,6 +79,7 @@ export const PLACE_KINDS = {
     keepsBackups: false,
     isCompared: false,
     isTrusted: false,
+    hasTunnel: false,
   },
   peer: {
     word: 'peer',
@@ -82,6 +89,7 @@ export const PLACE_KINDS = {
     keepsBackups: false,
     isCompared: false,
     isTrusted: false,
+    hasTunnel: false,
   },
 } as const satisfies Record<string, Abilities>;
 

@@ -6,10 +6,13 @@
 import { textOf } from '../../base/errors/text.ts';
 import { describeUnchecked } from '../../base/look.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { remedyText } from '../../base/shell/remedy.ts';
 import { readOwnGap } from '../../federation/lineage/records.ts';
-import { describeOwnGap } from '../../federation/lineage/warnings.ts';
-import { onlyDialsOut } from '../../federation/sites/places.ts';
+import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
+import { describeHostGap, describeOwnGap, isSuspicion } from '../../federation/lineage/warnings.ts';
+import { fieldOf } from '../../federation/problems/declaration.ts';
 import { hubIn } from '../../federation/sites/records.ts';
+import type { Warning, Warnings } from '../../federation/status/warnings.ts';
 import { ChangePlan, type ChangeRequest } from '../../model/federation/federation-change.ts';
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
@@ -19,24 +22,44 @@ import { sharesIn } from '../shares/records.ts';
 import { compareWith } from './compare.ts';
 import { isNeighbour, type RoundDeps } from './rounds.ts';
 
+interface ConsentDeps extends RoundDeps {
+  readonly warnings: Pick<Warnings, 'of'>;
+}
+
 /** The plan has no steps if no neighbour misses anything. */
 export async function acceptRevert(
-  deps: RoundDeps,
+  deps: ConsentDeps,
   { Plan }: ChangeRequest,
   signal: AbortSignal,
 ): Promise<ChangePlan> {
   const { datacenter, store, role, log } = deps;
-  const unchecked = await askAllNeighbours(deps, signal);
+  const unchecked = [...(await askAllNeighbours(deps, signal)), ...listSuspicions(deps)];
   const names = { Primary: role.primaryDatacenter, RunsIn: datacenter };
   const gap = readOwnGap(store.view(), datacenter);
-  if (gap === undefined) return ChangePlan.of({ ...names, Warnings: unchecked });
-  const { cause } = describeOwnGap(store.view(), datacenter, gap);
-  const Warnings = [cause, ...listUndoneRemovals(deps), ...listSpokeAdvice(deps), ...unchecked];
+  const revert = describeRefusal(deps) ?? (gap && describeOwnGap(store.view(), datacenter, gap));
+  if (revert === undefined) return ChangePlan.of({ ...names, Warnings: unchecked });
+  const { cause } = revert;
+  const Warnings = [cause, ...listUndoneRemovals(deps), ...unchecked];
   const plan = ChangePlan.of({ ...names, Steps: listLosses(deps), Warnings });
   if (Plan) return plan;
   await deps.changeCharter('choose-history', {});
+  await deps.host?.takeOver(readChosenAtMs(store.view(), datacenter));
   log.warn('an operator has given up the changes that this place lacks', { cause });
   return plan;
+}
+
+/** The warning of a spoke's host while its tunnel is refused because it has gone back. */
+export function describeRefusal({ host, datacenter }: RoundDeps): Warning | undefined {
+  const gap = host?.readGap();
+  return gap && describeHostGap({ datacenter, place: datacenter, witness: 'its hub' }, gap);
+}
+
+/** No consent ends these, so each comes with its own remedy. */
+function listSuspicions({ warnings, datacenter }: ConsentDeps): readonly string[] {
+  return warnings
+    .of('leader')
+    .filter((one) => isSuspicion(one) && fieldOf(one, 'place') === datacenter)
+    .map(({ cause, remedy }) => `${cause} ${remedyText(remedy)}`);
 }
 
 /** A neighbour may report a gap before this place has asked it. Resolves with what could not be checked. */
@@ -76,12 +99,6 @@ function listLosses({ datacenter, store, role, listPlaces }: RoundDeps): readonl
     ...(hasSecondaries ? [ofSecondaries] : []),
     `The backups of ${datacenter} that have those changes expire as usual, and a restore takes newer ones.`,
   ];
-}
-
-/** The gateway of a hub keeps its verdict on a running process, whatever the lineage says later. */
-function listSpokeAdvice({ store, datacenter }: RoundDeps): readonly string[] {
-  if (!onlyDialsOut(store.view(), datacenter)) return [];
-  return [`If a hub takes ${datacenter} for a copy, also start its host once with -take-over.`];
 }
 
 function listUndoneRemovals({ store, listConnected }: RoundDeps): readonly string[] {

@@ -8,7 +8,9 @@ import { sameValue } from '../../base/same-value.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import { isFormerNeighbour, readNeighbour, readOwnGap } from '../../federation/lineage/records.ts';
 import { hasNews } from '../../federation/lineage/seen.ts';
+import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
 import { listGapWarnings } from '../../federation/lineage/warnings.ts';
+import type { OwnHost } from '../../federation/paths/own-host.ts';
 import type { WriteCommand } from '../../federation/replication/identity.ts';
 import { onlyDialsOut } from '../../federation/sites/places.ts';
 import { PLACE_KINDS, type Place } from '../../model/federation/place-kinds.ts';
@@ -38,6 +40,8 @@ export interface RoundDeps extends CompareDeps {
   readonly raftApply: WriteCommand;
   readonly log: Log;
   readonly role: { readonly primaryDatacenter: string };
+  /** Absent unless `mobius start` runs this server. */
+  readonly host?: Pick<OwnHost, 'readGap' | 'takeOver'> | undefined;
   /** Whether this place can keep a lineage. */
   readonly isEnabled: () => boolean;
   /** The local stamp, without a round of Raft; `undefined` until this leader's epoch is recorded. */
@@ -79,11 +83,14 @@ export async function runRound(
   const { store, clock } = deps;
   const beganAtMs = clock.now();
   const hasStoodStill = beganAtMs - (last.beganAtMs ?? beganAtMs) > STANDSTILL_MS;
-  if (hasStoodStill && deps.peekStamp()?.servers.length === 1) {
+  if (hasStoodStill && deps.peekStamp() !== undefined) {
     // An image with memory resumes without an election. In its old epoch, new writes would hide lost ones.
     await deps.changeCharter('renew-epoch', {});
     return { ...last, beganAtMs };
   }
+  // A restore needs the lineage to tell old permits and secrets from new ones, also without neighbours.
+  if (deps.host !== undefined && deps.peekStamp() === undefined) await deps.makeStamp([]);
+  await followChoice(deps);
   for (const stored of checkedRecordsIn(store.view(), ROWS.neighbours)) {
     if (isFormerNeighbour(store.view(), stored))
       await deps.changeCharter('forget-neighbour', stored);
@@ -94,17 +101,25 @@ export async function runRound(
   return { visits, beganAtMs, logged: logGaps(deps, last.logged) };
 }
 
+/** A restore also ends the refusal of a spoke's host, so that it needs no second consent. */
+async function followChoice({ host, store, datacenter }: RoundDeps): Promise<void> {
+  const gap = host?.readGap();
+  if (gap === undefined) return;
+  const chosenAtMs = readChosenAtMs(store.view(), datacenter);
+  if (chosenAtMs > gap.chosenAtMs) await host?.takeOver(chosenAtMs);
+}
+
 /** Two secondaries that hold nothing of each other do not compare. */
 export function isNeighbour(
   { store, datacenter, role }: RoundDeps,
   { name, kind }: Place,
 ): boolean {
-  const { isCompared, way } = PLACE_KINDS[kind];
+  const { isCompared, hasTunnel, way } = PLACE_KINDS[kind];
   if (!isCompared || way === 'link') return isCompared;
   const view = store.view();
   return (
     [name, datacenter].includes(role.primaryDatacenter) ||
-    (kind === 'spoke') !== onlyDialsOut(view, datacenter) ||
+    hasTunnel !== onlyDialsOut(view, datacenter) ||
     readNeighbour(view, name).seen !== undefined ||
     hasSource(view, name) ||
     sharesFor(view, name).length > 0
@@ -113,7 +128,7 @@ export function isNeighbour(
 
 /** A clock that has gone back since the link opened must not prolong the wait. */
 export function isOnProbation({ clock, findLink }: RoundDeps, place: Place): boolean {
-  if (place.kind !== 'spoke') return false;
+  if (!PLACE_KINDS[place.kind].hasTunnel) return false;
   const sinceMs = findLink(place);
   return sinceMs === undefined || Math.abs(clock.now() - sinceMs) < SPOKE_PROBATION_MS;
 }

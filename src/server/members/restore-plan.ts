@@ -22,7 +22,7 @@ import { RestoreChange, type RestorePlan } from '../../model/federation/restore-
 import { APPLY_AGAIN } from '../../model/fleet/keys.ts';
 import type { Table } from '../../state/store/table.ts';
 import * as tables from '../../state/store/tables.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { sharesAfterRestore } from '../shares/restoring.ts';
 
@@ -30,8 +30,10 @@ const NAMED_MAX = 5;
 
 export interface Comparison {
   readonly datacenter: string;
-  readonly present: StoreReader;
-  readonly snapshot: StoreReader;
+  readonly present: StoreView;
+  readonly snapshot: StoreView;
+  /** The present with the changes that this place has lost, as far as the snapshot has them. */
+  readonly caughtUp?: StoreReader;
   /**
    * The tables as the restore would write them, with the present members. Absent in a datacenter
    * that was set up by hand.
@@ -207,7 +209,8 @@ function* compared<Row>(
   return RestoreChange.of({ Kind, ...counts, ...names });
 }
 
-function keptLines({ present, snapshot, kept }: Comparison): readonly string[] {
+function keptLines(given: Comparison): readonly string[] {
+  const { snapshot, kept, caughtUp: present = given.present } = given;
   if (kept === undefined) return [];
   const since = (names: (reader: StoreReader) => readonly string[]): readonly string[] => {
     const before = new Set(names(snapshot));
@@ -231,7 +234,9 @@ function keptLines({ present, snapshot, kept }: Comparison): readonly string[] {
     'Tokens that were replaced or ended stay invalid': ended.map(REPLICATED_TOKENS.title),
   };
   return [
-    'The members keep their certificates and tokens.',
+    present === given.present
+      ? 'The members keep their certificates and tokens.'
+      : `${given.datacenter} has gone back to before this snapshot. Its permits, members and secrets stay only where the snapshot has nothing later.`,
     ...Object.entries(lists).flatMap(([text, names]) => listLine(text, names)),
   ];
 }

@@ -1,10 +1,13 @@
 /**
  * Carries out `snapshot restore` on the leader, and computes its plan. A restore brings back data,
  * but keeps the current members, expulsions, shares of keys, rules of the history, and charter (the
- * record of the primary's moves and of removed datacenters).
+ * record of the primary's moves and of removed datacenters). On an old image, those first catch up
+ * with the snapshot (`lineage/catch-up.ts`).
  */
 
 import type { Role } from '../../federation/charter/role.ts';
+import { listRegainedEpochs } from '../../federation/lineage/branch.ts';
+import { catchUpPresent } from '../../federation/lineage/catch-up.ts';
 import { type RestoredTables, restoredTables } from '../../federation/members/restoring.ts';
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { RpcError } from '../../rpc/method.ts';
@@ -13,7 +16,7 @@ import { hasJoined } from '../../state/fsm/primary-join.ts';
 import type { StateEdit } from '../../state/fsm/rewrite.ts';
 import { fateOf, ROWS } from '../../state/rows/table.ts';
 import { systemMetadata, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import { storedAuthority } from '../joining/records.ts';
@@ -33,8 +36,9 @@ export interface RestoreDeps extends PrimaryRestoreDeps {
 
 export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring' | 'planning'> {
   const { store, role, datacenter } = deps;
-  const kept = (snapshot: StoreReader, caller: string): RestoredTables | undefined => {
-    const present = store.view();
+  const catchUp = (snapshot: StoreView, caller: string): StoreReader =>
+    catchUpPresent({ datacenter, present: store.view(), snapshot, caller });
+  const kept = (present: StoreReader, snapshot: StoreReader, caller: string) => {
     if (storedAuthority(present, 'agent-ca') === undefined) return undefined;
     return restoredTables({ datacenter, present, snapshot, caller });
   };
@@ -49,25 +53,33 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
       deps.withOwnersSuspended(async () => {
         await deps.barrier();
         requireIdentity(shared);
-        const tables = () => kept(shared, caller);
+        const tables = () => kept(catchUp(shared, caller), shared, caller);
+        const regained = listRegainedEpochs(store.view(), shared);
         // The primary takes its identity from the snapshot, and writes its lineage again afterwards.
         const lineage = role.isPrimary
           ? null
           : systemMetadata(store.view(), ROWS.lineage.name).result;
-        const staying = () => rowsThatStay(store.view(), shared).concat(lineage ?? []);
-        const replaceAll = () => keepingCharter(deps, () => replace(editOf(tables(), staying())));
-        if (role.isPrimary) return restorePrimary(deps, shared, replaceAll, tables);
+        const makeEdit = (): StateEdit | undefined => {
+          const present = catchUp(shared, caller);
+          const shares = restoredSharesRow(store.view(), shared);
+          const staying = rowsThatStay(present).concat(shares ?? [], lineage ?? []);
+          return editOf(kept(present, shared, caller), staying);
+        };
+        const replaceAll = () => keepingCharter(deps, () => replace(makeEdit()));
+        if (role.isPrimary) return restorePrimary(deps, shared, replaceAll, tables, regained);
         await replaceAll();
-        await deps.lineage.choose();
+        await deps.lineage.choose(regained);
       }),
     planning: async (snapshot, caller) => {
       await deps.barrier();
       requireIdentity(snapshot);
+      const caughtUp = catchUp(snapshot, caller);
       const steps = restorePlan({
         datacenter,
         present: store.view(),
         snapshot,
-        kept: kept(snapshot, caller),
+        caughtUp,
+        kept: kept(caughtUp, snapshot, caller),
         scope: role.isPrimary && hasJoined(snapshot, datacenter) ? 'copies' : 'all',
         primary: role.primaryDatacenter,
       });
@@ -77,12 +89,10 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
 }
 
 /** The rows that replace those of the snapshot, also in a datacenter that was set up by hand. */
-function rowsThatStay(present: StoreReader, snapshot: StoreReader): readonly SystemMetadataEntry[] {
-  const shares = restoredSharesRow(present, snapshot);
-  const lasting = systemMetadataEntries(present).result.filter(
+function rowsThatStay(present: StoreReader): readonly SystemMetadataEntry[] {
+  return systemMetadataEntries(present).result.filter(
     ({ Key }) => fateOf(Key).onSnapshotRestore === 'present-or-any',
   );
-  return [...(shares ? [shares] : []), ...lasting];
 }
 
 function editOf(

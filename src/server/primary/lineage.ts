@@ -1,12 +1,14 @@
 /**
  * Keeps the lineage of a datacenter or a site: the record of its epochs, one for each leader's term, and
  * of its identity as a primary. Neighbours compare it with what they have seen, and so notice a place
- * that has lost its disk or was rolled back. The record is written only once a neighbour has asked.
+ * that has lost its disk or was rolled back. In a datacenter that was set up by hand, the record is
+ * written only once a neighbour has asked.
  *
  * Only the actor `charter-record` calls the methods that write, or a restore that has suspended it.
  */
 
 import { ANONYMOUS_SECRET, anonymousToken } from '../../acl/builtin.ts';
+import { type Epochs, joinEpochs } from '../../federation/lineage/branch.ts';
 import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
 import {
   followedIn,
@@ -28,6 +30,7 @@ import {
   caConfiguration,
   federationStates,
   joinedPrimary,
+  systemMetadata,
 } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -59,7 +62,6 @@ export interface LineageDeps {
 export class LineageKeeper {
   readonly #deps: LineageDeps;
   #isRestoring = false;
-  #hasEpochEnded = false;
 
   constructor(deps: LineageDeps) {
     this.#deps = deps;
@@ -77,7 +79,7 @@ export class LineageKeeper {
   }
 
   /** Records that an operator has chosen the present history, so that all neighbours follow it. */
-  async choose(): Promise<void> {
+  async choose(regained: Epochs = []): Promise<void> {
     const { store, clock, datacenter } = this.#deps;
     const before = lineageIn(store.view());
     if (before === null) return;
@@ -85,7 +87,9 @@ export class LineageKeeper {
       Math.floor(clock.now()),
       readChosenAtMs(store.view(), datacenter) + 1,
     );
-    await this.#write({ ...before, ...this.#continuation(before), restoredAtMs });
+    const { clusterId, generation } = before;
+    const earlier = this.#history(before, regained);
+    await this.#write({ clusterId, generation, earlier, restoredAtMs });
   }
 
   /** Gives the primary's identity to a datacenter that a move has made the primary. Can be repeated. */
@@ -108,7 +112,7 @@ export class LineageKeeper {
    */
   get isSettled(): boolean {
     const { store, consensus } = this.#deps;
-    if (this.#hasEpochEnded) return false;
+    if (lineageIn(store.view())?.hasEnded) return false;
     return !this.#isRestoring && lineageIn(store.view())?.term === consensus.view().term;
   }
 
@@ -121,12 +125,15 @@ export class LineageKeeper {
   }
 
   /**
-   * Begins another epoch within a leader's term. No stamp is made until it is recorded, since that could
-   * name an index after the end of its epoch. Followers would make such stamps, so there must be none.
+   * Begins another epoch within a leader's term. A first write ends the present one, so that no server
+   * makes a stamp with an index after the end that the second write records.
    */
-  renew(): Promise<void> {
-    this.#hasEpochEnded = true;
-    return this.#beginEpoch();
+  async renew(): Promise<void> {
+    const { store, raftApply } = this.#deps;
+    const before = lineageIn(store.view());
+    if (before === null) return;
+    await writeRecord(raftApply, ROWS.lineage, { ...before, hasEnded: true });
+    await this.#beginEpoch();
   }
 
   /**
@@ -149,21 +156,22 @@ export class LineageKeeper {
 
   /**
    * Runs an operator's restore, and records that the secondaries are to follow its result. `restore`
-   * may resolve with a generation that the primary must have at least.
+   * may resolve with a generation that the primary must have at least. `regained` are the lost epochs
+   * that the snapshot brings back.
    */
-  async restoring(restore: () => Promise<number>): Promise<void> {
+  async restoring(restore: () => Promise<number>, regained: Epochs = []): Promise<void> {
     this.#isRestoring = true;
     try {
-      await this.#restoreAndRecord(restore);
+      await this.#restoreAndRecord(restore, regained);
     } finally {
       this.#isRestoring = false;
     }
   }
 
-  async #restoreAndRecord(restore: () => Promise<number>): Promise<void> {
+  async #restoreAndRecord(restore: () => Promise<number>, regained: Epochs): Promise<void> {
     const { store, clock, mayRecord } = this.#deps;
     const before = lineageIn(store.view());
-    const earlier = this.#history(before);
+    const earlier = this.#history(before, regained);
     const least = await restore();
     if (wasSecondary(store.view())) await this.#takeOver();
     const restored = lineageIn(store.view());
@@ -196,12 +204,16 @@ export class LineageKeeper {
 
   /**
    * The epochs so far, each with its last raft index. The latest one ends with its raft term, since
-   * clients may write before the next epoch is recorded.
+   * clients may write before the next epoch is recorded, or else before the write that has ended it.
    */
-  #history(lineage: Lineage | null): Lineage['earlier'] {
+  #history(lineage: Lineage | null, regained: Epochs = []): Epochs {
     if (lineage === null) return [];
-    const lastIndex = this.#deps.consensus.lastIndexUpTo(lineage.term);
-    return [...lineage.earlier, [lineage.epoch, lastIndex] as const].slice(-EPOCHS_MAX);
+    const { store, consensus } = this.#deps;
+    const ending = lineage.hasEnded && systemMetadata(store.view(), ROWS.lineage.name).result;
+    const lastIndex = ending ? ending.ModifyIndex - 1 : consensus.lastIndexUpTo(lineage.term);
+    return joinEpochs([...lineage.earlier, [lineage.epoch, lastIndex]], regained).slice(
+      -EPOCHS_MAX,
+    );
   }
 
   /**
@@ -259,7 +271,6 @@ export class LineageKeeper {
       epoch: Buffer.from(random.bytes(EPOCH_BYTES)).toString('hex'),
       term: consensus.view().term,
     });
-    this.#hasEpochEnded = false;
   }
 }
 

@@ -7,6 +7,7 @@
 import { changeIn, writeChange } from '../../federation/charter/change.ts';
 import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
 import { isNewer, isSameMove } from '../../federation/charter/order.ts';
+import type { Epochs } from '../../federation/lineage/branch.ts';
 import type { RestoredTables } from '../../federation/members/restoring.ts';
 import {
   type AclKind,
@@ -58,6 +59,7 @@ export async function restorePrimary(
   shared: StoreReader,
   replaceAll: () => Promise<void>,
   kept: () => RestoredTables | undefined,
+  regained: Epochs = [],
 ): Promise<void> {
   await deps.lineage.restoring(async () => {
     if (!hasJoined(shared, deps.datacenter)) {
@@ -66,7 +68,7 @@ export async function restorePrimary(
     }
     await takeCopies(deps, shared, kept());
     return (followedIn(shared)?.generation ?? 0) + 1;
-  });
+  }, regained);
 }
 
 /**

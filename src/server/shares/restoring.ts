@@ -5,13 +5,13 @@
  * and one whose shares are those of an image that is older than the snapshot.
  */
 
-import { findBranchIndex } from '../../federation/lineage/stamp.ts';
+import { findBranchIndex, readEpochs } from '../../federation/lineage/branch.ts';
 import type { WriteCommand } from '../../federation/replication/identity.ts';
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import { readableShares, type Share } from './records.ts';
 
 /** A yes was for the keys that a replica had then. It may have written others since. */
@@ -20,13 +20,13 @@ function withoutConsents(shares: readonly Share[]): readonly Share[] {
 }
 
 /** Whether the present shares stay. A damaged record is replaced by that of the snapshot. */
-function presentStay(present: StoreReader, snapshot: StoreReader): boolean {
+function presentStay(present: StoreView, snapshot: StoreView): boolean {
   const now = rowIn(present);
   if (now === null || readableShares(present) === undefined) return false;
   const thenIndex = rowIn(snapshot)?.ModifyIndex ?? 0;
   if (thenIndex <= now.ModifyIndex || readableShares(snapshot) === undefined) return true;
-  const branchIndex = findBranchIndex(present, snapshot);
-  return now.ModifyIndex > branchIndex || thenIndex <= branchIndex;
+  const branchIndex = findBranchIndex(readEpochs(present), readEpochs(snapshot));
+  return branchIndex === undefined || now.ModifyIndex > branchIndex || thenIndex <= branchIndex;
 }
 
 function rowIn(reader: StoreReader): SystemMetadataEntry | null {
@@ -35,8 +35,8 @@ function rowIn(reader: StoreReader): SystemMetadataEntry | null {
 
 /** The row of the shares after `snapshot restore`; `undefined` if the snapshot needs no change. */
 export function restoredSharesRow(
-  present: StoreReader,
-  snapshot: StoreReader,
+  present: StoreView,
+  snapshot: StoreView,
 ): SystemMetadataEntry | undefined {
   if (presentStay(present, snapshot)) return rowIn(present) ?? undefined;
   const [row, shares] = [rowIn(snapshot), readableShares(snapshot)];
@@ -52,7 +52,7 @@ export async function forgetConsents(reader: StoreReader, raftApply: WriteComman
 }
 
 /** For the plan of a restore: the shares that hold afterwards, and those of the snapshot that do not. */
-export function sharesAfterRestore(present: StoreReader, snapshot: StoreReader) {
+export function sharesAfterRestore(present: StoreView, snapshot: StoreView) {
   const named = (reader: StoreReader): readonly string[] =>
     (readableShares(reader) ?? []).flatMap(({ prefix, to }) =>
       to.map((name) => `${JSON.stringify(prefix)} in ${name}`),

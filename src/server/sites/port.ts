@@ -7,6 +7,7 @@
 
 import { FairShare } from '../../base/fair-share.ts';
 import type { ClientHello } from '../../federation/gateway/client-hello.ts';
+import { UnknownSites } from '../../federation/lineage/unknown-sites.ts';
 import {
   AcceptedOffer,
   challenge,
@@ -16,6 +17,7 @@ import {
 } from '../../federation/sites/handshake.ts';
 import { hubIn, siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
+import type { Warning } from '../../federation/status/warnings.ts';
 import type { TlsConfigurator } from '../../wire/tls/configurator.ts';
 import type { ByteStream, Network } from '../../world/world.ts';
 import type { ReadDeps } from '../endpoints/deps.ts';
@@ -40,10 +42,14 @@ export interface SitePort {
   serve(connection: ByteStream, hello: ClientHello): Promise<void>;
 }
 
-export function createSitePort(deps: SitePortDeps): SitePort {
+export function createSitePort(
+  deps: SitePortDeps,
+): SitePort & { listWarnings(): readonly Warning[] } {
   const { store, consensus, network } = deps;
   const strangers = new FairShare<{ stream: ByteStream }>(STRANGERS_MAX);
+  const unknown = new UnknownSites(deps.clock);
   return {
+    listWarnings: () => unknown.listWarnings(store.view(), deps.datacenter),
     takes: (hello) =>
       hello.alpn.includes(SITE_ALPN) ||
       linkedOwnerOf(store.view(), hello.serverName) !== undefined ||
@@ -63,7 +69,7 @@ export function createSitePort(deps: SitePortDeps): SitePort {
       const [from, place] = [connection.remote.address, { stream: connection }];
       for (const oldest of strangers.add(from, place)) oldest.stream.destroy();
       try {
-        await admit(deps, place);
+        await admit(deps, place, unknown);
       } catch (error) {
         place.stream.destroy();
         throw error;
@@ -83,7 +89,11 @@ function streamTo({ store, links }: SitePortDeps, serverName: string | null): By
   return direct === undefined ? link.open('mesh', owner) : link.open('mesh');
 }
 
-async function admit(deps: SitePortDeps, place: { stream: ByteStream }): Promise<void> {
+async function admit(
+  deps: SitePortDeps,
+  place: { stream: ByteStream },
+  unknown: UnknownSites,
+): Promise<void> {
   const { tls, network, clock, store, consensus, datacenter } = deps;
   const options = tls.incomingInsecure(HANDSHAKE_MS);
   if (options === undefined) throw new Error('there is no certificate to serve');
@@ -94,6 +104,7 @@ async function admit(deps: SitePortDeps, place: { stream: ByteStream }): Promise
   // A new leader may not have applied a removal yet.
   if (!consensus.view().readyForConsistentReads) return offer.refuse('later');
   const site = siteNamed(store.view(), claim.name);
+  if (site === undefined) unknown.noteClaim(claim.name);
   if (site === undefined || !claim.isSignedBy(site.key)) offer.refuse('unknown');
   else if (site.removed) offer.refuse('removed');
   else if (site.hub !== datacenter) offer.refuse('elsewhere');

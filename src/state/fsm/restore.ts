@@ -35,7 +35,7 @@ import { Store } from '../store/store.ts';
 import type { Table } from '../store/table.ts';
 import * as tables from '../store/tables.ts';
 import type { Transaction } from '../store/transaction.ts';
-import type { StoreReader } from '../store/view.ts';
+import type { StoreView } from '../store/view.ts';
 import { ACL_BOOTSTRAP_ROW } from '../store/write/acl.ts';
 import { nodeOf } from '../store/write/node.ts';
 import { keptService } from '../store/write/service.ts';
@@ -111,7 +111,7 @@ const SHARED_TYPES: ReadonlySet<number> = new Set([
 export async function checkState(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   measured?: (size: StoreSize) => void,
-): Promise<StoreReader> {
+): Promise<StoreView> {
   const store = new Store();
   const scale = createScale();
   const restorer = new Restorer(store, SHARED_TYPES, measured && scale.weigh);

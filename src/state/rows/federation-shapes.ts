@@ -162,6 +162,7 @@ export const StoredLineage = z.object({
   term: z.number(),
   earlier: z.readonly(z.array(z.readonly(z.tuple([z.string(), z.number()])))),
   restoredAtMs: z.number(),
+  hasEnded: z.exactOptional(z.literal(true)),
 });
 
 export const StoredNeighbour = z.object({

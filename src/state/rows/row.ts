@@ -16,7 +16,8 @@ export interface Fate {
   readonly triggersBackup: boolean;
   /**
    * Which version holds after `snapshot restore`. In a datacenter that `mobius start` has not set up,
-   * `present` and `present-or-own` are treated as `snapshot`.
+   * `present` and `present-or-own` are treated as `snapshot`. On an old image, the present rows first
+   * take the snapshot's later changes, in `lineage/catch-up.ts`.
    *
    * - `snapshot`: the snapshot's, as with users' data
    * - `present`: the present one; a row that only the snapshot has stays away

@@ -22,7 +22,7 @@
  */
 
 import * as z from 'zod/mini';
-import { Stamp } from '../lineage-stamp.ts';
+import { HostGap, Stamp } from '../lineage-stamp.ts';
 import {
   BATCH_MAX,
   COPIES_MAX,
@@ -120,6 +120,8 @@ const HostReport = z.object({
   servers: listOf(DIGEST, SERVERS_MAX),
   /** Set if this host was found to be a clone: the key digest of the gateway that found it. */
   refusedBy: z.optional(DIGEST),
+  /** With `refusedBy`, if this host was refused as an old image, and not for a rival that runs. */
+  gap: z.optional(HostGap),
   /** Only a spoke sends it, and not in earlier releases. */
   progress: z.optional(LogProgress),
 });
@@ -127,9 +129,9 @@ export type HostReport = Readonly<z.infer<typeof HostReport>>;
 
 /**
  * Describes two hosts that both run as the datacenter `of`: the refused clone, and the admitted
- * original. `admitted` is '' while the original has no tunnel.
+ * original. `admitted` is '' while the original has no tunnel. An old image has a `gap`.
  */
-const CopyReport = z.object({ of: NAME, refused: TEXT, admitted: TEXT });
+const CopyReport = z.object({ of: NAME, refused: TEXT, admitted: TEXT, gap: z.optional(HostGap) });
 export type CopyReport = Readonly<z.infer<typeof CopyReport>>;
 
 const MESSAGES = {
@@ -147,7 +149,12 @@ const MESSAGES = {
     lanes: z.optional(z.boolean()),
   }),
   /** The acceptor's answer in place of `hello`, if it does not admit the tunnel. */
-  refused: z.object({ type: z.literal('refused'), reason: TEXT, isCopy: z.optional(z.boolean()) }),
+  refused: z.object({
+    type: z.literal('refused'),
+    reason: TEXT,
+    isCopy: z.optional(z.boolean()),
+    gap: z.optional(HostGap),
+  }),
   /** The sender is shutting down. Open streams continue, and new ones must take another path. */
   leaving: z.object({ type: z.literal('leaving') }),
   /** From a spoke: its log has grown since its greeting. */

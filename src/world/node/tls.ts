@@ -99,7 +99,7 @@ export async function tlsServer(
   const sessions = contexts.serverSessions(options);
   const server = sessions.borrowServer() ?? serverOf(options, sessions, stream);
   const carrier = takeForHandshake(stream);
-  const socket = await accept(server, carrier, options.handshakeTimeoutMs);
+  const socket = await accept(server, carrier, options);
   // After a timeout the server may still report the failed handshake, so it is not used again.
   if (!(socket instanceof TlsError && socket.failure === 'timeout')) sessions.returnServer(server);
   if (socket instanceof TlsError) throw socket;
@@ -218,13 +218,23 @@ function orBadIdentity<T>(stream: ByteStream, make: () => T): T {
   }
 }
 
-function accept(server: Server, socket: Socket, timeoutMs: number): Promise<TLSSocket | TlsError> {
+function accept(
+  server: Server,
+  socket: Socket,
+  options: TlsServerOptions,
+): Promise<TLSSocket | TlsError> {
+  const { handshakeTimeoutMs: timeoutMs } = options;
   return new Promise((resolve) => {
+    let refused: TlsError['certificate'];
     const settle = (outcome: TLSSocket | TlsError): void => {
       clearTimeout(timer);
       server.removeAllListeners('secureConnection');
       server.removeAllListeners('tlsClientError');
-      if (outcome instanceof TlsError) socket.destroy();
+      server.removeAllListeners('keylog');
+      if (outcome instanceof TlsError) {
+        outcome.certificate = refused;
+        socket.destroy();
+      }
       resolve(outcome);
     };
     const timer = setTimeout(() => settle(handshakeTimeout(timeoutMs)), timeoutMs);
@@ -232,6 +242,14 @@ function accept(server: Server, socket: Socket, timeoutMs: number): Promise<TLSS
     server.once('tlsClientError', (error: Error, secure: TLSSocket) =>
       settle(clientRefusal(secure) ?? readTlsError(error, 'handshake')),
     );
+    if (options.describesRefused) {
+      // Node discards a refused certificate before it reports the error. Only this event has the socket earlier.
+      server.once('keylog', (_, secure: TLSSocket) =>
+        secure.prependOnceListener('secure', () => {
+          if (!secure.destroyed) refused = summaryOf(secure.getPeerCertificate());
+        }),
+      );
+    }
     server.emit('connection', socket);
   });
 }

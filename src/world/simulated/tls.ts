@@ -128,6 +128,7 @@ export function tlsServer(
         const client = readCertificates(clientPem);
         const now = deps.clock.now();
         const refusal = refuseChain(client, options.caPem, CLIENT_AUTH, 'client', now);
+        if (refusal && options.describesRefused) refusal.certificate = client[0];
         if (refusal) return side.refuse(BAD_CERTIFICATE, refusal);
         return side.succeed({ ...facts, peer: factsOf(client, options.caPem) }, options);
       });

@@ -71,7 +71,7 @@ test.each<[string, LinkFault, string, string]>([
     'site.certificate',
     dialed(new TlsError('untrusted', 'unknown authority')),
     'The server at 10.0.0.1:8443 has no certificate of the hub hub (unknown authority).',
-    `Check the clock of this host, and that no proxy ends TLS. If hub was set up again, or has rotated more than 16 times since, ${INVITE}`,
+    `Check the clock of this host, and that no proxy ends TLS. If hub runs on an image from before a rotation, restore a later backup there. If hub was set up again, or has rotated more than 16 times since, ${INVITE}`,
   ],
   [
     'site.hub-unreachable',

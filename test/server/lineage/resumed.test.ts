@@ -50,18 +50,19 @@ async function resumeAfter(standstillMs: number, serverIds: readonly string[]) {
   return { before, after: peekStamp() };
 }
 
-test('an image is noticed although it has written more than it lost, and a pause is not', async () => {
-  const { before, after } = await resumeAfter(DAY_MS, ['one']);
-  const judge = (changeIndex: number) => judgeHistory({ ...before, changeIndex }, after, 'current');
-  expect(judge(before.appliedIndex + 1)).toBe('went-back');
-  expect(judge(before.appliedIndex)).toBe('continues');
-  expect(after.earlier).toHaveLength(1);
-});
+test.each([[['one']], [['one', 'two', 'three']]])(
+  'an image of %j is noticed although it has written more than it lost, and a pause is not',
+  async (serverIds) => {
+    const { before, after } = await resumeAfter(DAY_MS, serverIds);
+    const judge = (changeIndex: number) =>
+      judgeHistory({ ...before, changeIndex }, after, 'current');
+    expect(judge(before.appliedIndex + 1)).toBe('went-back');
+    expect(judge(before.appliedIndex)).toBe('continues');
+    expect(after.earlier).toHaveLength(1);
+  },
+);
 
-test.each([
-  [30 * SECOND_MS, ['one']],
-  [DAY_MS, ['one', 'two', 'three']],
-])('the epoch stays after %i ms with the servers %j', async (standstillMs, serverIds) => {
-  const { before, after } = await resumeAfter(standstillMs, serverIds);
+test('the epoch stays after half a minute', async () => {
+  const { before, after } = await resumeAfter(30 * SECOND_MS, ['one']);
   expect(after.epoch).toBe(before.epoch);
 });

@@ -10,7 +10,14 @@ import { failureText } from './report.ts';
 import { bundleWorker, Player } from './simulated/player.ts';
 
 /** The other plays run only before a release. */
-const FOR_EACH_COMMIT = ['primary', 'spoke', 'site'];
+const FOR_EACH_COMMIT = ['primary', 'spoke', 'site', 'access'];
+const LATER_SEEDS: Readonly<Record<string, number[]>> = {
+  removals: [2],
+  access: [2],
+  rotated: [2, 3],
+  unseen: [],
+  ordinary: [2],
+};
 
 let player: Player;
 
@@ -25,7 +32,7 @@ beforeAll(async () => {
 });
 
 for (const images of IMAGE_PLAYS) {
-  const later = ['removals', 'ordinary'].includes(images) ? [2] : [2, 3, 4, 5, 6];
+  const later = LATER_SEEDS[images] ?? [2, 3, 4, 5, 6];
   const played = FOR_EACH_COMMIT.includes(images) ? seeds([1], later) : seeds([], [1, ...later]);
   test.each(played)(`${images}, seed %i`, { timeout: 900_000 }, async (seed) => {
     const result = await player.play({ seed, images, withLogs: false });

@@ -12,7 +12,7 @@
  *     --lasting         play faults that stay, and demand that the healthy hosts go on working
  *     --leader NAME     like --lasting, but plays only this lasting fault, on the primary's leader;
  *                       may be repeated
- *     --images NAME     play old images: primary, hub, spoke, site, removals or ordinary
+ *     --images NAME     play old images: primary, hub, spoke, site, removals, access, rotated, unseen or ordinary
  *     --bug NAME        plant a bug of ../mutants first
  */
 

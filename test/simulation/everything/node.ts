@@ -37,6 +37,7 @@ export class Node implements NodePlan {
   /** The number of reasons for which it is kept off. */
   #holds = 0;
   #isRetired = false;
+  #nextFlags: readonly string[] = [];
 
   constructor(scene: Scene, plan: NodePlan, host = scene.stage.host(plan.name)) {
     this.#scene = scene;
@@ -91,6 +92,7 @@ export class Node implements NodePlan {
     void process.ready.then((isReady) => {
       this.isReady = isReady;
       if (isReady) this.refusal = undefined;
+      if (isReady && flags === this.#nextFlags) this.#nextFlags = [];
     });
     void process.ended.then(() => {
       this.isReady = false;
@@ -106,13 +108,19 @@ export class Node implements NodePlan {
   }
 
   async #keepRunning(): Promise<void> {
-    for (let process = this.#process; process; process = await this.#start([])) {
+    for (let process = this.#process; process; process = await this.#start(this.#nextFlags)) {
       const outcome = await process.ended;
       if (outcome.exit === 0 || outcome.exit === KILLED) continue;
       if (this.refusal === undefined) this.#scene.say(`${this.name} ends: ${outcome.stderr}`);
       this.refusal = outcome;
       await this.#scene.stage.pause(RESTART_MS);
     }
+  }
+
+  /** Kills the node, and starts it with these flags until it has been ready once. */
+  restartWith(flags: readonly string[]): void {
+    this.#nextFlags = flags;
+    this.host.signal('SIGKILL');
   }
 
   /** From now on the node is not started, until the result is called. */

@@ -195,10 +195,15 @@ test.each(seeds([1]))(
     await spare.start();
     await simulation.run(10 * SECOND_MS);
     expect((await hub.ask(token, 'PUT', '/v1/kv/who?dc=shop', 'lost')).status).toBe(500);
-    expect((await lab.copyWarnings())[0]?.Cause).toContain(`now, and shop-1 at ${SPARE} `);
+    for (const at of [hub, spare]) {
+      const kinds = (await lab.status(at)).Warnings.map(({ Fault }) => Fault?.ID);
+      expect(kinds).toContain('lineage.went-back');
+      expect(kinds).not.toContain('server.cloned');
+    }
     await shop.start();
     await lab.isWhole();
     expect(await answers()).toEqual(['later']);
+    expect((await lab.copyWarnings())[0]?.Cause).toContain(`, and shop-1 at ${SPARE} `);
 
     // The operator prefers the image. That lasts through its restart, and the original stays out.
     for (const one of [shop, spare]) one.crash();

@@ -1,7 +1,7 @@
 /** The problem of a datacenter or a site that has gone back in time. Both it and its neighbours report it. */
 
-import { mobius } from '../../../base/shell/command.ts';
-import { advice } from '../../../base/shell/remedy.ts';
+import { mobius, runAt } from '../../../base/shell/command.ts';
+import { advice, type Remedy } from '../../../base/shell/remedy.ts';
 import { problem, type Values } from '../declaration.ts';
 import { listed } from '../words.ts';
 
@@ -17,35 +17,74 @@ const GAP = {
   until: 'text?',
   connected: 'texts?',
   connectedCount: 'count',
+  /** Set for the only server of a spoke, which has no tunnel meanwhile. */
+  isRefused: 'flag',
+  /** The secondaries that have stopped replicating. */
+  stopped: 'texts?',
+  stoppedCount: 'count',
+  /** What shows the revert. Only a stamp comes from a host that has proved its name. */
+  sign: ['stamp', 'unknown-site', 'former-ca'],
 } as const;
 
 function describeGap(gap: Values<typeof GAP>): string {
-  const { datacenter, place, since, until, connected } = gap;
+  const { datacenter, place, connected, stopped } = gap;
   const witnesses = listed(gap.witnesses, gap.witnessCount);
+  if (gap.sign === 'unknown-site') {
+    return `${place} may have gone back in time, as on an old image of its disk: it refuses callers that claim to be its sites, and that it does not know: ${witnesses}. Anybody can claim that. If it is true, removals and denials since the image may be undone.`;
+  }
+  if (gap.sign === 'former-ca') {
+    return `${place} may have gone back in time, to before a rotation: it is offline, and ${datacenter} refuses a host whose certificate names a replaced certificate authority of ${place}. ${datacenter} keeps the keys and backups that it has of ${place}.`;
+  }
   const isOwn = place === datacenter;
   const sentences = [
     `${place} has gone back in time, as on an old image of its disk: it lacks changes that were seen by ${witnesses}.`,
     gap.isClaim && 'Only untrusted sites say so.',
-    since === ''
-      ? `They were last seen at ${until}, and it is not known when they began.`
-      : `They were made after ${since}, and last seen at ${until}.`,
+    describeTimes(gap),
     'Removals and denials of that time may be undone.',
     connected.length > 0 && `Connected since: ${listed(connected, gap.connectedCount)}.`,
+    gap.isRefused && `The tunnel of ${place} is refused meanwhile.`,
+    stopped.length > 0 && `Replication has stopped in ${listed(stopped, gap.stoppedCount)}.`,
     !isOwn && `${datacenter} keeps the keys and backups that it has of ${place}.`,
   ];
   return sentences.filter(Boolean).join(' ');
 }
 
+function describeTimes({ since, until }: Values<typeof GAP>): string {
+  if (until === '') {
+    return since === '' ? 'It is not known when they were made.' : `They were made after ${since}.`;
+  }
+  return since === ''
+    ? `They were last seen at ${until}, and it is not known when they began.`
+    : `They were made after ${since}, and last seen at ${until}.`;
+}
+
+function adviseOnGap({ place, sign, isRefused, stopped: [secondary] }: Values<typeof GAP>): Remedy {
+  if (sign === 'unknown-site') {
+    return advice`If you had invited these sites, restore a backup of ${place} from after they joined, or invite them again and repeat your removals and denials. Otherwise accept this warning.`;
+  }
+  if (sign === 'former-ca') {
+    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Otherwise restore a backup of ${place} from after the rotation. No consent makes a replaced authority valid again.`;
+  }
+  const accept = mobius('federation accept-revert', {}, place);
+  const consent = isRefused
+    ? advice`${runAt({ datacenter: place }, accept)} on its host`
+    : advice`${accept}`;
+  const fromSecondary =
+    secondary === undefined
+      ? []
+      : advice` Without a backup, ${runAt({ datacenter: secondary }, mobius('operator join-primary'))} in ${secondary} says how to restore what that has replicated.`;
+  return advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes, and then check that what you had revoked is gone.${fromSecondary} To go on without them, run ${consent}, which first lists what is given up.`;
+}
+
 export const LINEAGE_PROBLEMS = {
   'lineage.went-back': problem({
     means:
-      'a datacenter or a site [lacks changes](../concepts/lineage.md) that a neighbour has seen',
-    health: 'warning',
+      'a datacenter or a site [lacks changes](../concepts/lineage.md) that a neighbour has seen; critical if that stops the replication of a secondary',
+    health: 'varies',
     fields: GAP,
-    event: ['place', 'until'],
+    event: ['place', 'until', 'sign'],
     follows: [],
     cause: describeGap,
-    remedy: ({ place }) =>
-      advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes, and then check that what you had revoked is gone. To go on without them, run ${mobius('federation accept-revert', {}, place)}, which first lists what is given up.`,
+    remedy: adviseOnGap,
   }),
 };

@@ -248,6 +248,7 @@ export const PATH_PROBLEMS = {
       account: 'text?',
       endsAtRelay: 'flag',
       isRefusedAsCopy: 'flag',
+      isRefusedAsImage: 'flag',
     },
     follows: [BEYOND_RELAY],
     cause: ({ from, to, why, address, error, relays, account }) =>
@@ -262,7 +263,10 @@ export const PATH_PROBLEMS = {
         // Servers of earlier releases recognise this sentence.
         'beyond-relay': `${from} reaches ${relays.join(' or ')}, but there the way to ${to} ends.`,
       })[why],
-    remedy({ datacenter, from, to, isRefusedAsCopy }) {
+    remedy({ datacenter, from, to, isRefusedAsCopy, isRefusedAsImage }) {
+      if (isRefusedAsImage) {
+        return advice`Follow the remedy of lineage.went-back, which ${runAt({ datacenter: from }, mobius('status'))} shows in ${from}.`;
+      }
       if (isRefusedAsCopy) {
         return advice`Run ${runAt({ datacenter }, mobius('status'))} in ${datacenter}, which names the hosts that run as ${from}.`;
       }

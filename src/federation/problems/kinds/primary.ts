@@ -108,7 +108,8 @@ export const PRIMARY_PROBLEMS = {
   }),
   'primary.rolled-back': problem({
     ...OF_CONFLICT,
-    means: 'the primary runs on an old copy of its data',
+    means:
+      'the primary runs on an old copy of its data; the status shows `lineage.went-back` instead once the two have compared stamps',
     fields: REFUSED,
     cause: rolledBack,
     remedy: restoring,

@@ -121,7 +121,7 @@ export const SITE_PROBLEMS = {
     cause: ({ peer, address, error }) =>
       `The server at ${address} has no certificate of the hub ${peer} (${error}).`,
     remedy: ({ datacenter, peer }) =>
-      advice`Check the clock of this host, and that no proxy ends TLS. If ${peer} was set up again, or has rotated more than 16 times since, ${inviteAgain(datacenter)}`,
+      advice`Check the clock of this host, and that no proxy ends TLS. If ${peer} runs on an image from before a rotation, restore a later backup there. If ${peer} was set up again, or has rotated more than 16 times since, ${inviteAgain(datacenter)}`,
   }),
   'site.hub-unreachable': problem({
     ...DIAL_FAILED,

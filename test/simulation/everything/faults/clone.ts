@@ -1,9 +1,11 @@
 /** The disk image of the only server of a spoke is started a second time, in another network. */
 
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
+import { problemsAt, textOfProblems } from '../checks/status.ts';
 import { Node } from '../node.ts';
 import { serve } from '../operations/expose.ts';
-import { type Scene, serversOf } from '../scene.ts';
+import { nodeAt } from '../operator.ts';
+import { type Scene, serversOf, Violation } from '../scene.ts';
 import { cutBothWays } from './cut.ts';
 import { onHost } from './victim.ts';
 
@@ -38,12 +40,47 @@ export const clone = onHost(async (original, scene) => {
 }, isOnlyServerOfSpoke);
 
 /**
- * A copy that lacks nothing that the primary has seen looks like a restart, as the manual says. So the
- * primary first sees the restarted original. From then on, the hubs may be off or be restored.
+ * The copy starts whether or not a hub runs. If the primary has seen the restarted original, the copy must
+ * never get a write. Otherwise it may look like a restart, and must be reported once both have connected.
  */
 async function startLater(scene: Scene, original: Node, copy: Node): Promise<void> {
   const doesPrimaryRun = () => serversOf(scene.primary).some(({ isReady }) => isReady);
-  if (!(await runsUndisturbed(scene, original, doesPrimaryRun, STAMPED_MS))) return;
+  let missedAtMs = 0;
+  const watchPrimary = (): boolean => {
+    if (!doesPrimaryRun()) missedAtMs = scene.stage.nowMs();
+    return true;
+  };
+  if (!(await runsUndisturbed(scene, original, watchPrimary, STAMPED_MS))) return;
+  const fromMs = scene.stage.nowMs();
+  await runBoth(scene, original, copy);
+  if (fromMs - missedAtMs >= STAMPED_MS) return;
+  if (await runsUndisturbed(scene, original, doesPrimaryRun, HEAD_START_MS)) {
+    await demandTwoHosts(scene, original);
+  }
+  if (await keepOriginal(scene, original, copy)) {
+    scene.losses.push({ datacenter: original.datacenter, fromMs, untilMs: scene.stage.nowMs() });
+  }
+}
+
+export async function demandTwoHosts(scene: Scene, { datacenter }: Node): Promise<void> {
+  const problems = await problemsAt(scene, nodeAt(scene, scene.primary));
+  if (problems.some(({ Key }) => Key === `server.cloned:${datacenter.name}`)) return;
+  throw new Violation(
+    `Two hosts run as ${datacenter.name} unreported:\n${textOfProblems(problems)}`,
+  );
+}
+
+/** Follows the remedy of `server.cloned`, and resolves with whether the copy had taken the original's place. */
+export async function keepOriginal(scene: Scene, original: Node, copy: Node): Promise<boolean> {
+  copy.retire();
+  const record = await original.host.files.read(`${original.dataDir}/federation/node.json`);
+  if (!record?.includes('refusedAsCopyBy')) return false;
+  scene.say(`${original.host.name} is taken for the copy, and is started with -take-over.`);
+  original.restartWith(['-take-over']);
+  return true;
+}
+
+async function runBoth(scene: Scene, original: Node, copy: Node): Promise<void> {
   for (const route of scene.routes) if (route.to === original) serve({ ...route, to: copy });
   scene.say(`${copy.host.name} starts.`);
   original.freshCopy = copy;

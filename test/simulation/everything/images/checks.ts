@@ -1,11 +1,12 @@
 /** What the plays of old images demand of keys and of the status. */
 
-import { problemsAt } from '../checks/status.ts';
+import { problemsAt, textOfProblems } from '../checks/status.ts';
 import type { Node } from '../node.ts';
 import { answerOf } from '../operator.ts';
 import { type Datacenter, type Scene, Violation } from '../scene.ts';
 
 export const WENT_BACK = 'lineage.went-back';
+const OTHER_KINDS = ['server.cloned', 'primary.rolled-back', 'copy.stopped.identity'];
 
 export async function hasKey(scene: Scene, place: Datacenter, key: string): Promise<boolean> {
   return (await answerOf(scene, place, { path: `/v1/kv/${key}?consistent` })).status === 200;
@@ -26,13 +27,14 @@ export async function untilKey(
   }
 }
 
-/** Resolves with the cause of the problem in the status of `at` that fits `pattern`. */
-export async function demandProblem(scene: Scene, at: Node, pattern: RegExp): Promise<string> {
-  const causes = (await problemsAt(scene, at)).map(({ Cause }) => Cause);
-  const cause = causes.find((one) => pattern.test(one));
-  if (cause === undefined) {
-    throw new Violation(`The status of ${at.host.name} lacks ${pattern}:\n${causes.join('\n')}`);
+/** The status of `at` must show a revert whose cause fits `pattern`, and not under another kind too. */
+export async function demandRevert(scene: Scene, at: Node, pattern: RegExp): Promise<void> {
+  const problems = await problemsAt(scene, at);
+  const isShown = problems.some(({ Kind, Cause }) => Kind === WENT_BACK && pattern.test(Cause));
+  if (!isShown || problems.some(({ Kind }) => OTHER_KINDS.includes(Kind))) {
+    throw new Violation(
+      `${at.host.name} must show ${pattern} as ${WENT_BACK} alone:\n${textOfProblems(problems)}`,
+    );
   }
-  scene.say(`${at.host.name} shows: ${cause}`);
-  return cause;
+  scene.say(textOfProblems(problems));
 }

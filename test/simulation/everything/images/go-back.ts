@@ -3,9 +3,9 @@
 import { SECOND_MS } from '../../../../src/base/time.ts';
 import { untilHealed } from '../checks/healing.ts';
 import { Node } from '../node.ts';
-import { answerOf, ask, demand, insist, nodeAt, setUp } from '../operator.ts';
+import { answerOf, ask, demand, insist, nodeAt } from '../operator.ts';
 import { type Datacenter, type Scene, Violation } from '../scene.ts';
-import { demandProblem, hasKey, untilKey } from './checks.ts';
+import { demandRevert, hasKey, untilKey } from './checks.ts';
 import { cutNodes, powerOff, takeImage, writeImage } from './image.ts';
 
 /** In this time neighbours have compared their histories, also a hub with a spoke that has just connected. */
@@ -39,6 +39,8 @@ export async function sendBack(
   const snapshot = `${original.host.home}/${scene.number()}.snap`;
   const image = await takeImage(original);
   await insist(scene, place, ['kv put', key, '1']);
+  // A secondary that has replicated this stops when its primary goes back.
+  await insist(scene, place, ['intention create', '-deny', `caller${scene.number()}`, 'stock']);
   await untilKey(scene, replicas, key, 'there');
   await insist(scene, place, ['snapshot save', snapshot]);
   await scene.stage.pause(COMPARED_MS);
@@ -99,12 +101,10 @@ async function watchOldImage(
       throw new Violation(`${replica.name} has deleted the last copy of ${key} without consent.`);
     }
   }
-  const pattern = isSpoke
-    ? /taken for a (second )?copy/
-    : new RegExp(`${name} has gone back in time`);
+  const pattern = new RegExp(`${name} has gone back in time`);
   const witnesses = old.datacenter === scene.primary ? replicas : [scene.primary];
   for (const at of [old, ...witnesses.map((one) => nodeAt(scene, one))]) {
-    await demandProblem(scene, at, pattern);
+    await demandRevert(scene, at, pattern);
   }
 }
 
@@ -112,14 +112,9 @@ async function watchOldImage(
 async function applyRemedy(scene: Scene, old: Node, snapshot: string | undefined): Promise<void> {
   const { datacenter } = old;
   if (snapshot !== undefined) await insist(scene, old, ['snapshot restore', snapshot]);
-  if (datacenter.kind === 'spoke') {
-    old.retire();
-    const chosen = new Node(scene, old, old.host);
-    datacenter.nodes = [chosen];
-    await setUp(scene, chosen, ['-take-over']);
-  } else if (snapshot === undefined) {
+  else {
     const line = ['federation accept-revert', '-yes', datacenter.name] as const;
-    const { stdout } = await insist(scene, scene.primary, line);
+    const { stdout } = await insist(scene, datacenter.kind === 'spoke' ? old : scene.primary, line);
     scene.say(stdout);
     const listsShare =
       datacenter.kind === 'site' || stdout.includes(`kv export ${datacenter.name}/`);

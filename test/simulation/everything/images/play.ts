@@ -2,16 +2,19 @@
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
 import { untilHealed } from '../checks/healing.ts';
+import { demandTwoHosts, keepOriginal } from '../faults/clone.ts';
+import { Node } from '../node.ts';
 import { backUpNow, sendCopies } from '../operations/back-up.ts';
 import { addDatacenter, addNode, found } from '../operations/join.ts';
 import { recordPrimary } from '../operations/promote.ts';
 import { removeDatacenter } from '../operations/remove.ts';
 import { loseAndRestore } from '../operations/restore.ts';
-import { ask, insist, nodeAt } from '../operator.ts';
+import { ask, demand, insist, nodeAt } from '../operator.ts';
 import { type Datacenter, type Scene, Violation } from '../scene.ts';
-import { demandProblem, untilKey, WENT_BACK } from './checks.ts';
+import { playAccess, playRotated } from './access.ts';
+import { demandRevert, untilKey, WENT_BACK } from './checks.ts';
 import { COMPARED_MS, CONNECTED_MS, type Journey, sendBack } from './go-back.ts';
-import { powerOff, takeImage, writeImage } from './image.ts';
+import { cutNodes, powerOff, takeImage, writeImage } from './image.ts';
 
 const PLAYS = {
   primary: (scene) => playKind(scene, 'primary'),
@@ -19,6 +22,9 @@ const PLAYS = {
   spoke: (scene) => playKind(scene, 'spoke'),
   site: (scene) => playKind(scene, 'site'),
   removals: playRemovals,
+  access: async (scene) => playAccess(scene, await foundEast(scene)),
+  rotated: async (scene) => playRotated(scene, await foundEast(scene)),
+  unseen: playUnseenCopy,
   ordinary: playOrdinaryDays,
 } satisfies Record<string, (scene: Scene) => Promise<void>>;
 
@@ -78,14 +84,33 @@ async function playRemovals(scene: Scene): Promise<void> {
   start();
   await scene.stage.pause(CONNECTED_MS + COMPARED_MS);
   const connected = witness.kind === 'site' ? removed : witness;
-  await demandProblem(
-    scene,
-    hub,
-    new RegExp(`may be undone. Connected since: .*${connected.name}`),
-  );
+  await demandRevert(scene, hub, new RegExp(`may be undone. Connected since: .*${connected.name}`));
   await insist(scene, hub, ['federation accept-revert', '-yes', 'east']);
   if (witness.kind === 'site') await removeDatacenter(scene, removed);
   await untilHealed(scene);
+}
+
+/** The hub is off while a spoke is copied and goes on, and then meets the copy first. It cannot know better. */
+async function playUnseenCopy(scene: Scene): Promise<void> {
+  const east = await foundEast(scene);
+  const spoke = await addDatacenter(scene, 'spoke');
+  await shareOwnPrefix(scene, spoke, [east]);
+  await untilHealed(scene);
+  const original = nodeAt(scene, spoke);
+  const copy = new Node(scene, original, scene.stage.host('copy'));
+  cutNodes(scene, [copy], [original]);
+  const startHub = powerOff(east.nodes);
+  await writeImage(copy, await takeImage(original));
+  await insist(scene, original, ['kv put', `${spoke.name}/unseen`, '1']);
+  const startOriginal = powerOff([original]);
+  startHub();
+  scene.beside(copy.setUp([`-address=${copy.host.address}`]));
+  await scene.stage.pause(CONNECTED_MS).then(startOriginal);
+  await scene.stage.pause(COMPARED_MS);
+  await demandTwoHosts(scene, original);
+  demand(await keepOriginal(scene, original, copy), 'the second host does not know of its refusal');
+  await untilHealed(scene);
+  await untilKey(scene, [spoke, east], `${spoke.name}/unseen`, 'there');
 }
 
 async function playOrdinaryDays(scene: Scene): Promise<void> {
@@ -119,6 +144,11 @@ async function playOrdinaryDays(scene: Scene): Promise<void> {
   await writeImage(oneOfThree, image);
   start();
   await goOn();
+  for (const { host } of [...east.nodes, ...west.nodes]) {
+    // A clock that jumps ahead makes a leader begin another epoch.
+    const setBack = host.shiftClock(90 * SECOND_MS);
+    await scene.stage.pause(5 * SECOND_MS).then(setBack);
+  }
   await loseAndRestore(scene, small, backedUpMs);
   for (const next of [west, east]) {
     await insist(scene, next, ['federation promote', '-yes', next.name]);

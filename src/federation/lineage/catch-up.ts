@@ -1,0 +1,154 @@
+/**
+ * `snapshot restore` keeps the present members, permits and secrets, because they are newer than the
+ * snapshot's. On an old image they are older. This file computes the present that such a place would have
+ * if it had not gone back, and the restore then applies its usual rules to that.
+ *
+ *     common past ---+--- lost changes --- snapshot
+ *                    +--- changes since the revert --- present
+ *
+ * The index of a row tells on which side it was written. A change since the revert stays. Every other
+ * row is created, changed or deleted as in the snapshot.
+ */
+
+import type { ACLPolicy, ACLToken } from '../../model/acl/acl.ts';
+import { hostUseOf } from '../../model/acl/host-access.ts';
+import { purposeOf } from '../../model/acl/token-purpose.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
+import { fateOf, ROWS } from '../../state/rows/table.ts';
+import { policyByName } from '../../state/store/read/acl.ts';
+import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
+import { Store } from '../../state/store/store.ts';
+import type { Table } from '../../state/store/table.ts';
+import * as tables from '../../state/store/tables.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
+import type { RestoredTables } from '../members/restoring.ts';
+import { merged, sharedSecretsIn } from '../secrets/shared-secrets.ts';
+import { provesSuccession } from '../secrets/succession.ts';
+import { findBranchIndex, readEpochs } from './branch.ts';
+import { readNeighbour } from './records.ts';
+
+export interface CatchUp {
+  readonly datacenter: string;
+  readonly present: StoreView;
+  readonly snapshot: StoreView;
+  /** The secret of the token with which the operator restores. That token is not deleted here. */
+  readonly caller: string;
+}
+
+interface Branches extends CatchUp {
+  readonly branchIndex: number;
+}
+
+interface Indexed {
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+/** Returns `present` itself unless the snapshot has lost changes, and else only the tables that a restore keeps. */
+export function catchUpPresent(given: CatchUp): StoreReader {
+  const { present, snapshot, caller } = given;
+  const branchIndex = findBranchIndex(readEpochs(present), readEpochs(snapshot));
+  if (branchIndex === undefined) return dropPermitsOfImage(given);
+  const branches = { branchIndex, ...given };
+  // Every datacenter has a token with which to restore, and must not replace the keys of another.
+  const isOwn = hasOwnAuthority(given);
+  const takesAccess = (row: ACLPolicy | ACLToken): boolean => isOwn || isOfPermit(row);
+  const policies = mergeTable(branches, tables.aclPoliciesTable, takesAccess);
+  return buildReader({
+    metadata: isOwn ? mergeMetadata(branches) : present.scan(tables.systemMetadataTable, ''),
+    // Both sides may have created a policy of one name.
+    policies: [...new Map(policies.map((one) => [one.Name.toLowerCase(), one])).values()],
+    tokens: mergeTable(
+      branches,
+      tables.aclTokensTable,
+      (token) => takesAccess(token) && token.SecretID !== caller,
+    ),
+    federationStates: mergeTable(branches, tables.federationStatesTable, () => isOwn),
+  });
+}
+
+function hasOwnAuthority({ datacenter, present, snapshot }: CatchUp): boolean {
+  const now = checkedRecordIn(present, ROWS.authority);
+  const then = checkedRecordIn(snapshot, ROWS.authority);
+  if (now?.keyPem === then?.keyPem) return true;
+  return now !== null && then !== null && provesSuccession(datacenter, then, now.certPem);
+}
+
+function isOfPermit(row: ACLPolicy | ACLToken): boolean {
+  return hostUseOf(purposeOf(row)) !== undefined;
+}
+
+/** Rows for which `follows` is false stay as they are in the present. The present rows come last. */
+function mergeTable<Row extends Indexed>(
+  { present, snapshot, branchIndex }: Branches,
+  table: Table<Row>,
+  follows: (row: Row) => boolean,
+): readonly Row[] {
+  const findIn = (reader: StoreReader, row: Row) => reader.first(table, table.key(row));
+  const created = snapshot
+    .scan(table, '')
+    .filter((row) => row.CreateIndex > branchIndex && follows(row) && !findIn(present, row));
+  const remaining = present.scan(table, '').flatMap((row) => {
+    if (row.ModifyIndex > branchIndex) {
+      // A second restore, of a still later snapshot, must not count this change to the common past.
+      return [{ ...row, ModifyIndex: Math.max(row.ModifyIndex, snapshot.appliedIndex + 1) }];
+    }
+    const later = follows(row) ? findIn(snapshot, row) : row;
+    return later === undefined ? [] : [later];
+  });
+  return [...created, ...remaining];
+}
+
+function mergeMetadata(branches: Branches): readonly SystemMetadataEntry[] {
+  const { present, snapshot } = branches;
+  const table = tables.systemMetadataTable;
+  // What no restore takes from a backup does not return. An invitation may have been used since.
+  const follows = (row: SystemMetadataEntry): boolean =>
+    fateOf(row.Key).forgottenOn !== 'new-servers' || Boolean(present.first(table, table.key(row)));
+  // The entries of these two rows have versions, so the changes of both sides can stay.
+  const { sites, ...secrets } = merged(sharedSecretsIn(present), sharedSecretsIn(snapshot));
+  const records = new Map<string, object>([
+    [ROWS.sharedSecrets.name, secrets],
+    [ROWS.sites.name, { ...checkedRecordIn(present, ROWS.sites), sites }],
+  ]);
+  return mergeTable(branches, table, follows).map((row) =>
+    records.has(row.Key) ? { ...row, Value: JSON.stringify(records.get(row.Key)) } : row,
+  );
+}
+
+/**
+ * For a primary that is restored from a secondary which has seen its lost changes. The indexes of that
+ * snapshot say nothing here, so it can only end the permits of the image that it lacks.
+ */
+function dropPermitsOfImage({ datacenter, present, snapshot }: CatchUp): StoreReader {
+  const stamp = readNeighbour(snapshot, datacenter).seen?.stamp;
+  if (stamp === undefined) return present;
+  const seen = [...stamp.earlier, [stamp.epoch, stamp.changeIndex] as const];
+  const branchIndex = findBranchIndex(readEpochs(present), seen);
+  if (branchIndex === undefined) return present;
+  const policies = present.scan(tables.aclPoliciesTable, '');
+  const ended = new Set(
+    policies
+      .filter((one) => isOfPermit(one) && one.ModifyIndex <= branchIndex)
+      .filter(({ Name }) => !policyByName(snapshot, Name).result)
+      .map(purposeOf),
+  );
+  const stays = (row: ACLPolicy | ACLToken): boolean => !ended.has(purposeOf(row));
+  return buildReader({
+    metadata: present.scan(tables.systemMetadataTable, ''),
+    policies: policies.filter(stays),
+    tokens: present.scan(tables.aclTokensTable, '').filter(stays),
+    federationStates: present.scan(tables.federationStatesTable, ''),
+  });
+}
+
+function buildReader(rows: RestoredTables): StoreReader {
+  const store = new Store();
+  const loading = store.load(0);
+  for (const row of rows.metadata) loading.put(tables.systemMetadataTable, row);
+  for (const row of rows.policies) loading.put(tables.aclPoliciesTable, row);
+  for (const row of rows.tokens) loading.put(tables.aclTokensTable, row);
+  for (const row of rows.federationStates) loading.put(tables.federationStatesTable, row);
+  store.publish();
+  return store.view();
+}
