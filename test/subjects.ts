@@ -202,7 +202,8 @@ const TABLE = {
       server/primary/ federation/charter/ federation/charter- federation/replication/
       server/lineage/ federation/lineage/ simulation/moves/ interop/consul/primary`,
     names: `federation-change primary charter moves lineage`,
-    also: `simulation/federation/config-sets simulation/access/acl-replication`,
+    also: `simulation/federation/config-sets simulation/access/acl-replication
+      simulation/everything/images.test.ts`,
     sample: 'simulation/moves/primary',
   },
   tunnels: {

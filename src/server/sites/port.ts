@@ -37,14 +37,14 @@ export interface SitePortDeps extends ReadDeps, MeshDeps, Pick<HubRelayDeps, 'wo
 }
 
 export interface SitePort {
+  /** The warning about callers that claim to be sites which this hub does not know. */
+  listWarnings(): readonly Warning[];
   takes(hello: ClientHello): boolean;
   /** Takes over a connection whose ClientHello is still unread. Rejects if its handshake fails. */
   serve(connection: ByteStream, hello: ClientHello): Promise<void>;
 }
 
-export function createSitePort(
-  deps: SitePortDeps,
-): SitePort & { listWarnings(): readonly Warning[] } {
+export function createSitePort(deps: SitePortDeps): SitePort {
   const { store, consensus, network } = deps;
   const strangers = new FairShare<{ stream: ByteStream }>(STRANGERS_MAX);
   const unknown = new UnknownSites(deps.clock);
