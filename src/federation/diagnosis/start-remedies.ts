@@ -43,6 +43,8 @@ interface Case {
   readonly id: string;
   readonly address?: string | undefined;
   readonly peer?: string | undefined;
+  /** Whether another server than the one at `address` has a working gateway. */
+  readonly hasSpareGateway?: boolean;
 }
 
 const HOST_PORT = blank('HOST:PORT');
@@ -69,11 +71,18 @@ export function fittingRemedy(fault: Case, whole: Setup): Remedy | undefined {
       : (server?.Renews ?? hasOwnGateway);
   const isHere = gateways.every(({ Node }) => Node === server?.Node);
   const lacksToken = fault.id === 'gateway.down' && isHere && server?.GatewayTokenLost;
-  if (isStarted) return startRemedy(lacksToken ? { id: 'gateway.token-unknown' } : fault, setup);
+  const hasSpareGateway = whole.gateways.some(
+    (other) => !gateways.includes(other) && other.Started && !other.Critical,
+  );
+  const mended = lacksToken ? { id: 'gateway.token-unknown' } : fault;
+  if (isStarted) return startRemedy({ ...mended, hasSpareGateway }, setup);
   return lacksToken ? newGatewayToken() : undefined;
 }
 
-function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefined {
+function startRemedy(
+  { id, address, peer, hasSpareGateway }: Case,
+  setup: Setup,
+): Remedy | undefined {
   const { datacenter, primary, gateways, server } = setup;
   const holder = gateways.find(({ Started }) => Started)?.Node;
   return PROBLEMS.get(id)?.underStart?.({
@@ -83,7 +92,7 @@ function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefi
       onlyDialsOut(setup)
         ? tunnelRemedy(datacenter)
         : restart(setup, holder, { 'wan-address': wan ?? HOST_PORT }),
-    startGateway: () => downRemedy(setup, holder),
+    startGateway: () => (hasSpareGateway ? adviseOnHolder(holder) : downRemedy(setup, holder)),
     addGateway: () => addGateway(setup),
     firstGateway: () =>
       server?.RunsGateway
@@ -108,11 +117,16 @@ function tunnelRemedy(datacenter: string): Remedy {
   return advice`${datacenter} only dials out, and has an address once it has a tunnel to a relay. If this stays, ${runAt({ datacenter }, mobius('federation status'))} there shows what it cannot connect to.`;
 }
 
+function adviseOnHolder(holder: string | undefined): Remedy {
+  return advice`If ${holder ?? 'its server'} is off, start it: the gateway starts with it. If it runs, check its network, and read its log.`;
+}
+
+/** A new gateway needs the restart of a second server, which only the loss of the last gateway is worth. */
 function downRemedy(setup: Setup, holder: string | undefined): Remedy {
   const { server, gateways } = setup;
-  const start = advice`Start ${holder ?? 'its server'} again: the gateway starts with it. If it runs, read its log.`;
+  const start = adviseOnHolder(holder);
   if (server === undefined || gateways.some(({ Node }) => Node === server.Node)) return start;
-  return advice`${start} If that host is lost, give another server a gateway. ${addGateway(setup)}`;
+  return advice`${start} If that host is lost, give another server a gateway. ${addGateway(setup)} ${setup.datacenter} may have no leader during that restart.`;
 }
 
 /**

@@ -31,6 +31,8 @@ export interface PeerStream {
 export interface PeerSources {
   readonly datacenter: string;
   readonly reader: StoreReader;
+  /** Links end at the leader, so another server does not know whether a site or hub is online. */
+  readonly isFollower?: boolean;
   /** By the ID of the peering; empty on a follower. */
   readonly streams: ReadonlyMap<string, PeerStream>;
   /** The leader's warnings, among them what is wrong with each site; empty on a follower. */
@@ -72,11 +74,12 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
     Ports: ports.state,
   };
   if (stream?.isConnected !== true) {
-    const lost = isLinked(peering)
-      ? problem(lostLink(Name, isSite, stream), { since: optionalTime(stream?.sinceMs) })
-      : stream?.fault && peering.State !== PEERING_STATE.TERMINATED
-        ? problem(stream.fault, { since: optionalTime(stream.sinceMs), health: 'critical' })
-        : problem(absentPeer(datacenter, peering));
+    const lost =
+      isLinked(peering) && !sources.isFollower
+        ? problem(lostLink(Name, isSite, stream), { since: optionalTime(stream?.sinceMs) })
+        : stream?.fault && peering.State !== PEERING_STATE.TERMINATED
+          ? problem(stream.fault, { since: optionalTime(stream.sinceMs), health: 'critical' })
+          : problem(absentPeer(datacenter, peering));
     const LastSeen = optionalTime(stream?.facts.lastReceiveMs);
     const row = Site.of({
       ...common,

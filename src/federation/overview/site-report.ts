@@ -169,7 +169,8 @@ export class SiteReporter {
     const { problems, declared: _, ...columns } = yield* this.#catalog(reader);
     const warnings = status.leading() ? status.warnings.of('leader') : [];
     const [streams, links] = [views.peerings(), views.siteLinks()];
-    const peers = yield* peerRows({ datacenter, reader, streams, warnings, links });
+    const isFollower = !status.leading();
+    const peers = yield* peerRows({ datacenter, reader, isFollower, streams, warnings, links });
     const calls = callProblems(
       this.#callSources(reader),
       judged.flatMap(({ problem, isClaimed }) => (problem && !isClaimed ? problem : [])),

@@ -1,5 +1,6 @@
 /** Warns of a datacenter that the failure of one server or gateway would stop or cut off. */
 
+import { advice } from '../../base/shell/remedy.ts';
 import type { AutopilotState } from '../../model/cluster/operator.ts';
 import { fitted, type Setup } from '../diagnosis/start-remedies.ts';
 import { fault } from '../problems/found.ts';
@@ -48,9 +49,15 @@ function gatewayWarning({ setup, isFederated, autopilot, alive }: Spares): reado
   if (alive.length === 1 && only === server.Node) return [];
   const down = hosts(exposing).filter((node) => node !== only);
   const found = fault('spare.gateway', { datacenter, node: only, down });
-  const free = server.Renews ? alive.filter((node) => !hosts(exposing).includes(node)) : [];
+  // A new gateway needs a restart. While the server of another one is away, that can cost the majority.
+  const mayRestart = server.Renews && down.length === 0;
+  const free = mayRestart ? alive.filter((node) => !hosts(exposing).includes(node)) : [];
   // Each server that could run a second gateway reports this itself, because only it knows its own
   // start command.
-  if (free.includes(server.Node)) return [warningOf(fitted(found, setup))];
+  if (free.includes(server.Node)) {
+    const { remedy } = fitted(found, setup);
+    const cost = alive.length < 3 ? ` ${datacenter} has no leader during that restart.` : '';
+    return [warningOf({ ...found, remedy: advice`${remedy}${cost}` })];
+  }
   return autopilot === null || free.length > 0 ? [] : [warningOf(found)];
 }

@@ -43,8 +43,21 @@ it('a gateway that was started by hand beside servers of start keeps its remedy'
   const both = setup([gateway('w1'), gateway('app', { Started: false })], started('w2'));
   expect(text('gateway.down', both, 'app:8443')).toBeUndefined();
   expect(text('gateway.down', both)).toMatch(
-    /^Start w1 again.* Stop w2, .* -wan-address=HOST:PORT"/,
+    /^If w1 is off, start it.* Stop w2, .* -wan-address=HOST:PORT"/,
   );
+});
+
+it.each(['w2', 'w3'])('%s stops no second server while one of two gateways works', (node) => {
+  const known = setup([gateway('w1', { Critical: true }), gateway('w2')], started(node));
+  const warnings = spareWarnings({
+    setup: known,
+    isFederated: true,
+    autopilot: AutopilotState.of({ FailureTolerance: 1 }),
+    alive: ['w2', 'w3'],
+  });
+  expect(warnings.map((one) => remedyText(one.remedy))).toEqual(['Bring back the gateway on w1.']);
+  expect(text('gateway.down', known)).not.toContain('Stop');
+  expect(text('gossip.servers-lost', known)).toContain('federation expel -datacenter=west');
 });
 
 it.each([

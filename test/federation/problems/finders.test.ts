@@ -313,6 +313,8 @@ it('a link and a peer of which the leader knows nothing', async () => {
   expect(rows.flatMap(({ problems }) => problems.map(({ Problem }) => Problem.Key)).sort()).toEqual(
     [...['peering.unseen:shop:bank', 'site.link-down:shop:hub']],
   );
+  const ofFollower = peerRows({ datacenter: 'shop', reader: shop.view, isFollower: true, ...none });
+  expect(atOnce(ofFollower).map(({ row }) => row.State)).toEqual(['unknown', 'unknown']);
 });
 
 it('a declared call of which another datacenter says nothing', () => {

@@ -79,7 +79,7 @@ federation('three servers with one gateway', (lab) => {
     await lab.kill('east-1');
     const fault = await lab.shown('east-2', 'gateway.down', /^The only gateway of east/);
     await lab.shown('east-2', 'spare.server', /^east has a failure tolerance of 0: .* of east-1\./);
-    const lost = await lab.shown('east-2', 'server.lost', /has failed/);
+    const lost = await lab.shown('east-2', 'server.lost', /is off or unreachable/);
     expect(lost.Remedy).toContain('"mobius federation expel east-1"');
     const host = /Stop (east-\d),/.exec(fault.Remedy)?.[1] ?? '';
     await lab.follow(fault, { 'HOST:PORT': lab.wanAddress(host) });

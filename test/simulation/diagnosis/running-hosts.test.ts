@@ -6,7 +6,7 @@ import type { FederationStatus } from '../../../src/model/federation/federation-
 import type { Overview } from '../../../src/model/federation/overview.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { FEDERATION, MemberScene } from '../../support/federation/member-scene.ts';
-import { startThreeServers } from '../../support/federation/three-servers.ts';
+import { startThreeServers, THREE_SERVERS } from '../../support/federation/three-servers.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -42,7 +42,8 @@ test('a server with a wrong clock, without a vote, or expelled', LONG, async () 
   await scene.simulation.run(MINUTE_MS);
   await scene.switchOn(third, 45);
   expect((await readProblems(scene, first))[0]).toMatchObject({
-    Cause: 'east has no leader. Of its servers, east-2 is offline, and east-3 runs without a vote.',
+    Cause:
+      'east has no leader. Of its servers, east-2 is off or unreachable, and east-3 runs without a vote.',
     Remedy: expect.stringMatching(/^It needs the vote of east-2\..*mobius join/),
   });
 
@@ -53,6 +54,26 @@ test('a server with a wrong clock, without a vote, or expelled', LONG, async () 
   const { text } = await third.ask(scene.token, 'GET', '/v1/federation/status');
   expect(text).toContain('node.expelled');
   expect(text).not.toContain('peers.json');
+});
+
+test('a server with one of two gateways that has lost its private network', LONG, async () => {
+  const scene = new MemberScene(1);
+  const first = await scene.found('east-1', 'east');
+  const second = await scene.add(first, 'server', 'east-2');
+  const third = await scene.addPlainServer(first, 'east-3');
+  await scene.untilVoters(first, THREE_SERVERS);
+  await scene.simulation.run(MINUTE_MS / 2);
+  for (const other of [first, third]) {
+    scene.simulation.network.partition(second.host.name, other.host.name);
+  }
+  await scene.simulation.run(MINUTE_MS);
+  for (const asked of [second, third]) {
+    for (const path of ['/v1/overview', '/v1/federation/status']) {
+      const { text } = await asked.ask(scene.token, 'GET', path);
+      expect(text).toContain('off or unreachable');
+      expect(text).not.toMatch(/(is|are) offline|has failed|(Start|Stop) east-/);
+    }
+  }
 });
 
 test('a client agent that cannot store the gossip key of a rotation', LONG, async () => {

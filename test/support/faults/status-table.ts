@@ -153,7 +153,7 @@ const NODES: readonly StatusRow[] = [
     name: 'a client agent is dead',
     key: 'node.offline:hub:app-1',
     health: 'critical',
-    cause: /^The node app-1 of hub is offline\. It runs .*orders/,
+    cause: /^The node app-1 of hub is off or unreachable\. It runs .*orders/,
     ...killed('app-1'),
     shows: (all) => expect(rowOf(all, 'hub')?.Nodes).toEqual({ Total: 4, Failing: 1, Unknown: 0 }),
   },
@@ -177,7 +177,7 @@ const NODES: readonly StatusRow[] = [
     name: 'one of three servers is dead',
     key: 'node.offline:hub:hub-3',
     health: 'critical',
-    cause: /^The server hub-3 of hub is offline\./,
+    cause: /^The server hub-3 of hub is off or unreachable\./,
     ...killed('hub-3'),
     shows: (all) => expect(rowOf(all, 'hub')?.Servers).toMatchObject({ Total: 3, Failing: 1 }),
   },
@@ -185,7 +185,7 @@ const NODES: readonly StatusRow[] = [
     name: 'an operator has taken the vote of a dead server',
     key: 'node.offline:hub:hub-3',
     health: 'critical',
-    cause: /^The server hub-3 of hub is offline\./,
+    cause: /^The server hub-3 of hub is off or unreachable\./,
     async make(lab) {
       await lab.kill('hub-3');
       await lab.eventually(async () => {
@@ -201,7 +201,7 @@ const NODES: readonly StatusRow[] = [
     name: 'two of three servers are dead',
     key: 'leader.none:hub',
     health: 'critical',
-    cause: /^hub has no leader\. Of its servers, hub-2 and hub-3 are offline\.$/,
+    cause: /^hub has no leader\. Of its servers, hub-2 and hub-3 are off or unreachable\.$/,
     async make(lab) {
       for (const host of ['hub-2', 'hub-3'] as const) await lab.kill(host);
     },

@@ -189,6 +189,9 @@ export const AGREEMENT_PROBLEMS = {
       `${to} answers calls, but gossip has lost its servers ${lost.join(', ')}.`,
     remedy: (ends) =>
       advice`${explainRemedy(ends)} Remove a server that is gone with ${wanLeave(ends.to)}.`,
+    // A server of `start` that has only left the WAN pool keeps its vote and its certificate.
+    underStart: ({ datacenter }) =>
+      advice`If one is off, start it; if it runs, check its network. If it is gone for good, run ${mobius('federation expel', { datacenter }, blank('NODE'))}.`,
   }),
   'gossip.no-servers': problem({
     ...OF_GOSSIP,

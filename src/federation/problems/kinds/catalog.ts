@@ -90,7 +90,7 @@ export const CATALOG_PROBLEMS = {
       'a node has failed or has not come back after a restart, or a server of `start` has left',
     health: 'critical',
     follows: AFTER_ABSENCE,
-    cause: (one) => `${nameOf(one)} is offline.${runs(one)}`,
+    cause: (one) => `${nameOf(one)} is off or unreachable.${runs(one)}`,
     remedy: (one) =>
       advice`If it is off, start it; if it runs, check its network. ${removeIfGone(one)}`,
   }),

@@ -41,7 +41,7 @@ export const AFTER_LOSS: readonly Consequence[] = (['spare-used', 'node-out'] as
 );
 
 const LOST_MAJORITY =
-  'Only if no majority can return: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
+  'Servers that run behind a broken network may still have a leader, so look at their hosts first. Only if no majority can return: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
 
 /** The limit that the store of a datacenter reaches first: that of `node`, for its heap or its data. */
 const QUOTA = { ...SERVER, limit: 'text', isOfHeap: 'flag', largest: 'text' } as const;
@@ -140,7 +140,7 @@ export const SERVER_PROBLEMS = {
       const clause = (nodes: readonly string[], ofOne: string, ofMany: string) =>
         nodes.length === 0 ? [] : [`${listed(nodes)} ${nodes.length === 1 ? ofOne : ofMany}`];
       const clauses = [
-        ...clause(offline, 'is offline', 'are offline'),
+        ...clause(offline, 'is off or unreachable', 'are off or unreachable'),
         ...clause(unseen, 'has not been found', 'have not been found'),
         ...clause(voteless, 'runs without a vote', 'run without a vote'),
       ];
@@ -190,7 +190,7 @@ export const SERVER_PROBLEMS = {
     follows: [{ of: 'node-out', when: onSameNode }, AFTER_LEADER],
     cause: ({ datacenter, node, error }) =>
       sentence(
-        `The server ${node} of ${datacenter} ${error === '' ? 'has failed' : `does not report: ${error}`}`,
+        `The server ${node} of ${datacenter} ${error === '' ? 'is off or unreachable' : `does not report: ${error}`}`,
       ),
     remedy({ datacenter, node, error, isManaged }) {
       if (error !== '') {
