@@ -12,6 +12,7 @@ import { AnswerMemory } from './answer-memory.ts';
 import { CatalogReads } from './catalog-reads.ts';
 import { type ComposeDeps, compose } from './compose.ts';
 import type { DnsContext } from './context.ts';
+import { LookupQueue } from './lookup-queue.ts';
 import { preparePointer } from './pointers.ts';
 import {
   NO_SUCH_NAME,
@@ -62,6 +63,8 @@ export class Responder {
   readonly #writer = new MessageWriter();
   readonly #memory: AnswerMemory<Prepared>;
   readonly #pointers: AnswerMemory<FixedAnswer | null>;
+  readonly #lookups: LookupQueue<Prepared>;
+  readonly #pointerLookups: LookupQueue<FixedAnswer | null>;
   readonly #composing: ComposeDeps;
   /** The same with `alt_domain` as the domain; `null` without one. */
   readonly #composingAlt: ComposeDeps | null;
@@ -77,6 +80,8 @@ export class Responder {
     const changes = (settings.allowStale ? version : null) ?? ALWAYS_ANOTHER;
     this.#memory = new AnswerMemory(clock, changes);
     this.#pointers = new AnswerMemory(clock, changes);
+    this.#lookups = new LookupQueue(clock);
+    this.#pointerLookups = new LookupQueue(clock);
     this.#repeats = new Repeats(clock);
     this.#composing = {
       settings,
@@ -158,10 +163,15 @@ export class Responder {
     const local =
       (asked.kind === 'service' || asked.kind === 'node') &&
       asked.datacenter === this.#settings.datacenter;
-    return this.#memory.make(
-      keyOf(request),
-      () => prepare(this.#preparing(plain.name, resolve), plain, asked),
-      (made) => local && !aliased && !isFailure(made),
+    const key = keyOf(request);
+    const subject = nameSubject(asked, plain, client);
+    const whole = `${key} ${plain.behindAliasMax} ${asked.kind === 'query' ? plain.from : ''}`;
+    return this.#lookups.lookUp(subject, whole, () =>
+      this.#memory.make(
+        key,
+        () => prepare(this.#preparing(plain.name, resolve), plain, asked),
+        (made) => local && !aliased && !isFailure(made),
+      ),
     );
   }
 
@@ -185,7 +195,7 @@ export class Responder {
   async #findPointer(request: Request, bytes: Uint8Array, client: Client): Promise<Answer> {
     const { name, type } = request.question;
     const made = this.#pointers.get(name.text);
-    const found = made === undefined ? await this.#pointer(name.text) : made;
+    const found = made === undefined ? await this.#pointer(name.text, client) : made;
     if (found === null) {
       const forwards = this.#settings.recursors.length > 0;
       return forwards
@@ -199,9 +209,12 @@ export class Responder {
     );
   }
 
-  #pointer(name: string): Promise<FixedAnswer | null> {
+  #pointer(name: string, { address }: Client): Promise<FixedAnswer | null> {
     const find = () => preparePointer(this.#settings, this.#reads, name);
-    return this.#pointers.make(name, find, () => true);
+    // Each of these lookups reads all nodes, whatever its name is.
+    return this.#pointerLookups.lookUp(address, name, () =>
+      this.#pointers.make(name, find, () => true),
+    );
   }
 
   async #forward(request: Request, bytes: Uint8Array, client: Client): Promise<Answer> {
@@ -289,6 +302,19 @@ const NO_RECORDS: Sections = { answers: [], authorities: [], additionals: [] };
 
 function keyOf({ question }: Request): string {
   return `${question.type} ${question.name.text}`;
+}
+
+const USUAL_TYPES = new Set<number>([TYPE.A, TYPE.AAAA, TYPE.SRV]);
+
+/**
+ * Says which lookups wait for each other. All clients share those for the plain name of a service. Tags,
+ * ports and types can be made up in any number, so such questions wait only for those of their own client.
+ */
+function nameSubject(asked: QuestionName, { name, type }: PlainQuestion, client: Client): string {
+  if (asked.kind === 'query') return `${client.address} query ${asked.datacenter} ${asked.query}`;
+  if (asked.kind !== 'service') return `${client.address} ${name}`;
+  const isPlain = asked.tag === '' && asked.port === undefined && USUAL_TYPES.has(type);
+  return `${isPlain ? '' : client.address} service ${asked.datacenter} ${asked.service}`;
 }
 
 function isFailure(prepared: Prepared): boolean {

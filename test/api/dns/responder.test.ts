@@ -1,7 +1,9 @@
 /** Goal: the effect of settings on answers, and how often the catalog is read for them. */
 
 import { describe, expect, it } from 'vitest';
+import { RUNNING_LOOKUPS_MAX } from '../../../src/api/dns/lookup-queue.ts';
 import { dnsFixture } from '../../support/protocols/dns-fixture.ts';
+import { questionBytes } from '../../support/protocols/dns-messages.ts';
 
 const WEB = { name: 'web.service.consul', type: 'A' } as const;
 
@@ -20,6 +22,15 @@ describe('an answer from the catalog', () => {
     store.check('b', { CheckID: 'c', Status: 'critical' });
     expect((await ask(WEB)).answers).toEqual(['web.service.consul. 0 1 A 0a000001']);
     expect(calls).toHaveLength(3);
+  });
+
+  it('is shared by a burst of questions from many clients', async () => {
+    const { calls, responder, settle } = await dnsFixture();
+    const answers = Array.from({ length: 100 }, (_, at) =>
+      responder.answer(questionBytes(WEB), { address: `10.1.0.${at}`, transport: 'udp' }),
+    );
+    expect(await settle(Promise.all(answers))).not.toContain(null);
+    expect(calls).toHaveLength(RUNNING_LOOKUPS_MAX + 1);
   });
 
   it('is read again after a second, because permissions may have changed', async () => {

@@ -37,6 +37,7 @@ export interface DnsFixture {
   readonly world: World;
   readonly upstream: World;
   readonly listener: DnsListener;
+  readonly responder: Responder;
   run(ms: number): Promise<void>;
   settle<T>(promise: Promise<T>): Promise<T>;
   /** `null`: no answer in ten seconds. */
@@ -89,6 +90,7 @@ export async function dnsFixture(
     world,
     upstream,
     listener,
+    responder,
     run: (ms) => simulation.run(ms),
     settle: (promise) => simulation.settle(promise),
     send,
