@@ -29,6 +29,15 @@ const CARRIED_MS_MAX = ROUND_MS / 8;
  */
 export const WAITING_PIECES_MAX = 32_768;
 
+/**
+ * A piece cannot be interrupted, and the request of a bystander needs several rounds. So after a piece of this
+ * length, such as the decoding of a huge body, its caller rests for a part of that time. The part is small,
+ * because the time may have been that of a garbage collection.
+ */
+export const OVERLONG_PIECE_MS = 100;
+const REST_PART = 1 / 8;
+const REST_MS_MAX = 100;
+
 /** The kinds share the time of their caller, so its small requests do not wait for its long lists. */
 type PieceKind = 'new' | 'resumed' | 'long';
 
@@ -42,6 +51,8 @@ export class FairQueue {
   readonly #clock: Clock;
   readonly #afterMicrotasks: Clock['afterMicrotasks'];
   #waiting = new TimeShare<Piece>();
+  /** The pieces of the callers that rest, by `nameCaller`. */
+  readonly #resting = new Map<string, Piece[]>();
   #running: Job | undefined;
   #runningKind: PieceKind = 'new';
   #beganMs = 0;
@@ -76,7 +87,7 @@ export class FairQueue {
     refuse: () => T,
   ): T | Promise<T> {
     if (this.#afterMicrotasks === undefined) return work('at once');
-    if (!this.#hasRoom()) {
+    if (!this.#hasRoomFor(job)) {
       if (this.#isFullFor(job)) return refuse();
       return this.#wait(job, 'new').then(() => work('after a wait'));
     }
@@ -94,7 +105,7 @@ export class FairQueue {
   /** Continues a job after a wait, at once if there is room. */
   resume(job: Job, work: () => void): void {
     if (this.#afterMicrotasks === undefined) work();
-    else if (this.#hasRoom()) this.#run({ job, kind: 'resumed', work });
+    else if (this.#hasRoomFor(job)) this.#run({ job, kind: 'resumed', work });
     else this.#add({ job, kind: 'resumed', work });
   }
 
@@ -103,7 +114,7 @@ export class FairQueue {
     if (this.#afterMicrotasks === undefined || job === this.#running || job === OWN_JOB) {
       return undefined;
     }
-    if (!this.#hasRoom()) return this.#wait(job, 'resumed');
+    if (!this.#hasRoomFor(job)) return this.#wait(job, 'resumed');
     this.#begin(job, 'resumed');
     this.#afterMicrotasks(this.#endAndContinue);
     return undefined;
@@ -142,6 +153,33 @@ export class FairQueue {
 
   #hasRoom(): boolean {
     return this.#running === undefined && this.#roundMs < ROUND_MS;
+  }
+
+  #hasRoomFor(job: Job): boolean {
+    return this.#hasRoom() && this.#findResting(job) === undefined;
+  }
+
+  #findResting(job: Job): Piece[] | undefined {
+    return this.#resting.size === 0 ? undefined : this.#resting.get(nameCaller(job));
+  }
+
+  #beginRest(job: Job, pieceMs: number): void {
+    const pieces: Piece[] = [];
+    this.#resting.set(nameCaller(job), pieces);
+    const endRest = (): void => {
+      this.#resting.delete(nameCaller(job));
+      for (const piece of pieces) this.#add(piece);
+    };
+    this.#clock.setTimeout(endRest, Math.min(Math.ceil(pieceMs * REST_PART), REST_MS_MAX));
+  }
+
+  #takeNext(): Piece | undefined {
+    for (;;) {
+      const piece = this.#waiting.take();
+      const resting = piece && this.#findResting(piece.job);
+      if (piece === undefined || resting === undefined) return piece;
+      resting.push(piece);
+    }
   }
 
   #isFullFor(job: Job): boolean {
@@ -183,6 +221,7 @@ export class FairQueue {
   #end(): number {
     const ms = this.#clock.monotonic() - this.#beganMs;
     if (this.#waiting.size > 0) this.#findShare(this.current).child(this.#runningKind).charge(ms);
+    if (ms >= OVERLONG_PIECE_MS && this.current !== OWN_JOB) this.#beginRest(this.current, ms);
     this.#running = undefined;
     this.#roundMs += ms;
     if (this.#roundMs > CARRIED_MS_MAX) this.#arm();
@@ -197,7 +236,7 @@ export class FairQueue {
   };
 
   #continue(): void {
-    const next = this.#hasRoom() ? this.#waiting.take() : undefined;
+    const next = this.#hasRoom() ? this.#takeNext() : undefined;
     if (next !== undefined) this.#run(next);
     else this.#flush();
   }
@@ -219,6 +258,10 @@ export class FairQueue {
     if (this.#waiting.size === 0) this.#waiting = new TimeShare();
     this.#continue();
   };
+}
+
+function nameCaller({ group, caller }: Job): string {
+  return `${group} ${caller}`;
 }
 
 const QUEUES = new WeakMap<Clock, FairQueue>();

@@ -3,8 +3,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LoadMeter } from '../../../src/world/load/meter.ts';
+import { pause } from '../../../src/world/pause.ts';
 import {
   findFairQueue,
+  OVERLONG_PIECE_MS,
   ROUND_MS,
   WAITING_PIECES_MAX,
 } from '../../../src/world/queue/fair-queue.ts';
@@ -116,6 +118,24 @@ it('lets the long work of raft and gossip go on in each round', async () => {
   })();
   for (let round = 0; round < 5; round++) await clock.turn();
   expect(steps).toBe(5);
+});
+
+it('lets a request of several rounds pass between two overlong pieces', async () => {
+  const { clock, send } = createQueue();
+  for (let at = 0; at < 2; at++) void send(NOISY, () => clock.work(OVERLONG_PIECE_MS));
+  const endedMs = send(QUIET, async () => {
+    await inTurns(readRows(clock, 5, 1), clock);
+    for (let round = 0; round < 5; round++) await pause(clock, 0);
+    return clock.monotonic();
+  });
+  await clock.finish();
+  expect(await endedMs).toBe(OVERLONG_PIECE_MS + 5);
+  const last = send(NOISY, () => 'served');
+  await clock.advance(OVERLONG_PIECE_MS);
+  await clock.finish();
+  await clock.advance(OVERLONG_PIECE_MS);
+  await clock.finish();
+  expect(await last).toBe('served');
 });
 
 it('refuses the caller that has filled it, and no other', () => {
