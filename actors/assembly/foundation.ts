@@ -69,9 +69,9 @@ export interface Foundation {
   readonly metrics: Metrics;
   /** Counts the requests of callers for `mobius top`; only on servers. */
   readonly load?: LoadMeter | undefined;
-  /** A server shows them in the status of its federation. */
-  /** Known only on a server in the real world. */
+  /** Known only in the real world. */
   readonly memory?: ProcessMemory | undefined;
+  /** A server shows them in the status of its federation. */
   readonly warnings: Warnings;
   /** The agent's own tokens. */
   readonly tokens: AgentTokens;

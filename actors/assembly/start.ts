@@ -231,7 +231,7 @@ async function layFoundation({
     world.disk,
     world.random,
   );
-  const memory = server && world.memory ? await world.memory() : undefined;
+  const memory = world.memory ? await world.memory() : undefined;
   const { fsm, history } = server?.serverState({ plan, world, log, memory }) ?? {};
   const tls = createAgentTls(plan, material, fsm?.store);
   if (sent !== undefined) tls.give(materialIn(sent));

@@ -1,6 +1,8 @@
 /** JSON responses of any length. Long ones are generated while they are sent, in short turns. */
 
 import { type JsonOutput, partsOf, sequence, shortTextOf } from '../../model/json/output.ts';
+import { countWhileSent } from '../../rpc/client/answer-room.ts';
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import { begunJson, keepingJson, keepJson, keptJson } from './kept-json.ts';
@@ -48,7 +50,8 @@ export function longAnswer<T>(
     keepJson(output, value, first);
     return jsonAnswer(first, headers);
   }
-  return chunked(keepingJson(output, value, goneOnWith(first, text, turns), clock), headers);
+  const rest = countWhileSent(findFairQueue(clock).current, goneOnWith(first, text, turns));
+  return chunked(keepingJson(output, value, rest, clock), headers);
 }
 
 function chunked(chunks: AsyncIterable<Uint8Array>, headers: Headers): HttpAnswer {

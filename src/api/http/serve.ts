@@ -7,7 +7,6 @@ import { isUtf8 } from 'node:buffer';
 import { isRefusal } from '../../acl/errors.ts';
 import { AGENT_FULL } from '../../agent/local/share.ts';
 import { textOf, toError } from '../../base/errors/text.ts';
-import { Indenter } from '../../base/json/indent.ts';
 import { partOf } from '../../base/text/detached.ts';
 import type { UnknownFieldLog } from '../../model/unknown-fields.ts';
 import { clientPath, setCallerPath } from '../../rpc/caller-path.ts';
@@ -29,12 +28,12 @@ import {
   type HttpAnswer,
   HttpError,
   type HttpRequest,
-  isJson,
   jsonAnswer,
   textAnswer,
 } from './message.ts';
 import { beginMetered, endMetered, type Metering, pauseMetered } from './metered.ts';
 import { ignoredParameters, withIgnored } from './parameters.ts';
+import { indentAnswer } from './pretty.ts';
 import { NO_QUERY, parseQuery, percentBytes, percentDecode, type Query } from './query.ts';
 import { answerInTurn, type Queueing } from './queued.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
@@ -229,10 +228,10 @@ function answerApi<Context>(
   refuseOtherScopes(query, raw.headers);
   const request = new PathRequest(raw, path, query, guards, options.world?.clock);
   const ignored = ignoredParameters(route, request, options.datacenter);
-  if (ignored.length === 0) return handled(route, request, context);
+  if (ignored.length === 0) return handled(route, request, context, options);
   for (const name of ignored) options.ignoredParameter?.(name, 'ignored', route.path);
   const answer = caught(
-    () => handled(route, request, context),
+    () => handled(route, request, context, options),
     (error) => failure(raw, route.path, error, options),
   );
   return after(answer, (ready) => withIgnored(ready, ignored));
@@ -242,9 +241,10 @@ function handled<Context>(
   route: Route<Context>,
   request: HttpRequest,
   context: Context,
+  { world }: ServeOptions,
 ): HttpAnswer | Promise<HttpAnswer> {
   const answer = route.handler(request, context);
-  return request.query.has('pretty') ? indented(answer) : answer;
+  return request.query.has('pretty') ? indentAnswer(answer, world?.clock) : answer;
 }
 
 function failure(
@@ -353,23 +353,6 @@ class PathRequest implements HttpRequest {
   chunks(): AsyncIterable<Uint8Array> {
     return this.#raw.chunks();
   }
-}
-
-async function indented(pending: HttpAnswer | Promise<HttpAnswer>): Promise<HttpAnswer> {
-  const answer = await pending;
-  if (!isJson(answer)) return answer;
-  const { chunks, body } = answer;
-  if (chunks !== undefined) return { ...answer, chunks: indentedChunks(chunks) };
-  const text = typeof body === 'string' ? body : Buffer.from(body ?? '').toString();
-  return { ...answer, body: `${new Indenter().indent(text)}\n` };
-}
-
-/** Chunks of generated JSON end after a value, and can be indented one by one. */
-async function* indentedChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const indenter = new Indenter();
-  const decoder = new TextDecoder();
-  for await (const chunk of chunks) yield Buffer.from(indenter.indent(decoder.decode(chunk)));
-  yield Buffer.from('\n');
 }
 
 function errorAnswer(raw: RawRequest, error: unknown, options: ServeOptions): HttpAnswer {

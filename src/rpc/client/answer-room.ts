@@ -5,14 +5,23 @@
 
 import { bytesText } from '../../base/text/bytes.ts';
 import { UnfinishedMessages } from '../../wire/grpc/budget.ts';
+import { type Job, OWN_JOB } from '../../world/queue/job.ts';
 
 /** The largest answer on any host: a list of some million keys. */
 export const ANSWER_BYTES_MAX = 1024 * 1024 * 1024;
-/** The parts of the agent's memory for one answer, and for all that are still arriving. */
+/** The parts of the agent's memory for one answer, and for all that arrive or wait for their clients. */
 const ONE_ANSWER_SHARE = 1 / 16;
 const ALL_ANSWERS_SHARE = 1 / 4;
 
 const REMEDY = 'read less at once, send the request to the leader, or give this agent more memory';
+
+interface ReceivedAnswer {
+  readonly room: AnswerRoom;
+  readonly bytes: number;
+}
+
+/** The latest long answer that each request has received. */
+const RECEIVED = new WeakMap<Job, ReceivedAnswer>();
 
 export class AnswerRoom {
   readonly answerBytesMax: number;
@@ -27,11 +36,53 @@ export class AnswerRoom {
     this.arriving = new UnfinishedMessages(this.#allBytesMax);
   }
 
+  /** Notes a long answer, which stays in memory until the client of `job` has read its response. */
+  noteReceived(job: Job, pieces: readonly Uint8Array[]): void {
+    if (job === OWN_JOB) return;
+    RECEIVED.set(job, { room: this, bytes: pieces.reduce((sum, { length }) => sum + length, 0) });
+  }
+
   describeTooLarge(): string {
     return `the answer has more than ${bytesText(this.answerBytesMax)}, which is the most that this agent passes on: ${REMEDY}`;
   }
 
   describeTooMany(): string {
     return `the answers that this agent is passing on have more than ${bytesText(this.#allBytesMax)} together, and this one is the largest: ${REMEDY}`;
+  }
+}
+
+/**
+ * Counts the answer behind the response of `job` until that is sent. If the room is needed, the answer is
+ * dropped at once, since its client may never read on, and the response fails at its next chunk.
+ */
+export function countWhileSent(
+  job: Job,
+  chunks: AsyncGenerator<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const received = RECEIVED.get(job);
+  return received === undefined ? chunks : sendCounted(received, { chunks });
+}
+
+/** A generator keeps its arguments until it ends, so it must not get the chunks themselves. */
+async function* sendCounted(
+  { room, bytes }: ReceivedAnswer,
+  source: { chunks: AsyncGenerator<Uint8Array> | undefined },
+): AsyncGenerator<Uint8Array> {
+  const holder = {
+    end(): void {
+      source.chunks = undefined;
+    },
+  };
+  const readChunk = () => source.chunks?.next();
+  room.arriving.hold(holder, bytes);
+  try {
+    for (;;) {
+      const next = await readChunk();
+      if (next === undefined) throw new Error(room.describeTooMany());
+      if (next.done === true) return;
+      yield next.value;
+    }
+  } finally {
+    room.arriving.hold(holder, 0);
   }
 }

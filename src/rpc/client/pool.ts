@@ -170,6 +170,8 @@ export class RpcPool {
     }
     this.#giveBack(pooled);
     if (isCostlyToDecode(method.reply, answer)) {
+      const pieces = Buffer.isBuffer(answer.body) ? [answer.body] : answer.body;
+      this.#options.answerRoom?.noteReceived(job, pieces);
       // The stream may carry another call meanwhile.
       if (options.control !== undefined) options.control.abandon = () => {};
       const turn = queue.awaitTurn(job);

@@ -2,10 +2,11 @@
 
 import { expect, it } from 'vitest';
 import { textOf } from '../../../src/base/errors/text.ts';
-import { AnswerRoom } from '../../../src/rpc/client/answer-room.ts';
+import { AnswerRoom, countWhileSent } from '../../../src/rpc/client/answer-room.ts';
 import { CallStream } from '../../../src/rpc/client/call-stream.ts';
 import { encode, str } from '../../../src/wire/msgpack/schema.ts';
 import { encodeResponse } from '../../../src/wire/rpc/headers.ts';
+import { createClientJob } from '../../../src/world/queue/job.ts';
 import { settle, streamPair } from '../../support/world/stream-pair.ts';
 
 const MEMORY_BYTES = 16 * 1024;
@@ -39,5 +40,22 @@ it('ends the largest of too many answers, and has all its room again afterwards'
   const room = new AnswerRoom(MEMORY_BYTES);
   const errors = await receive(room, [900, 1_000, 900, 900, 900]);
   expect(errors).toEqual(['', expect.stringContaining('this one is the largest'), '', '', '']);
+  expect(await receive(room, [1_000, 1_000, 1_000, 1_000])).toEqual(['', '', '', '']);
+});
+
+it('counts answers until their slow clients have read them, or have left', async () => {
+  const room = new AnswerRoom(MEMORY_BYTES);
+  async function* generate(): AsyncGenerator<Uint8Array> {
+    for (;;) yield Buffer.of(0);
+  }
+  const responses = [1_000, 900, 900, 900, 900].map((size) => {
+    const job = createClientJob('', '10.0.0.1');
+    room.noteReceived(job, [Buffer.alloc(size)]);
+    return countWhileSent(job, generate());
+  });
+  const readOn = () => Promise.all(responses.map((one) => one.next().then(() => '', textOf)));
+  await readOn();
+  expect(await readOn()).toEqual([expect.stringContaining('is the largest'), '', '', '', '']);
+  for (const response of responses) await response.return(undefined);
   expect(await receive(room, [1_000, 1_000, 1_000, 1_000])).toEqual(['', '', '', '']);
 });

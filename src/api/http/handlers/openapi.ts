@@ -9,7 +9,8 @@ import { NO_RIGHTS } from '../rights.ts';
 
 /** `all` returns all routes, which include this one. */
 export function openApiRoutes(all: () => readonly ApiRoute[]) {
-  let text: string | undefined;
+  // As bytes, so that all responses that wait for slow clients share one copy.
+  let json: Buffer | undefined;
   return routesOf({
     'GET /v1/openapi.json': {
       says: 'Describes this API as an OpenAPI 3.1 document.',
@@ -17,8 +18,8 @@ export function openApiRoutes(all: () => readonly ApiRoute[]) {
       rights: NO_RIGHTS,
       reply: anyObject,
       handler() {
-        text ??= JSON.stringify(openApiDocument(all()));
-        return jsonAnswer(text);
+        json ??= Buffer.from(JSON.stringify(openApiDocument(all())));
+        return jsonAnswer(json);
       },
     },
   });
