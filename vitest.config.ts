@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { isLong } from './test/long-files.ts';
 import { MEASURING } from './test/runs/measuring.ts';
+import { COLLECTION } from './test/support/bundle.ts';
 import { filesBelow } from './test/support/files.ts';
 
 const FILES = filesBelow('test')
@@ -19,7 +20,13 @@ const OTHER_LONG = LONG.filter((file) => !SIMULATIONS.includes(file));
 /** This saves simulations about a quarter of their time; `typescript-hooks.mjs` says why. */
 const IMPORTED_BY_NODE = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  execArgv: ['--import=./test/support/typescript-hooks.mjs', '--enable-source-maps'],
+  execArgv: [
+    '--import=./test/support/typescript-hooks.mjs',
+    '--enable-source-maps',
+    ...COLLECTION,
+    // Whole agents run so much different code that inlining costs more time than it saves.
+    '--no-turbo-inlining',
+  ],
 };
 
 /** Beside real processes, simulations get only the time that those leave. */

@@ -16,9 +16,15 @@ export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
  * Options for `node`: young objects are collected seldom and all at once. A step of a simulation
  * allocates kilobytes, and hardly any of it is needed after the step. Collection runs on the main
  * thread: there is one process per core, and helper threads with so little work would only take
- * processor time from the others.
+ * processor time from the others. The heap begins large, and code that has run once is kept.
  */
-export const COLLECTION = ['--max-semi-space-size=64', '--single-threaded-gc'] as const;
+export const COLLECTION = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=1000',
+  '--no-flush-bytecode',
+  '--single-threaded-gc',
+] as const;
 
 export interface Bundle {
   readonly path: string;
