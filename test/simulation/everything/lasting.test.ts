@@ -45,8 +45,10 @@ async function expectCoreToWork(seed: number, leaderFaults: readonly LastingFaul
 }
 
 // Every fourth seed is set up by hand.
-test.each(seeds([4], [1, 2, 3, 27010203, 27010212]))('seed %i: drawn faults stay', LONG, (seed) =>
-  expectCoreToWork(seed, []),
+test.each(seeds([4], [1, 2, 3, 27010203, 27010212, 27010220]))(
+  'seed %i: drawn faults stay',
+  LONG,
+  (seed) => expectCoreToWork(seed, []),
 );
 
 test.each(seeds([1], [2, 4]))('seed %i: faults of the leader stay', LONG, (seed) =>

@@ -172,6 +172,19 @@ it('flushes once after the pieces of a round', async () => {
   expect(events).toEqual(['a', 'b', 'flushed']);
 });
 
+it('flushes before a turn of long work', async () => {
+  const { clock, queue, send } = createQueue();
+  void send(NOISY, () => inTurns(readRows(clock, 5, 30), clock));
+  const delayMs = send(QUIET, () => {
+    const answeredMs = clock.monotonic();
+    return new Promise((resolve) =>
+      queue.afterPieces(() => resolve(clock.monotonic() - answeredMs)),
+    );
+  });
+  await clock.finish();
+  expect(await delayMs).toBe(0);
+});
+
 it('adds no event on a simulated clock', () => {
   const clock = new ManualClock();
   const queue = findFairQueue(clock);

@@ -8,6 +8,9 @@ import type { Serve } from '../../../../src/api/http/exchange.ts';
 import { Http1Connection } from '../../../../src/api/http/http1/connection.ts';
 import { BATCH_MAX, RequestBatch } from '../../../../src/api/http/http1/request-batch.ts';
 import { type HttpAnswer, textAnswer } from '../../../../src/api/http/message.ts';
+import { findFairQueue } from '../../../../src/world/queue/fair-queue.ts';
+import { OWN_JOB } from '../../../../src/world/queue/job.ts';
+import { TurnClock } from '../../../support/world/turn-clock.ts';
 
 const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
 
@@ -16,6 +19,8 @@ class Server {
   /** What handlers and sockets have seen, in order. */
   readonly events: string[] = [];
   readonly due: (() => void)[] = [];
+  readonly clock = new TurnClock();
+  readonly queue = findFairQueue(this.clock);
   date = '';
   endTurn = (): void => {};
   answer: Serve['answer'] = ({ target }) => {
@@ -48,6 +53,7 @@ class Server {
         headerBytesMax: 1_000,
         dateLine: () => this.date,
         batch: this.#batch,
+        queue: this.queue,
         inTurn: (run) => this.due.push(run),
       },
     );
@@ -86,6 +92,22 @@ describe('requests of one turn', () => {
     expect(server.events.splice(0)).toEqual(['handled /b', 'handled /c', 'sent /b', 'sent /c']);
     server.connect().send(get('/d'));
     expect(server.events).toEqual(['handled /d', 'sent /d']);
+  });
+
+  it('are also handled before they are answered if they have waited in the queue', async () => {
+    const server = new Server();
+    const { answer, queue } = server;
+    server.answer = (raw) =>
+      queue.admit(
+        OWN_JOB,
+        async () => answer(raw),
+        () => textAnswer(429, ''),
+      );
+    for (const path of ['/a', '/b', '/c']) server.connect().send(get(path));
+    server.endTurn();
+    await server.clock.finish();
+    expect(server.events.splice(0, 3)).toEqual(['handled /a', 'handled /b', 'handled /c']);
+    expect(server.events.toSorted()).toEqual(['sent /a', 'sent /b', 'sent /c']);
   });
 
   it('do not wait for more than a full batch', () => {
