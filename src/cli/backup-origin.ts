@@ -1,5 +1,6 @@
 /** The flags that say which backups to trust, and the sentences that say where one comes from. */
 
+import { counted } from '../base/text/counted.ts';
 import { printable } from '../base/text/printable.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
@@ -54,7 +55,7 @@ export function timeAndAge(atMs: number, nowMs: number): string {
   if (ageMs < -MINUTE_MS) return `${timeText(atMs)}, which is ahead of this host's clock`;
   const [unitMs, unit] = UNITS.find(([ms]) => ageMs >= 2 * ms) ?? [SECOND_MS, 'second'];
   const count = Math.max(0, Math.floor(ageMs / unitMs));
-  return `${timeText(atMs)}, ${count} ${unit}${count === 1 ? '' : 's'} ago`;
+  return `${timeText(atMs)}, ${counted(count, unit)} ago`;
 }
 
 /** What is known about who has made the backup, to follow "It is". It claims nothing unchecked. */

@@ -2,6 +2,7 @@
 
 import { commandLine, mobius } from '../base/shell/command.ts';
 import { receivedRemedy, remedyText } from '../base/shell/remedy.ts';
+import { counted } from '../base/text/counted.ts';
 import { printable } from '../base/text/printable.ts';
 import { DAY_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
 import { describeAlike, groupAlike } from '../model/federation/alike-problems.ts';
@@ -72,7 +73,7 @@ export function overviewText(
   );
   const unlisted = [
     shown.length < entries.length && `${entries.length - shown.length} more of the same kinds`,
-    accepted.length > 0 && `${accepted.length} accepted warning${accepted.length === 1 ? '' : 's'}`,
+    accepted.length > 0 && counted(accepted.length, 'accepted warning'),
   ].filter(Boolean);
   const rest = extent === 'all' ? accepted.join('\n') : unlisted.join(' and ');
   const lines = columns(tableOf(Sites, nowMs)).split('\n');

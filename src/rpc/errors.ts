@@ -7,6 +7,8 @@ import { textOf } from '../base/errors/text.ts';
 import { CONSENSUS_TEXTS } from '../state/consensus.ts';
 import { TlsError, type TlsFailure } from '../world/errors.ts';
 
+export { isUnknownMethod, unknownMethodText } from './unknown-method.ts';
+
 /**
  * An error that is passed between servers. Its message is the text on the wire, including the
  * prefixes of all hops.
@@ -118,16 +120,6 @@ export function isRetryable(error: unknown, access: 'read' | 'write'): boolean {
 /** Whether an error is about an untrusted site. It may have any words, and says nothing of the way there. */
 export function isAboutSite(text: string): boolean {
   return /\bthe site [a-z0-9-]+ /.test(text);
-}
-
-/** The error of a peer that lacks the method, for calls that are not sent to such a peer. */
-export function unknownMethodText(name: string): string {
-  return `rpc: can't find method ${name}`;
-}
-
-/** Whether the error text says that the peer lacks the method: it is Consul, or an older release. */
-export function isUnknownMethod(text: string): boolean {
-  return text.includes("rpc: can't find ");
 }
 
 /** The refusal of a request for which the fair queue has no room. Agents repeat the call. */

@@ -1,6 +1,6 @@
 /** What the command line and the page both make of the history: commands with their writes, and authors. */
 
-import { counted } from '../../federation/problems/words.ts';
+import { counted } from '../../base/text/counted.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
 
 export type Listed = NonNullable<ReplyOf<'GET /v1/history'>['Entries']>[number];

@@ -2,6 +2,7 @@
 
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { counted } from '../../base/text/counted.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { ABSENT } from '../../model/absence.ts';
 import { intentionsOf } from '../../model/federation/declared-calls.ts';
@@ -472,9 +473,6 @@ function sidesOf(intention: Intention): readonly [string, string] {
 /** `web => db (allow)` */
 function described(intention: Intention): string {
   const permissions = (intention.Permissions ?? []).length;
-  const detail =
-    permissions === 0
-      ? (intention.Action ?? '')
-      : `${permissions} permission${permissions === 1 ? '' : 's'}`;
+  const detail = permissions === 0 ? (intention.Action ?? '') : counted(permissions, 'permission');
   return `${sidesOf(intention).join(' => ')} (${detail})`;
 }

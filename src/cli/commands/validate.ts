@@ -2,10 +2,10 @@
 
 import { describeUnchecked } from '../../base/look.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { counted } from '../../base/text/counted.ts';
 import { textOfFile } from '../../base/text/file.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
-import { counted } from '../../federation/problems/words.ts';
 import type { Disk, World } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import {

@@ -1,12 +1,12 @@
 /** Loads a fleet's file for `apply` and `validate`, and reports its mistakes with their lines. */
 
+import { counted } from '../../base/text/counted.ts';
 import { placeIn, textOfFile } from '../../base/text/file.ts';
 import { HclError, parseHclTree } from '../../base/text/hcl.ts';
 import { printable } from '../../base/text/printable.ts';
 import { BlockReader, type Located } from '../../config/block-reader.ts';
 import { checkCalls, checkStructure, expandAccess } from '../../config/fleet/checks.ts';
 import { type Fleet, isFleetFile, readFleet } from '../../config/fleet/file.ts';
-import { counted } from '../../federation/problems/words.ts';
 import { AccessIndex } from '../../model/intention/access.ts';
 import { CommandError } from '../command.ts';
 

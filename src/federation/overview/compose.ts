@@ -3,6 +3,7 @@
  * problems in their order, and the warnings that operators have accepted.
  */
 
+import { counted } from '../../base/text/counted.ts';
 import { serverMembers } from '../../model/cluster/member.ts';
 import { groupAlike } from '../../model/federation/alike-problems.ts';
 import type { DatacenterStatus, Finding } from '../../model/federation/federation-status.ts';
@@ -17,7 +18,7 @@ import { atOnce } from '../../world/turns.ts';
 import { digestProblem } from '../problems/duplicates.ts';
 import { earlierKeys } from '../problems/earlier.ts';
 import { found } from '../problems/found.ts';
-import { counted, listed } from '../problems/words.ts';
+import { listed } from '../problems/words.ts';
 import { federationStatus } from '../status/compose.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Gathered, GatheredPart } from '../status/gather.ts';

@@ -15,11 +15,6 @@ export function listed(names: readonly string[], total = names.length): string {
   return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
 }
 
-/** `1 node`, `2 nodes`. */
-export function counted(count: number, noun: string, plural = `${noun}s`): string {
-  return `${count} ${count === 1 ? noun : plural}`;
-}
-
 /** Ends a text with a full stop. */
 export function sentence(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;

@@ -5,6 +5,7 @@
 
 import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { counted } from '../../base/text/counted.ts';
 import { HEALTH_WARNING } from '../../model/catalog/health-check.ts';
 import type { TaggedServer } from '../../model/cluster/consul-tags.ts';
 import {
@@ -165,7 +166,7 @@ function aloneText({ store }: StatusSources): string {
   if (hub !== null)
     return `1 datacenter, an untrusted site of ${hub.name}. ${sites} shows its link.`;
   if (length === 0) return '1 datacenter, not federated with any other.';
-  return `1 datacenter, the hub of ${length} untrusted site${length === 1 ? '' : 's'}. ${sites} shows the links.`;
+  return `1 datacenter, the hub of ${counted(length, 'untrusted site')}. ${sites} shows the links.`;
 }
 
 function allWell(sources: StatusSources, datacenters: readonly DatacenterStatus[]): string {

@@ -1,5 +1,6 @@
 /** Writes the tables of docs/reference/limits.md. */
 
+import { counted } from '../../base/text/counted.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { ENTRY_RECORDS } from '../config-entry/kinds.ts';
 import {
@@ -14,8 +15,8 @@ const TABLES = /(<!-- limits -->)[\s\S]*(<!-- \/limits -->)/;
 
 /** The rule for the `Meta` of config entries, which allows less than the field's own limit. */
 const ENTRY_META: ReadonlyMap<string, string> = new Map([
-  ['Meta', `${counted(META_PAIRS_MAX, 'keys')} of ${counted(META_KEY_BYTES_MAX, 'bytes')}`],
-  ['Meta[key]', counted(META_VALUE_BYTES_MAX, 'bytes')],
+  ['Meta', `${counted(META_PAIRS_MAX, 'key')} of ${counted(META_KEY_BYTES_MAX, 'byte')}`],
+  ['Meta[key]', counted(META_VALUE_BYTES_MAX, 'byte')],
 ]);
 
 export function withLimitTables(page: string): string {
@@ -54,25 +55,21 @@ function wordsOf(field: LimitedField): string {
   const { limit } = field;
   switch (limit.kind) {
     case 'text':
-      return counted(limit.lengthMax, 'characters');
+      return counted(limit.lengthMax, 'character');
     case 'bytes':
-      return counted(limit.lengthMax, 'bytes');
+      return counted(limit.lengthMax, 'byte');
     case 'list':
-      return counted(limit.countMax, 'items');
+      return counted(limit.countMax, 'item');
     case 'map':
-      return `${counted(limit.countMax, 'keys')} of ${counted(limit.keyLengthMax, 'characters')}`;
+      return `${counted(limit.countMax, 'key')} of ${counted(limit.keyLengthMax, 'character')}`;
     case 'setting':
       return `what \`${limit.key}\` allows`;
     case 'free form':
       return [
-        counted(limit.depthMax, 'levels'),
-        counted(limit.valuesMax, 'values'),
-        `keys of ${counted(limit.keyLengthMax, 'characters')}`,
-        `texts of ${counted(limit.textLengthMax, 'characters')}`,
+        counted(limit.depthMax, 'level'),
+        counted(limit.valuesMax, 'value'),
+        `keys of ${counted(limit.keyLengthMax, 'character')}`,
+        `texts of ${counted(limit.textLengthMax, 'character')}`,
       ].join(', ');
   }
-}
-
-function counted(count: number, unit: string): string {
-  return `${count.toLocaleString('en-US')} ${unit}`;
 }

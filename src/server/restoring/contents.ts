@@ -3,7 +3,7 @@
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { counted } from '../../federation/problems/words.ts';
+import { counted } from '../../base/text/counted.ts';
 import { configEntries, kvList, listNodes, policies } from '../../state/store/index.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import { allTokens } from '../joining/access-writes.ts';

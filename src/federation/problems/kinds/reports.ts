@@ -2,9 +2,10 @@
 
 import { blank, mobius, runAt } from '../../../base/shell/command.ts';
 import { advice } from '../../../base/shell/remedy.ts';
+import { counted } from '../../../base/text/counted.ts';
 import { fieldOf, inSamePlace, problem } from '../declaration.ts';
 import { explainRemedy } from '../remedies.ts';
-import { counted, listed, sentence } from '../words.ts';
+import { listed, sentence } from '../words.ts';
 
 const OF_REPORT = { health: 'unknown', follows: [] } as const;
 

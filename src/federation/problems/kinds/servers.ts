@@ -2,6 +2,7 @@
 
 import { blank, mobius, programCommand, runAt } from '../../../base/shell/command.ts';
 import { advice, type Remedy } from '../../../base/shell/remedy.ts';
+import { counted } from '../../../base/text/counted.ts';
 import { printable } from '../../../base/text/printable.ts';
 import type { Obstacle } from '../../../state/consensus.ts';
 import { OBSTACLES } from '../../../state/obstacles.ts';
@@ -14,7 +15,7 @@ import {
   type Values,
 } from '../declaration.ts';
 import { isKubernetesNode, mtuRemedy, rotationAfter, startGatewayRemedy } from '../remedies.ts';
-import { counted, listed, sentence } from '../words.ts';
+import { listed, sentence } from '../words.ts';
 import { ENDS, ON_PATH, PREDICATES, RESULT } from './paths.ts';
 
 const SERVER = { datacenter: 'name', node: 'node' } as const;

@@ -1,6 +1,7 @@
 /** The JSON of `/v1/overview`, and of the federation's status, as several views read them. */
 
 import { PLACE_KINDS } from '../../../../model/federation/place-kinds.ts';
+import { isUnknownMethod } from '../../../../rpc/unknown-method.ts';
 import { api, type ReplyOf } from '../../../../wire/http/api.ts';
 import { type Live, type Part, useLive } from './live.ts';
 
@@ -21,10 +22,7 @@ export function useOverview(): Live<Overview> {
 
 /** Whether a datacenter has no such route, because it runs Consul or an earlier release. */
 export function isUnsupported({ error }: Pick<Live<unknown>, 'error'>): boolean {
-  return (
-    error !== undefined &&
-    (error.status === 501 || /can't find (method|service)/.test(error.message))
-  );
+  return error !== undefined && (error.status === 501 || isUnknownMethod(error.message));
 }
 
 /** Whether a datacenter does not answer at all. */

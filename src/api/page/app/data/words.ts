@@ -1,10 +1,6 @@
 /** Numbers and times as the page writes them. */
 
-/** `1 server`, `2,000 servers` */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  // Short input: the digits of a number.
-  return `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
-}
+import { counted } from '../../../../base/text/counted.ts';
 
 /** `12 s`, `3 min`, `5 h`, `40 days` */
 export function span(ms: number): string {

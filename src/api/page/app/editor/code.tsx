@@ -2,8 +2,8 @@
 
 import './editor.css';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { counted } from '../../../../base/text/counted.ts';
 import { differenceOf } from '../../../../base/text/difference.ts';
-import { counted } from '../data/words.ts';
 import type { Editor } from './code-mirror.ts';
 import type { Language } from './language.ts';
 

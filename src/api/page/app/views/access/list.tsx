@@ -2,10 +2,11 @@
 
 import { useMemo } from 'preact/hooks';
 import type { CommandFlags } from '../../../../../base/shell/command.ts';
+import { counted } from '../../../../../base/text/counted.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { login } from '../../data/login.ts';
 import { settings } from '../../data/settings.ts';
-import { byText, counted, span } from '../../data/words.ts';
+import { byText, span } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';

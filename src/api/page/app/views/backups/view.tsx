@@ -1,12 +1,12 @@
 /** Whether each datacenter is backed up, and when; or the backups of one datacenter. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { namesOfAble } from '../../../../../model/federation/place-kinds.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { useInAll } from '../../data/all.ts';
 import { matcher, RANK } from '../../data/catalog.ts';
 import { type Part, useDatacenters, useInPlaces, usePlaces } from '../../data/live.ts';
 import { isUnsupported, type Site, useOverview } from '../../data/overview.ts';
-import { counted } from '../../data/words.ts';
 import { TextFilter } from '../../parts/controls.tsx';
 import { Age, Status } from '../../parts/marks.tsx';
 import { Page } from '../../parts/page.tsx';

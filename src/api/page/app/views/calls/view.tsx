@@ -2,13 +2,13 @@
 
 import './calls.css';
 import { useMemo } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { useInAll } from '../../data/all.ts';
 import { joinedCalls } from '../../data/calls.ts';
 import { matcher, SERVICES, type ServiceSummary } from '../../data/catalog.ts';
 import { useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import { counted } from '../../data/words.ts';
 import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Status } from '../../parts/marks.tsx';
 import { Page, Section } from '../../parts/page.tsx';

@@ -1,9 +1,10 @@
 /** `config` lists, `config/KIND/NAME` shows an entry, `config/KIND` creates one. */
 
 import { useMemo } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, ChoiceFilter, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Page } from '../../parts/page.tsx';

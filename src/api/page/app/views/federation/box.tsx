@@ -1,10 +1,11 @@
 /** One datacenter: its servers, gateways, replication from the primary, and the certificate that ends first. */
 
 import type { ComponentChildren } from 'preact';
+import { counted } from '../../../../../base/text/counted.ts';
 import { DAY_MS } from '../../../../../base/time.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { useLive } from '../../data/live.ts';
-import { byText, counted, span } from '../../data/words.ts';
+import { byText, span } from '../../data/words.ts';
 import { Icon, type IconName } from '../../parts/icon.tsx';
 import { Age, Badge, type Health, Status } from '../../parts/marks.tsx';
 import { href } from '../../shell/address.ts';

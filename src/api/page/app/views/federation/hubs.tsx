@@ -3,7 +3,7 @@
  * only its path to each hub. A click on its name lists the others.
  */
 
-import { counted } from '../../data/words.ts';
+import { counted } from '../../../../../base/text/counted.ts';
 import { Status } from '../../parts/marks.tsx';
 import { hrefWith, parameter } from '../../shell/address.ts';
 import { Box } from './box.tsx';

@@ -2,8 +2,9 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { isOfFederation, type Site } from '../../data/overview.ts';
-import { counted, span } from '../../data/words.ts';
+import { span } from '../../data/words.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Age, asHealth, Badge, Status } from '../../parts/marks.tsx';
 import { Section } from '../../parts/page.tsx';

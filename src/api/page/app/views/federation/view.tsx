@@ -5,12 +5,12 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { groupAlike } from '../../../../../model/federation/alike-problems.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Live, useLive } from '../../data/live.ts';
 import { isUnsupported, type Overview, type Problem, useOverview } from '../../data/overview.ts';
 import { lost } from '../../data/stream.ts';
-import { counted } from '../../data/words.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { asHealth, type Health } from '../../parts/marks.tsx';

@@ -2,13 +2,13 @@
 
 import './history.css';
 import { useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { shownRecordName } from '../../../../../model/intention/caller.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { type Entry, folded, localUserOf, summaryOf } from '../../../../http/history-lines.ts';
 import { ApiError } from '../../data/client.ts';
 import { useRead } from '../../data/live.ts';
 import { isUnsupported } from '../../data/overview.ts';
-import { counted } from '../../data/words.ts';
 import { bytesOf, sizeText } from '../../editor/bytes.ts';
 import { Difference } from '../../editor/code.tsx';
 import { Button } from '../../parts/controls.tsx';

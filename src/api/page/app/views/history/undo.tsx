@@ -2,10 +2,10 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { shownRecordName } from '../../../../../model/intention/caller.ts';
 import type { ReplyOf } from '../../../../../wire/http/api.ts';
 import { ApiError, send } from '../../data/client.ts';
-import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { useAttempt } from '../../editor/use-attempt.ts';
 import { useResult } from '../../editor/use-result.ts';

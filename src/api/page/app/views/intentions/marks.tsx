@@ -1,4 +1,4 @@
-import { counted } from '../../data/words.ts';
+import { counted } from '../../../../../base/text/counted.ts';
 import { Icon } from '../../parts/icon.tsx';
 import { Badge } from '../../parts/marks.tsx';
 import { href } from '../../shell/address.ts';

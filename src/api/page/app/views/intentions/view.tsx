@@ -1,11 +1,12 @@
 /** `intentions` lists, `intentions/SOURCE/DESTINATION` shows one, `intentions/create` makes one. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import './intentions.css';
 import { useEffect, useMemo } from 'preact/hooks';
 import { type Part, useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Page } from '../../parts/page.tsx';

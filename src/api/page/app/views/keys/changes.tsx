@@ -1,8 +1,8 @@
 /** Shows a list of steps, makes them, and offers to undo them. */
 
 import { effect, signal } from '@preact/signals';
+import { counted } from '../../../../../base/text/counted.ts';
 import { messageOf, token } from '../../data/client.ts';
-import { counted } from '../../data/words.ts';
 import { sizeOf, sizeText, textOf } from '../../editor/bytes.ts';
 import { Difference } from '../../editor/code.tsx';
 import { proposeChange, toast } from '../../parts/dialog.tsx';

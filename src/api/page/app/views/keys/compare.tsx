@@ -1,9 +1,9 @@
 /** The keys of a folder that differ between two datacenters. */
 
 import { useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { useDatacenters } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import { counted } from '../../data/words.ts';
 import { Difference } from '../../editor/code.tsx';
 import { Select } from '../../editor/fields.tsx';
 import { useResult } from '../../editor/use-result.ts';

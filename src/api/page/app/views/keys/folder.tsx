@@ -1,6 +1,7 @@
 /** The keys of a folder in all datacenters, a page at a time; with a search, those at any depth. */
 
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../../http/watch/protocol.ts';
 import {
@@ -11,7 +12,6 @@ import {
   useSites,
 } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, PlaceFilter, TextFilter } from '../../parts/controls.tsx';

@@ -1,9 +1,9 @@
 /** Reads and writes of keys. They are transactions, which reach every key and keep all digits. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, withQuery } from '../../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../../http/watch/protocol.ts';
 import { ApiError, call, request } from '../../data/client.ts';
-import { counted } from '../../data/words.ts';
 import { bytesOf } from '../../editor/bytes.ts';
 import { FOLDER_KEYS_MAX, fitsInPath, type Pair, pairsOf } from './pairs.ts';
 import {

@@ -1,8 +1,8 @@
 /** The first step of copy, move, import, export and deletion: from where, and to where. */
 
 import { useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { useDatacenters } from '../../data/live.ts';
-import { counted } from '../../data/words.ts';
 import { command, intoFile } from '../../editor/command.ts';
 import { download, FileButton, SelectField, TextField } from '../../editor/fields.tsx';
 import { Button } from '../../parts/controls.tsx';

@@ -2,13 +2,13 @@
 
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { useInAll } from '../../data/all.ts';
 import { matcher } from '../../data/catalog.ts';
 import { useInPlaces, useLive } from '../../data/live.ts';
 import { isSilent, useCutDatacenters } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
-import { counted } from '../../data/words.ts';
 import { Button, ChoiceFilter, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Age, Badge, type Health, Remaining, Status } from '../../parts/marks.tsx';

@@ -1,10 +1,10 @@
 /** The changes that can be made to a node. Each is shown first. */
 
 import { quoted } from '../../../../../base/shell/words.ts';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { call, send } from '../../data/client.ts';
 import { proxyPath, settings } from '../../data/settings.ts';
-import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { proposeChange } from '../../parts/dialog.tsx';
 import { Notice } from '../../parts/states.tsx';

@@ -1,6 +1,7 @@
 /** All nodes of all datacenters, or one of them. */
 
 import { useMemo } from 'preact/hooks';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import {
   type CatalogNode,
@@ -15,7 +16,7 @@ import {
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { type CutDatacenter, type Problem, useCutDatacenters } from '../../data/overview.ts';
 import { useUnseenNodes } from '../../data/unseen.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { HealthFilter, pairsOf, Trouble } from '../../parts/checks.tsx';
 import { DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Age, Status } from '../../parts/marks.tsx';

@@ -1,9 +1,10 @@
 /** The raft peers of each datacenter, with what autopilot knows of them. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { send } from '../../data/client.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { isWaiting } from '../../editor/copies.tsx';
 import { Button } from '../../parts/controls.tsx';

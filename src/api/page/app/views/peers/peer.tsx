@@ -1,13 +1,14 @@
 /** One peer: why it fails if it does, the services in both directions, and the end of the peering. */
 
 import { blank } from '../../../../../base/shell/command.ts';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { healthOfSummary, type ServiceSummary } from '../../data/catalog.ts';
 import { send } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { useOverview } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';
 import { proposeChange } from '../../parts/dialog.tsx';

@@ -4,12 +4,13 @@
  */
 
 import type { ComponentChildren } from 'preact';
+import { counted } from '../../../../../base/text/counted.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { matcher, RANK } from '../../data/catalog.ts';
 import { useLive } from '../../data/live.ts';
 import { isOfFederation, type Problem, type Site, useOverview } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { Button, TextFilter } from '../../parts/controls.tsx';
 import { asHealth, type Health, Status } from '../../parts/marks.tsx';
 import { Page } from '../../parts/page.tsx';

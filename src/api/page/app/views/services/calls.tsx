@@ -1,10 +1,10 @@
 /** What built-in sidecars and gateways have counted of the calls from and to a service. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { callerText } from '../../../../../model/intention/caller.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Calls, joinedCalls, keyOf, peerOf, placeText } from '../../data/calls.ts';
 import { useEverywhere } from '../../data/live.ts';
-import { counted } from '../../data/words.ts';
 import { Status } from '../../parts/marks.tsx';
 import { Section } from '../../parts/page.tsx';
 import { type Column, Table, TwoLines } from '../../parts/table.tsx';

@@ -1,10 +1,11 @@
 /** One service in all datacenters: its instances, its checks, its callers and upstreams, its routes. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { addressOf, type Check, healthOfChecks, type Instance, RANK } from '../../data/catalog.ts';
 import { useEverywhere } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import { byText, counted } from '../../data/words.ts';
+import { byText } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { Checks, pairsOf, Tags, Trouble } from '../../parts/checks.tsx';
 import { Button, DatacenterFilter } from '../../parts/controls.tsx';

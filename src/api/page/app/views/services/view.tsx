@@ -1,5 +1,6 @@
 /** All services of all datacenters, or one of them. */
 
+import { counted } from '../../../../../base/text/counted.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import './services.css';
 import { useMemo } from 'preact/hooks';
@@ -13,7 +14,6 @@ import {
 } from '../../data/catalog.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { useUnseenNodes } from '../../data/unseen.ts';
-import { counted } from '../../data/words.ts';
 import { HealthFilter, Tags, Trouble } from '../../parts/checks.tsx';
 import { ChoiceFilter, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Badge, Status } from '../../parts/marks.tsx';
