@@ -15,6 +15,7 @@ import { AclServer } from '../acl-server.ts';
 import type { Maker } from '../mixed-datacenter.ts';
 import { debianFiles, givenConsulPeer, goPeer, pathOr, pythonPackages } from '../peers/find.ts';
 import { temporaryFolder } from '../program.ts';
+import { createPythonEnvironment } from './python-environment.ts';
 
 const CONSUL = pathOr("ACL clients on Consul's own server", givenConsulPeer());
 const GO = pathOr('the ACL calls of the Go client', goPeer('api'));
@@ -74,14 +75,14 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
   });
 
   test.skipIf(PY_CONSUL === null)('py-consul', { timeout: LIMIT_MS }, async () => {
-    const env = { ...process.env, PYTHONPATH: PY_CONSUL ?? '' };
+    const env = createPythonEnvironment(PY_CONSUL ?? '', server.address);
     const out = await output('python3', [PYTHON_TOUR, server.address, await rootOf(server)], env);
     await expectRecorded(out, 'acl-py-consul');
   });
 
   const hasDebian = DEBIAN !== null && BESIDE_DEBIAN !== null;
   test.skipIf(!hasDebian)("Debian's client for Python", { timeout: LIMIT_MS }, async () => {
-    const env = { ...process.env, PYTHONPATH: `${DEBIAN}:${BESIDE_DEBIAN}` };
+    const env = createPythonEnvironment(`${DEBIAN}:${BESIDE_DEBIAN}`, server.address);
     const out = await output('python3', [PYTHON_TOUR, server.address, await rootOf(server)], env);
     await expectRecorded(out, 'acl-python3-consul');
   });

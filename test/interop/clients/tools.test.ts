@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, type Maker, MixedDatacenter } from '../mixed-datacenter.ts';
 import { consulPeer, goProgram, type Peer, pathOr, pythonPackages } from '../peers/find.ts';
 import { figure, killProgram, startCommand, temporaryFolder, until } from '../program.ts';
+import { createPythonEnvironment } from './python-environment.ts';
 
 const TOUR = fileURLToPath(new URL('../peers/python/tour.py', import.meta.url));
 const LIMIT_MS = 120_000;
@@ -63,7 +64,7 @@ describe('clients for Python', () => {
     if (packages === null) return;
     const seen = await Promise.all(
       agents.map(async (agent) => {
-        const env = { ...process.env, PYTHONPATH: packages };
+        const env = createPythonEnvironment(packages, agent.address);
         const out = await new Promise<string>((resolve, reject) => {
           execFile('python3', [TOUR, agent.address], { env, timeout: LIMIT_MS }, (error, text) =>
             error === null ? resolve(text) : reject(error),
