@@ -142,6 +142,29 @@ test('a spoke whose host boots with another address moves, and remembers it', LI
   expect(simulation.nowMs - beganMs).toBeLessThan(15 * SECOND_MS);
 });
 
+test('the status says how three servers meet that all have new addresses', LIMIT, async () => {
+  const { simulation, settle, add, east, token, invited } = await federation();
+  const second = await add('east-2', '10.1.0.12', await invited('-server east-2'));
+  const third = await add('east-3', '10.1.0.13', await invited('-server east-3'));
+  const servers = [east, second, third];
+  await simulation.run(30 * SECOND_MS);
+  const path = '/v1/operator/raft/configuration';
+  const { text } = await settle(east.host.request({ token, method: 'GET', path }));
+  expect(JSON.parse(text).Servers).toMatchObject(servers.map(() => ({ Voter: true })));
+  for (const { host } of servers) host.cutPower();
+  simulation.network.name('east.example', ['10.1.0.21']);
+  for (const [at, server] of servers.entries()) {
+    const address = `10.1.0.${21 + at}`;
+    server.lease(address);
+    server.start(`-address=${address}`);
+  }
+  await simulation.run(MINUTE_MS);
+  expect((await east.run('status', token)).stdout).toContain('mobius join');
+  await east.output('join 10.1.0.22 10.1.0.23');
+  await simulation.run(30 * SECOND_MS);
+  await east.output('kv put moved yes');
+});
+
 test('a signal that comes during a move ends the node', LIMIT, async () => {
   const { simulation, east } = await federation();
   east.lease('10.1.0.12');

@@ -1,7 +1,8 @@
 /** Goal: a site recovers without an operator, and each end learns what only another one knows. */
 
 import { expect, test } from 'vitest';
-import { DAY_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { PATH, SiteScene } from './scene.ts';
 
@@ -39,6 +40,25 @@ test(
     }
     await scene.serve(hub, 5432);
     await simulation.run(MINUTE_MS);
+    expect(await scene.call(shop, 15_432)).toBe(hub.name);
+  },
+);
+
+test.each(seeds([], [1]))(
+  'calls return after a site has run for an hour with its clock years ahead, seed %i',
+  LONG,
+  async (seed) => {
+    const scene = await SiteScene.of(seed);
+    const { hub, simulation } = scene;
+    const shop = await scene.site('shop');
+    await scene.serve(hub, 5432);
+    await scene.connectBothWays(shop, 'shop', 1631);
+    await shop.stop();
+    shop.host.clockSkewMs = TWELVE_YEARS_MS;
+    await shop.start();
+    await simulation.run(HOUR_MS + 2 * MINUTE_MS);
+    shop.host.clockSkewMs = 0;
+    await simulation.run(2 * MINUTE_MS);
     expect(await scene.call(shop, 15_432)).toBe(hub.name);
   },
 );
