@@ -12,6 +12,10 @@ export const ANSWER_BYTES_MAX = 1024 * 1024 * 1024;
 /** The parts of the agent's memory for one answer, and for all that arrive or wait for their clients. */
 const ONE_ANSWER_SHARE = 1 / 16;
 const ALL_ANSWERS_SHARE = 1 / 4;
+/** The part for those that wait to be decoded: a server sends cached lists faster than an agent reads them. */
+const UNDECODED_SHARE = 1 / 8;
+/** So the lists of one client cannot make the ordinary reads of others fail. */
+const ALWAYS_DECODED_BYTES_MAX = 64 * 1024;
 
 const REMEDY = 'read less at once, send the request to the leader, or give this agent more memory';
 
@@ -28,18 +32,38 @@ export class AnswerRoom {
   /** Ends the largest answer when they are too much together. */
   readonly arriving: UnfinishedMessages;
   readonly #allBytesMax: number;
+  readonly #undecodedBytesMax: number;
+  #undecodedBytes = 0;
 
   /** `memoryBytes` is the memory of the host, or the lower limit of the agent's container. */
   constructor(memoryBytes: number) {
     this.answerBytesMax = Math.min(memoryBytes * ONE_ANSWER_SHARE, ANSWER_BYTES_MAX);
     this.#allBytesMax = memoryBytes * ALL_ANSWERS_SHARE;
+    this.#undecodedBytesMax = memoryBytes * UNDECODED_SHARE;
     this.arriving = new UnfinishedMessages(this.#allBytesMax);
   }
 
-  /** Notes a long answer, which stays in memory until the client of `job` has read its response. */
-  noteReceived(job: Job, pieces: readonly Uint8Array[]): void {
-    if (job === OWN_JOB) return;
-    RECEIVED.set(job, { room: this, bytes: pieces.reduce((sum, { length }) => sum + length, 0) });
+  /**
+   * Notes a long answer, which stays in memory until the client of `job` has read its response. Call the
+   * returned function when it is decoded. Throws if too many answers wait for that.
+   */
+  noteReceived(job: Job, pieces: readonly Uint8Array[]): (() => void) | undefined {
+    if (job === OWN_JOB) return undefined;
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    if (
+      bytes > ALWAYS_DECODED_BYTES_MAX &&
+      this.#undecodedBytes + bytes > this.#undecodedBytesMax
+    ) {
+      const limit = bytesText(this.#undecodedBytesMax);
+      throw new Error(
+        `answers arrive faster than this agent passes them on, and ${limit} of them wait already: ${REMEDY}`,
+      );
+    }
+    RECEIVED.set(job, { room: this, bytes });
+    this.#undecodedBytes += bytes;
+    return () => {
+      this.#undecodedBytes -= bytes;
+    };
   }
 
   describeTooLarge(): string {

@@ -152,9 +152,14 @@ export class RpcPool {
       throw new RpcError(`${GETTING_CLIENT}call was cancelled`);
     }
     let answer: RpcAnswer;
+    let noteDecoded: (() => void) | undefined;
     pooled.session.calls += 1;
     try {
       answer = await this.#exchange(pooled.stream, method, request, timeoutMs, options);
+      if (answer.error === '' && isCostlyToDecode(method.reply, answer)) {
+        const pieces = Buffer.isBuffer(answer.body) ? [answer.body] : answer.body;
+        noteDecoded = this.#options.answerRoom?.noteReceived(job, pieces);
+      }
     } catch (error) {
       this.#release(pooled.session);
       if (!pooled.session.session.open) this.#retire(pooled.session);
@@ -170,8 +175,6 @@ export class RpcPool {
     }
     this.#giveBack(pooled);
     if (isCostlyToDecode(method.reply, answer)) {
-      const pieces = Buffer.isBuffer(answer.body) ? [answer.body] : answer.body;
-      this.#options.answerRoom?.noteReceived(job, pieces);
       // The stream may carry another call meanwhile.
       if (options.control !== undefined) options.control.abandon = () => {};
       const turn = queue.awaitTurn(job);
@@ -181,6 +184,8 @@ export class RpcPool {
       return await decodedAnswer(method.reply, answer, this.#options.clock);
     } catch (error) {
       throw new RpcError(`${MAKING_CALL}codec.decoder: ${textOf(error)}`, { cause: error });
+    } finally {
+      noteDecoded?.();
     }
   }
 

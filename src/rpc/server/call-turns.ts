@@ -7,6 +7,7 @@ import {
   createRemoteJob,
   type Job,
   type JobMeter,
+  OWN_JOB,
 } from '../../world/queue/job.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import { OVERLOADED, RpcError } from '../errors.ts';
@@ -57,9 +58,9 @@ export class CallTurns {
   /** Calls `dispatch` in the turn of the caller. Throws or rejects if it has left, or is refused. */
   admit(
     { header, method, token, meter, signal }: DecodedCall,
-    dispatch: () => Promise<unknown>,
+    dispatch: (job: Job) => Promise<unknown>,
   ): unknown {
-    if (header.ServiceMethod.startsWith(UNQUEUED_SERVICE)) return dispatch();
+    if (header.ServiceMethod.startsWith(UNQUEUED_SERVICE)) return dispatch(OWN_JOB);
     const { clock, isCrowded } = this.#options;
     const job = this.#createJob(header, token, meter);
     const mayBeLate = job.group === 'agents' && isCrowded?.() && requestKind(method) !== 'exempt';
@@ -67,9 +68,9 @@ export class CallTurns {
     return findFairQueue(clock).admit<unknown>(
       job,
       (start) => {
-        if (start === 'at once') return dispatch();
+        if (start === 'at once') return dispatch(job);
         signal.throwIfAborted();
-        return lateMs !== undefined && clock.monotonic() > lateMs ? refuseCall() : dispatch();
+        return lateMs !== undefined && clock.monotonic() > lateMs ? refuseCall() : dispatch(job);
       },
       refuseCall,
     );

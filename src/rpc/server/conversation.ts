@@ -3,40 +3,29 @@
  * connection. Requests are answered strictly one after the other.
  */
 
-import { textOf, toError } from '../../base/errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import {
   isRefusedInRequests,
   shownFieldName,
   type UnknownFieldLog,
 } from '../../model/unknown-fields.ts';
-import type { CodecSteps } from '../../wire/msgpack/codec.ts';
 import { REQUEST_LIMITS, SMALL_LIMITS } from '../../wire/msgpack/limits.ts';
 import { MsgpackReader } from '../../wire/msgpack/reader.ts';
-import { decode, encode } from '../../wire/msgpack/schema.ts';
-import {
-  EMPTY_BODY,
-  encodeResponse,
-  PathHeader,
-  type RequestHeader,
-  type ResponseHeader,
-} from '../../wire/rpc/headers.ts';
+import { decode } from '../../wire/msgpack/schema.ts';
+import { PathHeader, type RequestHeader } from '../../wire/rpc/headers.ts';
 import { VALUE_BYTES_MAX, type ValueFailure, ValueSplitter } from '../../wire/rpc/values.ts';
 import type { LoadMeter, MeteredCall } from '../../world/load/meter.ts';
-import { after, caught } from '../../world/maybe-promise.ts';
 import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Endpoint, TlsHandshake } from '../../world/world.ts';
-import { WritePace } from '../../world/write-pace.ts';
 import { hasPath, pathThrough, setCallerPath } from '../caller-path.ts';
 import { OVERLOADED } from '../errors.ts';
 import { hopsOf } from '../hops.ts';
-import { withKeptEncodings } from '../kept-encoding.ts';
-import { encodedSlices } from '../long-values.ts';
 import { type LimitedMethod, type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
-import { EncodedReply } from '../passed-on.ts';
 import { CallTurns, type CallTurnsOptions } from './call-turns.ts';
 import { callerKey, tokenIn } from './metered.ts';
 import type { RpcRegistry } from './registry.ts';
 import { NO_ROOM, type RequestRoom } from './request-room.ts';
+import { ResponseSender, type SenderOptions } from './response-sender.ts';
 
 /**
  * Limit of pipelined bytes. Beyond it the stream is paused until the current request is answered.
@@ -52,9 +41,7 @@ const LARGE_REQUEST_BYTES = 16 * 1024;
 /** Without a reason, `abort` would create this error, with its stack, for each stream. */
 const CALLER_LEFT: unknown = AbortSignal.abort().reason;
 
-type Slices = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-
-export interface ConversationOptions extends CallTurnsOptions {
+export interface ConversationOptions extends CallTurnsOptions, SenderOptions {
   readonly registry: RpcRegistry;
   /** The size limit of a request, if it is lower than that of any value. */
   readonly bodyBytesMax?: number;
@@ -77,8 +64,6 @@ export interface ConversationOptions extends CallTurnsOptions {
   readonly held?: (delta: number) => void;
   /** Reports changes of the number of requests in progress. Blocking queries do not count. */
   readonly working?: (delta: number) => void;
-  /** Called with each response: the method's name and the error text, '' for success. */
-  readonly answered?: (method: string, error: string) => void;
   /** Counts each call for `mobius top`. `datacenter` is that of this server. */
   readonly metering?: { readonly meter: LoadMeter; readonly datacenter: string } | undefined;
   /** TLS facts of the underlying connection. */
@@ -97,6 +82,7 @@ class Conversation {
   readonly #options: ConversationOptions;
   readonly #splitter: ValueSplitter;
   readonly #turns: CallTurns;
+  readonly #sender: ResponseSender;
   #abort = new WaitController();
   #header: PathHeader | undefined;
   #busy = false;
@@ -109,15 +95,13 @@ class Conversation {
   #waitingBytes = 0;
   /** The unknown fields of the request that has just been decoded. */
   readonly #unknown = new Set<string>();
-  readonly #pace = new WritePace();
   #caller: string | undefined;
-  /** The request in progress, until its response begins. */
-  #metered: MeteredCall | undefined;
 
   constructor(stream: ByteStream, options: ConversationOptions) {
     this.#stream = stream;
     this.#options = options;
     this.#turns = new CallTurns(options, stream);
+    this.#sender = new ResponseSender(stream, options, this);
     this.#splitter = new ValueSplitter(
       { value: (bytes) => this.#value(bytes), failed: (reason) => this.#foreign(reason) },
       HEADER_BYTES_MAX,
@@ -132,7 +116,7 @@ class Conversation {
     this.#stream.listen({
       data: (chunk) => this.#data(chunk),
       end: () => this.#peerEnded(),
-      drain: () => this.#pace.drained(),
+      drain: () => this.#sender.pace.drained(),
       closed: () => this.#closed(),
     });
   }
@@ -153,6 +137,7 @@ class Conversation {
    */
   #peerEnded(): void {
     this.#ended = true;
+    this.#sender.notePeer('ended');
     if (!this.#busy) this.#finish();
     else if (this.#blockingQuery) this.#abort.abort(CALLER_LEFT);
   }
@@ -166,7 +151,8 @@ class Conversation {
 
   #closed(): void {
     this.#over = true;
-    this.#pace.end();
+    this.#sender.notePeer('gone');
+    this.#sender.pace.end();
     this.#waitingBytes = 0;
     this.#hold(0);
     this.#abort.abort(CALLER_LEFT);
@@ -175,6 +161,7 @@ class Conversation {
 
   #finish(): void {
     this.#over = true;
+    this.#sender.notePeer('gone');
     this.#stream.end();
   }
 
@@ -216,7 +203,7 @@ class Conversation {
   ): Promise<void> {
     const isAdmitted = await turn;
     if (this.#over) return;
-    if (!isAdmitted) return this.#fail(header, OVERLOADED);
+    if (!isAdmitted) return this.#sender.fail(header, OVERLOADED);
     void this.#answer(header, body);
     // The peer has left while its query waited for its turn.
     if (this.#ended && this.#blockingQuery) this.#abort.abort(CALLER_LEFT);
@@ -253,7 +240,7 @@ class Conversation {
     try {
       this.#options.admit?.(found.served.method, this.#stream.remote);
     } catch (error) {
-      return this.#fail(header, error);
+      return this.#sender.fail(header, error);
     }
     const { room } = this.#options;
     const reader = new MsgpackReader(body, 0, this.#unknown, room?.bytes).within(REQUEST_LIMITS);
@@ -262,16 +249,16 @@ class Conversation {
     } catch (error) {
       if (room !== undefined && reader.charged > room.bytes) {
         this.#unknown.clear();
-        return this.#fail(header, NO_ROOM);
+        return this.#sender.fail(header, NO_ROOM);
       }
       return this.#refuse(header, `codec.decoder: ${textOf(error)}`);
     }
     if (metered) metered.token = tokenIn(request);
     const refusal = this.#unknown.size === 0 ? null : this.#judgeUnknown(header.ServiceMethod);
-    if (refusal !== null) return this.#fail(header, refusal);
+    if (refusal !== null) return this.#sender.fail(header, refusal);
     this.#blockingQuery = routeOf(found.served.method, request).blockingMs !== undefined;
     const taken = room?.take(reader.charged, this.#blockingQuery ? body.length : 0);
-    if (taken === null) return this.#fail(header, NO_ROOM);
+    if (taken === null) return this.#sender.fail(header, NO_ROOM);
     const working = this.#blockingQuery ? undefined : this.#options.working;
     let reply: unknown;
     try {
@@ -281,22 +268,16 @@ class Conversation {
       if (this.#blockingQuery) metered?.wait();
       reply = await pending;
     } catch (error) {
-      this.#fail(header, error);
+      this.#sender.fail(header, error);
       return;
     } finally {
       working?.(-1);
       room?.free(taken ?? 0);
     }
     const { whenRoom } = this.#options;
-    const { steps } = found.served.method.reply;
     // The response may never begin, if the peer leaves while there is no room for it.
     if (this.#blockingQuery) metered?.end(0);
-    const say = (): void => {
-      metered?.resume();
-      if (reply instanceof EncodedReply) this.#passOn(header, reply);
-      else if (steps === undefined) this.#reply(header, found.served, reply);
-      else this.#replyLong(header, found.served, steps, reply);
-    };
+    const say = (): void => this.#sender.reply(header, found.served.method.reply, reply);
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
     else whenRoom(this.#stream, say);
@@ -308,18 +289,21 @@ class Conversation {
       header,
       method: served.method,
       token: tokenIn(request),
-      meter: this.#metered,
+      meter: this.#sender.metered,
       signal: origin.signal,
     };
-    return this.#turns.admit(call, () => this.#options.dispatch(served, request, origin));
+    return this.#turns.admit(call, (job) => {
+      this.#sender.job = job;
+      return this.#options.dispatch(served, request, origin);
+    });
   }
 
   #beginMetered({ method }: ServedMethod, bytes: number): MeteredCall | undefined {
     const { metering, tls } = this.#options;
     if (metering === undefined) return undefined;
     this.#caller ??= callerKey(metering.datacenter, this.#stream.remote, tls);
-    this.#metered = metering.meter.begin('', this.#caller, method.name, bytes);
-    return this.#metered;
+    this.#sender.metered = metering.meter.begin('', this.#caller, method.name, bytes);
+    return this.#sender.metered;
   }
 
   #originOf(header: PathHeader, { method }: ServedMethod): RpcOrigin {
@@ -352,81 +336,7 @@ class Conversation {
     return `${method}: this server does not support the field ${shownFieldName(first)}: send the request without it`;
   }
 
-  #reply(header: RequestHeader, served: ServedMethod, reply: unknown): void {
-    let answer: Uint8Array;
-    try {
-      answer = encode(served.method.reply, reply);
-    } catch (error) {
-      this.#fail(header, error);
-      return;
-    }
-    this.#conclude(header, '', answer);
-  }
-
-  #passOn(header: RequestHeader, { pieces }: EncodedReply): void {
-    this.#sendSlices(header, pieces.length === 1 ? (pieces[0] as Uint8Array) : pieces);
-  }
-
-  /** A response that may be very long is encoded while it is sent. */
-  #replyLong(
-    header: RequestHeader,
-    { method }: ServedMethod,
-    steps: CodecSteps<unknown>,
-    reply: unknown,
-  ): void {
-    const { clock } = this.#options;
-    const send = (value: unknown): void =>
-      this.#sendSlices(header, encodedSlices(steps, value, clock));
-    void caught(
-      () => after(withKeptEncodings(method.reply, reply, clock), send),
-      (error) => this.#fail(header, error),
-    );
-    this.#metered?.pause();
-  }
-
-  #sendSlices(header: RequestHeader, body: Uint8Array | Slices): void {
-    if (body instanceof Uint8Array) {
-      this.#conclude(header, '', body);
-      return;
-    }
-    const metered = this.#metered;
-    this.#metered = undefined;
-    metered?.end(0);
-    void this.#sendPaced(header, metered?.sending(body, 'list') ?? body);
-  }
-
-  async #sendPaced(header: RequestHeader, slices: Slices): Promise<void> {
-    let begun = false;
-    try {
-      for await (const slice of slices) {
-        const takesMore = begun ? this.#stream.write(slice) : this.#respond(header, '', slice);
-        begun = true;
-        if (!takesMore) await this.#pace.room();
-        if (this.#over) return;
-      }
-    } catch (error) {
-      // A response that was sent in part cannot be replaced by an error.
-      if (begun) this.#stream.destroy(toError(error));
-      else this.#fail(header, error);
-      return;
-    }
-    this.#next();
-  }
-
-  #fail(header: RequestHeader, error: unknown): void {
-    // An empty text would read as success.
-    this.#conclude(header, textOf(error) || 'unknown error', EMPTY_BODY);
-  }
-
-  /** Sends a complete response. The next request waits until the peer has room for more data. */
-  #conclude(header: RequestHeader, error: string, body: Uint8Array): void {
-    this.#metered?.end(body.length);
-    this.#metered = undefined;
-    if (this.#respond(header, error, body)) this.#next();
-    else void this.#pace.room().then(() => this.#next());
-  }
-
-  #next(): void {
+  readNext(): void {
     this.#busy = false;
     this.#blockingQuery = false;
     if (this.#over) return;
@@ -441,19 +351,7 @@ class Conversation {
   }
 
   #refuse(header: RequestHeader, text: string): void {
-    this.#respond(header, text, EMPTY_BODY);
+    this.#sender.refuse(header, text);
     if (!this.#over) this.#finish();
-  }
-
-  /** Sends a response or its first part. Returns whether the peer is ready for more. */
-  #respond(header: RequestHeader, error: string, body: Uint8Array): boolean {
-    this.#options.answered?.(header.ServiceMethod, error);
-    if (this.#over) return false;
-    const response: ResponseHeader = {
-      ServiceMethod: header.ServiceMethod,
-      Seq: header.Seq,
-      Error: error,
-    };
-    return this.#stream.write(encodeResponse(response, body));
   }
 }

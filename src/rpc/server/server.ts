@@ -10,6 +10,7 @@ import { pause } from '../../world/pause.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import type { RpcOrigin, ServedMethod } from '../method.ts';
 import { type ConversationOptions, serveConversation } from './conversation.ts';
+import { LongResponses } from './long-responses.ts';
 import { RpcRegistry } from './registry.ts';
 import { RequestRoom, STREAM_BYTES } from './request-room.ts';
 
@@ -111,6 +112,7 @@ export class RpcServer {
     const { tls } = connection;
     const options = this.#optionsWith({
       whenRoom: (stream, start) => session.whenRoom(stream, start),
+      longResponses: new LongResponses(),
       held: this.#counting(() => session.close()),
       over: () => this.room.free(STREAM_BYTES),
       ...(tls !== undefined && { tls }),

@@ -59,3 +59,17 @@ it('counts answers until their slow clients have read them, or have left', async
   for (const response of responses) await response.return(undefined);
   expect(await receive(room, [1_000, 1_000, 1_000, 1_000])).toEqual(['', '', '', '']);
 });
+
+it('refuses a long answer while too many wait to be decoded, but no short one', () => {
+  const room = new AnswerRoom(1_600_000);
+  const receiveBytes = (size: number) =>
+    room.noteReceived(createClientJob('', '10.0.0.1'), [Buffer.alloc(size)]);
+  const noteDecoded = receiveBytes(100_000);
+  receiveBytes(100_000);
+  expect(() => receiveBytes(70_000)).toThrow(
+    'answers arrive faster than this agent passes them on',
+  );
+  expect(() => receiveBytes(10_000)).not.toThrow();
+  noteDecoded?.();
+  expect(() => receiveBytes(70_000)).not.toThrow();
+});
