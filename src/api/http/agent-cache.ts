@@ -7,8 +7,10 @@ import { isRefusal } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
 import { followQuery } from '../../world/follow-query.ts';
+import { heapBytesMax } from '../../world/heap.ts';
 import type { Clock } from '../../world/world.ts';
 import type { CacheOptions } from './options.ts';
+import { estimateReplyBytes } from './reply-size.ts';
 
 /** Cached entries. When the cache is full, further responses are fetched but not cached. */
 export const CACHE_ENTRIES_MAX = 1024;
@@ -20,6 +22,9 @@ export const CERTIFICATE_ENTRIES_MAX = 16_384;
  */
 const USUAL_KEY_LENGTH_MAX = 768;
 const LONG_KEYS_LENGTH_MAX = 256 * 1024;
+/** Answers above the usual size share a part of the heap. The number of entries bounds the others. */
+const USUAL_ANSWER_BYTES_MAX = 32 * 1024;
+const LARGE_ANSWERS_PART_OF_HEAP = 1 / 8;
 /** A full cache is searched for old entries at most this often. */
 const SWEEP_MS = 1000;
 /** An entry that was not read for this long is evicted, and its refresh stops. */
@@ -32,6 +37,8 @@ const UNREFRESHED_MAX_AGE_MS = 15_000;
 
 /** Why an entry has ended whose token the servers have refused. */
 const REFUSED = new Error('the token was refused');
+/** Why an entry has ended, or has never been cached, for whose answer there is no room. */
+const TOO_LARGE = new Error('the answer is too large for the cache');
 
 export interface Fetched<T> {
   readonly value: T;
@@ -92,10 +99,18 @@ export class AgentCache {
   readonly #fetching = new Map<string, Promise<Entry>>();
   /** May still have keys whose entries have ended. */
   readonly #longKeys = new Set<string>();
+  /** The sizes of the large answers, by their keys. */
+  readonly #largeAnswers = new Map<string, number>();
+  readonly #largeBytesMax: number;
   #sweptAt = Number.NEGATIVE_INFINITY;
 
   /** `limit` applies to each entry. */
-  constructor(clock: Clock, limit = new FetchLimit(clock, null)) {
+  constructor(
+    clock: Clock,
+    limit = new FetchLimit(clock, null),
+    largeBytesMax = heapBytesMax() * LARGE_ANSWERS_PART_OF_HEAP,
+  ) {
+    this.#largeBytesMax = largeBytesMax;
     this.#clock = clock;
     this.#limit = limit;
   }
@@ -109,6 +124,7 @@ export class AgentCache {
     entry.usedAt = this.#clock.monotonic();
     const waits = this.#hasNews(entry, request) && entry.latest.index <= request.minIndex;
     if (waits) await this.#waitForChange(entry, request);
+    if (entry.stop.signal.reason === TOO_LARGE) return this.#getUncached(entry, request, fetch);
     // The token of the refresh was refused. This request may have another one.
     if (waits && entry.stop.signal.reason === REFUSED)
       return this.get({ ...request, minIndex: 0 }, fetch);
@@ -119,6 +135,19 @@ export class AgentCache {
   close(): void {
     for (const entry of this.#entries.values()) entry.stop.abort(new Error('cache closed'));
     this.#entries.clear();
+  }
+
+  /** Waits at the servers instead. Otherwise a client would fetch its large answer in a busy loop. */
+  async #getUncached<T>(entry: Entry, request: CacheRequest, fetch: Fetch<T>): Promise<Cached<T>> {
+    const { minIndex, refresh, signal, timeoutMs } = request;
+    const current = this.#answer<T>(entry, 'miss');
+    if (refresh === 'none' || minIndex === 0 || current.index > minIndex) return current;
+    try {
+      return { ...current, ...(await fetch(minIndex, signal, timeoutMs)) };
+    } catch (error) {
+      if (signal.aborted) return current;
+      throw error;
+    }
   }
 
   /** Whether a change can be expected: an entry that is not refreshed never changes. */
@@ -184,6 +213,7 @@ export class AgentCache {
     if (known === undefined && !(this.#hasRoom(request) && this.#admitsKey(request.key)))
       return entry;
     this.#entries.set(request.key, entry);
+    if (!this.#keepIfFitting(request.key, entry)) return entry;
     if (request.refresh === 'blocking') void this.#keepFresh(request.key, entry, fetch);
     else stop.abort(new Error('not refreshed'));
     return entry;
@@ -192,14 +222,41 @@ export class AgentCache {
   /** Whether a new entry fits. A full cache first evicts old entries that are not refreshed. */
   #hasRoom({ entriesMax = CACHE_ENTRIES_MAX }: CacheRequest): boolean {
     if (this.#entries.size < entriesMax) return true;
+    this.#evictOutdated();
+    return this.#entries.size < entriesMax;
+  }
+
+  /** Counts the latest answer of an entry. If there is no room for it, the entry ends. */
+  #keepIfFitting(key: string, entry: Entry): boolean {
+    this.#largeAnswers.delete(key);
+    const ownBytes = estimateReplyBytes(entry.latest.value);
+    if (ownBytes <= USUAL_ANSWER_BYTES_MAX) return true;
+    this.#largeAnswers.set(key, ownBytes);
+    this.#evictOutdated();
+    let allBytes = 0;
+    for (const [other, bytes] of this.#largeAnswers) {
+      if (this.#entries.has(other)) allBytes += bytes;
+      else this.#largeAnswers.delete(other);
+    }
+    if (allBytes <= this.#largeBytesMax) return true;
+    this.#end(key, entry, TOO_LARGE);
+    return false;
+  }
+
+  #end(key: string, entry: Entry, reason: Error): void {
+    this.#entries.delete(key);
+    entry.stop.abort(reason);
+    for (const wake of [...entry.waiters]) wake();
+  }
+
+  #evictOutdated(): void {
     const now = this.#clock.monotonic();
-    if (now - this.#sweptAt < SWEEP_MS) return false;
+    if (now - this.#sweptAt < SWEEP_MS) return;
     this.#sweptAt = now;
     for (const [key, entry] of this.#entries) {
       const refreshed = !entry.stop.signal.aborted;
       if (!refreshed && this.#ageMs(entry) > UNREFRESHED_MAX_AGE_MS) this.#entries.delete(key);
     }
-    return this.#entries.size < entriesMax;
   }
 
   #admitsKey(key: string): boolean {
@@ -227,16 +284,16 @@ export class AgentCache {
         if (wait !== undefined) await wait;
         stop.signal.throwIfAborted();
         const fetched = await fetch(Math.max(entry.latest.index, 1), stop.signal);
-        if (!stop.signal.aborted) this.#renew(entry, fetched);
+        if (!stop.signal.aborted) {
+          this.#renew(entry, fetched);
+          this.#keepIfFitting(key, entry);
+        }
         return fetched.index;
       },
       // Readers see the failure by the age of the entry; no request waits for this error.
       failed: (error) => {
         entry.failingSince ??= entry.fetchedAt;
-        if (!isRefusal(textOf(error))) return;
-        this.#entries.delete(key);
-        stop.abort(REFUSED);
-        for (const wake of [...entry.waiters]) wake();
+        if (isRefusal(textOf(error))) this.#end(key, entry, REFUSED);
       },
     });
   }
@@ -262,7 +319,7 @@ export class AgentCache {
       const wake = (): void => {
         const { index } = entry.latest;
         // A lower index means that the store was restored, which is a change too.
-        if (index > minIndex || index < indexBefore || entry.stop.signal.reason === REFUSED) end();
+        if (index > minIndex || index < indexBefore || entry.stop.signal.aborted) end();
       };
       const timer = this.#clock.setTimeout(end, timeoutMs);
       signal.addEventListener('abort', end, { once: true });

@@ -16,6 +16,8 @@ const STEP_BYTES = 2_048;
 export interface Sequence<T> extends Iterable<T> {
   /** Absent when the items have to be counted. */
   readonly length?: number;
+  /** For items that are kept encoded: the size of the message that holds them. */
+  readonly encodedBytes?: number;
 }
 
 export function isEmpty(items: Sequence<unknown>): boolean {
@@ -114,6 +116,10 @@ class EncodedSequence<T> implements Sequence<T> {
     this.#bytes = bytes;
     this.#from = from;
     this.length = length;
+  }
+
+  get encodedBytes(): number {
+    return this.#bytes.length;
   }
 
   *[Symbol.iterator](): IterableIterator<T> {

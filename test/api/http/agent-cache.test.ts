@@ -200,3 +200,46 @@ it('keeps a certificate although other entries have filled the cache', async () 
   expect(await isKept(ask({ entriesMax: CERTIFICATE_ENTRIES_MAX }))).toBe(true);
   cache.close();
 });
+
+describe('large answers', () => {
+  /** A cache of 250 KB, and a source whose answer grows by 100 KB with each change. */
+  function createGrowing() {
+    const source = new Source();
+    const fetch = async (minIndex: number, signal: AbortSignal) => {
+      const { index } = await source.fetch(minIndex, signal);
+      return { index, value: { Nodes: Array(100 * index).fill('a'.repeat(1_000)) } };
+    };
+    return { source, fetch, cache: new AgentCache(new ManualClock(), undefined, 250_000) };
+  }
+
+  it('share a limit, which holds up no small answer, also when they grow', async () => {
+    const { source, fetch, cache } = createGrowing();
+    const listCached = async () => {
+      const cached: string[] = [];
+      for (const key of ['a', 'b', 'c', 'small']) {
+        const { hit } = await cache.get<unknown>(
+          ask({ key }),
+          key === 'small' ? source.fetch : fetch,
+        );
+        if (hit) cached.push(key);
+      }
+      return cached;
+    };
+    await listCached();
+    expect(await listCached()).toEqual(['a', 'b', 'small']);
+    source.change();
+    await settle();
+    expect(await listCached()).toEqual(['b', 'small']);
+    cache.close();
+  });
+
+  it('can be waited for when they no longer fit', async () => {
+    const { source, fetch, cache } = createGrowing();
+    for (const minIndex of [1, 2, 3]) {
+      const waiting = cache.get(ask({ minIndex }), fetch);
+      await settle();
+      source.change();
+      expect((await waiting).index).toBe(minIndex + 1);
+    }
+  });
+});
