@@ -95,6 +95,8 @@ export interface Authorizer {
   readsKeysUnder?(prefix: string): boolean;
   /** Whether no key that begins with `prefix` may be read. Absent: ask for each key. */
   readsNoKeyUnder?(prefix: string): boolean;
+  /** Whether no right to change anything is granted. Absent: unknown. */
+  writesNothing?(): boolean;
   /** Whether connections are allowed that no intention matches. */
   readonly allowsByDefault: boolean;
 }
@@ -170,6 +172,11 @@ export class PolicyAuthorizer implements Authorizer {
   readsNoKeyUnder(prefix: string): boolean {
     const denies = (level: Level): boolean => !grantsRead(level);
     return allUnder(this.#named.key, prefix, denies) ?? !this.#allowsUnruled('key:read');
+  }
+
+  writesNothing(): boolean {
+    if (this.allowsByDefault || Object.values(this.#plain).includes('write')) return false;
+    return Object.values(this.#named).every((tree) => anyThat(tree, grantsWrite) !== true);
   }
 
   /** `undefined` if no rule decides. */

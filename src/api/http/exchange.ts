@@ -26,6 +26,8 @@ import type { RawRequest } from './serve.ts';
 export const JSON_BYTES_MAX = 4 * 1024 * 1024;
 /** Bodies below this are not worth compressing. */
 const GZIP_BYTES_MIN = 1400;
+/** zlib takes a quarter of a megabyte for each long response. Further ones are sent uncompressed. */
+export const PACKED_RESPONSES_MAX = 128;
 /** Bytes of a stream that may wait for a slow client; further pieces are dropped. */
 const STREAM_BYTES_MAX = 1024 * 1024;
 
@@ -63,6 +65,8 @@ export interface Outgoing {
 export type Packing = 'plain' | 'gzip';
 
 const packedBodies = new PackedBodies();
+/** The long responses that are being compressed. */
+let packedResponses = 0;
 
 /**
  * Sends a response. A short one is sent before this returns. For others the promise resolves when
@@ -99,12 +103,14 @@ async function sendChunks(
   chunks: AsyncIterable<Uint8Array>,
   outgoing: Outgoing,
 ): Promise<void> {
-  const packing = isJson(answer) && outgoing.acceptsGzip ? 'gzip' : 'plain';
+  const mayPack = isJson(answer) && outgoing.acceptsGzip && packedResponses < PACKED_RESPONSES_MAX;
+  const packing = mayPack ? 'gzip' : 'plain';
   const body = outgoing.open(answer, packing);
   if (answer.clientEnded !== undefined) outgoing.onClientEnd(answer.clientEnded);
   const pace = new WritePace();
   body.on('drain', () => pace.drained());
   body.once('close', () => pace.end());
+  if (mayPack) packedResponses += 1;
   try {
     for await (const chunk of packing === 'gzip' ? gzipped(chunks, GZIP_LEVEL) : chunks) {
       // The client has disconnected.
@@ -116,6 +122,8 @@ async function sendChunks(
     // The response is cut off, so that a partial body does not look complete.
     body.destroy(new Error('the response is incomplete', { cause: error }));
     throw error;
+  } finally {
+    if (mayPack) packedResponses -= 1;
   }
 }
 

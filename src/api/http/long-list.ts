@@ -12,6 +12,10 @@ type Headers = Readonly<Record<string, string>>;
 
 /** Minimum length of a slice, in characters. A slice ends with the item that reaches it. */
 const SLICE_CHARACTERS = 32_768;
+/** A slice that waits is a text, its bytes, and perhaps an indented or encrypted form of those. */
+const COPIES_OF_SLICE = 4;
+/** What a list takes for an item, whose rows it shares with the store. */
+const ITEM_BYTES = 64;
 
 /** The response for a list. */
 export function listAnswer<T>(
@@ -51,7 +55,9 @@ export function longAnswer<T>(
     return jsonAnswer(first, headers);
   }
   const rest = countWhileSent(findFairQueue(clock).current, goneOnWith(first, text, turns));
-  return chunked(keepingJson(output, value, rest, clock), headers);
+  const items = Array.isArray(value) ? value.length : 0;
+  const heldBytes = COPIES_OF_SLICE * Math.max(first.length, SLICE_CHARACTERS) + items * ITEM_BYTES;
+  return { ...chunked(keepingJson(output, value, rest, clock), headers), heldBytes };
 }
 
 function chunked(chunks: AsyncIterable<Uint8Array>, headers: Headers): HttpAnswer {

@@ -4,6 +4,9 @@ import type { HttpGuards } from './guards.ts';
 import type { Query } from './query.ts';
 import type { RequestTrace } from './request-trace.ts';
 
+/** A body of this size can take much time and memory to decode, although it is within all limits. */
+export const LARGE_BODY_BYTES = 128 * 1024;
+
 /** How large a body may be. */
 export interface BodyLimit {
   readonly bytesMax: number;
@@ -69,6 +72,8 @@ export interface HttpAnswer {
   readonly stream?: AnswerStream;
   /** A body that is generated while it is sent, at the client's pace. JSON may be compressed. */
   readonly chunks?: AsyncIterable<Uint8Array>;
+  /** An estimate of the memory that `chunks` take while they wait for a slow client. */
+  readonly heldBytes?: number;
   /** For `chunks` without an end: called when the client ends its side of the connection. */
   readonly clientEnded?: () => void;
 }

@@ -9,6 +9,7 @@ import { clientPath, setCallerPath } from '../../rpc/caller-path.ts';
 import type { EffectKind } from '../../rpc/effect.ts';
 import type { MethodName } from '../../rpc/method.ts';
 import type { HttpContext } from './context.ts';
+import { admitLargeBody } from './large-body.ts';
 import { badRequest, type HttpAnswer, type HttpRequest } from './message.ts';
 import { EVERYWHERE, type Parameters } from './parameters.ts';
 import { type Effectful, kindOfOperation } from './request-trace.ts';
@@ -125,7 +126,17 @@ function routeOf(path: string, operations: readonly PlacedOperation[]): ApiRoute
     return { operation: chosen.one, name: nameIn(asked, chosen) };
   };
   const methods = [...new Set(operations.map(({ verb }) => verb))];
-  const route = { path, methods, parameters, operations, handler, choose };
+  // Such a body is not decoded, so it costs next to nothing before the rights are checked.
+  const takesBytes = operations.some(({ body }) => body === 'application/octet-stream');
+  const route = {
+    path,
+    methods,
+    parameters,
+    operations,
+    handler,
+    choose,
+    admitLargeBody: takesBytes ? undefined : admitLargeBody,
+  };
   for (const key of OF_ROUTE) {
     const value = operations.find((one) => one[key] !== undefined)?.[key];
     if (value !== undefined) Object.assign(route, { [key]: value });

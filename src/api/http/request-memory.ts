@@ -22,10 +22,8 @@ export const PIECE_BYTES = 256;
 /** A body as a text of two bytes a character, and the texts that are read from it. */
 const TEXT_BYTES_EACH = 4;
 /** What `{` and `,` in a body become: a record with all its defaults, and a value. */
-const SIGN_BYTES = [
-  [0x7b, 512],
-  [0x2c, 32],
-] as const;
+const BRACE = { code: 0x7b, bytes: 512 };
+const COMMA = { code: 0x2c, bytes: 32 };
 /** More are not counted: a longer list is refused, or these are letters of a text. */
 const SIGNS_MAX = 65_536;
 
@@ -50,15 +48,15 @@ export function headBytes(length: number): number {
 export function bodyBytes(body: Buffer, limit: BodyLimit | undefined): number {
   // The value of a key stays bytes, and is copied once for the log.
   if (limit?.setting === 'kv_max_value_size') return 2 * body.length;
-  let bytes = body.length * (1 + TEXT_BYTES_EACH);
-  for (const [sign, each] of SIGN_BYTES) {
-    let at = body.indexOf(sign);
-    for (let count = 0; at >= 0 && count < SIGNS_MAX; count++) {
-      bytes += each;
-      at = body.indexOf(sign, at + 1);
-    }
+  let braces = 0;
+  let commas = 0;
+  for (let at = 0; at < body.length; at++) {
+    if (body[at] === BRACE.code) braces += 1;
+    else if (body[at] === COMMA.code) commas += 1;
   }
-  return bytes;
+  const ofSigns =
+    Math.min(braces, SIGNS_MAX) * BRACE.bytes + Math.min(commas, SIGNS_MAX) * COMMA.bytes;
+  return body.length * (1 + TEXT_BYTES_EACH) + ofSigns;
 }
 
 /** Pieces of a body that are kept. Each keeps the whole buffer that it is a part of. */

@@ -32,6 +32,8 @@ export interface Route<Context> {
     context: Context,
     spelling: 'escaped' | 'plain',
   ) => Promise<boolean>;
+  /** Rejects if the handler must not get the large body of this request. Absent: it gets each. */
+  readonly admitLargeBody?: ((request: HttpRequest, context: Context) => Promise<void>) | undefined;
   readonly handler: Handler<Context>;
 }
 

@@ -29,6 +29,7 @@ import {
   HttpError,
   type HttpRequest,
   jsonAnswer,
+  LARGE_BODY_BYTES,
   textAnswer,
 } from './message.ts';
 import { beginMetered, endMetered, type Metering, pauseMetered } from './metered.ts';
@@ -126,7 +127,8 @@ function servePath<Context>(
   const { metering } = options;
   const call = isApi && metering ? beginMetered(metering, raw, route.path, search) : undefined;
   const ended = isApi ? options.began?.(raw.method, route.path, call?.lastMs) : undefined;
-  const finish = (given: HttpAnswer): HttpAnswer => {
+  const finish = (ready: HttpAnswer): HttpAnswer => {
+    const given = holdOrRefuse(raw, ready, options);
     const answer = call === undefined ? given : endMetered(call, given);
     ended?.(call?.lastMs);
     return isApi ? withApiHeaders(answer, options) : withSettings(answer, options);
@@ -146,14 +148,22 @@ function servePath<Context>(
   }
 }
 
+/** Counts a long response among the open requests. That of a write is never refused: it has taken effect. */
+function holdOrRefuse(raw: RawRequest, answer: HttpAnswer, options: ServeOptions): HttpAnswer {
+  if (answer.heldBytes === undefined || raw.method !== 'GET') return answer;
+  try {
+    raw.hold?.(answer.heldBytes);
+    return answer;
+  } catch (error) {
+    return errorAnswer(raw, error, options);
+  }
+}
+
 /** How refusals of bodies and parameters name a field that mobius does not know. */
 const UNKNOWN_FIELD = /(?:unknown field|invalid config key|unsupported parameter) "([^"]*)"/;
 
 /** Printable ASCII without escapes or segments to remove, like nearly all paths. */
 const PLAIN_PATH = /^(?:\/[!-$&-\-0-~][!-$&-.0-~]*)+\/?$/;
-
-/** A body of this size can take much time and memory to decode, although it is within all limits. */
-const LARGE_BODY_BYTES = 128 * 1024;
 
 const KEYS_PATH = '/v1/kv/';
 
@@ -227,6 +237,7 @@ function answerApi<Context>(
   }
   refuseOtherScopes(query, raw.headers);
   const request = new PathRequest(raw, path, query, guards, options.world?.clock);
+  request.admitLargeBody = () => route.admitLargeBody?.(request, context);
   const ignored = ignoredParameters(route, request, options.datacenter);
   if (ignored.length === 0) return handled(route, request, context, options);
   for (const name of ignored) options.ignoredParameter?.(name, 'ignored', route.path);
@@ -285,6 +296,7 @@ class PathRequest implements HttpRequest {
   readonly path: string;
   readonly query: Query;
   readonly guards: HttpGuards | undefined;
+  admitLargeBody: (() => Promise<void> | undefined) | undefined;
   readonly #raw: RawRequest;
   readonly #clock: Clock | undefined;
 
@@ -340,10 +352,15 @@ class PathRequest implements HttpRequest {
 
   body(limit?: BodyLimit): Promise<Buffer> {
     const arrived = this.#raw.body(limit);
-    if (this.#clock === undefined) return arrived;
-    const body = findFairQueue(this.#clock).resumeAfter(arrived);
-    if ((this.#raw.contentLength ?? LARGE_BODY_BYTES) < LARGE_BODY_BYTES) return body;
-    return body.then((whole) => {
+    const queue = this.#clock && findFairQueue(this.#clock);
+    if ((this.#raw.contentLength ?? LARGE_BODY_BYTES) < LARGE_BODY_BYTES) {
+      return queue?.resumeAfter(arrived) ?? arrived;
+    }
+    const admitted = arrived.then(async (whole) => {
+      if (whole.length >= LARGE_BODY_BYTES) await this.admitLargeBody?.();
+      return whole;
+    });
+    return (queue?.resumeAfter(admitted) ?? admitted).then((whole) => {
       // It may have lost its place among the open requests while it waited for its turn.
       if (whole.length >= LARGE_BODY_BYTES) this.#raw.signal.throwIfAborted();
       return whole;

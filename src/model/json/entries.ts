@@ -1,5 +1,5 @@
 /**
- * Limits the work of reading a request body, which comes before any token is looked at. A body has
+ * Limits the work of reading a request body, which comes before its rights are checked. A body has
  * room for 260,000 items, and each `{}` or `null` in a list may become a record with dozens of
  * fields. Building those, or a map with so many keys, would hold the agent for over a second. The
  * limit is for the whole body, so that it covers every list and map, also nested ones.

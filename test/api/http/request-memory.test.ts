@@ -5,12 +5,16 @@ import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
+import { PACKED_RESPONSES_MAX } from '../../../src/api/http/exchange.ts';
 import { type HttpListener, listenHttp } from '../../../src/api/http/listen.ts';
-import { textAnswer } from '../../../src/api/http/message.ts';
+import { listAnswer } from '../../../src/api/http/long-list.ts';
+import { jsonAnswer, textAnswer } from '../../../src/api/http/message.ts';
 import { REQUEST_BYTES, RequestMemory } from '../../../src/api/http/request-memory.ts';
 import { type Route, RouteTable } from '../../../src/api/http/router.ts';
+import { str } from '../../../src/model/json/output.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { testCa, testCertificate } from '../../support/protocols/tls-files.ts';
+import { WorkingClock } from '../../support/world/working-clock.ts';
 
 const LIMIT = 2 * 1024 * 1024;
 
@@ -48,6 +52,19 @@ const ROUTES: readonly Route<null>[] = [
       let size = 0;
       for await (const chunk of http.chunks()) size += chunk.length;
       return textAnswer(200, `${size}`);
+    },
+  },
+  {
+    path: '/v1/list',
+    methods: ['GET'],
+    handler(http) {
+      async function* stall(): AsyncGenerator<Uint8Array> {
+        yield Buffer.from('[');
+        await once(http.signal, 'abort');
+      }
+      if (http.query.has('uncounted')) return { ...jsonAnswer(''), body: null, chunks: stall() };
+      const list = listAnswer(str, Array(1_000).fill('a'.repeat(1_000)), {}, new WorkingClock());
+      return { ...list, chunks: stall() };
     },
   },
   {
@@ -150,4 +167,24 @@ it('counts requests over HTTP/2 too', async () => {
   expect(await status(`/v1/size?${'a'.repeat(50_000)}`)).toBe(429);
   expect(await status('/v1/size', '{'.repeat(20_000))).toBe(429);
   await expect.poll(() => memory.bytes).toBe(REQUEST_BYTES);
+});
+
+it('counts the long lists that wait for their clients, and serves a small request beside them', async () => {
+  await listen('plain');
+  const statuses = new Set<string>();
+  for (let at = 0; at < 20; at++) statuses.add((await send('GET /v1/list')).slice(9, 12));
+  expect([...statuses]).toEqual(['200', '429']);
+  expect(await send('GET /v1/size')).toMatch(/^HTTP\/1.1 200 /);
+});
+
+it('compresses only a limited number of long responses at once', async () => {
+  await listen('plain');
+  const heads = await Promise.all(
+    Array.from({ length: PACKED_RESPONSES_MAX + 1 }, () =>
+      send('GET /v1/list?uncounted', 'Accept-Encoding: gzip\r\n\r\n'),
+    ),
+  );
+  expect(heads.filter((head) => !head.includes('gzip'))).toEqual([
+    expect.stringContaining('200 OK'),
+  ]);
 });

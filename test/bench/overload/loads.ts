@@ -1,4 +1,4 @@
-/** What the noisy caller does: first the loads of innocent programs, then filters without a token. */
+/** What the noisy caller does: first the loads of innocent programs, then requests without a token. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -99,6 +99,16 @@ function describeFilters(title: string, service: string, count: number, size: nu
   };
 }
 
+/** Config entries that are as costly to decode as their length allows. */
+function describeBodies(title: string, bytes: number): Load {
+  const body = `{"Kind":"proxy-defaults","Name":"global","Config":{"a":[${'{},'.repeat(bytes / 3)}{}]}}`;
+  return {
+    title,
+    goalMs: 200,
+    run: (lab) => lab.measure(() => lab.loop(16, 0, () => ({ path: 'config', body, token: '' }))),
+  };
+}
+
 export const LOADS: readonly Load[] = [
   {
     title: '32 loops read 20,000 keys',
@@ -135,6 +145,14 @@ export const LOADS: readonly Load[] = [
       return lab.measure(() =>
         lab.loop(32, LOOP_MS, () => ({ path })).finally(() => clearInterval(churn)),
       );
+    },
+  },
+  {
+    title: '500 lists of 300 instances at once, at a client agent',
+    async run(lab) {
+      await fillInstances(lab, 'listed', 300);
+      lab.host = lab.datacenter.client;
+      return lab.measure(() => lab.loop(500, 0, () => ({ path: 'health/service/listed' })));
     },
   },
   {
@@ -192,6 +210,8 @@ export const LOADS: readonly Load[] = [
       return lab.measure(() => lab.loop(32, 0, () => ({ path: 'acl/tokens' })));
     },
   },
+  describeBodies('16 bodies of 127 KiB without a token', 127 * 1024),
+  describeBodies('16 bodies of 750 KB without a token', 750_000),
   describeFilters('One costly filter without a token', 'hidden', 1, 2),
   describeFilters('16 larger filters without a token', 'hidden', 16, 10),
   // Consul goes on with the filters of the previous row for minutes after their callers have left.
