@@ -10,6 +10,7 @@ import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { recordAdditions } from './additions.ts';
 import { isFor, matches } from './patterns.ts';
 import {
   type Claim,
@@ -56,7 +57,7 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
   const stored = (prefix: string) => sharesIn(store.view()).find((one) => one.prefix === prefix);
   const put = (prefix: string, share: Share | undefined): Promise<void> => {
     const others = sharesIn(store.view()).filter((one) => one.prefix !== prefix);
-    const shares = [...others, ...(share ? [share] : [])];
+    const shares = [...others, ...(share ? [recordAdditions(store.view(), share)] : [])];
     shares.sort((one, other) => (one.prefix < other.prefix ? -1 : 1));
     // An empty list stays, so that a restore can tell that the shares of its snapshot were ended.
     return writeRecord(raftApply, ROWS.shares, { shares });

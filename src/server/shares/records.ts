@@ -19,6 +19,14 @@ export interface Share {
   readonly overwrite: readonly string[];
   /** Replicas may delete all their keys. It ends when the prefix has keys again. */
   readonly mayEmpty: boolean;
+  readonly additions?: readonly ShareAddition[];
+}
+
+/** The point in the source's lineage at which these names were added to a share. */
+interface ShareAddition {
+  readonly to: readonly string[];
+  readonly epoch: string;
+  readonly index: number;
 }
 
 /**

@@ -1,8 +1,8 @@
 /**
  * What a restore does with the shares of a source. A share gives another datacenter the right to read
  * keys, so a restore neither brings back one that was ended, nor ends one without a word. Only a
- * datacenter that has never shared anything, such as a new one, takes the shares of the snapshot,
- * and one whose shares are those of an image that is older than the snapshot.
+ * datacenter that has never shared anything, such as a new one, takes the shares of the snapshot.
+ * One that has gone back to before the snapshot also takes the changes that it has lost.
  */
 
 import { findBranchIndex, readEpochs } from '../../federation/lineage/branch.ts';
@@ -12,6 +12,7 @@ import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import type { StoreReader, StoreView } from '../../state/store/view.ts';
+import { mergeShares } from './additions.ts';
 import { readableShares, type Share } from './records.ts';
 
 /** A yes was for the keys that a replica had then. It may have written others since. */
@@ -19,14 +20,18 @@ function withoutConsents(shares: readonly Share[]): readonly Share[] {
   return shares.map((share) => ({ ...share, overwrite: [], mayEmpty: false }));
 }
 
-/** Whether the present shares stay. A damaged record is replaced by that of the snapshot. */
-function presentStay(present: StoreView, snapshot: StoreView): boolean {
+/** The shares after a restore; `undefined` if the present ones stay. A damaged record is replaced. */
+function computeShares(present: StoreView, snapshot: StoreView): readonly Share[] | undefined {
   const now = rowIn(present);
-  if (now === null || readableShares(present) === undefined) return false;
-  const thenIndex = rowIn(snapshot)?.ModifyIndex ?? 0;
-  if (thenIndex <= now.ModifyIndex || readableShares(snapshot) === undefined) return true;
+  const then = rowIn(snapshot);
+  if (then === null || readableShares(snapshot) === undefined) return undefined;
+  if (now === null || readableShares(present) === undefined) return readableShares(snapshot);
   const branchIndex = findBranchIndex(readEpochs(present), readEpochs(snapshot));
-  return branchIndex === undefined || now.ModifyIndex > branchIndex || thenIndex <= branchIndex;
+  if (branchIndex === undefined) return undefined;
+  return mergeShares(
+    { view: present, hasChanged: now.ModifyIndex > branchIndex },
+    { view: snapshot, hasChanged: then.ModifyIndex > branchIndex },
+  );
 }
 
 function rowIn(reader: StoreReader): SystemMetadataEntry | null {
@@ -38,10 +43,14 @@ export function restoredSharesRow(
   present: StoreView,
   snapshot: StoreView,
 ): SystemMetadataEntry | undefined {
-  if (presentStay(present, snapshot)) return rowIn(present) ?? undefined;
-  const [row, shares] = [rowIn(snapshot), readableShares(snapshot)];
-  if (row === null || shares === undefined) return undefined;
-  return { ...row, Value: JSON.stringify({ shares: withoutConsents(shares) }) };
+  const shares = computeShares(present, snapshot);
+  const row = rowIn(snapshot);
+  if (row === null || shares === undefined) {
+    return readableShares(present) && (rowIn(present) ?? undefined);
+  }
+  // A second restore, of a still later snapshot, must not count this row to the common past.
+  const ModifyIndex = rowIn(present) === null ? row.ModifyIndex : snapshot.appliedIndex + 1;
+  return { ...row, ModifyIndex, Value: JSON.stringify({ shares: withoutConsents(shares) }) };
 }
 
 /** For the state of a backup from which a lost datacenter is made again. */
@@ -53,10 +62,11 @@ export async function forgetConsents(reader: StoreReader, raftApply: WriteComman
 
 /** For the plan of a restore: the shares that hold afterwards, and those of the snapshot that do not. */
 export function sharesAfterRestore(present: StoreView, snapshot: StoreView) {
-  const named = (reader: StoreReader): readonly string[] =>
-    (readableShares(reader) ?? []).flatMap(({ prefix, to }) =>
-      to.map((name) => `${JSON.stringify(prefix)} in ${name}`),
-    );
-  const holding = new Set(named(presentStay(present, snapshot) ? present : snapshot));
-  return { holding: [...holding], ended: named(snapshot).filter((one) => !holding.has(one)) };
+  const named = (shares: readonly Share[] = []): readonly string[] =>
+    shares.flatMap(({ prefix, to }) => to.map((name) => `${JSON.stringify(prefix)} in ${name}`));
+  const holding = new Set(named(computeShares(present, snapshot) ?? readableShares(present)));
+  return {
+    holding: [...holding],
+    ended: named(readableShares(snapshot)).filter((one) => !holding.has(one)),
+  };
 }

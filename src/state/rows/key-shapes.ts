@@ -3,9 +3,19 @@
 import * as z from 'zod/mini';
 import { TEXTS } from './row.ts';
 
+const ShareAddition = z.object({ to: TEXTS, epoch: z.string(), index: z.number() });
+
 export const StoredShares = z.object({
   shares: z.readonly(
-    z.array(z.object({ prefix: z.string(), to: TEXTS, overwrite: TEXTS, mayEmpty: z.boolean() })),
+    z.array(
+      z.object({
+        prefix: z.string(),
+        to: TEXTS,
+        overwrite: TEXTS,
+        mayEmpty: z.boolean(),
+        additions: z.exactOptional(z.readonly(z.array(ShareAddition))),
+      }),
+    ),
   ),
 });
 

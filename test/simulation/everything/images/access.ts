@@ -16,11 +16,18 @@ const SECRET_FILES = [
   'serf/local.keyring',
 ];
 
-/** A hub that was alone goes back to before a site, a change of permits, and new tokens and gossip keys. */
+/** A hub that was alone goes back to before a site, a change of permits and shares, and new tokens and gossip keys. */
 export async function playAccess(scene: Scene, east: Datacenter): Promise<void> {
   const hub = nodeAt(scene, east);
-  const permit = (name: string) => insist(scene, hub, ['permit', hub.name, name]);
-  const revoke = (name: string) => insist(scene, hub, ['permit', '-remove', hub.name, name]);
+  const permit = async (name: string): Promise<void> => {
+    await insist(scene, hub, ['permit', hub.name, name]);
+    await insist(scene, hub, ['kv put', `${name}/key`, '1']);
+    await insist(scene, hub, ['kv share', `${name}/`, 'shop*']);
+  };
+  const revoke = async (name: string): Promise<void> => {
+    await insist(scene, hub, ['permit', '-remove', hub.name, name]);
+    await insist(scene, hub, ['kv unshare', `${name}/`]);
+  };
   for (const name of ['untouched', 'revoked-before', 'revoked-after']) await permit(name);
   await untilHealed(scene);
   await scene.stage.pause(COMPARED_MS);
@@ -36,11 +43,13 @@ export async function playAccess(scene: Scene, east: Datacenter): Promise<void> 
   await permit('given-after');
   const restoreAndDemand = async (wanted: string): Promise<void> => {
     await insist(scene, hub, ['snapshot restore', snapshot]);
-    const { stdout } = await insist(scene, hub, ['permit']);
-    const listed = [...new Set(stdout.match(/untouched|(given|revoked)-(before|after)/g))]
-      .sort()
-      .join(' ');
-    demand(listed === wanted, `the permits after the restore are ${listed}`);
+    for (const command of ['permit', 'kv shares']) {
+      const { stdout } = await insist(scene, hub, [command]);
+      const listed = [...new Set(stdout.match(/untouched|(given|revoked)-(before|after)/g))]
+        .sort()
+        .join(' ');
+      demand(listed === wanted, `after the restore, ${command} lists ${listed}`);
+    }
     await untilHealed(scene);
   };
   await restoreAndDemand('given-after given-before untouched');
@@ -100,7 +109,7 @@ async function readSecrets(scene: Scene, server: Node): Promise<ReadonlyMap<stri
 }
 
 /** Resolves with the path of a snapshot from just before the revert. */
-async function saveAndRevert(scene: Scene, server: Node, image: Image): Promise<string> {
+export async function saveAndRevert(scene: Scene, server: Node, image: Image): Promise<string> {
   const snapshot = `${server.host.home}/later.snap`;
   await insist(scene, server, ['snapshot save', snapshot]);
   const start = powerOff([server]);
