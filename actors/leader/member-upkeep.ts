@@ -13,6 +13,7 @@ import {
 import type { ExchangeTimes } from '../../machines/leader/record-exchange.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
+import { readGapIndex } from '../../src/federation/lineage/records.ts';
 import {
   expulsionsIn,
   membershipIndex,
@@ -57,10 +58,12 @@ export function expulsionsExchangeDuty(deps: MembersCaller): ChildSpec {
   const logic = createRecordExchangeActor(deps, {
     name: 'expulsions',
     partners: () => {
+      const view = deps.store.view();
       const foreign = deps.foreign();
       const others = isFounded(deps) ? deps.others() : [];
       return {
-        version: membershipIndex(deps.store.view(), ''),
+        // A datacenter that has gone back has lost what it confirmed, and cannot ask if an expelled server leads it.
+        version: Math.max(membershipIndex(view, ''), readGapIndex(view)),
         partners: others.filter((name) => !foreign.includes(name)),
         substitutes: [],
       };

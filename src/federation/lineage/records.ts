@@ -3,7 +3,12 @@
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
-import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
+import {
+  checkedRecordIn,
+  checkedRecordsIn,
+  checkedRow,
+} from '../../state/store/read/checked-record.ts';
+import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { SeenHistory } from '../../wire/lineage-stamp.ts';
 import { charterIn } from '../charter/charter.ts';
@@ -50,6 +55,15 @@ export function findNeighbours(
   return checkedRecordsIn(reader, ROWS.neighbours).filter(
     (one) => isMeant(one) && !isFormerNeighbour(reader, one),
   );
+}
+
+/** The index of the latest record of a datacenter that has gone back; 0 if none has. */
+export function readGapIndex(reader: StoreReader): number {
+  const rows = reader.scan(systemMetadataTable, ROWS.neighbours.prefix).filter((row) => {
+    const { siteKey, seen } = checkedRow(row, ROWS.neighbours);
+    return siteKey === '' && seen?.gap !== undefined;
+  });
+  return Math.max(0, ...rows.map(({ ModifyIndex }) => ModifyIndex));
 }
 
 /** `undefined` if no neighbour misses anything, or an operator has agreed since. */
