@@ -17,12 +17,18 @@ import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts
 import { fateOf, ROWS } from '../../state/rows/table.ts';
 import { policyByName } from '../../state/store/read/acl.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
+import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import { Store } from '../../state/store/store.ts';
 import type { Table } from '../../state/store/table.ts';
 import * as tables from '../../state/store/tables.ts';
 import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import type { RestoredTables } from '../members/restoring.ts';
-import { merged, sharedSecretsIn } from '../secrets/shared-secrets.ts';
+import {
+  merged,
+  type SharedSecrets,
+  secretsOfDatacenter,
+  sharedSecretsIn,
+} from '../secrets/shared-secrets.ts';
 import { provesSuccession } from '../secrets/succession.ts';
 import { findBranchIndex, readEpochs } from './branch.ts';
 import { readNeighbour } from './records.ts';
@@ -55,7 +61,7 @@ export function catchUpPresent(given: CatchUp): StoreReader {
   const takesAccess = (row: ACLPolicy | ACLToken): boolean => isOwn || isOfPermit(row);
   const policies = mergeTable(branches, tables.aclPoliciesTable, takesAccess);
   return buildReader({
-    metadata: isOwn ? mergeMetadata(branches) : present.scan(tables.systemMetadataTable, ''),
+    metadata: isOwn ? mergeMetadata(branches) : mergeWithoutAuthority(branches),
     // Both sides may have created a policy of one name.
     policies: [...new Map(policies.map((one) => [one.Name.toLowerCase(), one])).values()],
     tokens: mergeTable(
@@ -100,20 +106,67 @@ function mergeTable<Row extends Indexed>(
 }
 
 function mergeMetadata(branches: Branches): readonly SystemMetadataEntry[] {
-  const { present, snapshot } = branches;
+  const { present } = branches;
   const table = tables.systemMetadataTable;
   // What no restore takes from a backup does not return. An invitation may have been used since.
   const follows = (row: SystemMetadataEntry): boolean =>
     fateOf(row.Key).forgottenOn !== 'new-servers' || Boolean(present.first(table, table.key(row)));
-  // The entries of these two rows have versions, so the changes of both sides can stay.
-  const { sites, ...secrets } = merged(sharedSecretsIn(present), sharedSecretsIn(snapshot));
+  return addSecrets(branches, mergeTable(branches, table, follows), findLaterSecrets(branches));
+}
+
+/**
+ * For a place that has rotated its certificate authority since the revert. Removed sites and replaced
+ * tokens must stay out there too. Any datacenter could send these entries, so they need no proof.
+ */
+function mergeWithoutAuthority(branches: Branches): readonly SystemMetadataEntry[] {
+  const { gossip, management, sites, datacenters } = findLaterSecrets(branches);
+  return addSecrets(branches, branches.present.scan(tables.systemMetadataTable, ''), {
+    gossip,
+    management,
+    sites,
+    datacenters: datacenters.map(([name, { tokens }]) => [name, { tokens }] as const),
+  });
+}
+
+/**
+ * The snapshot's entries with a higher version than the present ones. Two different entries of one version
+ * come from a rotation or an invitation that was repeated after the revert, and the repetition must hold.
+ */
+function findLaterSecrets({ present, snapshot }: Branches): SharedSecrets {
+  const now = sharedSecretsIn(present);
+  const then = sharedSecretsIn(snapshot);
+  const sites = new Map(now.sites);
+  const keepLater = <Entry extends { readonly version: number }>(entry?: Entry, known?: Entry) =>
+    (entry?.version ?? 0) > (known?.version ?? 0) ? entry : undefined;
+  return {
+    gossip: keepLater(then.gossip, now.gossip),
+    management: keepLater(then.management, now.management),
+    mesh: then.mesh,
+    rotation: keepLater(then.rotation, now.rotation),
+    sites: then.sites?.filter(([name, site]) => keepLater(site, sites.get(name))),
+    datacenters: then.datacenters.map(([name, secrets]) => {
+      const tokens = keepLater(secrets.tokens, secretsOfDatacenter(now, name)?.tokens);
+      return [name, { ...secrets, tokens }] as const;
+    }),
+  };
+}
+
+/** Replaces the two rows whose entries have versions, so that the changes of both sides stay. */
+function addSecrets(
+  { present, snapshot }: Branches,
+  rows: readonly SystemMetadataEntry[],
+  later: SharedSecrets,
+): readonly SystemMetadataEntry[] {
+  const { sites, ...secrets } = merged(sharedSecretsIn(present), later);
   const records = new Map<string, object>([
     [ROWS.sharedSecrets.name, secrets],
     [ROWS.sites.name, { ...checkedRecordIn(present, ROWS.sites), sites }],
   ]);
-  return mergeTable(branches, table, follows).map((row) =>
-    records.has(row.Key) ? { ...row, Value: JSON.stringify(records.get(row.Key)) } : row,
-  );
+  const replaced = [...records].flatMap(([name, record]) => {
+    const row = rows.find(({ Key }) => Key === name) ?? systemMetadata(snapshot, name).result;
+    return row === null ? [] : [{ ...row, Value: JSON.stringify(record) }];
+  });
+  return [...rows.filter(({ Key }) => !records.has(Key)), ...replaced];
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { catchUpPresent } from '../../../src/federation/lineage/catch-up.ts';
+import { sharedSecretsIn } from '../../../src/federation/secrets/shared-secrets.ts';
 import { successorOf } from '../../../src/federation/secrets/succession.ts';
 import { SystemMetadataEntry } from '../../../src/model/cluster/system-metadata.ts';
 import { ROWS } from '../../../src/state/rows/table.ts';
@@ -98,4 +99,25 @@ test.each([
   const seen = { stamp: { epoch: 'a', changeIndex, ...rest }, points: [] };
   const secondary = new Stored().record('lineage-of/east', { name: 'east', siteKey: '', seen });
   expect(catchUp(reverted().policies(PERMIT), secondary).scan(aclPoliciesTable, '')).toEqual(left);
+});
+
+test.each(['east', 'east 9'])('entries of secrets and sites, with the authority of %s', (owner) => {
+  const fill = (store: Stored, mark: string, version: number): Stored => {
+    const tokens = { version, mark, alone: true };
+    const sites = [['shop', { version, removed: false, hub: 'east', key: mark }]];
+    const secrets = {
+      gossip: { version, keys: [mark] },
+      management: tokens,
+      datacenters: [['east', { tokens }]],
+    };
+    return store.record(ROWS.sharedSecrets.name, secrets).record(ROWS.sites.name, { sites });
+  };
+  const present = fill(reverted(), 'm', 2).record('agent-ca', authority(owner));
+  // What was repeated after the revert holds, whichever of the two sorts first.
+  for (const mark of ['a', 'z']) {
+    const result = catchUp(present, fill(later(), mark, 2));
+    expect(sharedSecretsIn(result)).toEqual(sharedSecretsIn(present.view));
+  }
+  const snapshot = fill(later(), 'a', 3);
+  expect(sharedSecretsIn(catchUp(present, snapshot))).toEqual(sharedSecretsIn(snapshot.view));
 });
