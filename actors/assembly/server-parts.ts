@@ -182,7 +182,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const members = membersParts(base, raft, rpc, deps, secrets.deps);
   const barrier = withFounding(deps, primary.barrierFor('leader-duties'));
   const peering = peeringParts(base, raft, deps);
-  const sites = siteParts(base, rpc, deps, secrets.deps);
+  const sites = siteParts(base, raft, rpc, deps, secrets.deps);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);

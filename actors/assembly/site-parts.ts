@@ -20,6 +20,7 @@ import { handleOf } from '../handles.ts';
 import { changeRequester } from '../server/record-owner.ts';
 import { createSitesActor } from '../sites/sites.ts';
 import { child } from './child.ts';
+import type { ConsensusParts } from './consensus-parts.ts';
 import type { PortDeps } from './endpoint-deps.ts';
 import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
@@ -32,6 +33,7 @@ export interface SiteParts {
 /** Also adds the method that removes a site to the server. */
 export function siteParts(
   base: Foundation,
+  raft: ConsensusParts,
   rpc: ServerRpcParts,
   given: PortDeps,
   secrets: SecretsDeps | undefined,
@@ -92,6 +94,7 @@ export function siteParts(
   const port = createSitePort({
     ...{ ...common, consensus, tls, world },
     failing: new FailingHops<string>(clock, String),
+    listServers: () => raft.consensus.view().configuration.servers,
     proven: (name, key, offer) => {
       const { address } = offer;
       fromPort.send('sites', { type: 'site.proven', name, key, offer: handleOf(offer), address });

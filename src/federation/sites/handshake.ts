@@ -5,7 +5,7 @@
  *     site                       hub
  *     TLS, ALPN mobius/site  -->            the hub shows a certificate of its own CA
  *                            <--  challenge   32 random bytes
- *     proof                  -->            the site's name, and a signature with its key
+ *     proof                  -->            the site's name, a signature with its key, and what it has seen of the hub
  *                            <--  verdict     admitted, or why not
  *
  * The signature covers the certificate that the site has seen, so a host in the middle cannot pass it
@@ -18,6 +18,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import {
   LINK_REFUSALS,
   type LinkRefusal,
+  type SeenHub,
   SiteChallenge,
   SiteProof,
   SiteVerdict,
@@ -77,7 +78,7 @@ export class LinkRefused extends Error {
 /** Dials one gateway of `place`. Resolves when the hub has admitted the link. */
 export async function dialHub(
   { network, clock }: Pick<World, 'network' | 'clock'>,
-  own: { readonly site: string; readonly keyPem: string },
+  own: { readonly site: string; readonly keyPem: string; readonly seen?: SeenHub | null },
   place: HubPlace,
   address: string,
 ): Promise<LinkOffer> {
@@ -102,7 +103,7 @@ export async function dialHub(
     }
     const { key } = parseSigningKey(own.keyPem);
     const Signature = sign('sha256', statement(own.site, certificate, Nonce), key);
-    sendMessage(stream, SiteProof, { Site: own.site, Signature });
+    sendMessage(stream, SiteProof, { Site: own.site, Signature, Seen: own.seen ?? null });
     const { Refusal } = await receiveMessage(stream, SiteVerdict, limits(clock));
     if (Refusal !== '')
       throw new LinkRefused(LINK_REFUSALS.find((one) => one === Refusal) ?? 'later');
@@ -116,6 +117,7 @@ export async function dialHub(
 /** What a caller of the hub says about itself. Nothing of it counts until `isSignedBy` holds. */
 export interface SiteClaim {
   readonly name: string;
+  readonly seen: SeenHub | null;
   /** `key` is a SubjectPublicKeyInfo in base64. */
   isSignedBy(key: string): boolean;
 }
@@ -128,10 +130,11 @@ export async function challenge(
 ): Promise<SiteClaim> {
   const Nonce = random.bytes(NONCE_BYTES);
   sendMessage(stream, SiteChallenge, { Nonce });
-  const { Site, Signature } = await receiveMessage(stream, SiteProof, limits(clock));
+  const { Site, Signature, Seen } = await receiveMessage(stream, SiteProof, limits(clock));
   const signed = statement(Site, new X509Certificate(certPem).raw, Nonce);
   return {
     name: Site,
+    seen: Seen,
     isSignedBy: (key) =>
       Signature !== null &&
       verify('sha256', signed, readPublicKey(Buffer.from(key, 'base64')), Signature),

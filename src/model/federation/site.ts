@@ -20,7 +20,10 @@ import { REMEDY_FIELDS } from '../remedy.ts';
 import { BackupElsewhere, ReleaseCount } from './overview.ts';
 
 export const SiteChallenge = struct({ Nonce: bytes });
-export const SiteProof = struct({ Site: str, Signature: bytes });
+/** The last stamp that a site has seen of its hub, cut to fit into the proof. Release 0.2.0 skips it. */
+const SeenHub = struct({ Epoch: str, Index: u64, Earlier: list(str), Servers: list(str) });
+export type SeenHub = TypeOf<typeof SeenHub>;
+export const SiteProof = struct({ Site: str, Signature: bytes, Seen: pointer(SeenHub) });
 /** `Refusal` is empty if the link is admitted, and else one of `LINK_REFUSALS`. */
 export const SiteVerdict = struct({ Refusal: str });
 

@@ -5,6 +5,7 @@
 
 import type { ClientHello } from '../../federation/gateway/client-hello.ts';
 import { DOMAIN } from '../../federation/joining/authority.ts';
+import { readSeenHub } from '../../federation/lineage/unknown-sites.ts';
 import { withProxy } from '../../federation/paths/far-dial.ts';
 import { dialFault, type LinkFault, refusalFault } from '../../federation/sites/faults.ts';
 import {
@@ -46,6 +47,7 @@ export async function dialRound(
   const given = givenAddressIn(store.view()) ?? [];
   const addresses = new Set([place.addresses.slice(first), place.addresses, given].flat());
   let fault = dialFault(site, hub.name, 'any address', 'none is known');
+  const seen = readSeenHub(store.view(), hub.name);
   const relays = deps.relays();
   const relay = relays[failures % Math.max(relays.length, 1)];
   if (relay !== undefined) addresses.add(relay);
@@ -53,7 +55,7 @@ export async function dialRound(
     if (signal.aborted) break;
     try {
       const world = address === relay ? deps.world : withProxy(deps.world);
-      return await dialHub(world, { site, keyPem: hub.keyPem }, place, address);
+      return await dialHub(world, { site, keyPem: hub.keyPem, seen }, place, address);
     } catch (error) {
       if (error instanceof LinkRefused) {
         fault = refusalFault(site, hub.name, error.why);

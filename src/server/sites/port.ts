@@ -7,7 +7,7 @@
 
 import { FairShare } from '../../base/fair-share.ts';
 import type { ClientHello } from '../../federation/gateway/client-hello.ts';
-import { UnknownSites } from '../../federation/lineage/unknown-sites.ts';
+import { UnknownSites, type UnknownSitesDeps } from '../../federation/lineage/unknown-sites.ts';
 import {
   AcceptedOffer,
   challenge,
@@ -31,6 +31,7 @@ const STRANGERS_MAX = 1_024;
 export interface SitePortDeps extends ReadDeps, MeshDeps, Pick<HubRelayDeps, 'world'> {
   readonly network: MeshDeps['network'] & Pick<Network, 'tlsServer'>;
   readonly tls: Pick<TlsConfigurator, 'incomingInsecure'>;
+  readonly listServers: UnknownSitesDeps['listServers'];
   readonly links: () => SiteLinksView;
   /** Called with the connection of a site of this hub that has proved its key. */
   readonly proven: (site: string, key: string, offer: LinkOffer) => void;
@@ -47,9 +48,9 @@ export interface SitePort {
 export function createSitePort(deps: SitePortDeps): SitePort {
   const { store, consensus, network } = deps;
   const strangers = new FairShare<{ stream: ByteStream }>(STRANGERS_MAX);
-  const unknown = new UnknownSites(deps.clock);
+  const unknown = new UnknownSites(deps);
   return {
-    listWarnings: () => unknown.listWarnings(store.view(), deps.datacenter),
+    listWarnings: () => unknown.listWarnings(store.view()),
     takes: (hello) =>
       hello.alpn.includes(SITE_ALPN) ||
       linkedOwnerOf(store.view(), hello.serverName) !== undefined ||
@@ -104,9 +105,10 @@ async function admit(
   // A new leader may not have applied a removal yet.
   if (!consensus.view().readyForConsistentReads) return offer.refuse('later');
   const site = siteNamed(store.view(), claim.name);
-  if (site === undefined) unknown.noteClaim(claim.name);
-  if (site === undefined || !claim.isSignedBy(site.key)) offer.refuse('unknown');
-  else if (site.removed) offer.refuse('removed');
+  if (site === undefined || !claim.isSignedBy(site.key)) {
+    offer.refuse('unknown');
+    unknown.noteClaim(store.view(), claim.name, claim.seen);
+  } else if (site.removed) offer.refuse('removed');
   else if (site.hub !== datacenter) offer.refuse('elsewhere');
   else deps.proven(site.name, site.key, offer);
 }

@@ -163,6 +163,7 @@ test.each([
     const signed = Buffer.concat([Buffer.from(`mobius site link\n${name}\n`), hash, nonce]);
     sendMessage(near, SiteProof, {
       Site: 'shop',
+      Seen: null,
       Signature: signs && sign('sha256', signed, SHOP_KEY_PEM),
     });
     expect([(await claim).name, (await claim).isSignedBy(SHOP_KEY)]).toEqual(['shop', counts]);

@@ -15,6 +15,8 @@ const LATER_SEEDS: Readonly<Record<string, number[]>> = {
   removals: [2],
   access: [2],
   rotated: [2, 3],
+  stolen: [2],
+  expelled: [],
   unseen: [],
   ordinary: [2],
 };

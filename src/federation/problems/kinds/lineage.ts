@@ -1,6 +1,6 @@
 /** The problem of a datacenter or a site that has gone back in time. Both it and its neighbours report it. */
 
-import { mobius, runAt } from '../../../base/shell/command.ts';
+import { blank, mobius, runAt } from '../../../base/shell/command.ts';
 import { advice, type Remedy } from '../../../base/shell/remedy.ts';
 import { problem, type Values } from '../declaration.ts';
 import { listed } from '../words.ts';
@@ -30,7 +30,7 @@ function describeGap(gap: Values<typeof GAP>): string {
   const { datacenter, place, connected, stopped } = gap;
   const witnesses = listed(gap.witnesses, gap.witnessCount);
   if (gap.sign === 'unknown-site') {
-    return `${place} may have gone back in time, as on an old image of its disk: it refuses callers that claim to be its sites, and that it does not know: ${witnesses}. Anybody can claim that. If it is true, removals and denials since the image may be undone.`;
+    return `${place} may have gone back in time, as on an old image of its disk: it does not know the keys of callers that claim to be its sites, and to have seen changes that it lacks: ${witnesses}. If that is true, removals and denials since the image may be undone, and a host that you have replaced may be connected under such a name.`;
   }
   if (gap.sign === 'former-ca') {
     return `${place} may have gone back in time, to before a rotation: it is offline, and ${datacenter} refuses a host whose certificate names a replaced certificate authority of ${place}. ${datacenter} keeps the keys and backups that it has of ${place}.`;
@@ -60,10 +60,11 @@ function describeTimes({ since, until }: Values<typeof GAP>): string {
 
 function adviseOnGap({ place, sign, isRefused, stopped: [secondary] }: Values<typeof GAP>): Remedy {
   if (sign === 'unknown-site') {
-    return advice`If you had invited these sites, restore a backup of ${place} from after they joined, or invite them again and repeat your removals and denials. Otherwise accept this warning.`;
+    return advice`The claim is not proved, so first run ${mobius('status')} on your own host of such a site. If ${place} refuses that host, restore a backup of ${place} from after it joined, or invite it again as its status says, and repeat your removals and denials. Otherwise restore nothing, and accept this warning.`;
   }
   if (sign === 'former-ca') {
-    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Otherwise restore a backup of ${place} from after the rotation. No consent makes a replaced authority valid again.`;
+    const restore = mobius('start', { restore: blank('BACKUP') });
+    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Only if ${place} was really reverted, restore a backup of it from after the rotation: the certificate proves nothing. The image knows only the tokens of its time. If you have none of them, stop it, and run ${restore} on an empty data directory. No consent makes a replaced authority valid again.`;
   }
   const accept = mobius('federation accept-revert', {}, place);
   const consent = isRefused

@@ -15,6 +15,7 @@ import { playAccess, playRotated } from './access.ts';
 import { demandRevert, untilKey, WENT_BACK } from './checks.ts';
 import { COMPARED_MS, CONNECTED_MS, type Journey, sendBack } from './go-back.ts';
 import { cutNodes, powerOff, takeImage, writeImage } from './image.ts';
+import { playExpelled, playStolen } from './returning.ts';
 
 const PLAYS = {
   primary: (scene) => playKind(scene, 'primary'),
@@ -24,6 +25,8 @@ const PLAYS = {
   removals: playRemovals,
   access: async (scene) => playAccess(scene, await foundEast(scene)),
   rotated: async (scene) => playRotated(scene, await foundEast(scene)),
+  stolen: async (scene) => playStolen(scene, await foundEast(scene)),
+  expelled: async (scene) => playExpelled(scene, await foundEast(scene)),
   unseen: playUnseenCopy,
   ordinary: playOrdinaryDays,
 } satisfies Record<string, (scene: Scene) => Promise<void>>;
