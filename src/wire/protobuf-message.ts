@@ -23,7 +23,7 @@ export interface FieldType<T> {
   readonly zero: T;
   write(writer: ProtobufWriter, number: number, value: T): void;
   /** `values`: all values of the field, at least one. Throws `MalformedError`. */
-  fromWire(values: readonly WireValue[]): T;
+  fromWire(values: readonly WireValue[], fieldsMax?: number): T;
   /** `undefined`: the field is left out. */
   toJson(value: T): unknown;
   /** Throws `MalformedError`. */
@@ -40,7 +40,7 @@ export interface Message<T> {
   /** The message with these fields; the others have their default values. */
   of(given: Partial<T>): T;
   encode(value: T): Buffer;
-  /** Throws `MalformedError`. */
+  /** `fieldsMax` also limits each message within this one. Throws `MalformedError`. */
   decode(bytes: Uint8Array, fieldsMax?: number): T;
   toJson(value: T): Readonly<Record<string, unknown>>;
   /** Throws `MalformedError`. */
@@ -73,7 +73,7 @@ export function message<F extends Fields>(fields: F): Message<ValueOf<F>> {
       const read = decodeMessage(encoded, fieldsMax);
       return made(({ number, type }) => {
         const values = read.filter((field) => field.number === number).map(({ value }) => value);
-        return values.length === 0 ? type.zero : type.fromWire(values);
+        return values.length === 0 ? type.zero : type.fromWire(values, fieldsMax);
       });
     },
     toJson: (value) =>
@@ -194,8 +194,8 @@ export const timestamp: FieldType<GoTime | null> = {
     const seconds = BigInt.asUintN(64, BigInt(unixSeconds));
     writer.encoded(number, TIMESTAMP.encode({ seconds, nanos: nanoseconds }));
   },
-  fromWire(values) {
-    const { seconds, nanos } = TIMESTAMP.decode(bytesOf(values.at(-1)));
+  fromWire(values, fieldsMax) {
+    const { seconds, nanos } = TIMESTAMP.decode(bytesOf(values.at(-1)), fieldsMax);
     const unixSeconds = Number(BigInt.asIntN(64, seconds));
     return { unixSeconds, nanoseconds: nanos, zoneMinutes: UTC };
   },
@@ -219,7 +219,7 @@ export function nested<T>(inner: Message<T>): FieldType<T | null> {
     write(writer, number, value) {
       if (value !== null) writer.encoded(number, inner.encode(value));
     },
-    fromWire: (values) => inner.decode(bytesOf(values.at(-1))),
+    fromWire: (values, fieldsMax) => inner.decode(bytesOf(values.at(-1)), fieldsMax),
     toJson: (value) => (value === null ? undefined : inner.toJson(value)),
     fromJson: (json) => inner.fromJson(json),
   };
@@ -231,7 +231,7 @@ export function repeated<T>(inner: Message<T>): FieldType<readonly T[]> {
     write(writer, number, values) {
       for (const value of values) writer.encoded(number, inner.encode(value));
     },
-    fromWire: (values) => values.map((value) => inner.decode(bytesOf(value))),
+    fromWire: (values, fieldsMax) => values.map((value) => inner.decode(bytesOf(value), fieldsMax)),
     toJson: (values) => (values.length === 0 ? undefined : values.map(inner.toJson)),
     fromJson: (json) => listOf(json).map(inner.fromJson),
   };
@@ -248,7 +248,7 @@ export function mapOf<T>(type: FieldType<T>): FieldType<Readonly<Record<string, 
   return {
     zero: null,
     write: (writer, number, map) => pairs.write(writer, number, listed(map)),
-    fromWire: (values) => mapped(pairs.fromWire(values)),
+    fromWire: (values, fieldsMax) => mapped(pairs.fromWire(values, fieldsMax)),
     toJson: (map) => pairs.toJson(listed(map)),
     fromJson: (json) => mapped(pairs.fromJson(json)),
   };

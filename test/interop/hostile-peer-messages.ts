@@ -78,7 +78,7 @@ export function hostileMessages(): readonly Case[] {
     ],
     [
       'checks of 60,000 fields',
-      /memory|taken/,
+      /more than 4096 fields/,
       () => [service('s1', 8, () => [NONE, field(3, field(2, 'c'), repeated(field(15), 120_000))])],
     ],
     [
@@ -122,6 +122,11 @@ export function hostileMessages(): readonly Case[] {
         () => [framed(field(at + 1, emptyFields))],
       ],
     ),
+    [
+      'a locality of empty fields',
+      /ended/,
+      () => [framed(field(1, field(3, field(3, emptyFields))))],
+    ],
     ['a message above the limit', /ended/, () => [framed(text(LARGE + 8_192))]],
   ];
 }
