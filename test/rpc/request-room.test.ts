@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { KeyRequest } from '../../src/model/kv/kv.ts';
+import { serve } from '../../src/rpc/method.ts';
 import { serveConversation } from '../../src/rpc/server/conversation.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import { NO_ROOM, RequestRoom, STREAM_BYTES } from '../../src/rpc/server/request-room.ts';
@@ -9,6 +11,59 @@ import { encodeHeader, FLAG, FRAME } from '../../src/wire/yamux/frames.ts';
 import { ECHO, echo, echoMethods } from '../support/protocols/rpc-fixture.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
 import { settle, streamPair } from '../support/world/stream-pair.ts';
+
+const READ = { ...ECHO, request: KeyRequest };
+
+const take = (room: RequestRoom, decodedBytes: number, queryLength: number) =>
+  room.take({ decodedBytes, queryLength, hasToken: true, evict: () => {} })?.bytes ?? null;
+
+it.each([
+  ['large queries', 'valid', [8_000, 4_000, 2_000, 1_500]],
+  ['small queries without a token', '', [1]],
+  ['small queries with invented tokens', 'invented', [1]],
+])('%s give way to the requests of others, and their streams go on', async (_, Token, lengths) => {
+  const room = new RequestRoom(500_000);
+  const open = () => {
+    const [near, far] = streamPair();
+    const answers: string[] = [];
+    near.listen({ data: () => {} });
+    serveConversation(far, {
+      room,
+      registry: new RpcRegistry([serve(READ, () => ECHO.reply.zero())]),
+      clock: new ManualClock(),
+      hasOwnTurns: (token) => token === 'valid',
+      dispatch: (_served, _request, { signal }) =>
+        new Promise((_resolve, reject) => {
+          signal.throwIfAborted();
+          signal.addEventListener('abort', () => reject(signal.reason));
+        }),
+      answered: (_method, error) => answers.push(error),
+    });
+    const ask = (length: number, more: Partial<KeyRequest>) => {
+      const body = encode(KeyRequest, KeyRequest.of({ Key: 'a'.repeat(length), ...more }));
+      near.write(encodeRequest({ ServiceMethod: ECHO.name, Seq: 1 }, body));
+      return settle();
+    };
+    return { far, answers, ask };
+  };
+  const streams: ReturnType<typeof open>[] = [];
+  for (const length of lengths) {
+    do {
+      streams.unshift(open());
+      await streams[0]?.ask(length, { Token, MinQueryIndex: 1 });
+    } while (streams[0]?.answers.length === 0);
+  }
+  const waiting = streams.filter(({ answers }) => answers.length === 0);
+  const writer = open();
+  await writer.ask(200_000, { Token: 'valid' });
+  expect(writer.answers).toEqual([]);
+  const evicted = waiting.find(({ answers }) => answers.length > 0);
+  await evicted?.ask(1, { Token: 'valid', MinQueryIndex: 1 });
+  expect(evicted?.answers).toEqual([NO_ROOM]);
+  for (const { far } of [writer, ...streams]) far.destroy();
+  await settle();
+  expect(room.bytes).toBe(500_000);
+});
 
 it('large requests of all connections share a limit, beyond which small ones are served', async () => {
   const room = new RequestRoom(100_000);
@@ -36,13 +91,13 @@ it('large requests of all connections share a limit, beyond which small ones are
 
 it('counts what the filter of a long blocking query becomes', () => {
   const room = new RequestRoom(1_000_000);
-  expect([room.take(1_000, 500), room.take(30_000, 30_000)]).toEqual([1_000 + 8_192, null]);
+  expect([take(room, 1_000, 500), take(room, 30_000, 30_000)]).toEqual([1_000 + 8_192, null]);
 });
 
 it('small blocking queries fill the room, and leave some for a limited number of short calls', () => {
   const room = new RequestRoom(40 * 10_240);
   const taken = (queryLength: number): number =>
-    Array.from({ length: 100 }, () => room.take(2_048, queryLength)).filter(Boolean).length;
+    Array.from({ length: 100 }, () => take(room, 2_048, queryLength)).filter(Boolean).length;
   expect([taken(100), taken(0)]).toEqual([40, 10]);
 });
 

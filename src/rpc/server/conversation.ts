@@ -18,13 +18,13 @@ import type { LoadMeter, MeteredCall } from '../../world/load/meter.ts';
 import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Endpoint, TlsHandshake } from '../../world/world.ts';
 import { hasPath, pathThrough, setCallerPath } from '../caller-path.ts';
-import { OVERLOADED } from '../errors.ts';
+import { OVERLOADED, RpcError } from '../errors.ts';
 import { hopsOf } from '../hops.ts';
 import { type LimitedMethod, type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
 import { CallTurns, type CallTurnsOptions } from './call-turns.ts';
 import { callerKey, tokenIn } from './metered.ts';
 import type { RpcRegistry } from './registry.ts';
-import { NO_ROOM, type RequestRoom } from './request-room.ts';
+import { NO_ROOM, type RequestRoom, type RoomShare } from './request-room.ts';
 import { ResponseSender, type SenderOptions } from './response-sender.ts';
 
 /**
@@ -257,7 +257,7 @@ class Conversation {
     const refusal = this.#unknown.size === 0 ? null : this.#judgeUnknown(header.ServiceMethod);
     if (refusal !== null) return this.#sender.fail(header, refusal);
     this.#blockingQuery = routeOf(found.served.method, request).blockingMs !== undefined;
-    const taken = room?.take(reader.charged, this.#blockingQuery ? body.length : 0);
+    const taken = this.#takeRoom(tokenIn(request), reader.charged, body.length);
     if (taken === null) return this.#sender.fail(header, NO_ROOM);
     const working = this.#blockingQuery ? undefined : this.#options.working;
     let reply: unknown;
@@ -272,7 +272,7 @@ class Conversation {
       return;
     } finally {
       working?.(-1);
-      room?.free(taken ?? 0);
+      if (taken !== undefined) room?.release(taken);
     }
     const { whenRoom } = this.#options;
     // The response may never begin, if the peer leaves while there is no room for it.
@@ -282,6 +282,23 @@ class Conversation {
     if (whenRoom === undefined || this.#over) say();
     else whenRoom(this.#stream, say);
   }
+
+  #takeRoom(token: string, decodedBytes: number, length: number): RoomShare | null | undefined {
+    const { room, hasOwnTurns } = this.#options;
+    return room?.take({
+      decodedBytes,
+      queryLength: this.#blockingQuery ? length : 0,
+      hasToken: hasOwnTurns === undefined || (token !== '' && hasOwnTurns(token)),
+      evict: this.#evictQuery,
+    });
+  }
+
+  /** The stream stays open, so its next request needs a signal of its own. */
+  readonly #evictQuery = (): void => {
+    const query = this.#abort;
+    this.#abort = new WaitController();
+    query.abort(new RpcError(NO_ROOM));
+  };
 
   #dispatchInTurn(header: PathHeader, served: ServedMethod, request: unknown): unknown {
     const origin = this.#originOf(header, served);

@@ -1,4 +1,8 @@
-/** The memory that the streams, requests and gRPC calls of the server port may take together. */
+/**
+ * The memory that the streams, requests and gRPC calls of the server port may take together. A blocking query
+ * holds its part for minutes, and any client of any agent can send one. So when the room is full, queries
+ * without a token are ended for requests that have one, and large queries for smaller requests.
+ */
 
 import { heapBytesMax } from '../../world/heap.ts';
 import { SERVER_RATE_EXCEEDED } from '../errors.ts';
@@ -24,9 +28,32 @@ const EXCESS = { lasting: 0, stream: 1 / 8, short: 1 / 4 } as const;
 /** Agents, also Consul's, repeat a call at another server if its error has this beginning. */
 export const NO_ROOM = `${SERVER_RATE_EXCEEDED}: the open requests of this server have reached their memory limit, which a larger heap (--max-old-space-size) raises`;
 
+/** Sizes have the ranks below this one, which is added for a request without a valid token. */
+const ANONYMOUS_RANK = 32;
+
+export interface RoomRequest {
+  readonly decodedBytes: number;
+  /** The encoded length of a blocking query; 0 for other requests. */
+  readonly queryLength: number;
+  readonly hasToken: boolean;
+  /** Ends the blocking query, because its room has gone to another request. */
+  readonly evict: () => void;
+}
+
+/** What one request holds. Only the room changes it. */
+export interface RoomShare {
+  bytes: number;
+  /** A blocking query gives way to all requests of a lower rank. */
+  readonly rank: number;
+  readonly evict: () => void;
+}
+
 export class RequestRoom {
   readonly #bytesMax: number;
   #left: number;
+  /** The blocking queries that may have to give way, by rank; in each set the oldest is first. */
+  readonly #evictable = new Map<number, Set<RoomShare>>();
+  #evictableBytes = 0;
 
   constructor(bytesMax = Math.floor(heapBytesMax() * PART_OF_HEAP)) {
     this.#bytesMax = bytesMax;
@@ -35,18 +62,32 @@ export class RequestRoom {
 
   /** The most that the next request may take. */
   get bytes(): number {
-    return Math.max(this.#left, SMALL_BYTES_MAX);
+    return Math.max(this.#left + this.#evictableBytes, SMALL_BYTES_MAX);
   }
 
-  /**
-   * Returns the amount for `free`, or `null` if there is no room. `queryLength` is 0 unless the
-   * request is a blocking query.
-   */
-  take(decodedBytes: number, queryLength: number): number | null {
+  /** Returns the share for `release`, or `null` if there is no room. */
+  take({ decodedBytes, queryLength, hasToken, evict }: RoomRequest): RoomShare | null {
     const { lengthMin, bytesEach } = LONG_QUERY;
     const own = decodedBytes + Math.max(queryLength - lengthMin, 0) * bytesEach;
     const use = queryLength === 0 && own <= SMALL_BYTES_MAX ? 'short' : 'lasting';
-    return this.#take(own + REQUEST_BYTES, use) ? own + REQUEST_BYTES : null;
+    const sizeRank = queryLength > 0 && own > SMALL_BYTES_MAX ? Math.floor(Math.log2(own)) : 0;
+    const rank = sizeRank + (hasToken ? 0 : ANONYMOUS_RANK);
+    const share = { bytes: own + REQUEST_BYTES, rank, evict };
+    if (!this.#take(share.bytes, use, rank)) return null;
+    if (queryLength > 0 && rank > 0) {
+      this.#evictable.set(rank, (this.#evictable.get(rank) ?? new Set<RoomShare>()).add(share));
+      this.#evictableBytes += share.bytes;
+    }
+    return share;
+  }
+
+  /** Does nothing for a share that was evicted. */
+  release(share: RoomShare): void {
+    const sameRank = this.#evictable.get(share.rank);
+    if (sameRank?.delete(share)) this.#evictableBytes -= share.bytes;
+    if (sameRank?.size === 0) this.#evictable.delete(share.rank);
+    this.free(share.bytes);
+    share.bytes = 0;
   }
 
   /** Takes `STREAM_BYTES` for a session that has `open` streams already. */
@@ -63,8 +104,14 @@ export class RequestRoom {
     this.#left += bytes;
   }
 
-  #take(bytes: number, use: keyof typeof EXCESS): boolean {
-    if (bytes > this.#left + this.#bytesMax * EXCESS[use]) return false;
+  #take(bytes: number, use: keyof typeof EXCESS, rank = ANONYMOUS_RANK): boolean {
+    while (bytes > this.#left + this.#bytesMax * EXCESS[use]) {
+      const highest = Math.max(...this.#evictable.keys());
+      const [oldest] = this.#evictable.get(highest) ?? [];
+      if (oldest === undefined || highest <= rank) return false;
+      this.release(oldest);
+      oldest.evict();
+    }
     this.#left -= bytes;
     return true;
   }
