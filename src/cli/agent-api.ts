@@ -206,6 +206,9 @@ async function readTree(disk: Disk, path: string): Promise<string> {
   return files.map(({ bytes }) => Buffer.from(bytes).toString('utf8')).join('\n');
 }
 
+const WITHOUT_LEADER =
+  'The server that was asked follows no leader. It may be cut off or have a full disk, or too few servers may run. Run "mobius status" for the cause, or repeat this command on another host.';
+
 /** Opens the API for `work`. If the agent is absent or refuses, the error says what was used. */
 export async function usingAgent<T>(
   invocation: Invocation,
@@ -237,7 +240,8 @@ export async function usingAgent<T>(
     const start = seen.isAbsent && NO_AGENT;
     const doubt = !invocation.terminal.onlyReads && seen.writes.describeDoubt();
     const names = hasNoPath && (await otherNames(api, datacenter));
-    const text = [said, doubt, start, names, source, origin].filter(Boolean).join('\n');
+    const leader = said.includes('No cluster leader') && WITHOUT_LEADER;
+    const text = [said, doubt, start, leader, names, source, origin].filter(Boolean).join('\n');
     throw text === textOf(error) ? error : new CommandError(text, { cause: error });
   } finally {
     client.close();

@@ -108,6 +108,7 @@ export function listWarnings(
   const remove = inSentence(mobius('federation remove', {}, blank('SITE')));
   return [
     ...listDoubtfulNames(source, live),
+    ...listDoubtfulImports(source, live),
     ...listDoubtfulPrefixes(source, live, previous),
     ...listCallsBetweenSites(fleet, live),
     ...summarizeCalls(passing).map(
@@ -141,6 +142,24 @@ function listCallsBetweenSites({ groups, suspended }: Fleet, live: LiveFleet): r
   return summarizeCalls(calls).map(
     ({ who, what }) =>
       `The suspension does not keep ${who} from calling ${what}, since the called site decides that. Deny the call there, or run ${remove} for the suspended site.`,
+  );
+}
+
+/**
+ * The ports to a service that its site or peer does not export. The hub does not know what a site exports to
+ * other sites, so their ports are doubted only if a known service is spelled almost alike.
+ */
+function listDoubtfulImports(source: FleetSource, live: LiveFleet): readonly string[] {
+  const { groups, hub } = source.fleet;
+  return groups.flatMap(({ sites, ports }) =>
+    ports.flatMap(({ at, Service, Place }) => {
+      const exported = live.imports.get(Place) ?? [];
+      if (exported.length === 0 || exported.includes(Service)) return [];
+      const help = suggestName(Service, exported);
+      if (help === '' && sites.length > 0) return [];
+      const text = `${Place} exports no service ${Service} to ${hub.text} yet.${help}`;
+      return describeAtLine(source, { at, text });
+    }),
   );
 }
 

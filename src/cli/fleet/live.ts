@@ -54,6 +54,8 @@ export interface LiveFleet {
   readonly invited: ReadonlySet<string>;
   /** The names in the hub's catalog. */
   readonly services: readonly string[];
+  /** The services that each site or peer exports to the hub, as far as this agent knows them. */
+  readonly imports: ReadonlyMap<string, readonly string[]>;
 }
 
 export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise<LiveFleet> {
@@ -96,6 +98,9 @@ export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise
       ),
     ),
     services: Object.keys((await api.read('GET /v1/catalog/services', { dc })) ?? {}),
+    imports: new Map(
+      peerings.map(({ Name, StreamStatus }) => [Name, StreamStatus?.ImportedServices ?? []]),
+    ),
   };
 }
 

@@ -19,6 +19,7 @@ export const EMPTY_HUB: LiveFleet = {
   joined: new Map(),
   invited: new Set(),
   services: ['db', 'reports'],
+  imports: new Map([['shop-1', ['printer']]]),
 };
 
 /** What an empty hub has after this file was applied. */

@@ -185,6 +185,7 @@ test('a group can get a similar name while an empty block has the old one', () =
 });
 
 test.each([
+  ['printer.', 'pritner.', 'shop-1 exports no service pritner to hq yet. Did you mean "printer"?'],
   ['prices/', 'prcies/', 'f:5:16: the prefix prcies/ is new. Did you mean "prices/"?'],
   [
     '15432 }',

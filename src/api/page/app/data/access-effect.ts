@@ -9,6 +9,7 @@ import {
   EFFECT_QUESTION,
 } from '../../../../model/intention/access-report.ts';
 import { messageOf, send, token } from './client.ts';
+import { settings } from './settings.ts';
 
 /** Whole sentences; none after the user has closed them. */
 export const accessEffect = signal<readonly string[]>([]);
@@ -31,6 +32,6 @@ export async function reportEffect(
   if (typeof before === 'string') accessEffect.value = [describeUnchecked(EFFECT_QUESTION, before)];
   else if (typeof after === 'string')
     accessEffect.value = [describeUnchecked(EFFECT_QUESTION, after)];
-  else accessEffect.value = describeWrite(before, after);
+  else accessEffect.value = describeWrite(before, after, settings.datacenter);
   return true;
 }
