@@ -94,7 +94,9 @@ function mayRepeat(
   owner: LocalService | null | undefined,
 ): boolean {
   const { ServiceID, ServiceName } = watched.check;
-  if (ServiceID === '' || watched.token === token) return true;
+  if (watched.token === token) return true;
+  // An alias without a service was registered with the right to write the node.
+  if (ServiceID === '') return !owner;
   if (!owner) return false;
   const { Kind, Service, Proxy: proxy } = owner.service;
   const isItsProxy = Kind === 'connect-proxy' && proxy.DestinationServiceName === ServiceName;
@@ -130,8 +132,10 @@ function stateBy(check: HealthCheck | undefined): AliasState {
 
 function stateWithoutOutput(check: HealthCheck): AliasState {
   if (severity(check) === 0) return stateBy(check);
+  const subject =
+    check.ServiceID === '' ? 'node' : `service ${JSON.stringify(shortName(check.ServiceID))}`;
   const output =
-    `A check of the service ${JSON.stringify(shortName(check.ServiceID))} is ${check.Status}. ` +
+    `A check of the ${subject} is ${check.Status}. ` +
     'Its output is not repeated here, because another token has registered it.';
   return { status: check.Status, output };
 }

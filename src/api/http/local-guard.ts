@@ -78,6 +78,12 @@ export function guardedLocal(
       for (const { service } of paused) require('service:write', service.Service);
     }
   };
+  /** An alias shows the health of the service that it follows. Servers check those of other nodes. */
+  const requireAliased = ({ run }: CheckDefinition): void => {
+    if (run.kind !== 'alias' || (run.node !== '' && run.node !== node)) return;
+    const aliased = local.view().services.get(run.service)?.service;
+    if (aliased !== undefined) require('service:read', aliased.Service, run.service);
+  };
   const requireKnownCheck = (id: string): void => {
     const known = local.view().checks.get(id);
     if (known === undefined) throw unknownId('check', id);
@@ -91,6 +97,7 @@ export function guardedLocal(
         if (one === null) continue;
         requireService(one.service);
         requireCheckIds(one.checks ?? []);
+        for (const check of one.checks ?? []) requireAliased(check);
       }
       return local.registerService(registration, others);
     },
@@ -103,6 +110,7 @@ export function guardedLocal(
     async registerCheck(definition: CheckDefinition) {
       requireCheck(definition.serviceId);
       requireCheckIds([definition]);
+      requireAliased(definition);
       return local.registerCheck(definition);
     },
     async deregisterCheck(id) {

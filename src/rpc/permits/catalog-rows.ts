@@ -12,7 +12,7 @@ import { nodeById } from '../../state/store/read/catalog.ts';
 import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { isStarted, lacksGatewayRight } from './gateway.ts';
-import { allowsOnNode } from './stored-names.ts';
+import { allowsOnNode, mayJoinInstances } from './stored-names.ts';
 
 export function mayWriteNode(name: string, may: Authorizer, stored: StoreReader): boolean {
   return allowsOnNode(may, 'node:write', stored, name);
@@ -42,6 +42,7 @@ export function mayWriteService(
   const replaced = serviceOn(stored, node, service.ID || service.Service);
   if (replaced !== undefined) names.push(replaced.Service);
   if (!names.every((name) => may.allows('service:write', name))) return false;
+  if (!names.every((name) => mayJoinInstances(may, stored, name))) return false;
   return service.Kind === '' || !isStarted(stored) || !lacksGatewayRight(service, replaced, may);
 }
 

@@ -123,3 +123,24 @@ it('a token for "Billing" does not open "billing", and no denial is lost in its 
   ];
   for (const { text } of answers) expect(text).toContain('applies only to that spelling');
 });
+
+it('a token for the prefix "M" adds no instance and no proxy to "mail"', async () => {
+  const Rules = 'service_prefix "M" { policy = "write" }';
+  const { ID } = await root('PUT acl/policy', { Name: 'upper', Rules });
+  const { SecretID } = await root('PUT acl/token', { Policies: [{ ID }] });
+  const node = { Node: 'vault', SkipNodeUpdate: true };
+  const register = async (Service: object) =>
+    (await ask('PUT catalog/register', { ...node, Service }, SecretID)).status;
+  await root('PUT catalog/register', { ...node, Service: { Service: 'mail' } });
+  const instance = { ID: 'other', Service: 'Mail' };
+  const proxy = { Kind: 'connect-proxy', Port: 1, Proxy: { DestinationServiceName: 'Mail' } };
+  expect(await register(instance)).toBe(403);
+  expect(await register({ Service: 'Mine', ...proxy })).toBe(403);
+  await ask('PUT txn', [{ Service: { Verb: 'set', Node: 'vault', Service: instance } }], SecretID);
+  await ask('PUT agent/service/register', { Name: 'Mail' }, SecretID);
+  expect(await root('GET catalog/service/mail')).toHaveLength(1);
+
+  expect(await register({ Service: 'Mai' })).toBe(200);
+  await root('PUT catalog/register', { ...node, Service: instance });
+  expect(await register({ ...instance, Port: 25 })).toBe(200);
+});

@@ -7,6 +7,7 @@ import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
 import {
   emptyLocalState,
   type LocalState,
+  withCheck,
   withResults,
   withService,
 } from '../../../src/agent/local/state.ts';
@@ -48,6 +49,21 @@ it.each<[string, Given, string, string]>([
   const waiting = add(emptyLocalState('n1'), service, token, { alias: { AliasService: 'db-1' } });
   const both = add(waiting, DB, 'of-db', { up: TTL });
   const failing = withResults(both, [{ id: 'up', status: 'warning', output: 'hunter2' }]);
+  expect(checkOf(failing, 'alias')).toMatchObject({ Status: 'warning', Output });
+});
+
+it.each([
+  ['of-node', QUOTED],
+  ['other', WITHHELD.replace('service "db-1"', 'node')],
+])('the output of a check of the node, at an alias with the token %s', (token, Output) => {
+  const ofNode = checkDefinition(
+    { ...checkRegistrationInput.zero(), ...TTL },
+    { id: 'up', name: 'up', serviceId: '', token: 'of-node', origin: 'client' },
+  );
+  const state = add(emptyLocalState('n1'), WEB, token, { alias: { AliasService: 'web-1' } });
+  const failing = withResults(withCheck(state, ofNode), [
+    { id: 'up', status: 'warning', output: 'hunter2' },
+  ]);
   expect(checkOf(failing, 'alias')).toMatchObject({ Status: 'warning', Output });
 });
 

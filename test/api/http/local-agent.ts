@@ -16,7 +16,7 @@ export function localService(service: Partial<NodeService>): LocalService {
 
 /** The guard reads no other fields. */
 export function definition(id: string, serviceId = ''): CheckDefinition {
-  return { id, serviceId } as CheckDefinition;
+  return { id, serviceId, run: { kind: 'ttl' } } as CheckDefinition;
 }
 
 /** It has the instance `db-1` of `db` with the check `db-up`, and its own check `disk`. */

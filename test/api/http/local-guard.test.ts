@@ -32,6 +32,10 @@ const register =
   (local) =>
     local.registerService(given, 'keep');
 const withCheck = (id: string) => register(registration({}, definition(id, 'web')));
+const ALIAS: CheckDefinition = {
+  ...definition('alias'),
+  run: { kind: 'alias', node: '', service: 'db-1' },
+};
 
 function guard(rights: readonly string[], isStarted = true) {
   const { local, calls } = localAgent();
@@ -66,6 +70,8 @@ it.each<[string, Write, string[]]>([
   ['deregister a service', (local) => local.deregisterService('db-1'), [DB]],
   ['register a check of the node', (local) => local.registerCheck(definition('new')), [NODE]],
   ['register a check', (local) => local.registerCheck(definition('new', 'db-1')), [DB]],
+  ['register an alias', (local) => local.registerCheck(ALIAS), [NODE, 'service:read db']],
+  ['register a service with an alias', register(registration({}, ALIAS)), [WEB, 'service:read db']],
   ['move a check', (local) => local.registerCheck(definition('disk', 'db-1')), [DB, NODE]],
   ['deregister a check', (local) => local.deregisterCheck('db-up'), [DB]],
   ['deregister a check of the node', (local) => local.deregisterCheck('disk'), [NODE]],

@@ -51,10 +51,11 @@ it("an agent's sidecar takes its mode from the defaults, and shows it", async ()
   expect(JSON.parse(text).Proxy.Mode).toBe('transparent');
 });
 
-it('gives an address that two services claim to the newer one, in any spelling', async () => {
+it('gives an address that two services claim to neither, in any spelling', async () => {
   await pod('old', '10.1.0.2', 'fd00:0:0:0:0:0:0:1');
+  expect(clustersFor('fd00::1')).toEqual(['old']);
   await pod('new', '10.1.0.3', 'FD00::1');
-  expect(clustersFor('fd00::1')).toEqual(['new']);
+  expect(clustersFor('fd00::1')).toEqual([]);
   await pod('odd', '10.1.0.4', 'no address');
   expect(clustersFor('no address')).toEqual([]);
 });

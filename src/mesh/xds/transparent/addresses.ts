@@ -84,24 +84,29 @@ export function addressClaims({ upstreams, transparent, datacenter }: SidecarSta
       if (ranked.size > 0) claim(`direct ${direct.Service}`, { upstream, direct }, ranked);
     }
   }
+  const disputes = outbid.map(([address, loser]) => ({
+    address,
+    omissions: describeDispute(address, loser, owners.get(address)),
+  }));
+  for (const { address, omissions } of disputes) if (omissions.length > 0) owners.delete(address);
   for (const address of [...owners.keys()].sort()) {
     claims.get(owners.get(address)?.key ?? '')?.addresses.push(address);
   }
   return {
     kept: [...claims.values()].filter(({ addresses }) => addresses.length > 0),
-    omissions: outbid.flatMap(([address, loser]) => takeover(address, loser, owners.get(address))),
+    omissions: disputes.flatMap(({ omissions }) => omissions),
   };
 }
 
 /**
- * Reports an address that one service has lost to another. Any service can register any address,
- * and so get calls that are meant for another one. That is harmless only if a new pod has the
- * address of a former one.
+ * Reports a virtual address that two services claim. Neither gets it: any service can register any
+ * address, and would so get the calls of another one. It is no dispute if a new pod has the address
+ * of a former one.
  */
-function takeover(address: string, loser: Bid, winner = loser): readonly Omission[] {
+function describeDispute(address: string, loser: Bid, winner = loser): readonly Omission[] {
   const isUsual = winner.rank === ASSIGNED || !(winner.isVirtual || loser.isVirtual);
   if (isUsual || winner.service === loser.service) return [];
-  const reason = `${shown(winner.service)} has registered the same address later, and gets its calls: remove the wrong registration, or assign the address with PUT /v1/internal/service-virtual-ip`;
+  const reason = `${shown(winner.service)} has registered the same address later, so it leads to neither of them: remove the wrong registration, or assign the address with PUT /v1/internal/service-virtual-ip`;
   return [{ part: `the address ${address} of service ${shown(loser.service)}`, reason }];
 }
 
