@@ -181,7 +181,7 @@ export class ProxyStreams {
     if (!isKnown && message.length > UNREGISTERED_BYTES_MAX) {
       throw new GrpcError('ResourceExhausted', TOO_MANY_UNREGISTERED);
     }
-    const request = requestIn(message, form);
+    const request = requestIn(message, form, isKnown ? 'allowed' : 'unchecked');
     const isNamed = open.actor.getSnapshot().context.proxy !== '';
     const named = isNamed ? '' : (source?.name ?? '');
     this.#enforceLimits(open, request, named);

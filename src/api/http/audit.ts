@@ -13,7 +13,7 @@ import type { HttpContext } from './context.ts';
 import type { HttpAnswer } from './message.ts';
 import { operationAt, type PlacedOperation } from './operation.ts';
 import { tokenOf } from './options.ts';
-import { NO_QUERY, parseQuery, percentDecode, type Query } from './query.ts';
+import { hasTooManyParameters, NO_QUERY, parseQuery, percentDecode, type Query } from './query.ts';
 import { type Done, RequestTrace } from './request-trace.ts';
 import type { RouteTable } from './router.ts';
 import type { RawRequest } from './serve.ts';
@@ -93,7 +93,10 @@ function partsOf({ target }: RawRequest): { readonly path: string; readonly quer
   const mark = target.indexOf('?');
   // A target with a host may have a password before it.
   const path = (mark < 0 ? target : target.slice(0, mark)).replace(/^\w+:\/\/[^/]*/, '');
-  const query = mark < 0 ? NO_QUERY : (parseQuery(target.slice(mark + 1)) ?? NO_QUERY);
+  const query =
+    mark < 0 || hasTooManyParameters(target.slice(mark + 1))
+      ? NO_QUERY
+      : (parseQuery(target.slice(mark + 1)) ?? NO_QUERY);
   return { path: percentDecode(path) ?? path, query };
 }
 

@@ -2,6 +2,9 @@
 
 import { partOf } from '../../base/text/detached.ts';
 
+const PERCENT = 0x25;
+const DIGIT_NINE = 0x39;
+
 export class Query {
   readonly #values: ReadonlyMap<string, readonly string[]>;
 
@@ -39,6 +42,15 @@ export const NO_QUERY = new Query(new Map());
 const CACHED_LENGTH_MAX = 16 * 1024;
 /** Many clients repeat their requests, so the latest result is cached. */
 let latest: { readonly text: string; readonly query: Query | null } = { text: '', query: NO_QUERY };
+
+/** A query is parsed in one piece, before its token is known. */
+export const PARAMETERS_MAX = 10_000;
+
+export function hasTooManyParameters(text: string): boolean {
+  return (
+    text.length >= PARAMETERS_MAX && text.split('&', PARAMETERS_MAX + 1).length > PARAMETERS_MAX
+  );
+}
 
 /** Parses the text after `?`; `null` when an escape is malformed. */
 export function parseQuery(text: string): Query | null {
@@ -83,13 +95,20 @@ export function percentDecode(text: string): string | null {
 /** Decodes `%xx`; `null` when an escape is malformed. */
 export function percentBytes(text: string): Buffer | null {
   if (/%(?![0-9a-fA-F]{2})/.test(text)) return null;
-  const bytes: Buffer[] = [];
-  let at = 0;
-  for (const found of text.matchAll(/(?:%[0-9a-fA-F]{2})+/g)) {
-    bytes.push(Buffer.from(text.slice(at, found.index)));
-    bytes.push(Buffer.from(found[0].replaceAll('%', ''), 'hex'));
-    at = found.index + found[0].length;
+  const bytes = Buffer.from(text);
+  let length = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    let byte = bytes[at] ?? 0;
+    if (byte === PERCENT) {
+      byte = 16 * readHexDigit(bytes[at + 1] ?? 0) + readHexDigit(bytes[at + 2] ?? 0);
+      at += 2;
+    }
+    bytes[length++] = byte;
   }
-  bytes.push(Buffer.from(text.slice(at)));
-  return Buffer.concat(bytes);
+  return bytes.subarray(0, length);
+}
+
+/** The low four bits of `a` and `A` are 1. */
+function readHexDigit(code: number): number {
+  return (code & 0xf) + (code > DIGIT_NINE ? 9 : 0);
 }

@@ -35,7 +35,15 @@ import {
 import { beginMetered, endMetered, type Metering, pauseMetered } from './metered.ts';
 import { ignoredParameters, withIgnored } from './parameters.ts';
 import { indentAnswer } from './pretty.ts';
-import { NO_QUERY, parseQuery, percentBytes, percentDecode, type Query } from './query.ts';
+import {
+  hasTooManyParameters,
+  NO_QUERY,
+  PARAMETERS_MAX,
+  parseQuery,
+  percentBytes,
+  percentDecode,
+  type Query,
+} from './query.ts';
 import { answerInTurn, type Queueing } from './queued.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
 import { refuseOtherScopes } from './scopes.ts';
@@ -80,6 +88,12 @@ export function serveRequest<Context>(
   const foreign = options.guards?.refusesPage(raw, options.tls ? 'verified' : 'claimed') ?? null;
   if (foreign !== null) return withSettings(refused(raw, foreign, options), options);
   const { path: written, search } = splitTarget(raw.target);
+  if (hasTooManyParameters(search)) {
+    return withSettings(
+      textAnswer(414, `A URL may have at most ${PARAMETERS_MAX} parameters`),
+      options,
+    );
+  }
   if (PLAIN_PATH.test(written)) return servePath(raw, written, search, table, context, options);
   const decoded = decodedPath(written, options);
   if (typeof decoded !== 'string') return withSettings(decoded, options);

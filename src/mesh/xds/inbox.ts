@@ -3,12 +3,15 @@
  * the stream are checked, and they let other work go first when handling them takes long.
  */
 
+import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import { createProxyJob } from '../../world/queue/job.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 
 /** What a waiting message takes besides its bytes. */
 const MESSAGE_BYTES = 128;
+/** A message of this size waits for a turn: one packet can complete those of hundreds of streams. */
+const LARGE_MESSAGE_BYTES = 4 * 1024;
 
 export interface InboxOwner {
   /** A promise postpones this message and all later ones; the message is then offered again. */
@@ -44,13 +47,20 @@ export class Inbox {
     this.#waiting = [];
   }
 
-  /** The first message is handled before this returns, unless it is postponed. */
+  /** The first message is handled before this returns, unless it is postponed or waits for a turn. */
   async #work(): Promise<void> {
     this.#state = 'working';
-    const turns = new Turns(this.#clock, createProxyJob());
+    const job = createProxyJob();
+    const queue = findFairQueue(this.#clock);
+    const turns = new Turns(this.#clock, job);
     try {
       while (this.#waiting.length > 0) {
         for (const message of this.#waiting.splice(0)) {
+          const turn = message.length < LARGE_MESSAGE_BYTES ? undefined : queue.awaitTurn(job);
+          if (turn !== undefined) {
+            this.#owner.keeps(this.#bytes);
+            await turn;
+          }
           for (let wait = this.#offer(message); wait; wait = this.#offer(message)) {
             this.#owner.keeps(this.#bytes);
             await wait;

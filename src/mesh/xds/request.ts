@@ -18,6 +18,9 @@ export interface NamedProxy {
   readonly node: string;
 }
 
+/** Whether the token of a stream is known to allow its proxy. */
+type Sender = 'allowed' | 'unchecked';
+
 /** Numbers of the fields of a request; 0: this form lacks the field. */
 const NUMBERS = {
   changes: { node: 1, type: 2, names: 3, unsubscribed: 4, known: 5, nonce: 6, error: 7 },
@@ -33,6 +36,9 @@ const GROUPS: readonly number[] = [3, 4];
 
 /** Fields of one request, nested ones included: three full lists, one of them of pairs. */
 const FIELDS_MAX = 6 * NAMES_MAX;
+/** The texts that are read of one request before the rights of its sender are known. */
+const UNCHECKED_TEXTS_MAX = 20_000;
+const TOO_MANY_UNCHECKED = `a proxy that is not registered with this agent may send ${UNCHECKED_TEXTS_MAX} names and versions at once: register the proxy first`;
 /** UTF-8 has up to three bytes for one UTF-16 unit. */
 const NAME_BYTES_MAX = 3 * NAME_LENGTH_MAX;
 /** The rest of a longer reason is dropped. */
@@ -40,7 +46,7 @@ const REASON_BYTES_MAX = 1024 * 1024;
 
 /** Throws a `GrpcError` past a limit, and another error for bytes that are no message. */
 export function proxyIn(message: Uint8Array, form: ExchangeForm): NamedProxy | undefined {
-  const fields = new Fields(message);
+  const fields = new Fields(message, 'unchecked');
   let [id, node] = ['', ''];
   const readMetadata = (pairEnd: number): void => {
     let [key, value] = ['', ''];
@@ -64,8 +70,12 @@ export function proxyIn(message: Uint8Array, form: ExchangeForm): NamedProxy | u
 }
 
 /** Throws as `proxyIn` does. */
-export function requestIn(message: Uint8Array, form: ExchangeForm): ProxyRequest {
-  const fields = new Fields(message);
+export function requestIn(
+  message: Uint8Array,
+  form: ExchangeForm,
+  sender: Sender = 'allowed',
+): ProxyRequest {
+  const fields = new Fields(message, sender);
   const numbers = NUMBERS[form];
   const names: string[] = [];
   const unsubscribed: string[] = [];
@@ -109,8 +119,10 @@ class Fields {
   readonly #bytes: Buffer;
   readonly #reader: protobuf.Reader;
   #left = FIELDS_MAX;
+  #textsLeft: number;
 
-  constructor(message: Uint8Array) {
+  constructor(message: Uint8Array, sender: Sender) {
+    this.#textsLeft = sender === 'allowed' ? FIELDS_MAX : UNCHECKED_TEXTS_MAX;
     this.#bytes = Buffer.from(message.buffer, message.byteOffset, message.length);
     this.#reader = protobuf.Reader.create(this.#bytes);
   }
@@ -141,6 +153,8 @@ class Fields {
 
   /** The current field as a text, cut after `bytesMax`. */
   text(end: number, bytesMax: number): string {
+    this.#textsLeft -= 1;
+    if (this.#textsLeft < 0) throw exhausted(TOO_MANY_UNCHECKED);
     const start = this.#reader.pos;
     return this.#bytes.toString('utf8', start, Math.min(end, start + bytesMax));
   }

@@ -178,8 +178,9 @@ const watches = (count: number, idLength: number, pathLength: number): string =>
   return request('POST /v1/watch', JSON.stringify({ Watches }));
 };
 const TERMS = filled(130_000, () => 'ID==a+or+');
-const PARAMETERS = filled(LONG, (at) => `${at.toString(36)}_&`);
-const HEADERS = filled(LONG, (at) => `h${at.toString(36)}:\r\n`);
+/** Just fewer than a request may have, so that it stays open. */
+const PARAMETERS = filled(LONG, (at) => `${`${at}`.padEnd(LONG / 9_900, '_')}&`);
+const HEADERS = filled(LONG, (at) => `${`${at}`.padEnd(LONG / 9_900, '_')}:\r\n`);
 const patterns = (): string => encodeURIComponent(`ID matches "${sent}${'a{1000}'.repeat(19)}"`);
 const CHUNKED = 'PUT /v1/query/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n';
 

@@ -301,8 +301,10 @@ const DELTA = '/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggre
 const MESSAGE = 49 * MIB;
 const asProxy = (id: string, type: string, ...rest: readonly s.Bytes[]): Buffer =>
   s.joined(s.field(1, s.field(1, id)), s.field(2, type), ...rest);
-const names = (count: number, length: number): Buffer =>
-  Buffer.concat(Array.from({ length: count }, (_, at) => s.field(3, `${at}`.padEnd(length, 'n'))));
+const names = (count: number, length: number, first = 0): Buffer =>
+  Buffer.concat(
+    Array.from({ length: count }, (_, at) => s.field(3, `${first + at}`.padEnd(length, 'n'))),
+  );
 const times = <T>(count: number, make: (at: number) => T): readonly T[] =>
   Array.from({ length: count }, (_, at) => make(at));
 
@@ -310,6 +312,10 @@ const proxies = protocol<readonly [path: string, messages: readonly Buffer[]]>({
   messages: {
     'empty names': () => [DELTA, [asProxy(PROXY, 't', s.repeated(s.field(3), MESSAGE / 2))]],
     'a node of empty extensions': () => [DELTA, [s.field(1, s.repeated(s.field(9), MESSAGE / 2))]],
+    'a node of many IDs': () => [
+      DELTA,
+      [s.field(1, s.repeated(s.field(1, Buffer.alloc(80, 0xff)), 590_000))],
+    ],
     'a node of nested structs': () => [DELTA, [s.field(1, s.field(3, s.nestedStructs(100_000)))]],
     'the most names of every type': () => {
       const some = names(100_000, 80);
@@ -318,7 +324,7 @@ const proxies = protocol<readonly [path: string, messages: readonly Buffer[]]>({
     'small changes of many names': () => [
       DELTA,
       [
-        asProxy('unregistered', 't', names(99_000, 6)),
+        ...times(5, (at) => asProxy('unregistered', 't', names(19_800, 6, at * 19_800))),
         ...times(25, (at) => s.joined(s.field(2, 't'), s.field(3, `more${at}`))),
       ],
     ],

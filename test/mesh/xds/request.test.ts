@@ -4,6 +4,8 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { typeOf } from '../../../src/mesh/xds/codec.ts';
 import { proxyIn, requestIn } from '../../../src/mesh/xds/request.ts';
+import { encodeMessage } from '../../../src/wire/protobuf.ts';
+import { LENGTH } from '../../../src/wire/protobuf-writer.ts';
 
 const MESSAGES = 'envoy.service.discovery.v3.';
 const text = fc.string({ unit: 'grapheme', maxLength: 8 });
@@ -57,4 +59,13 @@ it('any bytes give a request no larger than they are, or an error', () => {
     }
   });
   fc.assert(property, { numRuns: 500 });
+});
+
+it('reads only a limited number of texts before the rights of a stream are known', () => {
+  const names = Buffer.alloc(2 * 20_001, Buffer.of(0x1a, 0));
+  expect(requestIn(names, 'changes', 'allowed').names).toHaveLength(20_001);
+  expect(() => requestIn(names, 'changes', 'unchecked')).toThrow('register the proxy first');
+  const node = Buffer.alloc(2 * 20_001, Buffer.of(0x0a, 0));
+  const named = encodeMessage([{ number: 1, wire: LENGTH, value: node }]);
+  expect(() => proxyIn(named, 'changes')).toThrow('register the proxy first');
 });

@@ -47,17 +47,38 @@ export async function putEntry(http: HttpRequest, context: HttpContext): Promise
   if (typeof request === 'string') throw prefixedBadRequest(`Request decoding failed: ${request}`);
   const applied = await context.rpc
     .call(method.CONFIG_ENTRY_APPLY, request, http.signal)
-    .catch((error: unknown) => {
-      throw isRefusedForEnvoy(request.Entry, textOf(error)) ? badRequest(textOf(error)) : error;
+    .catch(async (error: unknown) => {
+      const isInvalid = await isRefusedForEnvoy(request, textOf(error), context);
+      throw isInvalid ? badRequest(textOf(error)) : error;
     });
   return withCutOffCalls(http, context, request.Entry, jsonAnswer(applied ? 'true' : 'false'));
 }
 
 /** Consul stores the values that Envoy refuses, so no client expects a 500 for them. */
-function isRefusedForEnvoy(entry: ConfigEntryRow, error: string): boolean {
+async function isRefusedForEnvoy(
+  request: ConfigEntryRequest,
+  error: string,
+  context: HttpContext,
+): Promise<boolean> {
   if (isRefusal(error)) return false;
-  const { violation } = checkedEntry(entry);
+  try {
+    // The check compiles regular expressions, and the call may have failed before a server saw its token.
+    await requireWriteRights(request, context);
+  } catch {
+    // The client gets the error of the call.
+    return false;
+  }
+  const { violation } = checkedEntry(request.Entry);
   return violation != null && error.includes(violation);
+}
+
+async function requireWriteRights(
+  { Token, Entry }: ConfigEntryRequest,
+  { acls }: HttpContext,
+): Promise<void> {
+  const may = await acls?.resolve(Token);
+  if (may && !entryWriteRights(Entry).every(([right, name]) => may.allows(right, name)))
+    throw denied();
 }
 
 export async function deleteEntry(
@@ -116,7 +137,7 @@ interface Tried {
 
 /** What the primary datacenter says to a request. Rejects if the token may not make it. */
 function tried(http: HttpRequest, context: HttpContext, request: ConfigEntryRequest) {
-  const { rpc, acls, agent } = context;
+  const { rpc, agent } = context;
   return ownOrOtherwise<Tried>(context, {
     key: method.CONFIG_ENTRY_DRY_RUN.name,
     async own() {
@@ -129,9 +150,7 @@ function tried(http: HttpRequest, context: HttpContext, request: ConfigEntryRequ
     },
     async otherwise() {
       const { Kind, Token, Entry } = request;
-      const may = await acls?.resolve(Token);
-      const rights = entryWriteRights(Entry);
-      if (may && !rights.every(([right, name]) => may.allows(right, name))) throw denied();
+      await requireWriteRights(request, context);
       const Datacenter = String((await agent.self()).debugConfig['PrimaryDatacenter'] ?? '');
       const query = ConfigEntryQuery.of({ Kind, Name: Entry.Name, Datacenter, Token });
       const current = await rpc.call(method.CONFIG_ENTRY_GET, query, http.signal);

@@ -3,8 +3,9 @@
 import { textOf } from '../../../base/errors/text.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
 import { list } from '../../../model/json/output.ts';
-import { compilePattern } from '../../../model/pattern.ts';
+import { compileQuickPattern } from '../../../model/pattern.ts';
 import { ONLY_READS } from '../../../rpc/effect.ts';
+import { atOnceOrInTurns, type Steps } from '../../../world/turns.ts';
 import type { SeenEvent } from '../agent-access.ts';
 import type { HttpContext } from '../context.ts';
 import { eventJson } from '../json/agent-objects.ts';
@@ -56,14 +57,18 @@ export const EVENT_ROUTES = routesOf({
   },
 });
 
-async function fire(http: HttpRequest, { agent }: HttpContext, name: string): Promise<HttpAnswer> {
+async function fire(
+  http: HttpRequest,
+  { agent, clock }: HttpContext,
+  name: string,
+): Promise<HttpAnswer> {
   const { query } = http;
   const filters = {
     nodeFilter: query.get('node'),
     serviceFilter: query.get('service'),
     tagFilter: query.get('tag'),
   };
-  refuseFilters(filters);
+  await atOnceOrInTurns(refuseFilters(filters), clock, http.signal);
   const body = await http.body();
   const payload = body.length > 0 ? body : null;
   const datacenter = datacenterOf(http, agent);
@@ -78,7 +83,8 @@ interface EventFilters {
   readonly tagFilter: string;
 }
 
-function refuseFilters({ nodeFilter, serviceFilter, tagFilter }: EventFilters): void {
+/** Only a server checks the caller's rights, so these expressions may be anybody's. */
+function* refuseFilters({ nodeFilter, serviceFilter, tagFilter }: EventFilters): Steps<void> {
   if (tagFilter !== '' && serviceFilter === '') {
     throw new Error('Cannot provide tag filter without service filter');
   }
@@ -88,11 +94,12 @@ function refuseFilters({ nodeFilter, serviceFilter, tagFilter }: EventFilters): 
     ['tag', tagFilter],
   ] as const) {
     try {
-      compilePattern(source);
+      compileQuickPattern(source);
     } catch (error) {
       const cause = textOf(error);
       throw new Error(`Invalid ${name} filter: ${cause}`, { cause: error });
     }
+    if (source !== '') yield;
   }
 }
 

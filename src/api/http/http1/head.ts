@@ -38,6 +38,8 @@ const REQUEST_LINE = new RegExp(
  * line that has many.
  */
 const HEADER_LINE = new RegExp(`(${TOKEN}):([\\t -~\\x80-\\xff]*)\\r\\n`, 'y');
+/** A head is parsed as soon as it has arrived, and not in a turn of its caller. */
+const HEADER_LINES_MAX = 10_000;
 /** Larger numbers are not exact in JavaScript. */
 const LENGTH = /^\d{1,15}$/;
 
@@ -113,7 +115,10 @@ export function parseHeaders(text: string): HeaderBlock | null {
   const headers: Record<string, string | undefined> = Object.create(null);
   HEADER_LINE.lastIndex = 0;
   let end = 0;
+  let count = 0;
   for (let line = HEADER_LINE.exec(text); line !== null; line = HEADER_LINE.exec(text)) {
+    count += 1;
+    if (count > HEADER_LINES_MAX) return null;
     end = HEADER_LINE.lastIndex;
     const name = (line[1] as string).toLowerCase();
     const value = partOf(text, withoutBlanks(line[2] as string));

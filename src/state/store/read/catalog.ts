@@ -29,18 +29,26 @@ type TextMap = Readonly<Record<string, string>>;
 /** A shorter prefix of a node ID is never looked up. */
 const NODE_ID_PREFIX_MIN = 2;
 
+/** A request may want thousands of pairs, which must not be listed again for each row. */
+const WANTED_PAIRS = new WeakMap<TextMap, readonly (readonly [string, string])[]>();
+
 /** Whether `meta` has all the pairs of `wanted`. */
 export function hasMeta(meta: TextMap | null, wanted: TextMap | null | undefined): boolean {
   if (wanted === null || wanted === undefined) return true;
-  return Object.entries(wanted).every(
+  let pairs = WANTED_PAIRS.get(wanted);
+  if (pairs === undefined) {
+    pairs = Object.entries(wanted);
+    WANTED_PAIRS.set(wanted, pairs);
+  }
+  return pairs.every(
     ([key, value]) => meta !== null && Object.hasOwn(meta, key) && meta[key] === value,
   );
 }
 
-/** Whether `tags` has all of `wanted`; case is ignored. */
+/** Whether `tags` has all of `wanted` in any case. Those must be in lower case. */
 function hasTags(tags: readonly string[] | null, wanted: readonly string[]): boolean {
   const lower = (tags ?? []).map((tag) => tag.toLowerCase());
-  return wanted.every((tag) => lower.includes(tag.toLowerCase()));
+  return wanted.every((tag) => lower.includes(tag));
 }
 
 /** The node of this name. */
