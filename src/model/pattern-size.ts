@@ -68,14 +68,34 @@ const LAST_FOLDED_CHARACTER = 0x1e943;
  * assertions are repeated too, and wide ranges are slow if case is ignored.
  */
 export function isSlowToCompile(expression: string): boolean {
+  return (
+    countElements(expression) > ELEMENTS_MAX ||
+    countFoldedCharacters(expression) > FOLDED_CHARACTERS_MAX
+  );
+}
+
+/** A class such as `\pL` has a table of ranges, which takes about as long as so many elements. */
+const ELEMENTS_PER_CLASS = 100;
+
+/** Estimates the work of compiling, in elements. */
+export function estimateCompileWork(expression: string): number {
+  const folded = (countFoldedCharacters(expression) * ELEMENTS_MAX) / FOLDED_CHARACTERS_MAX;
+  const classes = (expression.match(/\\p/gi)?.length ?? 0) * ELEMENTS_PER_CLASS;
+  return Math.max(expression.length, countElements(expression)) + folded + classes;
+}
+
+function countElements(expression: string): number {
   // A group that captures has an instruction at each end.
   const marked = expression.replace(/\((?!\?)|\(\?P?<\w{1,1024}>/g, '(..');
-  if (expandedSize(marked, (element) => (element === ')' ? 0 : 1)) > ELEMENTS_MAX) return true;
-  if (!/\(\?[msU]*i/.test(expression)) return false;
+  return expandedSize(marked, (element) => (element === ')' ? 0 : 1));
+}
+
+function countFoldedCharacters(expression: string): number {
+  if (!/\(\?[msU]*i/.test(expression)) return 0;
   let characters = 0;
   for (const [, hex, plain] of expression.matchAll(/-(?:\\x\{([\da-f]+)|([^-]))/giu)) {
     const last = hex === undefined ? (plain?.codePointAt(0) ?? 0) : Number.parseInt(hex, 16);
     characters += Math.min(last, LAST_FOLDED_CHARACTER);
   }
-  return characters > FOLDED_CHARACTERS_MAX;
+  return characters;
 }

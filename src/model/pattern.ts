@@ -5,6 +5,7 @@
 
 import type { RE2JS } from 're2js';
 import type { Steps } from '../world/turns.ts';
+import { chargeCompilation } from './pattern-budget.ts';
 import { expandedSize, isSlowToCompile } from './pattern-size.ts';
 import { PackedProgram } from './pattern-steps.ts';
 import { re2 } from './re2.lazy.ts';
@@ -72,6 +73,7 @@ export function patternOrNull(expression: string): Pattern | null {
 }
 
 function compiledOf(expression: string): RE2JS {
+  chargeCompilation(expression);
   try {
     return re2().RE2JS.compile(expression);
   } catch (cause) {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { KeyRequest } from '../../src/model/kv/kv.ts';
 import { serve } from '../../src/rpc/method.ts';
+import { KVS_GET } from '../../src/rpc/methods/kvs.ts';
 import { serveConversation } from '../../src/rpc/server/conversation.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import { NO_ROOM, RequestRoom, STREAM_BYTES } from '../../src/rpc/server/request-room.ts';
@@ -11,8 +12,6 @@ import { encodeHeader, FLAG, FRAME } from '../../src/wire/yamux/frames.ts';
 import { ECHO, echo, echoMethods } from '../support/protocols/rpc-fixture.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
 import { settle, streamPair } from '../support/world/stream-pair.ts';
-
-const READ = { ...ECHO, request: KeyRequest };
 
 const take = (room: RequestRoom, decodedBytes: number, queryLength: number) =>
   room.take({ decodedBytes, queryLength, hasToken: true, evict: () => {} })?.bytes ?? null;
@@ -29,7 +28,7 @@ it.each([
     near.listen({ data: () => {} });
     serveConversation(far, {
       room,
-      registry: new RpcRegistry([serve(READ, () => ECHO.reply.zero())]),
+      registry: new RpcRegistry([serve(KVS_GET, () => KVS_GET.reply.zero())]),
       clock: new ManualClock(),
       hasOwnTurns: (token) => token === 'valid',
       dispatch: (_served, _request, { signal }) =>
@@ -41,7 +40,7 @@ it.each([
     });
     const ask = (length: number, more: Partial<KeyRequest>) => {
       const body = encode(KeyRequest, KeyRequest.of({ Key: 'a'.repeat(length), ...more }));
-      near.write(encodeRequest({ ServiceMethod: ECHO.name, Seq: 1 }, body));
+      near.write(encodeRequest({ ServiceMethod: KVS_GET.name, Seq: 1 }, body));
       return settle();
     };
     return { far, answers, ask };

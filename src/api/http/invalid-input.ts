@@ -30,7 +30,7 @@ const INVALID: readonly RegExp[] = [
   /must be paths of files on the host|the names of a chain may have at most/,
   // The limits of filters and matches
   /expression is (longer than \d+ characters|nested too deeply)|instructions together: use fewer/,
-  /the filter is too much work|too much for one match of intentions/,
+  /the filter is too much work|too much for one match of intentions|elements together: use fewer/,
   // Access control
   /templated policy is missing the template name|no such ACL templated policy with Name/,
   /validation error for templated policy|the bearer token has more than/,

@@ -23,6 +23,7 @@ import {
 import { CHECK_SERVICE_NODE_FIELDS } from '../filter/fields.ts';
 import { compileFilter } from '../filter/filter.ts';
 import { ServiceIntentions } from '../intention/intention.ts';
+import { checkWithinBudget } from '../pattern-budget.ts';
 import { destinationsViolation } from '../peering/peer-destinations.ts';
 import { formatViolation } from './format.ts';
 import {
@@ -187,7 +188,10 @@ export function checkedEntry(row: ConfigEntryRow): CheckedEntry {
   const known = CHECKED.get(row);
   if (known !== undefined) return known;
   const kept = keptEntry(row);
-  const checked = { kept, violation: typeof kept === 'string' ? null : entryViolation(kept) };
+  const checked = {
+    kept,
+    violation: typeof kept === 'string' ? null : checkWithinBudget(() => entryViolation(kept)),
+  };
   CHECKED.set(row, checked);
   return checked;
 }

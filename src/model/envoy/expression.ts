@@ -3,6 +3,7 @@
  * that mobius uses.
  */
 
+import { chargeCompilation } from '../pattern-budget.ts';
 import { expandedSize } from '../pattern-size.ts';
 import { re2 } from '../re2.lazy.ts';
 import { shown, type Violation } from './values.ts';
@@ -58,6 +59,7 @@ function instructionsOf(element: string): number {
 }
 
 function syntaxFault(expression: string): string | null {
+  chargeCompilation(expression);
   try {
     re2().RE2JS.compile(expression);
     return null;

@@ -20,6 +20,7 @@ import {
 import { providersIn, providersOfIntention } from '../../model/intention/jwt.ts';
 import { legacyViolation } from '../../model/intention/rules.ts';
 import { laterPaths } from '../../model/later-fields.ts';
+import { checkWithinBudget } from '../../model/pattern-budget.ts';
 import { randomUuid, uuidKeyViolation } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -150,7 +151,9 @@ function upsert(deps: IntentionWriteDeps, options: Intention): Change {
   refuseOtherSpelling(deps, options.DestinationName);
   // A missing name of a header has Consul's text, which the state machine returns.
   const named = options.Permissions?.every(({ HTTP }) => !HTTP?.Header?.some(({ Name }) => !Name));
-  const refused = named ? aboutEach('Permissions', options.Permissions, permissionViolation) : null;
+  const refused = named
+    ? checkWithinBudget(() => aboutEach('Permissions', options.Permissions, permissionViolation))
+    : null;
   if (refused !== null) throw new RpcError(refused);
   if (Object.keys(options.Meta ?? {}).length > 0) {
     const entry = serviceIntentions(deps.store.view(), options.DestinationName).result;

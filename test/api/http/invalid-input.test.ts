@@ -27,6 +27,7 @@ const template = (holder: string, one: object): Case => [
   `PUT /v1/acl/${holder}`,
   { Name: holder === 'role' ? 'r' : undefined, TemplatedPolicies: [one] },
 ];
+const SLOW = { HTTP: { PathRegex: `(?i)${'[B-\u{1e900}]'.repeat(50)}` } };
 const HEALTH = { PassiveHealthCheck: { EnforcingConsecutiveGatewayFailure: 101 } };
 const NORMALIZATION = { RequestNormalization: { PathWithEscapedSlashesAction: 'x' } };
 
@@ -47,6 +48,14 @@ it.each<readonly [string, Case]>([
   ['MaxRequestHeadersKB', entry('service-defaults', { MaxRequestHeadersKB: 9_000 })],
   ['enforcing_consecutive', entry('service-defaults', { UpstreamConfig: { Defaults: HEALTH } })],
   ['no expression for Envoy', route({ Match: { HTTP: { PathRegex: '(' } } })],
+  ['elements together', route({ Match: SLOW })],
+  [
+    'elements together',
+    [
+      'PUT /v1/connect/intentions/exact?source=a&destination=b',
+      { Permissions: [{ Action: 'allow', ...SLOW }] },
+    ],
+  ],
   ['requires Consul Enterprise', route({ Destination: { Partition: 'x' } })],
   ['must be one line', route({ Destination: { RequestHeaders: { Add: { a: 'b\n' } } } })],
   ['cannot be changed', route({ Destination: { ResponseHeaders: { Remove: ['a b'] } } })],
