@@ -31,7 +31,13 @@ export function innerReads(all: AllRoutes): (http: HttpRequest, context: HttpCon
     const routes = table;
     const { guards, remoteAddress, closing } = http;
     const headers = { 'x-consul-token': requestToken(http) };
-    const options = { aclDefaultPolicy: 'deny', ...(guards !== undefined && { guards }) } as const;
+    const options = {
+      aclDefaultPolicy: 'deny',
+      // One request can make hundreds of reads, so each waits for a turn of its own.
+      world: { clock: context.clock },
+      hasOwnTurns: context.acls?.hasOwnTurns,
+      ...(guards !== undefined && { guards }),
+    } as const;
     return async (target, signal) => {
       const raw = { method: 'GET', target, headers, remoteAddress, signal, closing, ...NO_BODY };
       return serveRequest(raw, routes, context, options);
