@@ -22,6 +22,7 @@ export const SHARED_VALUES: Reasons = {
     'it caches answers of servers; these files only close the cache of their own listener or request',
   Allowance: 'it counts the requests of all ways into a server against one limit',
   UnfinishedMessages: 'it counts the bytes of all answers that are arriving against one limit',
+  LongResponses: 'it counts the responses of one connection, and the link of a site has none',
   createPeerPort: 'the server port and its pool of connections only hand it new connections',
   createSitePort: 'the same, for the connections of untrusted sites',
   byNumber: 'it is the table behind the handles in events; each entry is written once',
