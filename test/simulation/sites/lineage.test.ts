@@ -13,6 +13,14 @@ import { SiteScene } from './scene.ts';
 useRepeatableSignatures();
 useSynchronousZlib();
 
+/** An idle hub or site of release 0.2.0 writes about three entries a minute. This is for five minutes. */
+const IDLE_WRITES_MAX = 16;
+
+async function readLastIndex(scene: SiteScene, server: InvitedHost): Promise<number> {
+  const { Stats } = await scene.own(server, 'GET', '/v1/agent/self');
+  return Number(Stats.raft.last_log_index);
+}
+
 /** Resolves with the key of the warning at the hub. */
 async function revertAfterWrite(scene: SiteScene, site: InvitedHost): Promise<string> {
   const { simulation } = scene;
@@ -49,7 +57,11 @@ test('a site is idle, and is then reverted twice', { timeout: 600_000 }, async (
   await simulation.run(MINUTE_MS);
   const before = await readBoth();
   expect(before).not.toContain('');
+  const hubIndex = await readLastIndex(scene, hub);
+  const shopIndex = await readLastIndex(scene, shop);
   await simulation.run(5 * MINUTE_MS);
+  expect((await readLastIndex(scene, hub)) - hubIndex).toBeLessThanOrEqual(IDLE_WRITES_MAX);
+  expect((await readLastIndex(scene, shop)) - shopIndex).toBeLessThanOrEqual(IDLE_WRITES_MAX);
   expect(await readBoth()).toEqual(before);
 
   const first = await revertAfterWrite(scene, shop);
