@@ -40,8 +40,10 @@ export const clone = onHost(async (original, scene) => {
 }, isOnlyServerOfSpoke);
 
 /**
- * The copy starts whether or not a hub runs. If the primary has seen the restarted original, the copy must
- * never get a write. Otherwise it may look like a restart, and must be reported once both have connected.
+ * The copy starts whatever else has failed. Its image lacks only what the original has done since its
+ * restart, so no neighbour can tell the two apart before it has seen that. If the primary has surely seen
+ * it, the copy must never get a write. Otherwise it must be reported once both have connected. Every third
+ * seed starts the copy early, and the others give the primary time, so that both demands are tried.
  */
 async function startLater(scene: Scene, original: Node, copy: Node): Promise<void> {
   const doesPrimaryRun = () => serversOf(scene.primary).some(({ isReady }) => isReady);
@@ -50,10 +52,13 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
     if (!doesPrimaryRun()) missedAtMs = scene.stage.nowMs();
     return true;
   };
-  if (!(await runsUndisturbed(scene, original, watchPrimary, STAMPED_MS))) return;
+  const isEarly = scene.seed % 3 === 0;
+  if (isEarly) await scene.stage.pause(STAMPED_MS * scene.random.float() ** 2);
+  const wasCalm = !isEarly && (await runsUndisturbed(scene, original, watchPrimary, STAMPED_MS));
+  if (!original.datacenter.nodes.includes(original)) return;
   const fromMs = scene.stage.nowMs();
   await runBoth(scene, original, copy);
-  if (fromMs - missedAtMs >= STAMPED_MS) return;
+  if (wasCalm && fromMs - missedAtMs >= STAMPED_MS) return;
   if (await runsUndisturbed(scene, original, doesPrimaryRun, HEAD_START_MS)) {
     await demandTwoHosts(scene, original);
   }
