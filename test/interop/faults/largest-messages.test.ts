@@ -46,15 +46,18 @@ describe.each(Object.entries(PROTOCOLS))('%s', (_, { messages, listeners, answer
   });
 });
 
+// The agent token of a server is known, so its bodies are decoded, but it may not register another node.
 it.each([
-  ['RPC', 'a map just within the limits', 'Permission denied'],
-  ['HTTP', 'the most checks', 'may have at most 32768'],
-  ['HTTP', 'the most checks that are read', 'Permission denied'],
-  ['HTTP', 'checks just within the limits', 'Permission denied'],
-])('%s: others are served between eight of %s', async (protocol, name, refusal) => {
+  ['RPC', 'a map just within the limits', 'a client agent', 'Permission denied'],
+  ['HTTP', 'the most checks', 'no certificate', 'read only for a known caller'],
+  ['HTTP', 'the most checks', 'a server', 'may have at most 32768'],
+  ['HTTP', 'the most checks that are read', 'no certificate', 'Permission denied'],
+  ['HTTP', 'checks just within the limits', 'a server', 'lacks permission'],
+] as const)('%s: others are served between eight of %s, with %s', async (...row) => {
+  const [protocol, name, callerName, refusal] = row;
   const { messages = {}, listeners = {} } = PROTOCOLS[protocol] ?? {};
   const [message, [listener]] = [messages[name]?.(), Object.values(listeners)];
-  const caller = lab.callers[protocol === 'RPC' ? 'a client agent' : 'no certificate'];
+  const caller = lab.callers[callerName];
   const answers = Promise.all(
     Array.from({ length: 8 }, () => listener?.send(lab, caller, message)),
   );
