@@ -7,7 +7,7 @@ import { estimateCompileWork } from './pattern-size.ts';
 
 /** So many elements take one or two seconds. */
 const WORK_MAX = 500_000;
-const TOO_MUCH = `the regular expressions have more than ${WORK_MAX} elements together: use fewer, or lower counts in {}`;
+export const OVER_PATTERN_BUDGET = `the regular expressions have more than ${WORK_MAX} elements together: use fewer, or lower counts in {}`;
 
 /** What the running check may still compile. A check does not wait, so only one runs at a time. */
 let workLeft: number | undefined;
@@ -17,9 +17,9 @@ export function checkWithinBudget(check: () => string | null): string | null {
   workLeft = WORK_MAX;
   try {
     const violation = check();
-    return workLeft < 0 ? TOO_MUCH : violation;
+    return workLeft < 0 ? OVER_PATTERN_BUDGET : violation;
   } catch (error) {
-    if (workLeft < 0) return TOO_MUCH;
+    if (workLeft < 0) return OVER_PATTERN_BUDGET;
     throw error;
   } finally {
     workLeft = undefined;
@@ -32,5 +32,5 @@ export function chargeCompilation(expression: string): void {
   // Absurd counts in `{}` make the estimate NaN.
   const work = estimateCompileWork(expression);
   workLeft -= Number.isNaN(work) ? Number.POSITIVE_INFINITY : work;
-  if (workLeft < 0) throw new RangeError(TOO_MUCH);
+  if (workLeft < 0) throw new RangeError(OVER_PATTERN_BUDGET);
 }

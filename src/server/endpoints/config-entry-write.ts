@@ -17,22 +17,29 @@ import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
 import type { Caller } from '../../model/intention/caller.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { providersOfEntry } from '../../model/intention/jwt.ts';
+import { OVER_PATTERN_BUDGET } from '../../model/pattern-budget.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import { hasPeerSource, misreadingViolation } from '../peering/older-members.ts';
 import type { Needs } from './deps.ts';
+import { equalsStoredEntry } from './unchanged-entries.ts';
 
 export type ConfigWriteDeps = Needs<'datacenter' | 'store' | 'log' | 'raftApply' | 'lanMembers'>;
 
 /** Throws an `RpcError` for an invalid entry. Keeps `ModifyIndex`, which check-and-set compares. */
-export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
+export function preparedEntry(
+  row: ConfigEntryRow,
+  stored: ConfigEntryRow | null = null,
+): ConfigEntryRow {
   const unknown = EDGE_KINDS.has(row.Kind) ? [] : laterSettings(row);
   if (unknown.length > 0) {
     throw new RpcError(joinedErrors(unknown.map(invalidKey)));
   }
   const { kept: prepared, violation } = checkedEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
-  const refused = violation ?? gatewayModeViolation(prepared);
+  // Consul and earlier releases have no such budget, and tools write their entries again and again.
+  const isExempt = violation === OVER_PATTERN_BUDGET && equalsStoredEntry(prepared, stored);
+  const refused = (isExempt ? null : violation) ?? gatewayModeViolation(prepared);
   if (refused !== null) throw new RpcError(refused);
   return { ...prepared, CreateIndex: 0, ModifyIndex: row.ModifyIndex };
 }

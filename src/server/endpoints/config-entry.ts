@@ -157,9 +157,10 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
 async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest) {
   requireKind(request);
   refusePermit(deps.store.view(), request.Token);
-  const prepared = preparedEntry(request.Entry);
-  const stored = configEntry(deps.store.view(), prepared.Kind, prepared.Name).result;
-  const Entry = withStoredStatus(prepared, stored);
+  const findStored = ({ Kind, Name }: ConfigEntryRow) =>
+    configEntry(deps.store.view(), Kind, Name).result;
+  const prepared = preparedEntry(request.Entry, findStored(request.Entry));
+  const Entry = withStoredStatus(prepared, findStored(prepared));
   requireFeature(deps, featureOfEntry(Entry));
   requirePeersKnown(deps, Entry);
   const changed = { kind: Entry.Kind, name: Entry.Name, row: Entry };

@@ -16,6 +16,13 @@ import { assignForEntry } from '../../state/store/write/virtual-assignment.ts';
 import type { WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 
+/** Compares all but the indexes. */
+export function equalsStoredEntry(entry: ConfigEntryRow, stored: ConfigEntryRow | null): boolean {
+  if (stored === null) return false;
+  const { CreateIndex, ModifyIndex } = stored;
+  return same(configEntryFields({ ...entry, CreateIndex, ModifyIndex }), configEntryFields(stored));
+}
+
 export class UnchangedEntries {
   readonly #deps: WriteDeps;
   /** The writes and deletions that are on their way through the log. */
@@ -37,10 +44,7 @@ export class UnchangedEntries {
   looksUnchanged({ Op, Entry }: ConfigEntryRequest): boolean {
     if (Op !== 'upsert') return false;
     const stored = configEntry(this.#deps.store.view(), Entry.Kind, Entry.Name).result;
-    if (stored === null) return false;
-    const { CreateIndex, ModifyIndex } = stored;
-    const written = configEntryFields({ ...Entry, CreateIndex, ModifyIndex });
-    return same(written, configEntryFields(stored)) && !this.#assignsAddress(Entry);
+    return equalsStoredEntry(Entry, stored) && !this.#assignsAddress(Entry);
   }
 
   /** Looks again when the store has all earlier writes. Rejects if this server no longer leads. */

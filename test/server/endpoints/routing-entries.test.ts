@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { configEntryFields, configEntryRow } from '../../../src/model/config-entry/config-entry.ts';
+import { keptEntry } from '../../../src/model/config-entry/kinds.ts';
 import { preparedEntry } from '../../../src/server/endpoints/config-entry-write.ts';
 import type { MsgpackAny } from '../../../src/wire/msgpack/reader.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
@@ -135,4 +136,16 @@ describe('refuses', () => {
     expect(() => prepared('service-resolver', ofConsul)).not.toThrow();
     expect(prepared('service-resolver', later)).not.toHaveProperty('RequestTimeout');
   });
+});
+
+it('takes a stored router beyond the budget for expressions again, but only unchanged', () => {
+  const makeRouter = (ranges: number) => {
+    const fields = http({ PathRegex: `(?i)${'[B-\u{1e900}]'.repeat(ranges)}` });
+    return configEntryRow(encode(any, { Kind: 'service-router', Name: 'web', ...fields }));
+  };
+  const kept = keptEntry(makeRouter(50));
+  if (typeof kept === 'string') throw new Error(kept);
+  const stored = { ...kept, CreateIndex: 5, ModifyIndex: 7 };
+  expect(preparedEntry(makeRouter(50), stored).body).toEqual(kept.body);
+  expect(() => preparedEntry(makeRouter(51), stored)).toThrow('elements together');
 });
