@@ -24,6 +24,8 @@ import { BUNDLE, figure, pause, startCommand, temporaryFolder } from '../program
 import { HttpServer, serverName } from '../raft-server.ts';
 
 const WRITE_PACE_MS = 20;
+/** A stream ends after a minute of silence, and a busy machine needs longer for some imports. */
+const HEARTBEAT_MS = 15_000;
 
 const EXCHANGE = PEERING_EXCHANGE_SECRET.grpc;
 const folder = temporaryFolder();
@@ -98,7 +100,8 @@ function played(stream: Http2Stream, frames: Iterable<Uint8Array>): Promise<stri
   const reader = new MessageReader(1 << 24);
   let refusal: string | undefined;
   stream.removeAllListeners('data').setMaxListeners(0);
-  return new Promise((resolve) => {
+  const heartbeats = setInterval(() => stream.write(frameOf({ heartbeat: {} })), HEARTBEAT_MS);
+  return new Promise<string>((resolve) => {
     const ended = (): void => {
       stream.session?.destroy();
       resolve('ended');
@@ -112,7 +115,7 @@ function played(stream: Http2Stream, frames: Iterable<Uint8Array>): Promise<stri
     });
     for (const frame of frames) stream.write(frame);
     stream.write(resource(RESOURCE.service, 'last', new Uint8Array(0), 'last'));
-  });
+  }).finally(() => clearInterval(heartbeats));
 }
 
 test.each([
