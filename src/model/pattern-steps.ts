@@ -68,11 +68,14 @@ export class PackedProgram {
       return place;
     };
     this.#start = start;
-    this.#ops = Uint8Array.from(inst, ({ op }) => op);
-    this.#outs = Uint16Array.from(inst, ({ out }) => out);
-    this.#args = Uint16Array.from(inst, (one) =>
-      one.op < OP.character ? one.arg : placeClass(one),
-    );
+    this.#ops = new Uint8Array(inst.length);
+    this.#outs = new Uint16Array(inst.length);
+    this.#args = new Uint16Array(inst.length);
+    inst.forEach((one, at) => {
+      this.#ops[at] = one.op;
+      this.#outs[at] = one.out;
+      this.#args[at] = one.op < OP.character ? one.arg : placeClass(one);
+    });
   }
 
   /** Whether the expression matches anywhere in the text. */

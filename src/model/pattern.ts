@@ -4,7 +4,7 @@
  */
 
 import type { RE2JS } from 're2js';
-import type { Steps } from '../world/turns.ts';
+import { atOnce, type Steps } from '../world/turns.ts';
 import { chargeCompilation } from './pattern-budget.ts';
 import { expandedSize, isSlowToCompile } from './pattern-size.ts';
 import { PackedProgram } from './pattern-steps.ts';
@@ -16,12 +16,17 @@ const EXPRESSION_MAX = 1_024;
 const PROGRAM_MAX = 20_000;
 
 /** A compiled expression. Not anchored, like Go's MatchString. */
-export interface Pattern {
+export interface Matcher {
   /** Instructions of its program. */
   readonly size: number;
   matches(text: string): boolean;
   /** The same with pauses. The steps do not keep this pattern in memory. */
   matchInSteps(text: string): Steps<boolean>;
+}
+
+export interface Pattern extends Matcher {
+  /** A form that takes a thirtieth of the memory, and lacks the library's shortcuts for plain texts. */
+  pack(): Matcher;
   /**
    * The leftmost match and its groups (`''` for a group that did not match), like Go's
    * FindStringSubmatch; `null` when nothing matches.
@@ -48,11 +53,21 @@ export function compilePattern(expression: string): Pattern {
       packed ??= new PackedProgram(compiled.re2().prog);
       return packed.match(text);
     },
+    pack: () => createPackedMatcher(new PackedProgram(compiled.re2().prog), compiled.programSize()),
     groups: (text) => {
       const matcher = compiled.matcher(text);
       if (!matcher.find()) return null;
       return Array.from({ length: matcher.groupCount() + 1 }, (_, at) => matcher.group(at) ?? '');
     },
+  };
+}
+
+/** A function of its own, so that the result does not keep the library's program alive. */
+function createPackedMatcher(program: PackedProgram, size: number): Matcher {
+  return {
+    size,
+    matches: (text) => atOnce(program.match(text)),
+    matchInSteps: (text) => program.match(text),
   };
 }
 

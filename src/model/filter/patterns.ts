@@ -5,7 +5,7 @@
 
 import { detached } from '../../base/text/detached.ts';
 import type { Steps } from '../../world/turns.ts';
-import { compileQuickPattern, type Pattern } from '../pattern.ts';
+import { compileQuickPattern, type Matcher, type Pattern } from '../pattern.ts';
 import { FilterError } from './parse.ts';
 import { type FilterWork, NEEDS_PAUSES } from './work.ts';
 
@@ -16,11 +16,18 @@ const CACHE_SIZE_MAX = 120_000;
 const PATTERN_SIZE = 20;
 /** A class such as `\pL` is one instruction with a table of up to 1,400 numbers. */
 const UNICODE_CLASS_SIZE = 100;
+/**
+ * A larger program is kept packed, in less memory than one of this size. Its thousands of objects would
+ * otherwise grow old in the cache, and only a full garbage collection could free them.
+ */
+const UNPACKED_SIZE_MAX = 2_000;
 
 interface Compiled {
   /** `null` once it has left the cache. */
-  pattern: Pattern | null;
+  pattern: Matcher | null;
+  /** What it counts toward the limit of its filter, and toward that of the cache. */
   readonly size: number;
+  readonly keptSize: number;
 }
 
 /** The oldest is first. */
@@ -52,7 +59,7 @@ export class FilterPattern {
     return this.#prepareFor(text).matchInSteps(text);
   }
 
-  #prepareFor(text: string): Pattern {
+  #prepareFor(text: string): Matcher {
     while (!this.#compiled?.pattern) {
       if (this.#work.isAttempt) throw NEEDS_PAUSES;
       this.compile();
@@ -83,12 +90,18 @@ function compiledOf(source: string): Compiled {
   const key = detached(source);
   const pattern = patternOf(key);
   const classes = key.match(/\\p/gi)?.length ?? 0;
-  const compiled = { pattern, size: PATTERN_SIZE + pattern.size + classes * UNICODE_CLASS_SIZE };
-  cachedSize += compiled.size;
+  const fixedSize = PATTERN_SIZE + classes * UNICODE_CLASS_SIZE;
+  const isLarge = pattern.size > UNPACKED_SIZE_MAX;
+  const compiled = {
+    pattern: isLarge ? pattern.pack() : pattern,
+    size: fixedSize + pattern.size,
+    keptSize: fixedSize + Math.min(pattern.size, UNPACKED_SIZE_MAX),
+  };
+  cachedSize += compiled.keptSize;
   for (const [oldKey, old] of cache) {
     if (cachedSize <= CACHE_SIZE_MAX) break;
     cache.delete(oldKey);
-    cachedSize -= old.size;
+    cachedSize -= old.keptSize;
     old.pattern = null;
   }
   cache.set(key, compiled);

@@ -37,7 +37,11 @@ function startFilter<Row>(expression: string, rows: readonly Row[]) {
 it('matches in steps what the library matches', () => {
   const property = fc.property(PATTERN, fc.boolean(), fc.array(TEXT), (source, isWhole, texts) => {
     const pattern = compilePattern(isWhole ? `^(?:${source})$` : source);
-    return texts.every((text) => atOnce(pattern.matchInSteps(text)) === pattern.matches(text));
+    const packed = pattern.pack();
+    return texts.every((text) => {
+      const expected = pattern.matches(text);
+      return atOnce(pattern.matchInSteps(text)) === expected && packed.matches(text) === expected;
+    });
   });
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
