@@ -2,7 +2,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { ANONYMOUS_SECRET } from '../../acl/builtin.ts';
-import { ACL_DISABLED } from '../../acl/errors.ts';
+import { ACL_DISABLED, ACL_NOT_FOUND } from '../../acl/errors.ts';
 import { TokenError } from '../../acl/store-tokens.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Survey } from '../../model/federation/federation-explain.ts';
@@ -49,7 +49,12 @@ export async function probeToken(
   const PrimaryAcls = 'on';
   if (!settings.enabled) return { PrimaryAcls };
   if (settings.secret === '') return { PrimaryAcls, Token: 'unset' };
-  if (token === null) return { PrimaryAcls, Token: 'unknown' };
+  // Resolving also refuses a token when a call fails. Only the primary's answer shows that it is unknown.
+  const confirmUnknown = (): Observed => {
+    if (failure !== undefined && !textOf(failure).includes(ACL_NOT_FOUND)) throw failure;
+    return { PrimaryAcls, Token: 'unknown' };
+  };
+  if (token === null) return confirmUnknown();
   const ages = { tokenTtlMs: 0, roleTtlMs: 0, policyTtlMs: 0 };
   const options = { ...settings, ...ages, rpc, clock, datacenter: primary };
   try {
@@ -59,7 +64,7 @@ export async function probeToken(
     if (failure !== undefined) throw failure;
     return { PrimaryAcls, Token: 'known', TokenLacks: lacking(may, settings) };
   } catch (error) {
-    if (error instanceof TokenError) return { PrimaryAcls, Token: 'unknown' };
+    if (error instanceof TokenError) return confirmUnknown();
     throw error;
   }
 }
