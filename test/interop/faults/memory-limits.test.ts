@@ -1,5 +1,5 @@
 /**
- * Goal: with a heap of 256 MB, no mix of requests without a token ends a server, and small requests
+ * Goal: with a heap of 256 MB, no mix of requests without rights ends a server, and small requests
  * are served meanwhile. The routes come from the route table, so a new one is tried too.
  */
 
@@ -14,7 +14,7 @@ import { encode } from '../../../src/wire/msgpack/schema.ts';
 import { encodeRequest } from '../../../src/wire/rpc/headers.ts';
 import { encodeHeader, FLAG, FRAME } from '../../../src/wire/yamux/frames.ts';
 import { leads, removeFolder, serverConfig, url, withConfig } from '../lone-server.ts';
-import { BUNDLE, killProgram, NETWORK, type Program, startCommand } from '../program.ts';
+import { BUNDLE, killProgram, NETWORK, type Program, startCommand, until } from '../program.ts';
 
 const HOST = 1;
 /** Nearly the 1 MiB of a head. */
@@ -24,16 +24,26 @@ const TOGETHER = 16;
 /** The first byte of a connection to the server port. */
 const YAMUX = 4;
 const WAIT = 'index=999999999&wait=5m';
+const MANAGEMENT_TOKEN = '11111111-1111-4111-8111-111111111111';
+/** A large body is decoded only for a known caller, so bodies are sent with this token. */
+const TOKEN_WITHOUT_RIGHTS = '22222222-2222-4222-8222-222222222222';
+const LAST_CHUNK = '\r\n0\r\n\r\n';
 
 let server: Program;
 const sockets = new Set<Socket>();
 let sent = 0;
 
 beforeAll(async () => {
-  const acl = { enabled: true, default_policy: 'deny' };
+  const tokens = { initial_management: MANAGEMENT_TOKEN };
+  const acl = { enabled: true, default_policy: 'deny', tokens };
   const args = withConfig(serverConfig(HOST, { acl, ui_config: { enabled: true } }));
   server = startCommand(process.execPath, ['--max-old-space-size=256', BUNDLE, ...args]);
   await leads(HOST);
+  await until('a token without rights', 20_000, async () => {
+    const headers = { 'X-Consul-Token': MANAGEMENT_TOKEN };
+    const body = JSON.stringify({ SecretID: TOKEN_WITHOUT_RIGHTS });
+    return (await fetch(url(HOST, '/v1/acl/token'), { method: 'PUT', headers, body })).ok;
+  });
 });
 afterEach(async () => {
   const status = await fetch(url(HOST, '/v1/status/leader')).then(
@@ -49,11 +59,12 @@ afterAll(async () => {
 });
 
 function request(line: string, body = '', headers = ''): string {
-  return `${line} HTTP/1.1\r\nHost: x\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
+  const token = body === '' ? '' : `X-Consul-Token: ${TOKEN_WITHOUT_RIGHTS}\r\n`;
+  return `${line} HTTP/1.1\r\nHost: x\r\n${token}${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
 }
 
 /** Sends from one of 200 addresses. Resolves with the status, or 0; the connection stays open. */
-function send(text: string, until: 'answered' | 'sent'): Promise<number> {
+function send(text: string, awaited: 'answered' | 'sent'): Promise<number> {
   const localAddress = `${NETWORK}.10.${1 + (sent++ % 200)}`;
   const socket = connect({ host: `${NETWORK}.9.${HOST}`, port: 8500, localAddress });
   sockets.add(socket);
@@ -63,8 +74,17 @@ function send(text: string, until: 'answered' | 'sent'): Promise<number> {
       sockets.delete(socket);
       resolve(0);
     });
-    socket.once('data', (bytes) => resolve(Number(bytes.toString('latin1', 9, 12))));
-    socket.write(text, 'latin1', () => until === 'sent' && resolve(0));
+    let head = '';
+    let tail = '';
+    socket.on('data', (bytes) => {
+      const received = bytes.toString('latin1');
+      head ||= received.slice(0, received.indexOf('\r\n\r\n'));
+      tail = (tail + received).slice(-LAST_CHUNK.length);
+      // A request keeps its room until the last chunk of its response is made.
+      const isOpen = /^transfer-encoding: chunked/im.test(head) && tail !== LAST_CHUNK;
+      if (!isOpen) resolve(Number(head.slice(9, 12)));
+    });
+    socket.write(text, 'latin1', () => awaited === 'sent' && resolve(0));
   });
 }
 
