@@ -75,6 +75,29 @@ it('warns of that, and lets no registration take an address that was assigned', 
   expect(clustersFor('10.96.0.9')).toEqual(['old']);
 });
 
+it('gives the address of a replaced service to the later one, while the former is down', async () => {
+  const reportFormer = (Status: string) =>
+    write('catalog/register', {
+      Node: 'retired',
+      Address: '10.1.0.20',
+      Service: {
+        Kind: 'connect-proxy',
+        Service: 'former-proxy',
+        Port: 20_000,
+        Proxy: { DestinationServiceName: 'former' },
+        TaggedAddresses: { virtual: { Address: '10.96.0.20' } },
+      },
+      Check: { Name: 'host', Status },
+    });
+  await reportFormer('critical');
+  await pod('successor', '10.1.0.21', '10.96.0.20');
+  expect(clustersFor('10.96.0.20')).toEqual(['successor']);
+  await reportFormer('passing');
+  expect(clustersFor('10.96.0.20')).toEqual([]);
+  await reportFormer('critical');
+  expect(clustersFor('10.96.0.20')).toEqual(['successor']);
+});
+
 it('follows a new address of an instance, and a denial', async () => {
   await pod('api', '10.1.0.1', '10.96.0.2');
   expect([clustersFor('10.96.0.1'), clustersFor('10.96.0.2')]).toEqual([[], ['api']]);

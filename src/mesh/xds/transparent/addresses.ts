@@ -5,7 +5,11 @@
 
 import ipaddr from 'ipaddr.js';
 import { Memo } from '../../../base/memoize.ts';
-import { lanAddress, type ServiceInstance } from '../../../federation/gateway/instances.ts';
+import {
+  isHealthy,
+  lanAddress,
+  type ServiceInstance,
+} from '../../../federation/gateway/instances.ts';
 import type { DiscoveryTarget } from '../../../model/discovery-chain/discovery-chain.ts';
 import { isPlainIp, shown } from '../../../model/envoy/values.ts';
 import type { Omission } from '../envoy.ts';
@@ -33,6 +37,8 @@ interface Bid {
   readonly rank: number;
   readonly service: string;
   readonly isVirtual: boolean;
+  /** All instances of that service. */
+  readonly instances: readonly ServiceInstance[];
 }
 
 /**
@@ -57,11 +63,16 @@ export function addressClaims({ upstreams, transparent, datacenter }: SidecarSta
   const owners = new Map<string, Bid>();
   const outbid: (readonly [address: string, loser: Bid])[] = [];
   const claims = new Map<string, Omit<Claim, 'addresses'> & { addresses: string[] }>();
-  const claim = (key: string, owner: Omit<Claim, 'addresses'>, ranked: Ranked): void => {
+  const claim = (
+    key: string,
+    owner: Omit<Claim, 'addresses'>,
+    ranked: Ranked,
+    instances = NO_INSTANCES,
+  ): void => {
     if (!claims.has(key)) claims.set(key, { ...owner, addresses: [] });
     const service = owner.direct?.Service ?? owner.upstream.chain.ServiceName;
     for (const [address, rank] of ranked) {
-      const bid = { key, rank, service, isVirtual: owner.direct === undefined };
+      const bid = { key, rank, service, isVirtual: owner.direct === undefined, instances };
       const known = owners.get(address);
       const wins = known === undefined || rank > known.rank;
       if (wins) owners.set(address, bid);
@@ -75,39 +86,52 @@ export function addressClaims({ upstreams, transparent, datacenter }: SidecarSta
       const assigned = [...(chain.AutoVirtualIPs ?? []), ...(chain.ManualVirtualIPs ?? [])];
       claim(`virtual ${id}`, { upstream }, rankedOf(assigned.map((one) => [one, ASSIGNED])));
       const own = transparent?.instances.get(chain.ServiceName) ?? NO_INSTANCES;
-      claim(`virtual ${id}`, { upstream }, taggedAddresses(own, chain.ServiceName));
+      claim(`virtual ${id}`, { upstream }, taggedAddresses(own, chain.ServiceName), own);
     }
     for (const [targetId, direct] of Object.entries(chain.Targets ?? {})) {
       if (direct.Datacenter !== datacenter) continue;
       const all = direct.TransparentProxy?.DialedDirectly === true;
-      const ranked = directAddresses(instances.get(targetId) ?? NO_INSTANCES, all ? 'all' : 'some');
-      if (ranked.size > 0) claim(`direct ${direct.Service}`, { upstream, direct }, ranked);
+      const dialed = instances.get(targetId) ?? NO_INSTANCES;
+      const ranked = directAddresses(dialed, all ? 'all' : 'some');
+      if (ranked.size > 0) claim(`direct ${direct.Service}`, { upstream, direct }, ranked, dialed);
     }
   }
-  const disputes = outbid.map(([address, loser]) => ({
-    address,
-    omissions: describeDispute(address, loser, owners.get(address)),
-  }));
-  for (const { address, omissions } of disputes) if (omissions.length > 0) owners.delete(address);
+  const disputes = outbid.flatMap(([address, loser]) =>
+    judgeDispute(address, loser, owners.get(address)),
+  );
+  for (const { address, isOpen } of disputes) if (isOpen) owners.delete(address);
   for (const address of [...owners.keys()].sort()) {
     claims.get(owners.get(address)?.key ?? '')?.addresses.push(address);
   }
   return {
     kept: [...claims.values()].filter(({ addresses }) => addresses.length > 0),
-    omissions: disputes.flatMap(({ omissions }) => omissions),
+    omissions: disputes.map(({ omission }) => omission),
   };
+}
+
+interface Dispute {
+  readonly address: string;
+  /** Whether the address leads to neither service. */
+  readonly isOpen: boolean;
+  readonly omission: Omission;
 }
 
 /**
  * Reports a virtual address that two services claim. Neither gets it: any service can register any
  * address, and would so get the calls of another one. It is no dispute if a new pod has the address
- * of a former one.
+ * of a former one. A service without a healthy instance gives way, because a replaced one can stay
+ * in the catalog for days after its host was switched off.
  */
-function describeDispute(address: string, loser: Bid, winner = loser): readonly Omission[] {
+function judgeDispute(address: string, loser: Bid, winner = loser): readonly Dispute[] {
   const isUsual = winner.rank === ASSIGNED || !(winner.isVirtual || loser.isVirtual);
   if (isUsual || winner.service === loser.service) return [];
-  const reason = `${shown(winner.service)} has registered the same address later, so it leads to neither of them: remove the wrong registration, or assign the address with PUT /v1/internal/service-virtual-ip`;
-  return [{ part: `the address ${address} of service ${shown(loser.service)}`, reason }];
+  const isOpen = loser.instances.some(isHealthy);
+  const outcome = isOpen
+    ? 'so it leads to neither of them'
+    : 'and takes precedence while this service has no healthy instance';
+  const reason = `${shown(winner.service)} has registered the same address later, ${outcome}: remove the wrong registration, or assign the address with PUT /v1/internal/service-virtual-ip`;
+  const part = `the address ${address} of service ${shown(loser.service)}`;
+  return [{ address, isOpen, omission: { part, reason } }];
 }
 
 /**
