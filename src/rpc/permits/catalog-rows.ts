@@ -42,7 +42,11 @@ export function mayWriteService(
   const replaced = serviceOn(stored, node, service.ID || service.Service);
   if (replaced !== undefined) names.push(replaced.Service);
   if (!names.every((name) => may.allows('service:write', name))) return false;
-  if (!names.every((name) => mayJoinInstances(may, stored, name))) return false;
+  const isUpdate =
+    replaced?.Service === service.Service &&
+    replaced.Kind === service.Kind &&
+    replaced.Proxy.DestinationServiceName === service.Proxy.DestinationServiceName;
+  if (!isUpdate && !names.every((name) => mayJoinInstances(may, stored, name))) return false;
   return service.Kind === '' || !isStarted(stored) || !lacksGatewayRight(service, replaced, may);
 }
 

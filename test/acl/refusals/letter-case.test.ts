@@ -140,6 +140,11 @@ it('a token for the prefix "M" adds no instance and no proxy to "mail"', async (
   await ask('PUT agent/service/register', { Name: 'Mail' }, SecretID);
   expect(await root('GET catalog/service/mail')).toHaveLength(1);
 
+  // A proxy that is stored already can be updated, but gives no right to add anything.
+  await root('PUT catalog/register', { ...node, Service: { Service: 'Mine', ...proxy } });
+  expect(await register({ Service: 'Mine', ...proxy, Port: 2 })).toBe(200);
+  expect(await register({ ID: 'Mine', Service: 'Mail', ...proxy })).toBe(403);
+
   expect(await register({ Service: 'Mai' })).toBe(200);
   await root('PUT catalog/register', { ...node, Service: instance });
   expect(await register({ ...instance, Port: 25 })).toBe(200);
