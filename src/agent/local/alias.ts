@@ -3,6 +3,7 @@
 import { shortened } from '../../base/text/detached.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
+import { NODE_MAINTENANCE_ID } from '../../model/catalog/maintenance.ts';
 import type { LocalCheck, LocalService } from './definitions.ts';
 
 const WORSE: Readonly<Record<string, number>> = { passing: 0, warning: 1, critical: 2 };
@@ -93,8 +94,10 @@ function mayRepeat(
   token: string,
   owner: LocalService | null | undefined,
 ): boolean {
-  const { ServiceID, ServiceName } = watched.check;
+  const { ServiceID, ServiceName, Output } = watched.check;
   if (watched.token === token) return true;
+  // Maintenance has a fixed name, and its reason is in the notes, which no alias repeats.
+  if (watched.id === NODE_MAINTENANCE_ID && Output === '') return true;
   // An alias without a service was registered with the right to write the node.
   if (ServiceID === '') return !owner;
   if (!owner) return false;

@@ -99,3 +99,16 @@ it('an alias names the first of the worst checks, and ignores itself', () => {
   expect(outputAt('passing', 'passing', 'warning')).toBe('Aliased check "c" failing: warning');
   expect(outputAt('passing', 'passing', 'passing')).toBe('All checks passing.');
 });
+
+it('an alias with another token still names the maintenance of its node', () => {
+  const id = '_node_maintenance';
+  const maintenance = checkDefinition(
+    { ...checkRegistrationInput.zero(), ...TTL },
+    { id, name: 'Node Maintenance Mode', serviceId: '', token: 'of-node', origin: 'client' },
+  );
+  const state = add(emptyLocalState('n1'), WEB, 'other', { alias: { AliasService: 'web-1' } });
+  const paused = withCheck(state, maintenance);
+  expect(checkOf(paused, 'alias')?.Output).toBe('Aliased check "Node Maintenance Mode" failing: ');
+  const noted = withResults(paused, [{ id, status: 'critical', output: 'hunter2' }]);
+  expect(checkOf(noted, 'alias')?.Output).toContain('not repeated');
+});
