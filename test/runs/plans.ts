@@ -32,6 +32,12 @@ const RAFT_SEEDS_BEFORE_RELEASE = 500;
 
 const PEERS: Step = { name: 'install peers', command: ['.ci/install-peers'], isNeeded: true };
 
+const DRILL_PACKAGES: Step = {
+  name: 'install packages of drills',
+  command: ['.ci/install-drill-packages'],
+  isNeeded: true,
+};
+
 /** Where all peers are installed, a skipped test is a failure unless `interop/skips.ts` lists it. */
 const NO_OTHER_SKIPS = { MOBIUS_SKIPS: 'listed' };
 
@@ -83,7 +89,10 @@ export function releaseParts(tests: readonly string[], times: Times): Parts {
     sweep: [[[BUILD, { name: 'sweep', command: npmRun('sim:sweep') }]]],
     fuzz: [alone({ name: 'fuzz', command: npmRun('fuzz', '--seconds', '600') })],
     ...divided('planted-bugs', PLANTED_BUG_PARTS, bugs, 'sim:mutants', []),
-    ...divided('drills', DRILL_PARTS, ofKind('drill', rest), 'test:drills', [prepared]),
+    ...divided('drills', DRILL_PARTS, ofKind('drill', rest), 'test:drills', [
+      prepared,
+      alone(DRILL_PACKAGES),
+    ]),
   };
 }
 
