@@ -17,12 +17,15 @@ import { INSTALLED, type Peer } from './peers/find.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** The commits of the releases. The first has no `start`, the third adds backups and spokes, and the last sites. */
-export const RELEASES = ['449ac89', '58d3023a', '18dcdde0', 'dff5078a'] as const;
+export const RELEASE_0_2_0 = '55689c09';
+/**
+ * The commits of the releases. The first has no `start`, the third adds backups and spokes, and the fourth
+ * sites and the history.
+ */
+export const RELEASES = ['449ac89', '58d3023a', '18dcdde0', 'dff5078a', RELEASE_0_2_0] as const;
 /** The last build without `federation explain`. Unlike the first release, it serves a unix socket. */
 export const BEFORE_EXPLAIN = '8480e940';
-export const RELEASE_0_2_0 = '55689c09';
-type Build = (typeof RELEASES)[number] | typeof RELEASE_0_2_0 | typeof BEFORE_EXPLAIN;
+type Build = (typeof RELEASES)[number] | typeof BEFORE_EXPLAIN;
 
 /** The program of a release. It is missing only in a clone that lacks the commit. */
 export function earlierMobiusPeer(commit: Build): Peer {

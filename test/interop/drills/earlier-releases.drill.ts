@@ -1,17 +1,18 @@
-// What each earlier release has stored or issued opens whole: data directories, snapshots, backups and
-// invitations. A federation with spokes and keepers is upgraded host by host under calls, and goes back
+// What each earlier release has stored or issued opens whole: data directories, snapshots, backups, histories
+// and invitations. A federation with spokes and keepers is upgraded host by host under calls, and goes back
 // in the same way. A hub and its untrusted sites are upgraded under calls in either order.
 
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import type { History } from '../../../src/model/history/entry.ts';
 import { newIdentity, recipientOf } from '../../../src/wire/age.ts';
 import { programOf, RELEASES } from '../earlier-builds.ts';
-import { BUNDLE, figure, NETWORK, type Program, pause, until } from '../program.ts';
+import { BUNDLE, figure, pause, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
+import { answerAt, ReleaseNode } from './release-node.ts';
 
-const QUICK = { autopilot: { server_stabilization_time: '2s' }, retry_interval: '1s' };
 const [STOCK_PORT, REACH_PORT] = [15_442, 15_443];
 
 let hosts: Hosts;
@@ -19,84 +20,6 @@ beforeEach(() => {
   hosts = new Hosts();
 });
 afterEach(() => hosts.close());
-
-class Node {
-  readonly name: string;
-  readonly host;
-  readonly address: string;
-  token = '';
-  #running: Program | undefined;
-
-  constructor(name: string, number: number) {
-    this.name = name;
-    this.host = hosts.host(name);
-    this.address = `${NETWORK}.89.${number}`;
-    writeFileSync(join(this.host.folder, 'quick.json'), JSON.stringify(QUICK));
-  }
-
-  get place(): string {
-    return `-node=${this.name} -address=${this.address}`;
-  }
-
-  get gateway(): string {
-    return `${this.place} -wan-address=${this.address}:8443`;
-  }
-
-  async stop(signal: NodeJS.Signals): Promise<void> {
-    this.#running?.child.kill(signal);
-    await this.#running?.ended;
-  }
-
-  async launch(
-    program: string,
-    line: string,
-    isReady: (log: string) => Promise<boolean> | boolean,
-  ) {
-    await this.stop('SIGTERM');
-    const running = this.host.launch([process.execPath, program, ...line.trim().split(' ')]);
-    this.#running = running;
-    await until(`${line} on ${this.name}`, READY_MS, () => {
-      if (running.child.exitCode !== null) throw new Error(`${this.name} has ended`);
-      return isReady(running.lines.join('\n'));
-    }).catch((cause: unknown) => {
-      throw new Error(`${cause}:\n${running.lines.join('\n')}`, { cause });
-    });
-  }
-
-  start(program: string, flags = ''): Promise<void> {
-    const line = `start -config-file=quick.json ${flags}`;
-    return this.launch(program, line, (log) => log.includes('"msg":"ready"'));
-  }
-
-  /** Runs a command of `program` at this node. */
-  run(program: string, command: string, rest = ''): Promise<string> {
-    const host = hosts.host(this.name, [], [process.execPath, program]);
-    return host.output(`${command} -data-dir=mobius-data ${rest}`.trim());
-  }
-
-  /** Rejects unless the status is 200. */
-  async call(line: string, body?: string | Uint8Array<ArrayBuffer> | object) {
-    const [method = '', path = ''] = line.split(' ');
-    const answer = await fetch(`http://${this.address}:8500${path}`, {
-      ...{ method, headers: { 'X-Consul-Token': this.token } },
-      ...(body && { body: body instanceof Uint8Array ? body : JSON.stringify(body) }),
-    });
-    const bytes = Buffer.from(await answer.arrayBuffer());
-    if (answer.status !== 200) throw new Error(`${line} at ${this.name}: ${bytes}`);
-    return bytes;
-  }
-
-  async json<T = object>(line: string, body?: object): Promise<T> {
-    return JSON.parse(String(await this.call(line, body)));
-  }
-
-  answers(line: string, wanted = /./): Promise<boolean> {
-    return this.call(line).then(
-      (bytes) => wanted.test(String(bytes)),
-      () => false,
-    );
-  }
-}
 
 const READS = [
   '/v1/kv/?recurse',
@@ -108,7 +31,7 @@ const READS = [
 
 test.for(RELEASES)('the data directory and the snapshots of %s', async (commit) => {
   const earlier = programOf(commit);
-  const [node, bare] = [new Node('n1', 1), new Node('n2', 2)];
+  const [node, bare] = [new ReleaseNode(hosts, 'n1', 1), new ReleaseNode(hosts, 'n2', 2)];
   const settings = {
     ...{ server: true, bootstrap_expect: 1, node_name: 'n1', data_dir: 'data' },
     ...{ bind_addr: node.address, client_addr: node.address, connect: { enabled: true } },
@@ -119,7 +42,7 @@ test.for(RELEASES)('the data directory and the snapshots of %s', async (commit) 
       const hasRoot = await node.answers('GET /v1/connect/ca/roots?consistent', /BEGIN/);
       return hasRoot && node.answers('GET /v1/health/node/n1', /passing/);
     });
-  const read = (at: Node) => Promise.all(READS.map((path) => at.json(`GET ${path}`)));
+  const read = (at: ReleaseNode) => Promise.all(READS.map((path) => at.json(`GET ${path}`)));
   const write = async (round: string): Promise<void> => {
     for (let at = 0; at < 50; at++)
       await node.call(`PUT /v1/kv/${round}/${at}?flags=${at}`, Uint8Array.of(at, 0, 255));
@@ -157,11 +80,11 @@ test.for(RELEASES)('the data directory and the snapshots of %s', async (commit) 
 test.for(RELEASES.slice(1))('the directories and invitations of start of %s', async (commit) => {
   const earlier = programOf(commit);
   const [east, west, north] = [
-    new Node('east-1', 1),
-    new Node('west-1', 2),
-    new Node('north-1', 3),
+    new ReleaseNode(hosts, 'east-1', 1),
+    new ReleaseNode(hosts, 'west-1', 2),
+    new ReleaseNode(hosts, 'north-1', 3),
   ];
-  const [second, app] = [new Node('east-2', 4), new Node('app-1', 5)];
+  const [second, app] = [new ReleaseNode(hosts, 'east-2', 4), new ReleaseNode(hosts, 'app-1', 5)];
   await east.start(earlier, `-datacenter=east ${east.gateway}`);
   const token = east.host.managementToken();
   for (const node of [east, west, north, second, app]) node.token = token;
@@ -187,7 +110,7 @@ test.for(RELEASES.slice(1))('the directories and invitations of start of %s', as
 
 test.for(RELEASES.slice(2))('the encrypted backups of %s', async (commit) => {
   const earlier = programOf(commit);
-  const [lost, heir] = [new Node('east-1', 1), new Node('east-2', 2)];
+  const [lost, heir] = [new ReleaseNode(hosts, 'east-1', 1), new ReleaseNode(hosts, 'east-2', 2)];
   const directory = join(heir.host.folder, 'copies');
   const identity = await newIdentity();
   mkdirSync(directory);
@@ -213,13 +136,59 @@ test.for(RELEASES.slice(2))('the encrypted backups of %s', async (commit) => {
   );
 });
 
+test.for(RELEASES.slice(3))('the history and the invitation of a site of %s', async (commit) => {
+  const earlier = programOf(commit);
+  const hub = new ReleaseNode(hosts, 'hub-1', 1);
+  const shop = new ReleaseNode(hosts, 'shop-1', 2);
+  await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
+  hub.token = hub.host.managementToken();
+  const readHistory = async () =>
+    (await hub.json<History>('GET /v1/history?dc=hub&values&all&limit=10000')).Entries;
+  const invitation = await hub.run(earlier, 'federation invite', '-untrusted shop');
+  await hub.call('PUT /v1/history/exclusions?prefix=vault/');
+  await hub.call('PUT /v1/kv/till/mode', 'open');
+  await hub.call('PUT /v1/kv/till/mode', 'closed');
+  await hub.call('PUT /v1/kv/till/logo?flags=7', Uint8Array.of(0, 255));
+  await hub.call('DELETE /v1/kv/till/?recurse');
+  await hub.run(earlier, 'intention create', '-deny till stock');
+  // The log before a snapshot is not applied again, so those entries must come from the history's files.
+  await hub.call('GET /v1/snapshot');
+  await hub.call('PUT /v1/config', { Kind: 'service-defaults', Name: 'stock', Protocol: 'http' });
+  const recorded = await readHistory();
+  const kinds = recorded.map(({ Kind }) => Kind);
+  expect(kinds).toEqual(expect.arrayContaining(['key', 'intention', 'config']));
+
+  await hub.start(BUNDLE);
+  await hub.call('PUT /v1/kv/vault/seal', 'secret');
+  const opened = await readHistory();
+  // The wording of an entry is for people, and may change.
+  for (const { Text: _, ...entry } of recorded) {
+    expect(opened).toContainEqual(expect.objectContaining(entry));
+  }
+  const changesOfKeys = opened.filter(({ Kind }) => Kind === 'key');
+  expect(changesOfKeys).toHaveLength(kinds.filter((kind) => kind === 'key').length);
+  const [deletion] = changesOfKeys[0]?.ID?.split('.') ?? [];
+  await hub.call(`PUT /v1/history/undo?id=${deletion}`);
+  expect(await hub.json('GET /v1/kv/till/?recurse')).toMatchObject([
+    { Key: 'till/logo', Flags: 7, Value: 'AP8=' },
+    { Key: 'till/mode', Value: btoa('"closed"') },
+  ]);
+
+  await shop.start(BUNDLE, `-join=${invitation} ${shop.place}`);
+  await untilReaches(hub.address, 'shop', hub.token);
+});
+
 test('a federation with spokes and keepers is upgraded under calls, and goes back', async () => {
   const earlier = programOf('18dcdde0');
-  const [hub, second, third] = [new Node('hub-1', 1), new Node('hub-2', 2), new Node('hub-3', 3)];
+  const [hub, second, third] = [
+    new ReleaseNode(hosts, 'hub-1', 1),
+    new ReleaseNode(hosts, 'hub-2', 2),
+    new ReleaseNode(hosts, 'hub-3', 3),
+  ];
   const [shop, plant, heir] = [
-    new Node('shop-1', 4),
-    new Node('plant-1', 5),
-    new Node('shop-2', 6),
+    new ReleaseNode(hosts, 'shop-1', 4),
+    new ReleaseNode(hosts, 'plant-1', 5),
+    new ReleaseNode(hosts, 'shop-2', 6),
   ];
   await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
   const token = hub.host.managementToken();
@@ -263,8 +232,8 @@ test('a federation with spokes and keepers is upgraded under calls, and goes bac
   await hub.run(earlier, 'backup to', 'plant');
 
   // A call counts unless it needs the spoke that is being restarted.
-  const written: [Node, string][] = [];
-  const calls = { isOver: false, away: undefined as Node | undefined, made: 0, failed: 0 };
+  const written: [ReleaseNode, string][] = [];
+  const calls = { isOver: false, away: undefined as ReleaseNode | undefined, made: 0, failed: 0 };
   const calling = (async () => {
     for (let round = 0; !calls.isOver; await pause(200)) {
       const [from, path] = [round % 2 === 0 ? shop : plant, `/v1/kv/calls/${round++}?dc=hub`];
@@ -312,21 +281,14 @@ test('a federation with spokes and keepers is upgraded under calls, and goes bac
   expect(await hub.json('GET /v1/kv/made?raw&dc=shop')).toBe('by the earlier release');
 });
 
-async function answerAt(port: number): Promise<string> {
-  const options = { signal: AbortSignal.timeout(READY_MS), headers: { Connection: 'close' } };
-  return fetch(`http://127.0.0.1:${port}`, options)
-    .then((one) => one.text())
-    .catch(String);
-}
-
 test.for(['hub', 'sites'])(
   'a hub and its sites are upgraded under calls, the %s first',
   async (first) => {
     const earlier = programOf('dff5078a');
     const [hub, shop, plant] = [
-      new Node('hub-1', 1),
-      new Node('shop-1', 2),
-      new Node('plant-1', 3),
+      new ReleaseNode(hosts, 'hub-1', 1),
+      new ReleaseNode(hosts, 'shop-1', 2),
+      new ReleaseNode(hosts, 'plant-1', 3),
     ];
     await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
     hub.token = hub.host.managementToken();
@@ -361,9 +323,13 @@ test.for(['hub', 'sites'])(
     await untilWhole();
 
     // Whatever does not need the host that is being restarted must go on without a failure.
-    const calls = { isOver: false, away: undefined as Node | undefined, made: 0 };
+    const calls = { isOver: false, away: undefined as ReleaseNode | undefined, made: 0 };
     const [written, wrong] = [[] as string[], [] as string[]];
-    const check = async (what: string, needs: readonly Node[], works: () => Promise<boolean>) => {
+    const check = async (
+      what: string,
+      needs: readonly ReleaseNode[],
+      works: () => Promise<boolean>,
+    ) => {
       const awayAtFirst = calls.away;
       const hasWorked = await works();
       if (needs.some((node) => node === awayAtFirst || node === calls.away)) return;
