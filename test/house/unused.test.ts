@@ -31,6 +31,7 @@ it('each file is imported or run', () => {
     '.ci/install-peers',
     'vitest.config.ts',
     'test/interop/vitest.config.ts',
+    'test/interop/drills/vitest.config.ts',
   ];
   const others = runners.map((path) => read(path).text).join('\n');
   const found = unusedFiles([...sources, ...SCRIPTS.map(read)], others);

@@ -1,6 +1,7 @@
 // Runs the bundle as a process, and collects its output, its exit code and what it leaves behind.
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { EventEmitter } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -29,6 +30,9 @@ export interface Program {
   readonly lines: string[];
   readonly ended: Promise<Ending>;
 }
+
+/** Announces each program that is started, so that its log can be shown after a failure. */
+export const programEvents = new EventEmitter<{ started: [Program] }>();
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
@@ -69,7 +73,9 @@ export function startCommand(
       resolve({ code, signal });
     });
   });
-  return { child, lines, ended };
+  const program = { child, lines, ended };
+  programEvents.emit('started', program);
+  return program;
 }
 
 /** Runs the bundle until it ends. */
