@@ -98,8 +98,10 @@ function lies(ask: (path: string) => Promise<Response>) {
   };
   const swelling = Object.entries({ ...SWELLING_REPLIES, 'endless metrics': ENDLESS_METRICS }).map(
     ([what, { method, path, bytes }]) => {
+      // Encoding can block this process for seconds, in which an open link would count as silent.
+      const answer = encodeResponse({ ServiceMethod: method.name, Seq: 1, Error: '' }, bytes());
       const lie = async (liar: Liar) => {
-        liar.answer = encodeResponse({ ServiceMethod: method.name, Seq: 1, Error: '' }, bytes());
+        liar.answer = answer;
         expect(await (await ask(path)).text(), what).toMatch(/shop is refused|reason="failed"/);
       };
       return [what, lie] as const;
