@@ -7,7 +7,7 @@ import type { Authorizer, Right } from '../../acl/authorizer.ts';
 import { nodeByName } from '../../state/store/read/catalog.ts';
 import { configEntry } from '../../state/store/read/small-tables.ts';
 import { compoundKey, nameKey } from '../../state/store/table.ts';
-import { serviceTags } from '../../state/store/tables.ts';
+import { servicesTable, serviceTags } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
 /** The name as the stored entry spells it; `undefined` if there is none, or it is spelled the same. */
@@ -51,6 +51,12 @@ export function mayJoinInstances(may: Authorizer, stored: StoreReader, name: str
   let isUnused = true;
   for (const { value } of stored.rows(serviceTags, compoundKey(nameKey(name), ''))) {
     if (may.allows('service:write', value[0])) return true;
+    isUnused = false;
+  }
+  if (!isUnused) return false;
+  // The mesh also reaches a service that has only proxies.
+  for (const { service } of stored.lookupUnder(servicesTable.by.connect, nameKey(name), '')) {
+    if (may.allows('service:write', service.Proxy.DestinationServiceName)) return true;
     isUnused = false;
   }
   return isUnused;

@@ -145,6 +145,15 @@ it('a token for the prefix "M" adds no instance and no proxy to "mail"', async (
   expect(await register({ Service: 'Mine', ...proxy, Port: 2 })).toBe(200);
   expect(await register({ ID: 'Mine', Service: 'Mail', ...proxy })).toBe(403);
 
+  const proxyFor = (DestinationServiceName: string) => ({
+    ...proxy,
+    Proxy: { DestinationServiceName },
+  });
+  await root('PUT catalog/register', { ...node, Service: { Service: 'p', ...proxyFor('maps') } });
+  expect(await register({ Service: 'Mp', ...proxyFor('Maps') })).toBe(403);
+  expect(await register({ Service: 'Mp', ...proxyFor('Map') })).toBe(200);
+  expect(await register({ Service: 'Map' })).toBe(200);
+
   expect(await register({ Service: 'Mai' })).toBe(200);
   await root('PUT catalog/register', { ...node, Service: instance });
   expect(await register({ ...instance, Port: 25 })).toBe(200);
