@@ -253,7 +253,13 @@ function hasRepeats(rows: readonly RowChange[]): boolean {
       rows.findIndex((row) => row.key === key && row.table.slot === table.slot);
     return rows.some((row, at) => firstOf(row) < at);
   }
+  // A deleted key and its tombstone are no repeat, and merging would need a second copy of all rows.
+  const keysBySlot: string[][] = [];
+  for (const { table, key } of rows) {
+    const keys = keysBySlot[table.slot] ?? [];
+    keysBySlot[table.slot] = keys;
+    keys.push(key);
+  }
   // A set would take several times as long, because V8 enters each new key into its table of strings.
-  const keys = rows.map(({ key }) => key).sort();
-  return keys.some((key, at) => at > 0 && key === keys[at - 1]);
+  return keysBySlot.some((keys) => keys.sort().some((key, at) => at > 0 && key === keys[at - 1]));
 }
