@@ -69,11 +69,23 @@ it.each<[string, (at: number) => unknown]>([
   expect(keptBytes(keep)).toBeLessThan((TIMES * LONG) / 4);
 });
 
+it('a filter keeps no object for each instruction of a large expression', () => {
+  const compile = (at: number) =>
+    compileFilter(`Service matches "^db${at}$|${'a{1000}'.repeat(3)}"`, NODE_SERVICE_FIELDS);
+  const first = compile(TIMES);
+  // An instruction of the library takes about 150 bytes.
+  expect(keptBytes(compile)).toBeLessThan(TIMES * 3_000 * 30);
+  expect([`db${TIMES}`, 'db'].map((Service) => first({ Service }))).toEqual([true, false]);
+});
+
 it('filters share a limit for their compiled expressions, and still match after it', () => {
   const filters: ((service: object) => boolean)[] = [];
   const compile = (at: number) => {
-    const expression = `Service matches "^web${filters.length}$|${'a{1000}'.repeat(3)}"`;
-    filters.push(compileFilter(expression, NODE_SERVICE_FIELDS));
+    // Each is too small to be packed.
+    const terms = ['a', 'b'].map(
+      (letter) => `Service matches "^web${filters.length}$|${letter}{1000}c{500}"`,
+    );
+    filters.push(compileFilter(terms.join(' and '), NODE_SERVICE_FIELDS));
     return at;
   };
   const first = keptBytes(compile);
