@@ -9,6 +9,7 @@ import { type CommandLoader, commandsFor } from './cli/loaders.ts';
 import { createProcessTerminal } from './cli/process-terminal.ts';
 import { programName } from './cli/program-name.ts';
 import { hasUnknownWord, runCommandLine } from './cli/run.ts';
+import { writeFilesWhole } from './world/node/file-output.ts';
 import { createNodeWorld } from './world/node/node-world.ts';
 import { isSingleExecutable, ownScript } from './world/node/own-program.ts';
 import type { ProcessEnd } from './world/node/process-end.ts';
@@ -19,9 +20,16 @@ let end: ProcessEnd = {
   afterOutput: (code) => void process.stdout.write('', () => process.exit(code)),
 };
 
+const findOutputFailure = writeFilesWhole(process.stdout);
+
+function endWith(text: string, code: number): void {
+  process.stderr.write(text);
+  end.now(code);
+}
+
 process.on('uncaughtException', (error) => {
-  process.stderr.write(crashText(error));
-  end.now(1);
+  const failure = findOutputFailure();
+  endWith(failure && error === failure ? `${failure.message}\n` : crashText(error), 1);
 });
 
 // Without a handler, this signal opens Node's debugger to every user of the host.
@@ -213,6 +221,8 @@ async function run(args: readonly string[]): Promise<void> {
   const named = await commandsFor(loaders, args[0]);
   const commands = hasUnknownWord(named, args) ? await commandsFor(loaders, undefined) : named;
   const code = await runCommandLine('mobius', commands, args, terminal);
+  const failure = findOutputFailure();
+  if (failure) return endWith(`${failure.message}\n`, code || 1);
   // Exits even if peers keep sockets open: everything that must be closed has been closed.
   end.afterOutput(code);
 }

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { tokenExpiryMachine } from '../../machines/leader/token-expiry.ts';
-import { temporaryFolder } from '../interop/program.ts';
+import { BUNDLE, temporaryFolder } from '../interop/program.ts';
 import { buildProgram } from '../replay/agents.ts';
 import { COMPILED_CODE_SPY, startedCompiled } from '../support/compiled-code.ts';
 
@@ -90,6 +90,26 @@ it('a cache that does not fit leaves no piece behind', () => {
 });
 
 /** The build replaces each module of another command by one that runs the whole program. */
+it('a command fails if a file takes only a part of its output, or nothing', () => {
+  const folder = temporaryFolder();
+  onTestFinished(folder.remove);
+  const run = (script: string, word: string) => {
+    const args = ['-c', script, 'sh', process.execPath, BUNDLE, word];
+    return spawnSync('/bin/sh', args, { cwd: folder.path, env: {}, encoding: 'utf8' });
+  };
+  // Like a disk that fills up, the limit lets the one write of the command succeed in part.
+  const cut = run('ulimit -f 1; exec "$@" > cut', '--help');
+  expect([cut.status, cut.stderr]).toEqual([1, expect.stringMatching(/^The output is incomplete/)]);
+  const lost = run('exec "$@" > /dev/full', 'keygen');
+  expect(lost.stderr).toBe('The output is incomplete: no space left on device\n');
+  expect(lost.status).toBe(1);
+
+  expect(run('exec "$@" > whole', '--help').status).toBe(0);
+  const piped = run('exec "$@"', '--help').stdout;
+  expect(readFileSync(join(folder.path, 'whole'), 'utf8')).toBe(piped);
+  expect(run('exec "$@" > /dev/null', 'keygen').status).toBe(0);
+});
+
 it('the small file of a command has all modules with commands of its first word', () => {
   const folder = new URL('../../dist/commands/', import.meta.url);
   const sources = new URL('../../src/cli/commands/', import.meta.url);

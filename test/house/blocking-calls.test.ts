@@ -40,6 +40,11 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('launcher'), /Sync$/, 'at the start; and 5 s later, once a release, to save compiled code'],
   [node('packed-launcher'), /^writeFileSync$/, 'at the exit of a trial run of the packaging'],
   [node('standard-outputs'), /^fstatSync$/, 'once, when the log is opened'],
+  [
+    node('file-output'),
+    /^(fstat|write)Sync$/,
+    'in commands; an agent gives a file to the thread of an output',
+  ],
   [node('socket-claim'), /^existsSync$/, 'asks /proc, which is in memory'],
   [
     node('own-program'),
