@@ -31,8 +31,10 @@ import { isRefusal, ProxyAgentClient, type ProxyIdentity } from '../proxy/agent-
 import type { Destination } from '../proxy/destinations.ts';
 import { UpstreamDialer } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
+import { FailedHop, type HopName } from './failed-hop.ts';
 import { exposeFor, missingPlaceRemedy } from './site-remedies.ts';
 import { withStoppedService } from './stopped-behind-link.ts';
+import { explainUnhealthy, startService } from './unhealthy.ts';
 import { unseenNodes } from './unseen-nodes.ts';
 
 const CONNECT_MS = 3_000;
@@ -56,26 +58,6 @@ export interface Call extends Pick<OwnSidecar, 'As' | 'Service' | 'Datacenter'> 
   readonly peer?: PeerAnswer | undefined;
   /** In an untrusted site, for a call that names no place: its hub. */
   readonly hub?: string;
-}
-
-type HopName =
-  | 'certificate'
-  | 'port'
-  | 'link'
-  | 'peering'
-  | 'catalog'
-  | 'gateway'
-  | 'sidecar'
-  | 'intention'
-  | 'service';
-
-class FailedHop extends Error {
-  readonly hop: CallHop;
-
-  constructor(Hop: HopName, Text: string, remedy: Remedy) {
-    super(Text);
-    this.hop = { Hop, OK: false, Text, ...sentRemedy(remedy) };
-  }
 }
 
 interface Walk extends CallDeps, Call {
@@ -236,7 +218,7 @@ async function targetIn(
     if (destination !== undefined)
       return { settings, destination, service, datacenter: dc, instances };
     if (all.length === 0) return undefined;
-    if (instances.length === 0) return unhealthy(service, dc, body);
+    if (instances.length === 0) return await explainUnhealthy(walk.agent, service, dc, body);
     const text = [...destinations.map(({ lack }) => lack), ...upstream.problems].join('; ');
     return text.includes('no mesh gateway')
       ? new FailedHop('gateway', text, explained(walk, dc))
@@ -314,59 +296,6 @@ function explained({ datacenter }: Walk, to: string): Remedy {
       ? mobius('federation status')
       : mobius('federation explain', {}, datacenter, to);
   return advice`Run ${command} on a server of ${datacenter}: it names the cause.`;
-}
-
-const checkedInstances = z.array(
-  z.object({
-    Node: z.object({ Node: z.string() }),
-    Service: z.object({
-      Proxy: z.nullish(
-        z.object({
-          LocalServiceAddress: z.optional(z.string()),
-          LocalServicePort: z.optional(z.number()),
-          LocalServiceSocketPath: z.optional(z.string()),
-        }),
-      ),
-    }),
-    Checks: z.array(
-      z.object({
-        ...{ Name: z.string(), Status: z.string(), Output: z.string() },
-        ...{ ServiceID: z.string(), Type: z.optional(z.string()) },
-      }),
-    ),
-  }),
-);
-
-/**
- * Says why no instance is healthy, taking the first as the example. If its node has failed, that
- * explains its other checks.
- */
-function unhealthy(service: string, datacenter: string, body: unknown): FailedHop {
-  const [one] = checkedInstances.parse(body);
-  const failing = one?.Checks.filter(({ Status }) => Status !== 'passing') ?? [];
-  const check = failing.find(({ ServiceID }) => ServiceID === '') ?? failing[0];
-  const node = one?.Node.Node ?? '';
-  const text = `${service} on ${node} in ${datacenter} fails "${check?.Name}": ${check?.Output.trim()}`;
-  if (check?.ServiceID === '') {
-    return new FailedHop('sidecar', text, advice`Start the agent of ${node}, or mend that check.`);
-  }
-  if (check?.Type !== 'alias') {
-    return new FailedHop(
-      'sidecar',
-      text,
-      advice`Start the sidecar; the log of ${node} says why it is not listening.`,
-    );
-  }
-  const port = `${one?.Service.Proxy?.LocalServicePort ?? 0}`;
-  const host = one?.Service.Proxy?.LocalServiceAddress || '127.0.0.1';
-  // The sidecar's alias says only that a check of its service fails.
-  const failed = `${service} on ${node} in ${datacenter} fails its health check: ${check.Output.trim()}`;
-  const place = one?.Service.Proxy?.LocalServiceSocketPath || `port ${port} of ${host}`;
-  return new FailedHop('service', failed, startService(service, node, place));
-}
-
-function startService(service: string, node: string, place: string): Remedy {
-  return advice`Start ${service} on ${node}. It must accept connections at ${place}.`;
 }
 
 const intentionRow = z.object({

@@ -26,6 +26,8 @@ export async function withStoppedService(
     .catch(() => []);
   if (all.length === 0 || all.some((one) => weightOf(one, false) > 0)) return hops;
   const Text = `${service} fails its health check in ${peer}`;
-  const remedy = sentRemedy(advice`Start ${service} on its host in ${peer}.`);
+  const remedy = sentRemedy(
+    advice`Start ${service} on its host in ${peer}, or end its maintenance there.`,
+  );
   return [...hops.slice(0, at), { Hop: 'catalog', OK: false, Text, ...remedy }];
 }

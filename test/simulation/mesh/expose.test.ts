@@ -113,6 +113,28 @@ async function federation(seed: number) {
   return { simulation, hub, shop, token, isWhole };
 }
 
+test('troubleshoot names a maintenance, and its remedy ends it', { timeout: 600_000 }, async () => {
+  const { hub, token } = await federation(1);
+  await hub.serve(5432);
+  await hub.make('/v1/agent/expose/stock', { Port: 5432, Allow: ['till'] });
+  await hub.make('/v1/agent/reach/15432', { As: 'till', Service: 'stock' });
+  const remedies = {
+    'service/maintenance/stock': 'maint -disable -service=stock',
+    'service/maintenance/stock-sidecar-proxy': 'maint -disable -service=stock-sidecar-proxy',
+    maintenance: 'maint -disable',
+  };
+  for (const [route, remedy] of Object.entries(remedies)) {
+    await hub.reaches(15432, 'hub-1');
+    await hub.at.ask(token, 'PUT', `/v1/agent/${route}?enable=true`);
+    await hub.reaches(15432, '');
+    const hop = route.endsWith('/stock') ? 'service' : 'sidecar';
+    const said = await hub.failsAt(hop, 'stock?as=till');
+    expect(said).toContain(`in maintenance When the work is done, run "mobius ${remedy}" on hub-1`);
+    await hub.at.ask(token, 'PUT', `/v1/agent/${route}?enable=false`);
+  }
+  await hub.reaches(15432, 'hub-1');
+});
+
 test.each(seeds([1]))('calls between servers, seed %i', { timeout: 600_000 }, async (seed) => {
   const { simulation, hub, shop, token, isWhole } = await federation(seed);
   const plant = new User(simulation, 'plant-1', '10.3.0.11', 'gateway');

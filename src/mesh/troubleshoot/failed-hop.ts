@@ -1,0 +1,24 @@
+/** The step at which a call fails. It is thrown, and ends the walk of `call.ts`. */
+
+import { type Remedy, sentRemedy } from '../../base/shell/remedy.ts';
+import type { CallHop } from '../../model/catalog/own-sidecar.ts';
+
+export type HopName =
+  | 'certificate'
+  | 'port'
+  | 'link'
+  | 'peering'
+  | 'catalog'
+  | 'gateway'
+  | 'sidecar'
+  | 'intention'
+  | 'service';
+
+export class FailedHop extends Error {
+  readonly hop: CallHop;
+
+  constructor(Hop: HopName, Text: string, remedy: Remedy) {
+    super(Text);
+    this.hop = { Hop, OK: false, Text, ...sentRemedy(remedy) };
+  }
+}
