@@ -58,6 +58,12 @@ describe('catalog health', () => {
     ]);
   });
 
+  it('names the flag for a place that is written as for reach', async () => {
+    answers = { '/v1/health/service/web.west': [200, []] };
+    const { err } = await run('catalog health web.west');
+    expect(err).toContain('run "mobius catalog health -datacenter=west web"');
+  });
+
   it('says so if there is no instance, or no name', async () => {
     answers = { '/v1/health/service/web': [200, []] };
     expect((await run('catalog health web')).err).toBe('No instance of "web" was found.\n');

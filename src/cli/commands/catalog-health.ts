@@ -2,6 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { describeUnchecked } from '../../base/look.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { troubleOf } from '../../model/catalog/check-words.ts';
 import type { Disk } from '../../world/world.ts';
@@ -44,6 +45,14 @@ interface Instance {
   readonly Checks: readonly Check[] | null;
 }
 
+/** `reach` writes a place after the name of a service. Here that would be a part of the name. */
+function describePlace(name: string): string {
+  const [service, datacenter, ...more] = name.split('.');
+  if (!service || !datacenter || more.length > 0) return '';
+  const command = inSentence(mobius('catalog health', { datacenter }, service));
+  return ` If ${datacenter} is a datacenter or a site, run ${command}.`;
+}
+
 export function healthCommand(disk: Disk): Command {
   return {
     path: ['catalog', 'health'],
@@ -68,7 +77,9 @@ The token needs "read" for the service and its nodes, as one with any
         readInDatacenters<readonly Instance[]>(api, flags, route, {}),
       );
       if (!(await warnOfHiddenLists(api, terminal, read, ['service', 'node'])) && isEmpty(read)) {
-        terminal.err(`No instance of ${JSON.stringify(service)} was found.\n`);
+        terminal.err(
+          `No instance of ${JSON.stringify(service)} was found.${describePlace(service)}\n`,
+        );
       }
       const unseen = new Map<string, readonly string[]>();
       for (const { Datacenter, Value } of read.answered) {

@@ -7,11 +7,13 @@ import { allFlagsOf, removalFlagOf } from '../derived.ts';
 /** The words for taking something back. Each leads to the commands that declare a removal. */
 const REMOVING = 'remove delete rm del unset drop destroy cancel revoke stop'.split(' ');
 
+const LISTING = ['list', 'ls'];
+
 /** The verbs of subcommands that other programs use for the same thing. */
 const SAME_VERBS: readonly (readonly string[])[] = [
   ['put', 'set', 'write', 'create', 'add', 'new', 'register', 'save', 'make', 'now'],
   ['get', 'read', 'show', 'cat', 'view', 'describe', 'inspect'],
-  ['list', 'ls'],
+  LISTING,
   ['update', 'edit', 'change', 'modify', 'set'],
 ];
 
@@ -39,6 +41,7 @@ export function suggestions(
   const searches = [
     () => byName(below, wanted, prefix.length),
     () => byVerb(below, wanted, prefix.length),
+    () => (LISTING.includes(wanted) ? findListings(commands, below, prefix) : []),
     () => byName(ofTwin, wanted, 1),
     () => removals(below.filter(({ path }) => `un${path.at(-1)}` === wanted)),
     () => byName(below, wanted.endsWith('s') ? wanted.slice(0, -1) : `${wanted}s`, prefix.length),
@@ -89,6 +92,21 @@ function byVerb(commands: readonly Command[], word: string, from: number): reado
   return commands
     .filter(({ path }) => verbs.includes(path.slice(from).at(-1) ?? ''))
     .map(suggested);
+}
+
+/** For a group without `list`: the command that is named for its things, or else those that read. */
+function findListings(
+  commands: readonly Command[],
+  below: readonly Command[],
+  prefix: readonly string[],
+): readonly Suggestion[] {
+  const group = prefix.at(-1);
+  if (group === undefined) return [];
+  const reads = ({ does }: Command): boolean => does === 'reads';
+  const named = commands.filter(
+    (one) => reads(one) && [group, `${group}s`].includes(one.path.at(-1) ?? ''),
+  );
+  return (named.length > 0 ? named : below.filter(reads)).map(suggested);
 }
 
 function removals(commands: readonly Command[]): readonly Suggestion[] {
