@@ -29,6 +29,7 @@ import {
 } from '../../src/federation/paths/choice.ts';
 import { Destinations } from '../../src/federation/paths/destinations.ts';
 import { withCheckedNames, withProxy } from '../../src/federation/paths/far-dial.ts';
+import { LineOutages } from '../../src/federation/paths/line-outages.ts';
 import { RelayLimits, type RelaySlot } from '../../src/federation/paths/relay-limits.ts';
 import { Resumptions } from '../../src/federation/paths/resumptions.ts';
 import type { PathTable } from '../../src/federation/paths/table.ts';
@@ -68,6 +69,12 @@ import { changeOf, failureOfDial, TunnelTable } from './tunnel.ts';
  * sender that has the most loses its oldest.
  */
 const HANDSHAKES_MAX = 256;
+
+interface StuckGroup {
+  readonly stuck: readonly ForwardedConnection[];
+  /** When their first grace has ended. */
+  readonly dueAtMs?: number;
+}
 
 export interface TunnelSettings {
   readonly world: Pick<World, 'network' | 'clock' | 'random' | 'disk' | 'proxies' | 'hostCores'>;
@@ -257,11 +264,18 @@ export class Paths implements PathFinder {
   // The actions of the chart.
 
   #start(admission: AdmissionDeps, input: PathsInput, parent: AnyActorRef): void {
-    const { log, tunnels, announcements } = admission;
-    const marked = new Map<number, ReadonlySet<ForwardedConnection>>();
+    const { log, clock, tunnels, announcements } = admission;
+    const marked = new Map<number, StuckGroup>();
+    const outages = new LineOutages(clock, (number) => tunnels.get(number)?.session.roundTripMs);
     const mustEnd = (one: ForwardedConnection) =>
       this.#resumptions.mustEnd(this.#table, one, this.#tunnelOf(one.far));
     let lastGroup = 0;
+    const mark = (self: AnyActorRef, group: StuckGroup): void => {
+      if (group.stuck.length === 0) return;
+      lastGroup += 1;
+      marked.set(lastGroup, group);
+      self.send({ type: 'connections.marked', group: lastGroup });
+    };
     const logic = pathsMachine.provide({
       actors: { admission: createAdmissionActor(admission), tunnel: tunnels.bind() },
       actions: {
@@ -273,16 +287,20 @@ export class Paths implements PathFinder {
           for (const { session } of tunnels.open) session.send({ type: 'leaving' });
         },
         markStuck: ({ self }) => {
-          const stuck = this.proxy.forwarded().filter(mustEnd);
-          if (stuck.length === 0) return;
-          lastGroup += 1;
-          marked.set(lastGroup, new Set(stuck));
-          self.send({ type: 'connections.marked', group: lastGroup });
+          const open = this.proxy.forwarded();
+          for (const one of open) outages.observe(this.#table, one);
+          mark(self, { stuck: open.filter(mustEnd) });
         },
-        dropMarked: (_, { group }) => {
-          const stuck = marked.get(group);
+        dropMarked: ({ self }, { group }) => {
+          const nowMs = clock.monotonic();
+          const { stuck = [], dueAtMs = nowMs } = marked.get(group) ?? {};
           marked.delete(group);
-          this.proxy.drop((one) => stuck?.has(one) === true && mustEnd(one));
+          const still = stuck.filter(mustEnd);
+          const waits = (one: ForwardedConnection) =>
+            outages.mayWait(this.#table, one, nowMs - dueAtMs);
+          const ending = new Set(still.filter((one) => !waits(one)));
+          this.proxy.drop((one) => ending.has(one));
+          mark(self, { stuck: still.filter((one) => !ending.has(one)), dueAtMs });
         },
         dropAll: () => this.proxy.drop(() => true),
         closeIfIdle: (_, { tunnels: numbers }) => {

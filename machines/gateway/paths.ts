@@ -70,7 +70,7 @@ const s = setup({
     announceLeaving: () => {},
     /** Finds the connections that the published table says should end. See `connections.marked`. */
     markStuck: () => {},
-    /** Ends those connections of the group that still should end. */
+    /** Ends those of the group that still should end, or marks them again during a line's outage. */
     dropMarked: (_, _params: { readonly group: number }) => {},
     /** Ends all connections to other datacenters. */
     dropAll: () => {},

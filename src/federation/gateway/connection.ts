@@ -287,7 +287,7 @@ export class Connection implements JoinListener, Caller {
       hello: this.#reader?.bytes.subarray(0, this.#reader.helloLength) ?? NO_BYTES,
       signal: this.#waiting.signal,
       join: (far, hop, sentBytes) => {
-        if (to !== undefined) this.forwarded = { to, visited, far, hop };
+        if (to !== undefined) this.forwarded = { to, visited, far, hop, use };
         this.#tally = tally;
         if (tally) countConnection(tally);
         this.#join(far, sentBytes);

@@ -42,6 +42,8 @@ export interface ForwardedConnection {
   readonly to: string;
   readonly visited: Visited;
   readonly hop: Hop;
+  /** `resumable` for a service, also if its hop is no tunnel. */
+  readonly use: StreamUse;
   /** The stream to that hop. A resumable one may since have moved to another tunnel. */
   readonly far: ByteStream;
 }

@@ -149,7 +149,10 @@ export function workingHops(table: PathTable, { to, visited }: Ends): readonly N
  * stopped answering while another path works. Its caller would otherwise wait for minutes, although
  * a new connection would succeed.
  */
-export function mustEnd(table: PathTable, forwarded: Omit<ForwardedConnection, 'far'>): boolean {
+export function mustEnd(
+  table: PathTable,
+  forwarded: Omit<ForwardedConnection, 'far' | 'use'>,
+): boolean {
   const { topology } = table;
   const { to, hop } = forwarded;
   if (isForbidden(table, forwarded)) return true;

@@ -147,6 +147,11 @@ export class TunnelSession implements StreamCarrier {
     return this.#heardAtMs;
   }
 
+  /** `undefined` before the first ping is answered. */
+  get roundTripMs(): number | undefined {
+    return this.#pace.roundTripMs;
+  }
+
   admit(): void {
     this.#allowance = undefined;
   }
