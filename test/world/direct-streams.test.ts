@@ -36,6 +36,18 @@ const HEAD_START_MS = 20;
 
 const PATIENT = { timeout: 120_000 };
 
+it('lets an idle connection, dialed or accepted, last through an outage of 40 s', async () => {
+  const sample = bindings().createHandle();
+  const asked = vi.spyOn(Object.getPrototypeOf(sample), 'setKeepAlive');
+  onTestFinished(() => asked.mockRestore());
+  sample.close();
+  expect(await directProblem('join-tls', { env: {}, version: process.version })).toBeUndefined();
+  const lasts = (asked.mock.calls as number[][]).map(
+    ([, , every = 1, probes = 10]) => every * probes,
+  );
+  expect(lasts.filter((seconds) => seconds > 40).length).toBeGreaterThanOrEqual(2);
+});
+
 describe('the check at the start', () => {
   it('does not try a Node that is newer than the tested ones', async () => {
     const version = `v${NODE_NEWEST_TESTED + 1}.0.0`;

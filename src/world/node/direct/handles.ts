@@ -33,7 +33,8 @@ export interface Handle {
   connect(request: Request, address: string, port: number): number;
   connect6(request: Request, address: string, port: number): number;
   setNoDelay(enabled: boolean): number;
-  setKeepAlive(enabled: boolean, idleSeconds: number): number;
+  /** Node before 26 ignores the last two arguments. */
+  setKeepAlive(enabled: boolean, idleSeconds: number, everySeconds: number, probes: number): number;
   getsockname(into: object): number;
   getpeername(into: object): number;
 }

@@ -8,6 +8,13 @@ import { descriptors, noDescriptorError } from '../descriptors.ts';
 import { bindings, errorOf, type Handle, handleOf } from './handles.ts';
 import { DirectStream } from './stream.ts';
 
+/**
+ * Node's default is ten probes a second apart, so an idle connection could end in an outage of 10 s.
+ * These last longer than the 40 s for which a connection waits for its tunnel.
+ */
+const PROBE_SECONDS = 5;
+const PROBES = 10;
+
 /** Takes over the connections of a server that listens. */
 export function acceptDirectly(
   server: Server,
@@ -70,5 +77,5 @@ function bindSource(handle: Handle, address: string | undefined, isV6: boolean):
 
 function setOptions(handle: Handle, keepAliveMs: number): void {
   handle.setNoDelay(true);
-  handle.setKeepAlive(true, keepAliveMs / 1_000);
+  handle.setKeepAlive(true, keepAliveMs / 1_000, PROBE_SECONDS, PROBES);
 }
