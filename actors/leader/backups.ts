@@ -16,6 +16,7 @@ import {
   writeResult,
 } from '../../src/federation/backups/records.ts';
 import { recipientsOf, storeNames } from '../../src/federation/backups/settings.ts';
+import { listRevertTimes } from '../../src/federation/lineage/records.ts';
 import { UNVERIFIED } from '../../src/model/federation/backup.ts';
 import { clearDamagedRows } from '../../src/server/backups/damaged-rows.ts';
 import type { MakingDeps } from '../../src/server/backups/making.ts';
@@ -96,6 +97,7 @@ function versionOf(reader: StoreReader): string {
 /**
  * A hash of everything whose change needs a new backup soon. A datacenter that is restored from an
  * older one would lack a member, be refused by the other datacenters, or resume a share that was ended.
+ * A keeper that has gone back in time has lost the latest copies.
  */
 function digestOf({ settings, inviting, sidecars }: BackupDutyDeps, view: StoreReader): string {
   const orders = ordersIn(view);
@@ -107,6 +109,7 @@ function digestOf({ settings, inviting, sidecars }: BackupDutyDeps, view: StoreR
     storeNames(settings, orders),
     recipientsOf(settings, orders),
     sidecars(),
+    ...orders.keepers.flatMap((keeper) => listRevertTimes(view, keeper)),
   ];
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16);
 }

@@ -7,6 +7,7 @@ import {
   checkedRecordIn,
   checkedRecordsIn,
   checkedRow,
+  DamagedRecordError,
 } from '../../state/store/read/checked-record.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -64,6 +65,21 @@ export function readGapIndex(reader: StoreReader): number {
     return siteKey === '' && seen?.gap !== undefined;
   });
   return Math.max(0, ...rows.map(({ ModifyIndex }) => ModifyIndex));
+}
+
+/**
+ * When a neighbour was found to have gone back, and when an operator last restored it or agreed. An image
+ * that cannot connect shows only by the latter. Empty if neither has happened.
+ */
+export function listRevertTimes(reader: StoreReader, name: string): readonly number[] {
+  try {
+    const { seen } = readNeighbour(reader, name);
+    return [seen?.gap?.noticedAtMs ?? 0, seen?.stamp.chosenAtMs ?? 0].filter((atMs) => atMs > 0);
+  } catch (error) {
+    // The duty that compares histories reports the damage, which must not stop backups.
+    if (error instanceof DamagedRecordError) return [];
+    throw error;
+  }
 }
 
 /** `undefined` if no neighbour misses anything, or an operator has agreed since. */

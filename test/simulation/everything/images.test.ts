@@ -17,6 +17,7 @@ const LATER_SEEDS: Readonly<Record<string, number[]>> = {
   rotated: [2, 3],
   stolen: [2],
   expelled: [],
+  keeper: [2],
   unseen: [],
   ordinary: [2],
 };

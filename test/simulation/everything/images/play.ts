@@ -15,6 +15,7 @@ import { playAccess, playRotated } from './access.ts';
 import { demandRevert, untilKey, WENT_BACK } from './checks.ts';
 import { COMPARED_MS, CONNECTED_MS, type Journey, sendBack } from './go-back.ts';
 import { cutNodes, powerOff, takeImage, writeImage } from './image.ts';
+import { playKeeper } from './keeper.ts';
 import { playExpelled, playStolen } from './returning.ts';
 
 const PLAYS = {
@@ -27,6 +28,7 @@ const PLAYS = {
   rotated: async (scene) => playRotated(scene, await foundEast(scene)),
   stolen: async (scene) => playStolen(scene, await foundEast(scene)),
   expelled: async (scene) => playExpelled(scene, await foundEast(scene)),
+  keeper: async (scene) => playKeeper(scene, await foundEast(scene)),
   unseen: playUnseenCopy,
   ordinary: playOrdinaryDays,
 } satisfies Record<string, (scene: Scene) => Promise<void>>;
