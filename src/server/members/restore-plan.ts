@@ -5,6 +5,7 @@
 
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
+import { readOwnGap } from '../../federation/lineage/records.ts';
 import { invitedDatacenters } from '../../federation/members/holders.ts';
 import {
   expulsionsIn,
@@ -15,7 +16,7 @@ import {
 import type { RestoredTables } from '../../federation/members/restoring.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import { hasFleet } from '../../federation/sites/fleet.ts';
-import { hubIn } from '../../federation/sites/records.ts';
+import { hubIn, siteNamed, sitesIn } from '../../federation/sites/records.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { isShared } from '../../model/config-entry/config-entry.ts';
 import { RestoreChange, type RestorePlan } from '../../model/federation/restore-plan.ts';
@@ -27,6 +28,8 @@ import type { Steps } from '../../world/turns.ts';
 import { sharesAfterRestore } from '../shares/restoring.ts';
 
 const NAMED_MAX = 5;
+const SHUT_OUT =
+  'The snapshot has removed or replaced these untrusted sites, so their present hosts are shut out';
 
 export interface Comparison {
   readonly datacenter: string;
@@ -62,12 +65,28 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
     Kept: [...keptLines(given), ...listLine('Shares that were ended stay ended', shares?.ended)],
     Warnings: [
       ...(scope === 'all' ? foreignLines(given) : []),
-      ...listLine('The replicas of these shared keys go back too', shares?.holding),
+      ...listLine(describeReplicas(given), shares?.holding),
+      ...listLine(SHUT_OUT, listEndedSites(given.present, given.caughtUp)),
       ...(scope === 'copies' ? secondaryLines(given) : []),
       ...replicationLines(given),
       ...(scope === 'all' && hasFleet(given.snapshot) ? [`${APPLY_AGAIN}.`] : []),
     ],
   };
+}
+
+/** After a revert the replicas may be ahead of both the store and the snapshot, so no count shows their loss. */
+function describeReplicas({ datacenter, present, caughtUp = present }: Comparison): string {
+  if (caughtUp === present && readOwnGap(present, datacenter) === undefined) {
+    return 'The replicas of these shared keys go back too';
+  }
+  const save = inSentence(mobius('kv export', {}, blank('PREFIX')));
+  return `These replicas lose the keys and values that are later than the snapshot, and may have their last copy. First save them there with ${save}`;
+}
+
+/** The sites that `before` admits, and whose keys `after` refuses. */
+function listEndedSites(before: StoreReader, after = before): readonly string[] {
+  const keys = new Map(sitesIn(after).map(({ name, key }) => [name, key]));
+  return sitesIn(before).flatMap(({ name, key }) => (keys.get(name) === key ? [] : name));
 }
 
 /** The restore ends the conflict for which a secondary has kept the keys that its primary has lost. */
@@ -231,6 +250,9 @@ function keptLines(given: Comparison): readonly string[] {
       expulsionsIn(snapshot),
       expulsionsIn(present),
     ).map(({ Node, NodeID }) => (memberIn(present, Node) ? `the former ${Node}` : Node || NodeID)),
+    'Untrusted sites that were removed since stay out': sitesIn(snapshot).flatMap(({ name }) =>
+      siteNamed(present, name)?.removed ? name : [],
+    ),
     'Tokens that were replaced or ended stay invalid': ended.map(REPLICATED_TOKENS.title),
   };
   return [

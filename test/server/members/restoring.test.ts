@@ -212,6 +212,52 @@ describe('the plan', () => {
     });
   });
 
+  describe('on an old image', () => {
+    const LINEAGE = { name: 'east', clusterId: '', generation: 1, term: 1, restoredAtMs: 0 };
+    const founded = <Store extends Stored>(stored: Store) => sharing(stored.founded(), 'a/');
+    const reverted = () =>
+      founded(new Leader()).record('primary-lineage', {
+        epoch: 'b',
+        earlier: [['a', 2]],
+        ...LINEAGE,
+      });
+    const later = () =>
+      founded(new Stored()).record('primary-lineage', { epoch: 'a', earlier: [], ...LINEAGE });
+    const SAVE =
+      'These replicas lose the keys and values that are later than the snapshot, and may have their last copy. First save them there with "mobius kv export PREFIX": "a/" in west.';
+
+    test('says to save the replicas, which may be later than the snapshot', async () => {
+      expect((await plan(reverted(), later()))?.Warnings).toContain(SAVE);
+    });
+
+    test('says so also for a snapshot of the image', async () => {
+      const point = { epoch: 'a', changeIndex: 50, atMs: 1 };
+      const missed = { point, sinceMs: 0, chosenAtMs: 0 };
+      const east = reverted().record('lineage-of/west', { name: 'west', siteKey: '', missed });
+      expect((await plan(east, founded(new Stored())))?.Warnings).toContain(SAVE);
+    });
+
+    test('names the sites that are shut out, and those that stay out', async () => {
+      const withSites = <Store extends Stored>(stored: Store, shop: object, kiosk: object) => {
+        const usual = { version: 1, removed: false, hub: 'east', key: 'first' };
+        const sites = Object.entries({ kiosk, shop }).map(([name, own]) => [
+          name,
+          { ...usual, ...own },
+        ]);
+        return stored.record('members-secret-sites', { sites });
+      };
+      const again = { version: 3, key: 'second' };
+      const found = await plan(
+        withSites(reverted(), {}, { version: 4, removed: true }),
+        withSites(later(), again, again),
+      );
+      expect(found?.Kept).toContain('Untrusted sites that were removed since stay out: kiosk.');
+      expect(found?.Warnings).toContain(
+        'The snapshot has removed or replaced these untrusted sites, so their present hosts are shut out: shop.',
+      );
+    });
+  });
+
   test('lists the members, expulsions and ended tokens that stay, and counts none as a change', async () => {
     const common = <Store extends Stored>(stored: Store) =>
       stored

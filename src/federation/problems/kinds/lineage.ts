@@ -58,13 +58,18 @@ function describeTimes({ since, until }: Values<typeof GAP>): string {
     : `They were made after ${since}, and last seen at ${until}.`;
 }
 
+/** Backups are made hourly, so even the last one usually lacks keys that the replicas have. */
+function adviseOnReplicas(place: string): Remedy {
+  return advice`If ${place} shares keys, run ${mobius('kv export', {}, blank('PREFIX'))} at a replica before a restore, which deletes there what the backup lacks.`;
+}
+
 function adviseOnGap({ place, sign, isRefused, stopped: [secondary] }: Values<typeof GAP>): Remedy {
   if (sign === 'unknown-site') {
-    return advice`The claim is not proved, so first run ${mobius('status')} on your own host of such a site. If ${place} refuses that host, restore a backup of ${place} from after it joined, or invite it again as its status says, and repeat your removals and denials. Otherwise restore nothing, and accept this warning.`;
+    return advice`The claim is not proved, so first run ${mobius('status')} on your own host of such a site. If ${place} refuses that host, restore a backup of ${place} from after it joined, or invite it again as its status says, and repeat your removals and denials. Otherwise restore nothing, and accept this warning. ${adviseOnReplicas(place)}`;
   }
   if (sign === 'former-ca') {
     const restore = mobius('start', { restore: blank('BACKUP') });
-    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Only if ${place} was really reverted, restore a backup of it from after the rotation: the certificate proves nothing. The image knows only the tokens of its time. If you have none of them, stop it, and run ${restore} on an empty data directory. No consent makes a replaced authority valid again.`;
+    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Only if ${place} was really reverted, restore a backup of it from after the rotation: the certificate proves nothing. The image knows only the tokens of its time. If you have none of them, stop it, and run ${restore} on an empty data directory. ${adviseOnReplicas(place)} No consent makes a replaced authority valid again.`;
   }
   const accept = mobius('federation accept-revert', {}, place);
   const consent = isRefused
@@ -74,7 +79,7 @@ function adviseOnGap({ place, sign, isRefused, stopped: [secondary] }: Values<ty
     secondary === undefined
       ? []
       : advice` Without a backup, ${runAt({ datacenter: secondary }, mobius('operator join-primary'))} in ${secondary} says how to restore what that has replicated.`;
-  return advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes, and then check that what you had revoked is gone.${fromSecondary} To go on without them, run ${consent}, which first lists what is given up.`;
+  return advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes, and then check that what you had revoked is gone. ${adviseOnReplicas(place)}${fromSecondary} To go on without those changes, run ${consent}, which first lists what is given up.`;
 }
 
 export const LINEAGE_PROBLEMS = {

@@ -38,3 +38,10 @@ export async function demandRevert(scene: Scene, at: Node, pattern: RegExp): Pro
   }
   scene.say(textOfProblems(problems));
 }
+
+export async function demandRemedy(scene: Scene, at: Node, pattern: RegExp): Promise<void> {
+  const problems = await problemsAt(scene, at);
+  if (!problems.some(({ Kind, Remedy }) => Kind === WENT_BACK && pattern.test(Remedy))) {
+    throw new Violation(`${at.host.name} must advise ${pattern}:\n${textOfProblems(problems)}`);
+  }
+}

@@ -5,7 +5,7 @@ import { untilHealed } from '../checks/healing.ts';
 import { Node } from '../node.ts';
 import { answerOf, ask, demand, insist, nodeAt } from '../operator.ts';
 import { type Datacenter, type Scene, Violation } from '../scene.ts';
-import { demandRevert, hasKey, untilKey } from './checks.ts';
+import { demandRemedy, demandRevert, hasKey, untilKey } from './checks.ts';
 import { cutNodes, powerOff, takeImage, writeImage } from './image.ts';
 
 /** In this time neighbours have compared their histories, also a hub with a spoke that has just connected. */
@@ -111,8 +111,13 @@ async function watchOldImage(
 /** The only server of a spoke has no tunnel, so the consent is given on its host. */
 async function applyRemedy(scene: Scene, old: Node, snapshot: string | undefined): Promise<void> {
   const { datacenter } = old;
-  if (snapshot !== undefined) await insist(scene, old, ['snapshot restore', snapshot]);
-  else {
+  if (snapshot !== undefined) {
+    const { stdout } = await insist(scene, old, ['snapshot restore', '-plan', snapshot]);
+    const savesKeys = datacenter.kind === 'site' || /kv export.*"\w+\/" in /.test(stdout);
+    demand(savesKeys, `the plan does not say to save the replicas: ${stdout}`);
+    await demandRemedy(scene, old, /kv export/);
+    await insist(scene, old, ['snapshot restore', snapshot]);
+  } else {
     const line = ['federation accept-revert', '-yes', datacenter.name] as const;
     const { stdout } = await insist(scene, datacenter.kind === 'spoke' ? old : scene.primary, line);
     scene.say(stdout);
