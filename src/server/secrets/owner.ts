@@ -14,6 +14,7 @@ import {
   type Rotation,
   runningRotation,
   type SharedSecrets,
+  type SiteFact,
   secretsOfDatacenter,
   sharedSecretsIn,
   writeSharedSecrets,
@@ -46,7 +47,8 @@ export function secretsChanges(deps: SecretsDeps): SecretsChanges {
     'set-site': ({ name, removed, hub, key }) =>
       write(({ sites }) => {
         const before = sites?.find(([one]) => one === name)?.[1];
-        return { sites: [[name, after(before, { removed, hub, key })]] };
+        const version = chooseSiteVersion(before, deps.clock.now());
+        return { sites: [[name, { removed, hub, key, version }]] };
       }),
     'keep-moved-sites': ({ formerHub }) =>
       write(() => ({
@@ -58,6 +60,15 @@ export function secretsChanges(deps: SecretsDeps): SecretsChanges {
     'begin-rotation': (begun) => write((known) => beginning(deps, known, begun)),
     'advance-rotation': (advance) => write((known) => advancing(deps, known, advance)),
   };
+}
+
+/**
+ * A count of changes goes back with an old image, so a removal there would lose against a lost
+ * invitation that a snapshot or a neighbour brings back. The time does not. The first admission keeps
+ * version 1, by which keepers of backups know a site that was never removed.
+ */
+function chooseSiteVersion(before: SiteFact | undefined, nowMs: number): number {
+  return before === undefined ? 1 : Math.max(before.version + 1, Math.floor(nowMs));
 }
 
 /**

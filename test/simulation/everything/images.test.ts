@@ -15,7 +15,7 @@ const LATER_SEEDS: Readonly<Record<string, number[]>> = {
   removals: [2],
   access: [2],
   rotated: [2, 3],
-  stolen: [2],
+  stolen: [2, 3],
   expelled: [],
   keeper: [2],
   unseen: [],

@@ -3,6 +3,7 @@
 import { untilHealed } from '../checks/healing.ts';
 import { Node } from '../node.ts';
 import { addDatacenter, addNode, operatorToken } from '../operations/join.ts';
+import { removeDatacenter } from '../operations/remove.ts';
 import { answerOf, demand, insist, inviting, nodeAt, setUp } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
 import { saveAndRevert } from './access.ts';
@@ -12,7 +13,8 @@ import { cutNodes, powerOff, takeImage, writeImage } from './image.ts';
 
 /**
  * A hub goes back to before its only site was stolen and invited again. The thief's host runs on, and is
- * silent about the revert. With an even seed, the hub rotates its secrets before it is restored.
+ * silent about the revert. With an even seed, the hub rotates its secrets before it is restored. With
+ * every third, it removes the site first, and that must hold against the snapshot's later invitation.
  */
 export async function playStolen(scene: Scene, east: Datacenter): Promise<void> {
   const hub = nodeAt(scene, east);
@@ -32,7 +34,15 @@ export async function playStolen(scene: Scene, east: Datacenter): Promise<void> 
   const snapshot = await saveAndRevert(scene, hub, image);
   await demandRevert(scene, hub, new RegExp(`east may have gone back .*${site.name}`));
   if (scene.seed % 2 === 0) await insist(scene, hub, ['federation rotate', '-yes']);
+  const isRemoved = scene.seed % 3 === 0;
+  if (isRemoved) await removeDatacenter(scene, site);
   await insist(scene, hub, ['snapshot restore', snapshot]);
+  if (isRemoved) {
+    await scene.stage.pause(CONNECTED_MS);
+    const { stdout } = await insist(scene, hub, ['federation sites']);
+    demand(!stdout.includes(site.name), `the restore has undone the removal: ${stdout}`);
+    return untilHealed(scene);
+  }
   await untilHealed(scene);
   const { text } = await answerOf(scene, hub, { path: `/v1/catalog/nodes?dc=${site.name}` });
   demand(text.includes(`"${successor.host.address}"`), `the thief still has the link: ${text}`);
