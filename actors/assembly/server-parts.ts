@@ -446,9 +446,8 @@ function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: PortDeps): Grpc
   });
   const restored = () => readable(deps, { AllowStale: true, RequireConsistent: false });
   const { room } = rpc.server;
-  return serverPortGrpc(network, { ...deps, remote, restored, room }, (method, from) =>
-    rpc.limit.admit(method, from),
-  );
+  const all = { ...deps, remote, restored, room, hasOwnTurns: deps.acls?.hasOwnTurns };
+  return serverPortGrpc(network, all, (method, from) => rpc.limit.admit(method, from));
 }
 
 const noGrpc = (): Promise<void> =>

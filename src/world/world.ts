@@ -199,6 +199,8 @@ export interface Http2Exchange {
   write(chunk: Uint8Array): boolean;
   /** Ends the response with trailers. If `respond` was not called, they are the whole response. */
   end(trailers: Http2Headers): void;
+  /** Closes the exchange at once, also if its response still waits for the peer. */
+  cancel(): void;
 }
 
 /** Sockets. Every rejection is a `SystemError`, or a TLS error that contains the peer's reason. */

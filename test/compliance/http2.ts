@@ -129,6 +129,21 @@ export function http2Compliance(name: string, open: OpenBench): void {
       await until(bench, () => slow.text.length === 32 * PIECE.length && got.drains > 0);
     });
 
+    it('lets the server cancel a response that its client does not read', async () => {
+      called(client, POST, bytes('')).call.pause();
+      const got = await request(0);
+      got.exchange.respond({ ':status': '200' });
+      for (let count = 0; count < 32; count += 1) got.exchange.write(PIECE);
+      got.exchange.end({ 'grpc-status': '8' });
+      await bench.settle(client.ping());
+      expect(got.closings).toBe(0);
+      got.exchange.cancel();
+      await until(bench, () => got.closings > 0);
+      got.exchange.cancel();
+      await bench.settle(client.ping());
+      expect([got.closings, client.usable]).toEqual([1, true]);
+    });
+
     it('reports a cancelled call to both sides, and keeps the connection', async () => {
       const asked = called(client, POST, bytes(''));
       const got = await request(0);

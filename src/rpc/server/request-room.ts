@@ -1,9 +1,10 @@
 /**
  * The memory that the streams, requests and gRPC calls of the server port may take together. A blocking query
- * holds its part for minutes, and any client of any agent can send one. So when the room is full, queries
- * without a token are ended for requests that have one, and large queries for smaller requests.
+ * or a subscription holds its part for minutes, and any client of any agent can send one. So when the room is
+ * full, those without a token are ended for requests that have one, and large ones for smaller requests.
  */
 
+import type { CallerKind, CallRoom } from '../../wire/grpc/budget.ts';
 import { heapBytesMax } from '../../world/heap.ts';
 import { SERVER_RATE_EXCEEDED } from '../errors.ts';
 
@@ -30,6 +31,8 @@ export const NO_ROOM = `${SERVER_RATE_EXCEEDED}: the open requests of this serve
 
 /** Sizes have the ranks below this one, which is added for a request without a valid token. */
 const ANONYMOUS_RANK = 32;
+/** What has not shown its token yet may have a valid one, so its equals without a token give way to it. */
+const UNCHECKED_LEAD = 1;
 
 export interface RoomRequest {
   readonly decodedBytes: number;
@@ -48,10 +51,10 @@ export interface RoomShare {
   readonly evict: () => void;
 }
 
-export class RequestRoom {
+export class RequestRoom implements CallRoom {
   readonly #bytesMax: number;
   #left: number;
-  /** The blocking queries that may have to give way, by rank; in each set the oldest is first. */
+  /** The blocking queries and gRPC calls that may have to give way, by rank; in each set the oldest is first. */
   readonly #evictable = new Map<number, Set<RoomShare>>();
   #evictableBytes = 0;
 
@@ -70,14 +73,10 @@ export class RequestRoom {
     const { lengthMin, bytesEach } = LONG_QUERY;
     const own = decodedBytes + Math.max(queryLength - lengthMin, 0) * bytesEach;
     const use = queryLength === 0 && own <= SMALL_BYTES_MAX ? 'short' : 'lasting';
-    const sizeRank = queryLength > 0 && own > SMALL_BYTES_MAX ? Math.floor(Math.log2(own)) : 0;
-    const rank = sizeRank + (hasToken ? 0 : ANONYMOUS_RANK);
+    const rank = computeRank(queryLength > 0 ? own : 0, hasToken);
     const share = { bytes: own + REQUEST_BYTES, rank, evict };
     if (!this.#take(share.bytes, use, rank)) return null;
-    if (queryLength > 0 && rank > 0) {
-      this.#evictable.set(rank, (this.#evictable.get(rank) ?? new Set<RoomShare>()).add(share));
-      this.#evictableBytes += share.bytes;
-    }
+    if (queryLength > 0) this.#noteEvictable(share);
     return share;
   }
 
@@ -92,19 +91,35 @@ export class RequestRoom {
 
   /** Takes `STREAM_BYTES` for a session that has `open` streams already. */
   takeStream(open: number): boolean {
-    return this.#take(STREAM_BYTES, open < USUAL_STREAMS_MAX ? 'short' : 'stream');
+    const use = open < USUAL_STREAMS_MAX ? 'short' : 'stream';
+    return this.#take(STREAM_BYTES, use, ANONYMOUS_RANK - UNCHECKED_LEAD);
   }
 
-  /** For a gRPC call. Nearly all are subscriptions. */
-  takeLasting(bytes: number): boolean {
-    return this.#take(bytes, 'lasting');
+  /** Nearly all gRPC calls are subscriptions. Until its token is read, a call is like a new stream. */
+  takeCall(bytes: number, caller: CallerKind, evict: () => void): (() => void) | null {
+    const rank = computeRank(bytes, caller === 'known');
+    const fits =
+      caller === 'unchecked'
+        ? this.#take(bytes, 'stream', rank - UNCHECKED_LEAD)
+        : this.#take(bytes, 'lasting', rank);
+    if (!fits) return null;
+    const share = { bytes, rank, evict };
+    this.#noteEvictable(share);
+    return () => this.release(share);
   }
 
   free(bytes: number): void {
     this.#left += bytes;
   }
 
-  #take(bytes: number, use: keyof typeof EXCESS, rank = ANONYMOUS_RANK): boolean {
+  #noteEvictable(share: RoomShare): void {
+    const { rank, bytes } = share;
+    if (rank === 0) return;
+    this.#evictable.set(rank, (this.#evictable.get(rank) ?? new Set<RoomShare>()).add(share));
+    this.#evictableBytes += bytes;
+  }
+
+  #take(bytes: number, use: keyof typeof EXCESS, rank: number): boolean {
     while (bytes > this.#left + this.#bytesMax * EXCESS[use]) {
       const highest = Math.max(...this.#evictable.keys());
       const [oldest] = this.#evictable.get(highest) ?? [];
@@ -115,4 +130,9 @@ export class RequestRoom {
     this.#left -= bytes;
     return true;
   }
+}
+
+function computeRank(lastingBytes: number, hasToken: boolean): number {
+  const sizeRank = lastingBytes > SMALL_BYTES_MAX ? Math.floor(Math.log2(lastingBytes)) : 0;
+  return sizeRank + (hasToken ? 0 : ANONYMOUS_RANK);
 }

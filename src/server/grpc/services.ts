@@ -6,7 +6,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import { ONLY_READS } from '../../rpc/effect.ts';
 import { askBy, callerBy, type LimitedMethod, type RpcCaller } from '../../rpc/method.ts';
-import type { CallRoom, GrpcLimits } from '../../wire/grpc/budget.ts';
+import type { CallerKind, CallRoom, GrpcLimits } from '../../wire/grpc/budget.ts';
 import { GrpcServer } from '../../wire/grpc/server.ts';
 import { answerWith, type GrpcHandler, type GrpcServices } from '../../wire/grpc/services.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
@@ -16,7 +16,12 @@ import { operatorService } from './operator.ts';
 import { peeringServices } from './peering.ts';
 import type { RemoteCalls } from './remote-calls.ts';
 import { type SubscriptionDeps, Subscriptions } from './subscribe.ts';
-import { askedDatacenter, decodedRequest, subscribeRequest } from './subscribe-request.ts';
+import {
+  askedDatacenter,
+  decodedRequest,
+  readToken,
+  subscribeRequest,
+} from './subscribe-request.ts';
 
 export interface GrpcDeps extends SubscriptionDeps {
   readonly datacenter: string;
@@ -24,6 +29,8 @@ export interface GrpcDeps extends SubscriptionDeps {
   /** Forwards calls to other datacenters. */
   readonly remote: Pick<RemoteCalls, 'forward'>;
   readonly room?: CallRoom;
+  /** Whether a token is valid, without a wait. Absent: every call counts as having one. */
+  readonly hasOwnTurns?: ((token: string) => boolean) | undefined;
 }
 
 /**
@@ -63,6 +70,10 @@ export function serverPortGrpc(network: Network, deps: GrpcDeps, admit?: AdmitCa
   });
 }
 
+function judgeToken({ hasOwnTurns }: GrpcDeps, token: string): CallerKind {
+  return hasOwnTurns === undefined || (token !== '' && hasOwnTurns(token)) ? 'known' : 'anonymous';
+}
+
 function grpcServices(deps: GrpcDeps, admit: AdmitCall): GrpcServices {
   // A call counts as the method that it is passed on to.
   const rpc = callerBy((method, request, by) => {
@@ -74,6 +85,7 @@ function grpcServices(deps: GrpcDeps, admit: AdmitCall): GrpcServices {
   const subscribe: GrpcHandler = async (call) => {
     admit(SUBSCRIBE, call.remote);
     const message = decodedRequest(call.request);
+    if (!call.noteCaller(judgeToken(deps, readToken(message)))) return;
     const datacenter = askedDatacenter(message);
     if (datacenter !== '' && datacenter !== deps.datacenter) {
       await deps.remote.forward(call, datacenter);

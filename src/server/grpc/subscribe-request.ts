@@ -38,6 +38,10 @@ export function askedDatacenter(message: Message): string {
   return textOf(message, 5);
 }
 
+export function readToken(message: Message): string {
+  return textOf(message, 3);
+}
+
 /** Throws a `GrpcError` for topics and subjects that client agents do not request. */
 export function subscribeRequest(message: Message): SubscribeRequest {
   const topic = numberOf(message, 1);
@@ -62,7 +66,7 @@ export function subscribeRequest(message: Message): SubscribeRequest {
   }
   return {
     subject: { service, connect: topic === SERVICE_HEALTH_CONNECT, ...(peer !== '' && { peer }) },
-    token: textOf(message, 3),
+    token: readToken(message),
     index: numberOf(message, 4),
   };
 }

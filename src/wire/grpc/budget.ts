@@ -13,10 +13,16 @@ export interface GrpcLimits {
   readonly unfinishedBytesMax: number;
 }
 
+/** Whether a call has a valid token. `unchecked`: its token has not been read. */
+export type CallerKind = 'unchecked' | 'anonymous' | 'known';
+
 /** Memory that the calls share with other users of their port. */
 export interface CallRoom {
-  takeLasting(bytes: number): boolean;
-  free(bytes: number): void;
+  /**
+   * Returns the function that gives the bytes back, or `null` if there is no room. `evict` is called if
+   * they have gone to another request.
+   */
+  takeCall(bytes: number, caller: CallerKind, evict: () => void): (() => void) | null;
 }
 
 interface Holder {

@@ -14,7 +14,13 @@ import type {
   Network,
   TimerId,
 } from '../../world/world.ts';
-import { type CallRoom, type GrpcLimits, Places, UnfinishedMessages } from './budget.ts';
+import {
+  type CallerKind,
+  type CallRoom,
+  type GrpcLimits,
+  Places,
+  UnfinishedMessages,
+} from './budget.ts';
 import { MessageReader } from './frames.ts';
 import { type GrpcCode, GrpcError, statusHeaders } from './status.ts';
 
@@ -32,6 +38,8 @@ const CALL_BYTES = 8 * 1024;
 const HEADER_BYTES = 64;
 /** A byte of the request, which is also kept as a text and in keys. */
 const REQUEST_BYTES_EACH = 8;
+/** Time for the peer to read why its call has lost its room. The memory is in use until then. */
+const EVICTED_CALL_MS = 250;
 const NO_ROOM =
   'the open calls of this server have reached their memory limit: call again later, or give the server a larger heap (--max-old-space-size)';
 
@@ -49,6 +57,8 @@ export interface GrpcStream {
   requestsEnded: () => void;
   /** Called each time that the peer can receive more data after `send` has returned false. */
   drained: () => void;
+  /** Decides to whom the call gives way when memory is short. Returns false if that has ended it. */
+  noteCaller(caller: CallerKind): boolean;
   /** Lowers the size limit of the messages of this call. */
   limitMessages(bytesMax: number): void;
   /**
@@ -162,7 +172,9 @@ class OpenCall implements GrpcStream {
   readonly #over = new AbortController();
   readonly signal = this.#over.signal;
   #begun = false;
+  #caller: CallerKind = 'unchecked';
   #takenBytes = 0;
+  #releaseRoom: (() => void) | null = null;
   #keptBytes = 0;
 
   constructor(exchange: Http2Exchange, shared: Shared) {
@@ -190,7 +202,7 @@ class OpenCall implements GrpcStream {
       // Only now: an ended call takes memory until the peer has read all of its response.
       closed: () => {
         for (const one of places) one.free();
-        shared.room?.free(this.#takenBytes);
+        this.#releaseRoom?.();
         this.#finish();
       },
     });
@@ -198,10 +210,19 @@ class OpenCall implements GrpcStream {
 
   /** Counts memory until the call has closed. Ends the call if there is no room. */
   takes(bytes: number): boolean {
-    const fits = this.#shared.room?.takeLasting(bytes) ?? true;
-    if (fits) this.#takenBytes += bytes;
-    else this.end('ResourceExhausted', NO_ROOM);
-    return fits;
+    const { room } = this.#shared;
+    if (this.signal.aborted) return false;
+    if (room === undefined) return true;
+    this.#releaseRoom?.();
+    this.#takenBytes += bytes;
+    this.#releaseRoom = room.takeCall(this.#takenBytes, this.#caller, () => this.#evict());
+    if (this.#releaseRoom === null) this.#evict();
+    return this.#releaseRoom !== null;
+  }
+
+  noteCaller(caller: CallerKind): boolean {
+    this.#caller = caller;
+    return this.takes(0);
   }
 
   limitMessages(bytesMax: number): void {
@@ -240,6 +261,12 @@ class OpenCall implements GrpcStream {
     this.#exchange.resume();
   }
 
+  /** A peer that reads nothing would keep a begun response open, which no longer counts. */
+  #evict(): void {
+    this.end('ResourceExhausted', NO_ROOM);
+    if (this.#begun) this.#shared.clock.setTimeout(() => this.#exchange.cancel(), EVICTED_CALL_MS);
+  }
+
   #finish(): void {
     this.#stopTimer();
     this.#reader.discard();
@@ -258,7 +285,7 @@ class OpenCall implements GrpcStream {
       this.heard();
       for (const message of this.#reader.feed(chunk)) {
         this.#stopTimer();
-        if (this.signal.aborted || !this.takes(message.length * REQUEST_BYTES_EACH)) return;
+        if (!this.takes(message.length * REQUEST_BYTES_EACH)) return;
         this.received(message);
       }
       this.keeps(this.#keptBytes);

@@ -18,6 +18,9 @@ export const SESSION_MEGABYTES_MAX = 1_000;
 /** Time in which a client can end its side of a request that was answered. */
 const LINGER_MS = 250;
 
+/** RFC 9113, 7. */
+const CANCEL_CODE = 8;
+
 /** The first bytes of every client (RFC 9113, 3.4). */
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const PREFACE_MS_MAX = 10_000;
@@ -156,6 +159,10 @@ class Exchange implements Http2Exchange {
       this.#closeSoon();
     });
     this.#stream.end();
+  }
+
+  cancel(): void {
+    this.#stream.close(CANCEL_CODE);
   }
 
   /** A client that never ends its side would keep an answered request open (RFC 9113, 8.1). */

@@ -94,6 +94,7 @@ function exchangeOf(channel: Channel, headers: Http2Headers): Http2Exchange {
       if (!begun) respond(trailers);
       channel.send({ kind: 'end', headers: last });
     },
+    cancel: () => channel.reset('CANCEL'),
   };
 }
 

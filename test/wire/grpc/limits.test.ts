@@ -33,6 +33,7 @@ async function echoServer(room?: RequestRoom) {
     limits,
     room,
     answering: async () => (call) => {
+      call.noteCaller('known');
       call.received = (message) => call.send(framed(message));
     },
   });
