@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from 'node:events';
 import type { Authorizer } from '../../../acl/authorizer.ts';
+import { isAnonymous, isKnownCaller } from '../../../acl/known-caller.ts';
 import { parseGoDuration } from '../../../base/go/duration.ts';
 import { shortened } from '../../../base/text/detached.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
@@ -12,11 +13,11 @@ import { prefixedBody } from '../handlers/body.ts';
 import { type AllRoutes, type InnerRead, innerReads } from '../inner-read.ts';
 import { type HttpAnswer, type HttpRequest, prefixedBadRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { tokenOf } from '../options.ts';
+import { requestToken, tokenOf } from '../options.ts';
 import { parseQuery } from '../query.ts';
 import { headBytes } from '../request-memory.ts';
 import { onClosing, onDisconnect } from '../wait.ts';
-import { budgetOf } from './budget.ts';
+import { budgetOf, type WatchHolder } from './budget.ts';
 import { type FollowedRoute, follow } from './follow.ts';
 import { WatchLines } from './lines.ts';
 import { Outbox } from './outbox.ts';
@@ -66,19 +67,34 @@ export function watchRoutes(all: AllRoutes) {
         http.hold?.(
           watches.reduce((sum, { Path }) => sum + WATCH_BYTES + headBytes(Path.length), 0),
         );
-        const release = budgetOf(context).takeWatches(http.remoteAddress, watches.length);
+        const outbox = new Outbox();
+        const over = new AbortController();
+        const end = (): void => {
+          over.abort();
+          outbox.close();
+        };
+        const holder = {
+          address: http.remoteAddress,
+          watches: watches.length,
+          // Resolving the token may take seconds, and is left to the stream.
+          hasToken: context.acls === undefined || !isAnonymous(requestToken(http)),
+          evict: end,
+        };
+        const release = budgetOf(context).takeWatches(holder);
         // The stream of a client that is gone may never be read.
         const cancel = onDisconnect(http, release);
         const ended = (): void => {
           cancel();
           release();
         };
-        const outbox = new Outbox();
         const chunks = stream({
           http,
           context,
           outbox,
           watches,
+          holder,
+          over: over.signal,
+          end,
           ended,
           read: readsOf(http, context),
         });
@@ -129,23 +145,22 @@ interface Stream {
   readonly context: HttpContext;
   readonly outbox: Outbox;
   readonly watches: readonly CheckedWatch[];
+  readonly holder: WatchHolder;
   readonly read: InnerRead;
+  /** Aborted by `end`. */
+  readonly over: AbortSignal;
+  readonly end: () => void;
   readonly ended: () => void;
 }
 
 /** Nothing runs before the first chunk is asked for. */
 async function* stream(parts: Stream): AsyncGenerator<Uint8Array> {
-  const { http, context, outbox } = parts;
+  const { http, context, outbox, end } = parts;
   const { clock } = context;
-  const over = new AbortController();
-  const end = (): void => {
-    over.abort();
-    outbox.close();
-  };
   const cancels = [onDisconnect(http, end), onClosing(http.closing, end)];
   const beat = (): void => void outbox.send(HEARTBEAT);
   beat();
-  void followAll(parts, over.signal);
+  void followAll(parts);
   let heartbeat = clock.setTimeout(beat, HEARTBEAT_MS);
   try {
     for await (const chunk of outbox.chunks()) {
@@ -162,8 +177,8 @@ async function* stream(parts: Stream): AsyncGenerator<Uint8Array> {
 }
 
 /** Reads everything again when the rights of the token change, which wakes no blocking query. */
-async function followAll(parts: Stream, over: AbortSignal): Promise<void> {
-  const { context, outbox, read } = parts;
+async function followAll(parts: Stream): Promise<void> {
+  const { http, context, outbox, holder, read, over } = parts;
   const { clock } = context;
   const watches = parts.watches.map((watch) => ({
     watch,
@@ -171,6 +186,9 @@ async function followAll(parts: Stream, over: AbortSignal): Promise<void> {
   }));
   let rights = await rightsOf(parts);
   while (!over.aborted) {
+    if (context.acls !== undefined) {
+      holder.hasToken = rights !== null && isKnownCaller(requestToken(http), rights);
+    }
     const round = new AbortController();
     setMaxListeners(WATCHES_PER_STREAM_MAX, round.signal);
     const abort = (): void => round.abort();

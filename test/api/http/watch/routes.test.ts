@@ -160,6 +160,23 @@ describe('/v1/watch', () => {
     expect(next.take()).toHaveLength(1);
     next.close();
   });
+
+  it.each(['', 'invented'])(
+    'streams with the token "%s" give way to a valid one',
+    async (token) => {
+      const open = [];
+      for (let count = 0; count < 8; count += 1) open.push(await watch(many(256), { token }));
+      expect((await watch(many(1), { token: '' })).status).toBe(429);
+      const known = await watch(many(1));
+      expect(known.take()).toHaveLength(1);
+      const before = open.map((stream) => stream.heartbeats());
+      await run(6_000);
+      const isAlive = open.map((stream, at) => stream.heartbeats() !== before[at]);
+      expect(isAlive).toEqual([false, ...Array(7).fill(true)]);
+      for (const stream of [known, ...open]) stream.close();
+      await run(100);
+    },
+  );
 });
 
 describe('/v1/federation/all', () => {
