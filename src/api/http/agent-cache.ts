@@ -37,8 +37,8 @@ const UNREFRESHED_MAX_AGE_MS = 15_000;
 
 /** Why an entry has ended whose token the servers have refused. */
 const REFUSED = new Error('the token was refused');
-/** Why an entry has ended, or has never been cached, for whose answer there is no room. */
-const TOO_LARGE = new Error('the answer is too large for the cache');
+/** Why an entry has ended, or has never been cached, for which there is no room. */
+const NO_ROOM = new Error('the cache has no room for the answer');
 
 export interface Fetched<T> {
   readonly value: T;
@@ -124,7 +124,7 @@ export class AgentCache {
     entry.usedAt = this.#clock.monotonic();
     const waits = this.#hasNews(entry, request) && entry.latest.index <= request.minIndex;
     if (waits) await this.#waitForChange(entry, request);
-    if (entry.stop.signal.reason === TOO_LARGE) return this.#getUncached(entry, request, fetch);
+    if (entry.stop.signal.reason === NO_ROOM) return this.#getUncached(entry, request, fetch);
     // The token of the refresh was refused. This request may have another one.
     if (waits && entry.stop.signal.reason === REFUSED)
       return this.get({ ...request, minIndex: 0 }, fetch);
@@ -137,7 +137,7 @@ export class AgentCache {
     this.#entries.clear();
   }
 
-  /** Waits at the servers instead. Otherwise a client would fetch its large answer in a busy loop. */
+  /** Waits at the servers instead. Otherwise a client would fetch its answer in a busy loop. */
   async #getUncached<T>(entry: Entry, request: CacheRequest, fetch: Fetch<T>): Promise<Cached<T>> {
     const { minIndex, refresh, signal, timeoutMs } = request;
     const current = this.#answer<T>(entry, 'miss');
@@ -210,8 +210,10 @@ export class AgentCache {
       waiters: new Set(),
       turn,
     };
-    if (known === undefined && !(this.#hasRoom(request) && this.#admitsKey(request.key)))
+    if (known === undefined && !(this.#hasRoom(request) && this.#admitsKey(request.key))) {
+      stop.abort(NO_ROOM);
       return entry;
+    }
     this.#entries.set(request.key, entry);
     if (!this.#keepIfFitting(request.key, entry)) return entry;
     if (request.refresh === 'blocking') void this.#keepFresh(request.key, entry, fetch);
@@ -239,7 +241,7 @@ export class AgentCache {
       else this.#largeAnswers.delete(other);
     }
     if (allBytes <= this.#largeBytesMax) return true;
-    this.#end(key, entry, TOO_LARGE);
+    this.#end(key, entry, NO_ROOM);
     return false;
   }
 

@@ -201,6 +201,17 @@ it('keeps a certificate although other entries have filled the cache', async () 
   cache.close();
 });
 
+it('lets a blocking read wait at the servers when the cache is full', async () => {
+  const cache = new AgentCache(new ManualClock());
+  const source = new Source();
+  for (let n = 0; n < CACHE_ENTRIES_MAX; n++) await cache.get(ask({ key: `${n}` }), source.fetch);
+  const waiting = cache.get(ask({ minIndex: 1 }), source.fetch);
+  await settle();
+  source.change();
+  expect(await waiting).toMatchObject({ index: 2, hit: false });
+  cache.close();
+});
+
 describe('large answers', () => {
   /** A cache of 250 KB, and a source whose answer grows by 100 KB with each change. */
   function createGrowing() {
