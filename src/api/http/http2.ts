@@ -89,16 +89,16 @@ function lengthOf(headers: RawRequest['headers']): number {
 
 /** The memory of one request. */
 class Held {
-  readonly #share: MemoryShare;
+  readonly share: MemoryShare;
   #bytes = 0;
 
   constructor(share: MemoryShare) {
-    this.#share = share;
+    this.share = share;
   }
 
   /** Returns whether there is room. */
   add(bytes: number): boolean {
-    if (!this.#share.hold(this.#bytes + bytes)) return false;
+    if (!this.share.hold(this.#bytes + bytes)) return false;
     this.#bytes += bytes;
     return true;
   }
@@ -190,6 +190,7 @@ function toRawRequest(
     closing,
     contentLength,
     hold,
+    noteToken: held.share.noteToken,
     body: (limit) => {
       const bytesMax = limit?.bytesMax ?? JSON_BYTES_MAX;
       if (contentLength !== null && contentLength > bytesMax) {

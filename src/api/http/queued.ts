@@ -15,7 +15,14 @@ export interface Queueing {
   readonly hasOwnTurns?: ((token: string) => boolean) | undefined;
 }
 
-type Client = Pick<HttpRequest, 'headers' | 'remoteAddress' | 'signal' | 'onDisconnect'>;
+/** The connection or stream of a request. */
+export interface TokenListener {
+  /** As `MemoryShare.noteToken`. */
+  noteToken?(hasToken: boolean): void;
+}
+
+type Client = Pick<HttpRequest, 'headers' | 'remoteAddress' | 'signal' | 'onDisconnect'> &
+  TokenListener;
 
 /** Calls `answer` in the turn of the client. Rejects instead if the client has left by then. */
 export function answerInTurn(
@@ -28,6 +35,7 @@ export function answerInTurn(
   if (world === undefined) return answer();
   const sent = hasOwnTurns === undefined ? '' : readSentToken(client.headers, search);
   const token = sent !== '' && hasOwnTurns?.(sent) ? sent : '';
+  client.noteToken?.(token !== '');
   return findFairQueue(world.clock).admit(
     createClientJob(token, client.remoteAddress, meter),
     (start) => {

@@ -1,6 +1,6 @@
 /**
  * The memory that all open requests of an agent may take together, whatever their addresses. At the
- * limit the largest requests are ended, so that small ones are always served.
+ * limit the largest requests are ended, first those without a token, so that small ones are always served.
  */
 
 import { heapBytesMax } from '../../world/heap.ts';
@@ -10,6 +10,8 @@ import { type BodyLimit, HttpError } from './message.ts';
 const PART_OF_HEAP = 1 / 4;
 /** A request below 2^16 bytes is never refused: an older one ends in its place. */
 const SMALL_RANK_MAX = 16;
+/** Sizes have the ranks up to this one, which is added for a larger request without a token. */
+const ANONYMOUS_RANK = 32;
 
 /** A socket with its parser, or a stream of HTTP/2, and a query that waits. */
 export const REQUEST_BYTES = 8 * 1024;
@@ -82,6 +84,8 @@ export class KeptPieces {
 export interface MemoryShare {
   /** Sets the amount. `false`: there is no room, and the earlier amount still counts. */
   hold(bytes: number): boolean;
+  /** Says whether the request that has begun has a token. Until then it has none. */
+  noteToken(hasToken: boolean): void;
   /** For good: later amounts are refused. */
   release(): void;
 }
@@ -90,14 +94,15 @@ interface Holder {
   readonly address: string;
   readonly end: () => void;
   bytes: number;
+  hasToken: boolean;
   isReleased: boolean;
 }
 
 export class RequestMemory {
   readonly #bytesMax: number;
   readonly #refused: (address: string, why: string) => void;
-  /** By the number of binary digits of their amounts; in each set the oldest is first. */
-  readonly #ranks = Array.from({ length: 33 }, () => new Set<Holder>());
+  /** By `rankOf`; in each set the oldest is first. */
+  readonly #ranks = Array.from({ length: 2 * ANONYMOUS_RANK + 1 }, () => new Set<Holder>());
   #bytes = 0;
 
   constructor(refused: (address: string, why: string) => void, bytesMax = requestBytesMax()) {
@@ -111,14 +116,18 @@ export class RequestMemory {
 
   /** `end` is called when another request needs the room. It must drop all that the share counts. */
   share(address: string, end: () => void): MemoryShare {
-    const holder = { address, end, bytes: 0, isReleased: false };
-    return { hold: (bytes) => this.#hold(holder, bytes), release: () => this.#release(holder) };
+    const holder = { address, end, bytes: 0, hasToken: false, isReleased: false };
+    return {
+      hold: (bytes) => this.#hold(holder, bytes),
+      noteToken: (hasToken) => this.#set(holder, holder.bytes, hasToken),
+      release: () => this.#release(holder),
+    };
   }
 
   #hold(holder: Holder, bytes: number): boolean {
     if (holder.isReleased) return false;
     while (this.#bytes - holder.bytes + bytes > this.#bytesMax) {
-      const other = this.#yielding(holder, rankOf(bytes));
+      const other = this.#yielding(holder, rankOf(bytes, holder.hasToken));
       const mebibytes = Math.round(this.#bytesMax / 2 ** 20);
       const why = `all open requests together may take ${mebibytes} MiB; a larger heap (--max-old-space-size) allows more`;
       this.#refused((other ?? holder).address, why);
@@ -145,9 +154,10 @@ export class RequestMemory {
     this.#set(holder, 0);
   }
 
-  #set(holder: Holder, bytes: number): void {
-    const before = rankOf(holder.bytes);
-    const rank = rankOf(bytes);
+  #set(holder: Holder, bytes: number, hasToken = holder.hasToken): void {
+    const before = rankOf(holder.bytes, holder.hasToken);
+    const rank = rankOf(bytes, hasToken);
+    holder.hasToken = hasToken;
     this.#bytes += bytes - holder.bytes;
     holder.bytes = bytes;
     if (rank === before) return;
@@ -156,6 +166,7 @@ export class RequestMemory {
   }
 }
 
-function rankOf(bytes: number): number {
-  return bytes >= 2 ** 31 ? 32 : 32 - Math.clz32(bytes);
+function rankOf(bytes: number, hasToken: boolean): number {
+  const digits = bytes >= 2 ** 31 ? 32 : 32 - Math.clz32(bytes);
+  return hasToken || digits <= SMALL_RANK_MAX ? digits : digits + ANONYMOUS_RANK;
 }

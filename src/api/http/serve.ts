@@ -44,13 +44,15 @@ import {
   percentDecode,
   type Query,
 } from './query.ts';
-import { answerInTurn, type Queueing } from './queued.ts';
+import { answerInTurn, type Queueing, type TokenListener } from './queued.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
 import { refuseOtherScopes } from './scopes.ts';
 import { onDisconnect } from './wait.ts';
 
 /** A request as it came in, before its path and query were read. */
-export interface RawRequest extends Omit<HttpRequest, 'path' | 'sentPath' | 'query'> {
+export interface RawRequest
+  extends Omit<HttpRequest, 'path' | 'sentPath' | 'query'>,
+    TokenListener {
   /** Path and query as sent. */
   readonly target: string;
 }

@@ -99,6 +99,7 @@ async function listen(over: 'plain' | 'tls'): Promise<void> {
     ...{ world: createNodeWorld(), at: { address: '127.0.0.1', port: 0 }, context: null, memory },
     table: new RouteTable(ROUTES),
     aclDefaultPolicy: 'allow',
+    hasOwnTurns: (token) => token === 'valid',
     ...(over === 'tls' && { tls }),
   });
 }
@@ -141,6 +142,23 @@ it('ends a large request for a small one, and refuses another large one', async 
   await expect.poll(() => waiting).toBe(0);
 });
 
+it.each(['', 'invented'])(
+  'large requests with the token "%s" give way to a valid one',
+  async (token) => {
+    await listen('plain');
+    const wait = (bytes: number, sent: string) => send(`GET /v1/wait?bytes=${bytes}&token=${sent}`);
+    const others = Array.from({ length: 9 }, () => wait(LIMIT / 10, token));
+    await expect.poll(() => waiting).toBe(9);
+    expect(await send('PUT /v1/size?token=valid', body(200_000))).toMatch(/200000$/);
+    expect(await Promise.race(others)).toMatch(/^HTTP\/1.1 429 /);
+    const known = wait(0.9 * LIMIT, 'valid');
+    await Promise.all(others);
+    expect(await Promise.race([known, wait(LIMIT / 5, token).then(() => 'refused')])).toBe(
+      'refused',
+    );
+  },
+);
+
 it('counts nothing of a large request after its response, nor an upload that has been read', async () => {
   await listen('plain');
   expect(await send(`PUT /v1/size?${'a'.repeat(20_000)}`, body(100_000))).toMatch(/100000$/);
@@ -166,6 +184,10 @@ it('counts requests over HTTP/2 too', async () => {
   expect([await status('/v1/size', 'a'), await large]).toEqual([200, 429]);
   expect(await status(`/v1/size?${'a'.repeat(50_000)}`)).toBe(429);
   expect(await status('/v1/size', '{'.repeat(20_000))).toBe(429);
+  const anonymous = status(`/v1/wait?bytes=${0.45 * LIMIT}`);
+  await expect.poll(() => waiting).toBe(1);
+  expect(await status('/v1/size?token=valid', 'a'.repeat(250_000))).toBe(200);
+  expect(await anonymous).toBe(429);
   await expect.poll(() => memory.bytes).toBe(REQUEST_BYTES);
 });
 

@@ -11,8 +11,11 @@ import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { ServiceSpecificRequest } from '../../../src/model/catalog/catalog.ts';
 import { NO_ROOM } from '../../../src/rpc/server/request-room.ts';
 import { encode } from '../../../src/wire/msgpack/schema.ts';
+import { message, text, uint64 } from '../../../src/wire/protobuf-message.ts';
 import { encodeRequest } from '../../../src/wire/rpc/headers.ts';
 import { encodeHeader, FLAG, FRAME } from '../../../src/wire/yamux/frames.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { callOf, SUBSCRIBE } from '../../support/protocols/grpc-fixture.ts';
 import { leads, removeFolder, serverConfig, url, withConfig } from '../lone-server.ts';
 import { BUNDLE, killProgram, NETWORK, type Program, startCommand, until } from '../program.ts';
 
@@ -23,6 +26,7 @@ const BODY = JSON_BYTES_MAX - 100;
 const TOGETHER = 16;
 /** The first byte of a connection to the server port. */
 const YAMUX = 4;
+const GRPC = 8;
 const WAIT = 'index=999999999&wait=5m';
 const MANAGEMENT_TOKEN = '11111111-1111-4111-8111-111111111111';
 /** A large body is decoded only for a known caller, so bodies are sent with this token. */
@@ -230,6 +234,37 @@ it.each<[string, number, () => string]>([
   for (let turn = 0; turn < 20; turn++) {
     expect(await send(request('GET /v1/catalog/nodes'), 'answered')).toBe(200);
   }
+});
+
+it('a large write with a token is taken beside queries without one that are smaller', async () => {
+  await sendTogether(500, () => request(`GET /v1/catalog/service/${long(5_000)}?${WAIT}`));
+  expect(await send(request('GET /v1/catalog/nodes'), 'answered')).toBe(200);
+  const headers = { 'X-Consul-Token': MANAGEMENT_TOKEN };
+  const written = await fetch(url(HOST, '/v1/kv/a'), {
+    method: 'PUT',
+    headers,
+    body: long(500_000),
+  });
+  expect(written.status).toBe(200);
+});
+
+const Subscription = message({ topic: [1, uint64], service: [2, text], token: [3, text] });
+
+it('subscriptions with a token are taken when those without one have filled the server port', async () => {
+  const { network } = createNodeWorld();
+  const at = { host: `${NETWORK}.9.${HOST}`, port: 8300, timeoutMs: 60_000 };
+  const connection = await network.connectTcp(at);
+  connection.write(Buffer.of(GRPC));
+  const client = await network.http2Client(connection);
+  const isTaken = async (token: string, length: number): Promise<boolean> => {
+    const service = 'a'.repeat(length);
+    const call = callOf(client, SUBSCRIBE, Subscription.encode({ topic: 1n, service, token }));
+    await Promise.race([call.until(1), call.ended()]);
+    return call.status() === null;
+  };
+  while (await isTaken('', 65_000));
+  for (let count = 0; count < 100; count++) expect(await isTaken(MANAGEMENT_TOKEN, 1)).toBe(true);
+  client.close();
 });
 
 /** Opens `count` streams on the server port. Resolves with all that came until a ping's answer. */

@@ -186,6 +186,10 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
     this.#handlerBytes += bytes;
   }
 
+  noteToken(hasToken: boolean): void {
+    this.#share?.noteToken(hasToken);
+  }
+
   #bytes(): number {
     const ahead = this.#aheadBytes + this.#ahead.length * PIECE_BYTES;
     const body = this.#request?.incoming?.bytes ?? 0;

@@ -24,6 +24,7 @@ export interface RequestConnection {
   readOn(): void;
   /** As `HttpRequest.hold`. */
   hold(bytes: number): void;
+  noteToken(hasToken: boolean): void;
 }
 
 export class Http1Request implements RawRequest {
@@ -71,6 +72,10 @@ export class Http1Request implements RawRequest {
 
   hold(bytes: number): void {
     this.#connection.hold(bytes);
+  }
+
+  noteToken(hasToken: boolean): void {
+    this.#connection.noteToken(hasToken);
   }
 
   get contentLength(): number | null {
