@@ -24,10 +24,12 @@ export const ROUND_MS = 8;
 /** Less work than this is carried over to the next round, which spares a lone client a timer for each request. */
 const CARRIED_MS_MAX = ROUND_MS / 8;
 /**
- * With so many pieces waiting, new requests of the callers that have some among them are refused. With
- * twice as many, all new requests are. Work that has begun is never refused.
+ * With so many pieces waiting, a caller may have only `FEW_REQUESTS_MAX` new requests among them. With half
+ * as many again it may have one, and with twice as many none. Work that has begun is never refused.
  */
 export const WAITING_PIECES_MAX = 32_768;
+/** An ordinary program has several requests open, and must not be refused because another one has thousands. */
+const FEW_REQUESTS_MAX = 64;
 
 /**
  * A piece cannot be interrupted, and the request of a bystander needs several rounds. So after a piece of this
@@ -185,7 +187,9 @@ export class FairQueue {
   #isFullFor(job: Job): boolean {
     const { size } = this.#waiting;
     if (size < WAITING_PIECES_MAX) return false;
-    return size >= 2 * WAITING_PIECES_MAX || this.#findShare(job).child('new').size > 0;
+    if (size >= 2 * WAITING_PIECES_MAX) return true;
+    const ownMax = size < 1.5 * WAITING_PIECES_MAX ? FEW_REQUESTS_MAX : 1;
+    return this.#findShare(job).child('new').size >= ownMax;
   }
 
   #findShare({ group, caller }: Job): TimeShare<Piece> {

@@ -146,6 +146,20 @@ it('refuses the caller that has filled it, and no other', () => {
   expect(send(QUIET, work)).toBeInstanceOf(Promise);
 });
 
+it('takes the concurrent requests of another caller while it is full, and keeps room for new callers', () => {
+  const { clock, send } = createQueue();
+  const work = () => clock.work(ROUND_MS);
+  const countTaken = (job: Job): number => {
+    let count = 0;
+    while (send(job, work) !== 'refused') count += 1;
+    return count;
+  };
+  countTaken(NOISY);
+  expect(countTaken(QUIET)).toBe(64);
+  const crowd = Array.from({ length: 1_000 }, (_, at) => countTaken(createClientJob(`${at}`, '')));
+  expect([crowd[0], crowd.at(-1)]).toEqual([64, 1]);
+});
+
 it('goes on after a request has thrown', async () => {
   const { send, measureWait } = createQueue();
   expect(() => send(NOISY, () => JSON.parse('{'))).toThrow(SyntaxError);
