@@ -5,6 +5,7 @@
 
 import { isRefusal } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { isMemoizing, startMemoizing } from '../../base/memoize.ts';
 import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
 import { followQuery } from '../../world/follow-query.ts';
 import { heapBytesMax } from '../../world/heap.ts';
@@ -25,6 +26,8 @@ const LONG_KEYS_LENGTH_MAX = 256 * 1024;
 /** Answers above the usual size share a part of the heap. The number of entries bounds the others. */
 const USUAL_ANSWER_BYTES_MAX = 32 * 1024;
 const LARGE_ANSWERS_PART_OF_HEAP = 1 / 8;
+/** Their JSON is kept too, but only while they take less than this part of that room. */
+const ROOM_FOR_JSON = 1 / 2;
 /** A full cache is searched for old entries at most this often. */
 const SWEEP_MS = 1000;
 /** An entry that was not read for this long is evicted, and its refresh stops. */
@@ -235,14 +238,35 @@ export class AgentCache {
     if (ownBytes <= USUAL_ANSWER_BYTES_MAX) return true;
     this.#largeAnswers.set(key, ownBytes);
     this.#evictOutdated();
-    let allBytes = 0;
-    for (const [other, bytes] of this.#largeAnswers) {
-      if (this.#entries.has(other)) allBytes += bytes;
-      else this.#largeAnswers.delete(other);
+    if (this.#countLargeBytes() > this.#largeBytesMax) {
+      this.#end(key, entry, NO_ROOM);
+      return false;
     }
-    if (allBytes <= this.#largeBytesMax) return true;
-    this.#end(key, entry, NO_ROOM);
-    return false;
+    this.#shareJson(key, entry.latest);
+    return true;
+  }
+
+  #countLargeBytes(): number {
+    let allBytes = 0;
+    for (const [key, bytes] of this.#largeAnswers) {
+      if (this.#entries.has(key)) allBytes += bytes;
+      else this.#largeAnswers.delete(key);
+    }
+    return allBytes;
+  }
+
+  /** A change may wake hundreds of readers. If each made its own JSON, they would use up the memory for requests. */
+  #shareJson(key: string, latest: Fetched<unknown>): void {
+    const grow = (bytes: number): boolean => {
+      if (this.#entries.get(key)?.latest !== latest) return false;
+      if (this.#countLargeBytes() + bytes > this.#largeBytesMax * ROOM_FOR_JSON) return false;
+      this.#largeAnswers.set(key, (this.#largeAnswers.get(key) ?? 0) + bytes);
+      return true;
+    };
+    for (const part of Object.values(latest.value ?? {})) {
+      // On a server, a list may count toward the cache of its reads already.
+      if (!isMemoizing(part)) startMemoizing(part, grow);
+    }
   }
 
   #end(key: string, entry: Entry, reason: Error): void {

@@ -6,6 +6,8 @@ import {
   CERTIFICATE_ENTRIES_MAX,
   type Fetched,
 } from '../../../src/api/http/agent-cache.ts';
+import { longAnswer } from '../../../src/api/http/long-list.ts';
+import { sequence, str, via } from '../../../src/model/json/output.ts';
 import { FetchLimit } from '../../../src/rpc/fetch-limit.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 import { settle } from '../../support/world/stream-pair.ts';
@@ -214,13 +216,13 @@ it('lets a blocking read wait at the servers when the cache is full', async () =
 
 describe('large answers', () => {
   /** A cache of 250 KB, and a source whose answer grows by 100 KB with each change. */
-  function createGrowing() {
+  function createGrowing(bytesMax = 250_000) {
     const source = new Source();
     const fetch = async (minIndex: number, signal: AbortSignal) => {
       const { index } = await source.fetch(minIndex, signal);
       return { index, value: { Nodes: Array(100 * index).fill('a'.repeat(1_000)) } };
     };
-    return { source, fetch, cache: new AgentCache(new ManualClock(), undefined, 250_000) };
+    return { source, fetch, cache: new AgentCache(new ManualClock(), undefined, bytesMax) };
   }
 
   it('share a limit, which holds up no small answer, also when they grow', async () => {
@@ -241,6 +243,28 @@ describe('large answers', () => {
     source.change();
     await settle();
     expect(await listCached()).toEqual(['b', 'small']);
+    cache.close();
+  });
+
+  it.each([
+    { room: 'has', bytesMax: 1_000_000, made: 200 },
+    { room: 'lacks', bytesMax: 250_000, made: 3 * 200 },
+  ])('make $made items for three woken readers if the cache $room room for JSON', async (given) => {
+    const { source, fetch, cache } = createGrowing(given.bytesMax);
+    let made = 0;
+    const countItem = (item: string): string => {
+      made += 1;
+      return item;
+    };
+    const json = sequence(via(countItem, str));
+    await cache.get(ask(), fetch);
+    const readers = [1, 2, 3].map(() => cache.get(ask({ minIndex: 1 }), fetch));
+    source.change();
+    for (const { value } of await Promise.all(readers)) {
+      const { body } = longAnswer(json, value.Nodes, {}, new ManualClock());
+      expect(JSON.parse(String(body))).toEqual(value.Nodes);
+    }
+    expect(made).toBe(given.made);
     cache.close();
   });
 
