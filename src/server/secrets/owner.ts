@@ -14,7 +14,6 @@ import {
   type Rotation,
   runningRotation,
   type SharedSecrets,
-  type SiteFact,
   secretsOfDatacenter,
   sharedSecretsIn,
   writeSharedSecrets,
@@ -47,7 +46,8 @@ export function secretsChanges(deps: SecretsDeps): SecretsChanges {
     'set-site': ({ name, removed, hub, key }) =>
       write(({ sites }) => {
         const before = sites?.find(([one]) => one === name)?.[1];
-        const version = chooseSiteVersion(before, deps.clock.now());
+        const next = (before?.version ?? 0) + 1;
+        const version = removed ? chooseRemovalVersion(next, deps.clock.now()) : next;
         return { sites: [[name, { removed, hub, key, version }]] };
       }),
     'keep-moved-sites': ({ formerHub }) =>
@@ -64,11 +64,11 @@ export function secretsChanges(deps: SecretsDeps): SecretsChanges {
 
 /**
  * A count of changes goes back with an old image, so a removal there would lose against a lost
- * invitation that a snapshot or a neighbour brings back. The time does not. The first admission keeps
- * version 1, by which keepers of backups know a site that was never removed.
+ * admission that a snapshot or a neighbour brings back. The time does not. An admission only counts on:
+ * an invitation that is open again on the image must not undo a lost removal.
  */
-function chooseSiteVersion(before: SiteFact | undefined, nowMs: number): number {
-  return before === undefined ? 1 : Math.max(before.version + 1, Math.floor(nowMs));
+function chooseRemovalVersion(next: number, nowMs: number): number {
+  return Math.max(next, Math.floor(nowMs));
 }
 
 /**
