@@ -20,7 +20,7 @@ let end: ProcessEnd = {
   afterOutput: (code) => void process.stdout.write('', () => process.exit(code)),
 };
 
-const findOutputFailure = writeFilesWhole(process.stdout);
+let findOutputFailure = writeFilesWhole(process.stdout);
 
 function endWith(text: string, code: number): void {
   process.stderr.write(text);
@@ -69,6 +69,9 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
     printMetrics: (text) => void process.stderr.write(text),
     openLog: (settings) => {
       end = processEnd(world.disk);
+      // An agent serves on without its output, also if its first line has found the disk full.
+      process.stdout.on('error', () => {});
+      findOutputFailure = () => undefined;
       // Only commands that run for long have a log.
       void returnStartGarbage();
       return openProcessLog(unblockedOutput(), world.clock, settings);

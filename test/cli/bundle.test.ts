@@ -89,7 +89,6 @@ it('a cache that does not fit leaves no piece behind', () => {
   expect(caches()).toEqual([]);
 });
 
-/** The build replaces each module of another command by one that runs the whole program. */
 it('a command fails if a file takes only a part of its output, or nothing', () => {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
@@ -110,6 +109,7 @@ it('a command fails if a file takes only a part of its output, or nothing', () =
   expect(run('exec "$@" > /dev/null', 'keygen').status).toBe(0);
 });
 
+/** The build replaces each module of another command by one that runs the whole program. */
 it('the small file of a command has all modules with commands of its first word', () => {
   const folder = new URL('../../dist/commands/', import.meta.url);
   const sources = new URL('../../src/cli/commands/', import.meta.url);

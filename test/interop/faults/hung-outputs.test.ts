@@ -38,6 +38,21 @@ function untilHas(read: () => string, word: string): Promise<void> {
 
 const fileText = (path: string) => () => readFileSync(path, 'utf8');
 
+test('a server whose standard output is full takes writes, and ends with 0', async () => {
+  const server = new SteadyServer(ownFolder(), {});
+  const child = spawn('/bin/sh', ['-c', 'exec "$@" > /dev/full', 'sh', ...server.words]);
+  const code = new Promise((resolve) => child.on('close', resolve));
+  onTestFinished(async () => {
+    child.kill('SIGKILL');
+    await code;
+  });
+  await writing(server);
+  await server.expectSteady();
+  await server.endWrites();
+  await server.call('PUT', 'agent/leave');
+  expect(await code).toBe(0);
+});
+
 test.skipIf(!HAS_SCRIPT)('a terminal on hold stops neither writes nor log_file', async () => {
   const folder = ownFolder();
   const [file, pidFile] = [join(folder, 'agent.log'), join(folder, 'pid')];
