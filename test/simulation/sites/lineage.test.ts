@@ -69,7 +69,8 @@ test('a site is idle, and is then reverted twice', { timeout: 600_000 }, async (
   expect((await scene.run(shop, 'federation accept-revert hub')).text).toContain(
     'on a host of hub',
   );
-  await cure(scene, first, { confirms: true });
+  // The first command of the remedy belongs to a restore, and the second is the consent.
+  await cure(scene, first, { commands: [1], confirms: true });
   expect((await scene.run(hub, 'federation accept-revert shop')).text).toContain(
     'No neighbour has',
   );
