@@ -63,9 +63,9 @@ export function secretsChanges(deps: SecretsDeps): SecretsChanges {
 }
 
 /**
- * A count of changes goes back with an old image, so a removal there would lose against a lost
- * admission that a snapshot or a neighbour brings back. The time does not. An admission only counts on:
- * an invitation that is open again on the image must not undo a lost removal.
+ * Returns the time of a removal as its version. A count of changes goes back with an old image, so a
+ * removal there would lose against a lost admission that a snapshot or a neighbour brings back.
+ * An admission only adds 1, because an invitation that is open again on the image must not undo a lost removal.
  */
 function chooseRemovalVersion(next: number, nowMs: number): number {
   return Math.max(next, Math.floor(nowMs));
