@@ -12,6 +12,7 @@ const LISTED = new Set([
   'test/acl/new-tokens.test.ts',
   'test/acl/own-sidecars.test.ts',
   'test/acl/properties.test.ts',
+  'test/acl/refusals/aliases.test.ts',
   'test/acl/refusals/lasting-reads.test.ts',
   'test/acl/refusals/letter-case.test.ts',
   'test/acl/refusals/proxy-streams.test.ts',

@@ -35,6 +35,7 @@ import { AskTimeoutError } from '../bus.ts';
 import { answer, refuse } from '../replies.ts';
 import { tell } from '../tell.ts';
 import { explainUnsaved, saveRequest } from './agent-files.ts';
+import type { AliasRightsDeps } from './alias-rights.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
 import { LocalUpkeep } from './local-upkeep.ts';
@@ -44,7 +45,7 @@ const REMOTE_STALE_NS = 2e9;
 /** How long a client waits until its registration is stored. */
 const COMMAND_TIMEOUT_MS = 30_000;
 
-export interface LocalServicesDeps {
+export interface LocalServicesDeps extends Pick<AliasRightsDeps, 'rightsOf'> {
   readonly world: World;
   readonly log: Log;
   readonly post: Post<'local-services'>;
@@ -67,7 +68,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   const blocked = new BlockedCalls({ rpc: given.rpc, log, datacenter });
   const writing = { rpc: given.rpc, tokens, blocked, log };
   const deps = { ...given, rpc: callerWithToken(given.rpc, () => tokens.own()) };
-  const upkeep = new LocalUpkeep({ ...deps, datacenter });
+  const upkeep = new LocalUpkeep({ ...deps, datacenter, node: given.facts.name });
   /** The last value that was sent to the actor `absence-report`. */
   let toldAbsent: LocalView['absent'] | undefined;
   return localServicesMachine.provide({

@@ -1,4 +1,4 @@
-/** What runs for the agent's services beside their machine: timers and central settings. */
+/** What runs for the agent's services beside their machine: timers, central settings and the rights of aliases. */
 
 import type { LocalServicesEvent } from '../../machines/agent/local-services.steps.ts';
 import type { LocalView } from '../../src/agent/local/definitions.ts';
@@ -6,9 +6,10 @@ import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { TimerId, World } from '../../src/world/world.ts';
+import { AliasRights, type AliasRightsDeps } from './alias-rights.ts';
 import { CentralSettingsFollower } from './central-settings.ts';
 
-export interface LocalUpkeepDeps {
+export interface LocalUpkeepDeps extends Pick<AliasRightsDeps, 'node' | 'rightsOf'> {
   readonly world: World;
   readonly log: Log;
   readonly rpc: RpcCaller;
@@ -34,6 +35,7 @@ export class LocalUpkeep {
   readonly #deps: LocalUpkeepDeps;
   readonly #timers = new Map<TimerEvent, TimerId>();
   #central: CentralSettingsFollower | null = null;
+  #aliases: AliasRights | null = null;
 
   constructor(deps: LocalUpkeepDeps) {
     this.#deps = deps;
@@ -61,7 +63,7 @@ export class LocalUpkeep {
     this.#timers.delete(type);
   }
 
-  /** Follows the central settings of the view's proxies. */
+  /** Follows the central settings of the view's proxies, and the rights of its aliases. */
   reconcile(view: LocalView, machine: Recipient): void {
     this.#central ??= new CentralSettingsFollower({
       ...this.#deps,
@@ -69,11 +71,19 @@ export class LocalUpkeep {
       changed: (id, settings) => machine.send({ type: 'central.changed', id, settings }),
     });
     this.#central.reconcile(view);
+    this.#aliases ??= new AliasRights({
+      ...this.#deps,
+      clock: this.#deps.world.clock,
+      judged: (id, verdict) => machine.send({ type: 'alias.judged', id, verdict }),
+    });
+    this.#aliases.reconcile(view);
   }
 
   stop(): void {
     this.#central?.stop();
     this.#central = null;
+    this.#aliases?.stop();
+    this.#aliases = null;
     for (const timer of this.#timers.values()) this.#deps.world.clock.clearTimeout(timer);
     this.#timers.clear();
   }

@@ -69,7 +69,8 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     ...(base.managed ? MANAGED_LISTENERS : []),
   ]);
   const caller = ownCaller(base, rpc.router.forwarder, server?.rpc.limit);
-  const local = await localParts(base, caller);
+  const access = agentAcls(base, caller, server?.acls);
+  const local = await localParts(base, caller, access.acls);
   const events = new EventLog<SeenEvent>();
   const self = { local: () => local.counts(), known: () => knownOf(rpc.router.view()) };
   const context: HttpContext = {
@@ -87,7 +88,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     clock: world.clock,
     random: world.random,
     metrics,
-    ...agentAcls(base, caller, server?.acls),
+    ...access,
     ...apiSettings(plan),
     isStarted: base.managed !== undefined,
     isExpelled: () => base.views.isExpelled,

@@ -15,6 +15,7 @@ import {
 import { admittedBytes } from '../../src/agent/local/share.ts';
 import { localView } from '../../src/agent/local/state.ts';
 import { type CatalogIdentity, catalogMeta } from '../../src/agent/local/sync.ts';
+import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
 import { isKeptCheck } from '../../src/federation/status/checks.ts';
@@ -49,7 +50,11 @@ export interface LocalParts {
  * Reads the registrations from before the last restart. Rejects when they cannot be read, or when
  * the configuration files contain an invalid definition.
  */
-export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<LocalParts> {
+export async function localParts(
+  base: AgentBase,
+  rpc: RpcCaller,
+  acls: HttpAcls | undefined,
+): Promise<LocalParts> {
   const { plan, world, bus } = base;
   const log = base.log.child('local-services');
   const heapBytes = (await world.memory?.())?.limits.heapBytes;
@@ -91,6 +96,7 @@ export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<Local
     post: bus.postFor('local-services'),
     rpc,
     tokens: base.tokens,
+    rightsOf: acls?.resolve,
     facts,
     fetches: base.fetches,
     maintains: (id) =>

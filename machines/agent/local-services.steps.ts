@@ -9,6 +9,7 @@ import {
   withUnanswered,
   withVerdicts,
 } from '../../src/agent/local/absences.ts';
+import type { AliasVerdict } from '../../src/agent/local/alias.ts';
 import {
   type CentralSettings,
   type CheckSettings,
@@ -31,6 +32,7 @@ import {
   type LocalState,
   portForSidecar,
   restoredState,
+  withAliasVerdict,
   withCentral,
   withCheck,
   withDueOutputs,
@@ -97,6 +99,8 @@ export type LocalServicesEvent =
   | Message<'service.doomed'>
   /** The settings that the servers add to a proxy have changed. */
   | { readonly type: 'central.changed'; readonly id: string; readonly settings: CentralSettings }
+  /** The rights of the token of an alias check were looked up. */
+  | { readonly type: 'alias.judged'; readonly id: string; readonly verdict: AliasVerdict }
   | { readonly type: 'full-sync.due' }
   | { readonly type: 'early-sync.due' }
   | { readonly type: 'outputs.due' }
@@ -187,6 +191,7 @@ function shown(
 const RESULTS: ReadonlySet<LocalServicesEvent['type']> = new Set([
   'local-check.feed',
   'checks.resulted',
+  'alias.judged',
   'outputs.due',
   'remote.read',
   'writes.done',
@@ -228,6 +233,8 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
       return withResults(state, shown(context, event.results));
     case 'central.changed':
       return withCentral(state, event.id, event.settings);
+    case 'alias.judged':
+      return withAliasVerdict(state, event.id, event.verdict);
     case 'outputs.due':
       return withDueOutputs(state);
     case 'remote.read':

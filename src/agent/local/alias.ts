@@ -1,10 +1,11 @@
 /** Computes the state of an alias check: the worst state of the checks behind it. */
 
+import { deriveSelection } from '../../base/derived-maps.ts';
 import { shortened } from '../../base/text/detached.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
 import { NODE_MAINTENANCE_ID } from '../../model/catalog/maintenance.ts';
-import type { LocalCheck, LocalService } from './definitions.ts';
+import type { CheckDefinition, LocalCheck, LocalService, LocalView } from './definitions.ts';
 
 const WORSE: Readonly<Record<string, number>> = { passing: 0, warning: 1, critical: 2 };
 /**
@@ -19,8 +20,20 @@ interface Aliased {
   readonly services: ReadonlyMap<string, { readonly local: LocalService | null }>;
   readonly checks: ReadonlyMap<
     string,
-    { readonly local: LocalCheck | null; readonly token: string }
+    { readonly local: LocalCheck | null; readonly token: string; readonly verdict?: AliasVerdict }
   >;
+}
+
+/** Whether the token of an alias may read the service of this name. */
+export interface AliasVerdict {
+  readonly service: string;
+  readonly mayRead: boolean;
+}
+
+/** An alias that may follow the service of this name only if its token may read it. */
+export interface ForeignAlias {
+  readonly definition: CheckDefinition;
+  readonly service: string;
 }
 
 interface AliasState {
@@ -36,28 +49,80 @@ interface Watched {
   readonly place: number;
 }
 
-/** The states of all aliases for this node and its services. An alias ignores its own state. */
+/**
+ * The states of the aliases for this node and its services. An alias ignores its own state. One that
+ * still waits for the verdict on its token has no result, and so keeps the state that it has.
+ */
 export function aliasResults(aliased: Aliased): readonly (AliasState & { readonly id: string })[] {
   const results: (AliasState & { readonly id: string })[] = [];
   let worst: ReadonlyMap<string, readonly Watched[]> | undefined;
-  for (const [id, { local, token }] of aliased.checks) {
+  for (const [id, { local, token, verdict }] of aliased.checks) {
     if (local === null) continue;
-    const { run, serviceId } = local.definition;
-    if (run.kind !== 'alias' || (run.node !== '' && run.node !== aliased.node)) continue;
-    if (run.service !== '' && !aliased.services.get(run.service)?.local) {
-      const output = `Service ${run.service} could not be found on node `;
+    const { definition } = local;
+    const targetId = localTarget(definition, aliased.node);
+    if (targetId === null) continue;
+    const target = aliased.services.get(targetId)?.local;
+    const owner = aliased.services.get(definition.serviceId)?.local;
+    if (targetId !== '' && !target) {
+      const output = `Service ${targetId} could not be found on node `;
       results.push({ id, status: 'critical', output });
       continue;
     }
+    if (target && isForeign(definition, owner, target)) {
+      if (verdict?.service !== target.service.Service) continue;
+      if (!verdict.mayRead) {
+        results.push({ id, ...refusedState(targetId) });
+        continue;
+      }
+    }
     worst ??= worstByService(aliased);
-    const [bad] = [...(worst.get('') ?? []), ...(worst.get(run.service) ?? [])]
+    const [bad] = [...(worst.get('') ?? []), ...(worst.get(targetId) ?? [])]
       .filter((one) => one.id !== id)
       .sort(worstFirst);
-    const isOpen =
-      bad === undefined || mayRepeat(bad, token, aliased.services.get(serviceId)?.local);
+    const isOpen = bad === undefined || mayRepeat(bad, token, owner);
     results.push({ id, ...(isOpen ? stateBy(bad?.check) : stateWithoutOutput(bad.check)) });
   }
   return results;
+}
+
+/** The ID of the service that an alias follows on `node`, or '' for that node. `null` for other checks. */
+export function localTarget({ run }: CheckDefinition, node: string): string | null {
+  return run.kind === 'alias' && (run.node === '' || run.node === node) ? run.service : null;
+}
+
+const selectAliases = deriveSelection(
+  ({ definition }: LocalCheck) => definition.run.kind === 'alias' && definition,
+);
+
+/** The aliases that need a verdict on their token, by their IDs. */
+export function foreignAliases(
+  { services, checks }: LocalView,
+  node: string,
+): ReadonlyMap<string, ForeignAlias> {
+  const found = new Map<string, ForeignAlias>();
+  for (const [id, definition] of selectAliases(checks)) {
+    const target = services.get(localTarget(definition, node) ?? '');
+    if (target === undefined) continue;
+    if (!isForeign(definition, services.get(definition.serviceId), target)) continue;
+    found.set(id, { definition, service: target.service.Service });
+  }
+  return found;
+}
+
+/** Whether the registrations alone leave open if an alias of `owner` may follow `target`. */
+function isForeign(
+  { origin, token }: CheckDefinition,
+  owner: LocalService | null | undefined,
+  target: LocalService,
+): boolean {
+  if (origin === 'file') return false;
+  if (target.origin === 'client' && target.token === token) return false;
+  return !owner || !standsFor(owner, target.service.Service);
+}
+
+/** Whether `owner` is an instance or a proxy of the service, and so was registered with a right to it. */
+function standsFor({ service: { Kind, Service, Proxy: proxy } }: LocalService, name: string) {
+  return Service === name || (Kind === 'connect-proxy' && proxy.DestinationServiceName === name);
 }
 
 /** The two worst checks of each service, and under '' of the node. The first may be the alias itself. */
@@ -100,10 +165,7 @@ function mayRepeat(
   if (watched.id === NODE_MAINTENANCE_ID && Output === '') return true;
   // An alias without a service was registered with the right to write the node.
   if (ServiceID === '') return !owner;
-  if (!owner) return false;
-  const { Kind, Service, Proxy: proxy } = owner.service;
-  const isItsProxy = Kind === 'connect-proxy' && proxy.DestinationServiceName === ServiceName;
-  return Service === ServiceName || isItsProxy;
+  return owner ? standsFor(owner, ServiceName) : false;
 }
 
 /** The state of an alias for a service of another node, from the checks that its token may read. */
@@ -131,6 +193,13 @@ function stateBy(check: HealthCheck | undefined): AliasState {
   const name = JSON.stringify(shortName(check.Name));
   const output = `Aliased check ${name} failing: ${shortened(check.Output, REPEATED_LENGTH_MAX)}`;
   return { status: check.Status, output };
+}
+
+function refusedState(serviceId: string): AliasState {
+  const output =
+    `The token of this check may not read the service with the ID ${JSON.stringify(shortName(serviceId))}. ` +
+    'Give it service:read on that service, or register the check with another token.';
+  return { status: 'critical', output };
 }
 
 function stateWithoutOutput(check: HealthCheck): AliasState {

@@ -10,7 +10,7 @@ import { LayeredMap, type MapDraft } from '../../base/layered-map.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { HealthCheck } from '../../model/catalog/health-check.ts';
-import { aliasResults } from './alias.ts';
+import { type AliasVerdict, aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
   CentralSettings,
@@ -46,6 +46,8 @@ export interface CheckEntry {
   readonly token: string;
   /** The catalog has this ID under another owner, whose check the token may not replace. */
   readonly moved?: boolean;
+  /** Only of an alias that follows the service of somebody else. */
+  readonly verdict?: AliasVerdict;
 }
 
 export interface LocalState {
@@ -299,6 +301,15 @@ export function withAliases(state: LocalState): LocalState {
   if (selectAliases(state.checks).size === 0) return state;
   const results = aliasResults(state);
   return results.length === 0 ? state : withOwnResults(state, results);
+}
+
+/** Notes what the token of an alias may read. Returns the same state if that is no news. */
+export function withAliasVerdict(state: LocalState, id: string, verdict: AliasVerdict): LocalState {
+  const entry = state.checks.get(id);
+  if (!entry?.local || sameValue(entry.verdict, verdict)) return state;
+  const checks = LayeredMap.over(state.checks);
+  checks.set(id, { ...entry, verdict });
+  return withAliases({ ...state, checks });
 }
 
 /** Whether there are entries to write to the catalog. */

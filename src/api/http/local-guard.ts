@@ -2,6 +2,7 @@
 
 import type { Authorizer, Right } from '../../acl/authorizer.ts';
 import { refusalText } from '../../acl/refusal.ts';
+import { localTarget } from '../../agent/local/alias.ts';
 import type {
   CheckDefinition,
   LocalService,
@@ -79,10 +80,10 @@ export function guardedLocal(
     }
   };
   /** An alias shows the health of the service that it follows. Servers check those of other nodes. */
-  const requireAliased = ({ run }: CheckDefinition): void => {
-    if (run.kind !== 'alias' || (run.node !== '' && run.node !== node)) return;
-    const aliased = local.view().services.get(run.service)?.service;
-    if (aliased !== undefined) require('service:read', aliased.Service, run.service);
+  const requireAliased = (definition: CheckDefinition): void => {
+    const id = localTarget(definition, node) ?? '';
+    const aliased = local.view().services.get(id)?.service;
+    if (aliased !== undefined) require('service:read', aliased.Service, id);
   };
   const requireKnownCheck = (id: string): void => {
     const known = local.view().checks.get(id);

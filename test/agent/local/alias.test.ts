@@ -7,6 +7,7 @@ import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
 import {
   emptyLocalState,
   type LocalState,
+  withAliasVerdict,
   withCheck,
   withResults,
   withService,
@@ -32,6 +33,7 @@ const TTL = { TTL: 60e9 };
 const DB = { ID: 'db-1', Service: 'db' };
 const WEB = { ID: 'web-1', Service: 'web' };
 const OF_DB = { ...ConnectProxyConfig.zero(), DestinationServiceName: 'db' };
+const MAY_READ_DB = { service: 'db', mayRead: true };
 const QUOTED = 'Aliased check "up" failing: hunter2';
 const WITHHELD =
   'A check of the service "db-1" is warning. Its output is not repeated here, because another token has registered it.';
@@ -47,9 +49,20 @@ it.each<[string, Given, string, string]>([
   ['a service that is no proxy, but names it', { ...WEB, Proxy: OF_DB }, 'other', WITHHELD],
 ])('the output of a check, at an alias of %s', (_, service, token, Output) => {
   const waiting = add(emptyLocalState('n1'), service, token, { alias: { AliasService: 'db-1' } });
-  const both = add(waiting, DB, 'of-db', { up: TTL });
+  const both = withAliasVerdict(add(waiting, DB, 'of-db', { up: TTL }), 'alias', MAY_READ_DB);
   const failing = withResults(both, [{ id: 'up', status: 'warning', output: 'hunter2' }]);
   expect(checkOf(failing, 'alias')).toMatchObject({ Status: 'warning', Output });
+});
+
+it.each<[string, Given, string, string]>([
+  ['another service with the same token', WEB, 'of-db', 'passing'],
+  ['another instance of the service', { ...DB, ID: 'db-2' }, 'other', 'passing'],
+  ['its proxy', { ...WEB, Kind: 'connect-proxy', Proxy: OF_DB }, 'other', 'passing'],
+  ['another service with another token', WEB, 'other', 'critical'],
+  ['a service that is no proxy, but names it', { ...WEB, Proxy: OF_DB }, 'other', 'critical'],
+])('before its rights are known, the state of an alias of %s', (_, service, token, Status) => {
+  const waiting = add(emptyLocalState('n1'), service, token, { alias: { AliasService: 'db-1' } });
+  expect(checkOf(add(waiting, DB, 'of-db', {}), 'alias')).toMatchObject({ Status });
 });
 
 it.each([

@@ -180,6 +180,7 @@ it('reaches every state and transition', () => {
           reply,
         },
         { type: 'central.changed', id: 'web', settings: CENTRAL },
+        { type: 'alias.judged', id: 'ttl', verdict: { service: 'db', mayRead: true } },
         { type: 'service.doomed', id: 'web' },
         { type: 'outputs.due' },
         { type: 'definitions.confirm', reply },

@@ -1,0 +1,92 @@
+/**
+ * Asks whether the token of an alias check may read the service that it follows. A registration
+ * cannot settle that: the service may come later, or return under another name, and rights change.
+ */
+
+import type { Authorizer } from '../../src/acl/authorizer.ts';
+import { isRefusal } from '../../src/acl/errors.ts';
+import { type AliasVerdict, foreignAliases } from '../../src/agent/local/alias.ts';
+import type { CheckDefinition, LocalView } from '../../src/agent/local/definitions.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { followQuery } from '../../src/world/follow-query.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { pauseUnless } from '../../src/world/pause.ts';
+import type { Clock } from '../../src/world/world.ts';
+
+/** How often the rights are looked up again. Most answers come from the agent's cache of tokens. */
+const REPEAT_MS = 15_000;
+const RETRY_MS = 1_000;
+
+export interface AliasRightsDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly node: string;
+  /** The rights of a token. Absent without ACLs. */
+  readonly rightsOf?: ((secret: string) => Authorizer | Promise<Authorizer>) | undefined;
+  readonly judged: (id: string, verdict: AliasVerdict) => void;
+}
+
+interface Followed {
+  readonly definition: CheckDefinition;
+  readonly service: string;
+  readonly stopping: AbortController;
+}
+
+export class AliasRights {
+  readonly #deps: AliasRightsDeps;
+  readonly #followed = new Map<string, Followed>();
+
+  constructor(deps: AliasRightsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Follows the rights of exactly those aliases in `view` that need it. */
+  reconcile(view: LocalView): void {
+    const wanted = foreignAliases(view, this.#deps.node);
+    for (const [id, { definition, service, stopping }] of this.#followed) {
+      const now = wanted.get(id);
+      if (now?.definition === definition && now.service === service) continue;
+      stopping.abort();
+      this.#followed.delete(id);
+    }
+    for (const [id, alias] of wanted) {
+      if (this.#followed.has(id)) continue;
+      const followed = { ...alias, stopping: new AbortController() };
+      this.#followed.set(id, followed);
+      void this.#follow(followed);
+    }
+  }
+
+  stop(): void {
+    for (const { stopping } of this.#followed.values()) stopping.abort();
+    this.#followed.clear();
+  }
+
+  #follow({ definition: { id, token }, service, stopping: { signal } }: Followed): Promise<void> {
+    const { clock, log, judged } = this.#deps;
+    return followQuery<0>(clock, signal, {
+      retryMs: [RETRY_MS, REPEAT_MS],
+      ask: async () => {
+        const mayRead = await this.#mayRead(token, service);
+        if (!signal.aborted) judged(id, { service, mayRead });
+        return 0;
+      },
+      answered: () => pauseUnless(signal, clock, REPEAT_MS),
+      failed: (error, failures) => {
+        if (failures > 1) return;
+        log.warn('cannot look up the rights of an alias check', { check: id, error });
+      },
+    });
+  }
+
+  async #mayRead(token: string, service: string): Promise<boolean> {
+    const { rightsOf } = this.#deps;
+    if (rightsOf === undefined) return true;
+    try {
+      return (await rightsOf(token)).allows('service:read', service);
+    } catch (error) {
+      if (isRefusal(textOf(error))) return false;
+      throw error;
+    }
+  }
+}
