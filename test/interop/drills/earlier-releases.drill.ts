@@ -12,6 +12,7 @@ import { programOf, RELEASES } from '../earlier-builds.ts';
 import { BUNDLE, figure, pause, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 import { answerAt, ReleaseNode } from './release-node.ts';
+import { SteadyCalls } from './steady-calls.ts';
 
 const [STOCK_PORT, REACH_PORT] = [15_442, 15_443];
 
@@ -323,58 +324,43 @@ test.for(['hub', 'sites'])(
     await untilWhole();
 
     // Whatever does not need the host that is being restarted must go on without a failure.
-    const calls = { isOver: false, away: undefined as ReleaseNode | undefined, made: 0 };
-    const [written, wrong] = [[] as string[], [] as string[]];
-    const check = async (
-      what: string,
-      needs: readonly ReleaseNode[],
-      works: () => Promise<boolean>,
-    ) => {
-      const awayAtFirst = calls.away;
-      const hasWorked = await works();
-      if (needs.some((node) => node === awayAtFirst || node === calls.away)) return;
-      calls.made += 1;
-      if (!hasWorked) wrong.push(`${what} has failed while ${calls.away?.name} was restarted`);
-    };
-    const round = async (key: string): Promise<void> => {
-      await Promise.all([
-        ...routes.map(({ from, to, port }) =>
-          check(`a call of ${port}`, [from, to], async () => (await answerAt(port)) === 'pears'),
-        ),
-        ...[shop, plant].map((site) =>
-          check(`a read at ${site.name}`, [site], () => site.answers('GET /v1/kv/prices/first')),
-        ),
-        check('the refusal of a call', [], async () => (await answerAt(denied.port)) !== 'pears'),
-        check('a write', [hub], async () => {
-          const isWritten = await hub.answers(`PUT /v1/kv/${key}`, /true/);
-          if (isWritten) written.push(key);
+    const written: string[] = [];
+    const calls = new SteadyCalls([
+      ...routes.map(({ from, to, port }) => ({
+        ...{ what: `a call of ${port}`, needs: [from, to] },
+        works: async () => (await answerAt(port)) === 'pears',
+      })),
+      ...[shop, plant].map((site) => ({
+        ...{ what: `a read at ${site.name}`, needs: [site] },
+        works: () => site.answers('GET /v1/kv/prices/first'),
+      })),
+      {
+        ...{ what: 'the refusal of a call', needs: [] },
+        works: async () => (await answerAt(denied.port)) !== 'pears',
+      },
+      {
+        ...{ what: 'a write', needs: [hub] },
+        works: async (round) => {
+          const isWritten = await hub.answers(`PUT /v1/kv/prices/${round}`, /true/);
+          if (isWritten) written.push(`prices/${round}`);
           return isWritten;
-        }),
-      ]);
-    };
-    let current = Promise.resolve();
-    const calling = (async () => {
-      for (let count = 0; !calls.isOver; await pause(200)) {
-        current = round(`prices/${count++}`);
-        await current;
-      }
-    })();
-    onTestFinished(() => void Object.assign(calls, { isOver: true }));
+        },
+      },
+    ]);
+    onTestFinished(() => calls.stop());
     for (const node of first === 'hub' ? [hub, shop, plant] : [shop, plant, hub]) {
-      calls.away = node;
-      await node.start(BUNDLE);
-      await untilWhole();
-      await current;
-      calls.away = undefined;
+      await calls.without(node, async () => {
+        await node.start(BUNDLE);
+        await untilWhole();
+      });
       // The copies that either release has sent or stored open with the ticket of the recovery key.
       const source = `-recovery-key=shop.key hub@${hub.address}:8443`;
       expect(await hub.run(BUNDLE, 'backup verify', source)).toContain('The backup was loaded');
       expect(await shop.run(BUNDLE, 'backup now')).toMatch(/datacenter:hub +saved and verified/);
     }
-    calls.isOver = true;
-    await calling;
-    figure(`${wrong.length} of ${calls.made} calls failed; ${written.length} writes`);
-    expect(wrong).toEqual([]);
+    await calls.stop();
+    figure(`${calls.wrong.length} of ${calls.made} calls failed; ${written.length} writes`);
+    expect(calls.wrong).toEqual([]);
     for (const site of [shop, plant]) {
       await until(`all shared keys at ${site.name}`, READY_MS, async () => {
         const keys = await site.json<string[]>('GET /v1/kv/prices/?keys');
