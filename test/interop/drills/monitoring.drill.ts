@@ -82,6 +82,7 @@ test.skipIf(!prometheus)('Prometheus alerts for a spoke, and has data for each p
   host.launch([
     prometheus ?? '',
     '--config.file=prometheus.yml',
+    '--storage.tsdb.path=data',
     `--web.listen-address=${PROMETHEUS}`,
   ]);
 
