@@ -1,13 +1,18 @@
 /**
  * Asks whether the token of an alias check may read the service that it follows. A registration
  * cannot settle that: the service may come later, or return under another name, and rights change.
+ * While no server answers, and after the token is deleted, the last verdict stands: neither says
+ * anything about the service, which a critical alias could deregister.
  */
 
+import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
-import { isRefusal } from '../../src/acl/errors.ts';
-import { type AliasVerdict, foreignAliases } from '../../src/agent/local/alias.ts';
-import type { CheckDefinition, LocalView } from '../../src/agent/local/definitions.ts';
-import { textOf } from '../../src/base/errors/text.ts';
+import { foreignAliases } from '../../src/agent/local/alias.ts';
+import type {
+  AliasVerdict,
+  CheckDefinition,
+  LocalView,
+} from '../../src/agent/local/definitions.ts';
 import { followQuery } from '../../src/world/follow-query.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
@@ -16,11 +21,14 @@ import type { Clock } from '../../src/world/world.ts';
 /** How often the rights are looked up again. Most answers come from the agent's cache of tokens. */
 const REPEAT_MS = 15_000;
 const RETRY_MS = 1_000;
+/** Fewer failures in a row are usual while an agent starts. */
+const FAILURES_WORTH_A_WARNING = 4;
 
 export interface AliasRightsDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly node: string;
+  readonly tokens: AgentTokens;
   /** The rights of a token. Absent without ACLs. */
   readonly rightsOf?: ((secret: string) => Authorizer | Promise<Authorizer>) | undefined;
   readonly judged: (id: string, verdict: AliasVerdict) => void;
@@ -62,31 +70,22 @@ export class AliasRights {
     this.#followed.clear();
   }
 
-  #follow({ definition: { id, token }, service, stopping: { signal } }: Followed): Promise<void> {
-    const { clock, log, judged } = this.#deps;
+  #follow({ definition, service, stopping: { signal } }: Followed): Promise<void> {
+    const { clock, log, tokens, rightsOf, judged } = this.#deps;
+    const { id, token, origin } = definition;
     return followQuery<0>(clock, signal, {
       retryMs: [RETRY_MS, REPEAT_MS],
       ask: async () => {
-        const mayRead = await this.#mayRead(token, service);
+        const rights = await rightsOf?.(token || tokens.forDefinition(origin));
+        const mayRead = rights?.allows('service:read', service) ?? true;
         if (!signal.aborted) judged(id, { service, mayRead });
         return 0;
       },
       answered: () => pauseUnless(signal, clock, REPEAT_MS),
       failed: (error, failures) => {
-        if (failures > 1) return;
+        if (failures !== FAILURES_WORTH_A_WARNING) return;
         log.warn('cannot look up the rights of an alias check', { check: id, error });
       },
     });
-  }
-
-  async #mayRead(token: string, service: string): Promise<boolean> {
-    const { rightsOf } = this.#deps;
-    if (rightsOf === undefined) return true;
-    try {
-      return (await rightsOf(token)).allows('service:read', service);
-    } catch (error) {
-      if (isRefusal(textOf(error))) return false;
-      throw error;
-    }
   }
 }

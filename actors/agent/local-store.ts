@@ -24,6 +24,7 @@ import {
   SERVICES,
   type StoredCheck,
   startingResult,
+  startingVerdict,
 } from '../../src/agent/local/stored.ts';
 import { deriveSelection, listChangedKeys } from '../../src/base/derived-maps.ts';
 import { sameValue } from '../../src/base/same-value.ts';
@@ -138,7 +139,7 @@ class FolderStore implements LocalStore {
       }
       const { status, output } = startingResult(stored, fed.get(id), now);
       const check = HealthCheck.of({ CheckID: id, Status: status, Output: output });
-      checks.set(id, { definition, check });
+      checks.set(id, { definition, check, verdict: startingVerdict(stored) });
     }
     this.#saved = { ...EMPTY_LOCAL_VIEW, services, checks, absent: found.absent };
     this.#ports = await this.#loadPorts();
@@ -230,11 +231,15 @@ function listEdits(before: LocalView, view: LocalView, nowMs: number): readonly 
   for (const id of checkIds) {
     const local = view.checks.get(id);
     if (local === undefined) continue;
-    const { definition, check } = local;
+    const { definition, check, verdict } = local;
     const { run, origin } = definition;
-    if (before.checks.get(id)?.definition === definition || run.kind === 'proxy') continue;
+    const saved = before.checks.get(id);
+    const isSaved = saved?.definition === definition && saved.verdict === verdict;
+    if (isSaved || run.kind === 'proxy') continue;
     const end = run.kind === 'ttl' && { expiresAtMs: nowMs + run.ttlMs };
-    const stored: StoredCheck = { definition, status: check.Status, output: check.Output, ...end };
+    const rights = run.kind === 'alias' && { verdict: verdict ?? null };
+    const result = { status: check.Status, output: check.Output };
+    const stored: StoredCheck = { definition, ...result, ...end, ...rights };
     edits.push([pathOf(CHECKS, id), origin === 'file' ? null : stored]);
   }
   for (const id of serviceIds) {

@@ -9,7 +9,7 @@ import type { TimerId, World } from '../../src/world/world.ts';
 import { AliasRights, type AliasRightsDeps } from './alias-rights.ts';
 import { CentralSettingsFollower } from './central-settings.ts';
 
-export interface LocalUpkeepDeps extends Pick<AliasRightsDeps, 'node' | 'rightsOf'> {
+export interface LocalUpkeepDeps extends Pick<AliasRightsDeps, 'node' | 'tokens' | 'rightsOf'> {
   readonly world: World;
   readonly log: Log;
   readonly rpc: RpcCaller;

@@ -9,8 +9,8 @@ import {
   withUnanswered,
   withVerdicts,
 } from '../../src/agent/local/absences.ts';
-import type { AliasVerdict } from '../../src/agent/local/alias.ts';
 import {
+  type AliasVerdict,
   type CentralSettings,
   type CheckSettings,
   type FileDefinitions,
@@ -146,10 +146,11 @@ export function startingState({
 }: LocalServicesInput): LocalState {
   let state = { ...emptyLocalState(facts.name), absent: restored.absent };
   for (const service of restored.services.values()) state = withService(state, service, [], 'keep');
-  for (const { definition, check } of restored.checks.values()) {
+  for (const { definition, check, verdict } of restored.checks.values()) {
     state = withResults(withCheck(state, definition), [
       { id: definition.id, status: check.Status, output: check.Output },
     ]);
+    if (verdict !== undefined) state = withAliasVerdict(state, definition.id, verdict);
   }
   const complete = withFileDefinitions(state, defined, sidecarPorts);
   if (complete instanceof Error) throw complete;

@@ -328,7 +328,7 @@ export const localServicesMachine = localSetup.createMachine({
       { actions: answer },
     ],
     'local-proxy.judged': { guard: 'changesState', actions: [take, publish, armOutputs] },
-    'alias.judged': { guard: 'changesState', actions: [take, publish, armOutputs] },
+    'alias.judged': { guard: 'changesState', actions: [take, publish, armOutputs, keep] },
     'central.changed': { guard: 'changesState', actions: [take, publish, keep] },
     'service.doomed': {
       guard: 'changesState',

@@ -5,7 +5,13 @@ import { shortened } from '../../base/text/detached.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import type { HealthCheck } from '../../model/catalog/health-check.ts';
 import { NODE_MAINTENANCE_ID } from '../../model/catalog/maintenance.ts';
-import type { CheckDefinition, LocalCheck, LocalService, LocalView } from './definitions.ts';
+import type {
+  AliasVerdict,
+  CheckDefinition,
+  LocalCheck,
+  LocalService,
+  LocalView,
+} from './definitions.ts';
 
 const WORSE: Readonly<Record<string, number>> = { passing: 0, warning: 1, critical: 2 };
 /**
@@ -20,14 +26,8 @@ interface Aliased {
   readonly services: ReadonlyMap<string, { readonly local: LocalService | null }>;
   readonly checks: ReadonlyMap<
     string,
-    { readonly local: LocalCheck | null; readonly token: string; readonly verdict?: AliasVerdict }
+    { readonly local: LocalCheck | null; readonly token: string }
   >;
-}
-
-/** Whether the token of an alias may read the service of this name. */
-export interface AliasVerdict {
-  readonly service: string;
-  readonly mayRead: boolean;
 }
 
 /** An alias that may follow the service of this name only if its token may read it. */
@@ -56,9 +56,9 @@ interface Watched {
 export function aliasResults(aliased: Aliased): readonly (AliasState & { readonly id: string })[] {
   const results: (AliasState & { readonly id: string })[] = [];
   let worst: ReadonlyMap<string, readonly Watched[]> | undefined;
-  for (const [id, { local, token, verdict }] of aliased.checks) {
+  for (const [id, { local, token }] of aliased.checks) {
     if (local === null) continue;
-    const { definition } = local;
+    const { definition, verdict } = local;
     const targetId = localTarget(definition, aliased.node);
     if (targetId === null) continue;
     const target = aliased.services.get(targetId)?.local;
@@ -69,7 +69,7 @@ export function aliasResults(aliased: Aliased): readonly (AliasState & { readonl
       continue;
     }
     if (target && isForeign(definition, owner, target)) {
-      if (verdict?.service !== target.service.Service) continue;
+      if (!isAbout(verdict, target)) continue;
       if (!verdict.mayRead) {
         results.push({ id, ...refusedState(targetId) });
         continue;
@@ -118,6 +118,13 @@ function isForeign(
   if (origin === 'file') return false;
   if (target.origin === 'client' && target.token === token) return false;
   return !owner || !standsFor(owner, target.service.Service);
+}
+
+function isAbout(
+  verdict: AliasVerdict | undefined,
+  { service }: LocalService,
+): verdict is AliasVerdict {
+  return verdict?.service === null || verdict?.service === service.Service;
 }
 
 /** Whether `owner` is an instance or a proxy of the service, and so was registered with a right to it. */

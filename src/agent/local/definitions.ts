@@ -168,6 +168,15 @@ export interface LocalCheck {
   readonly definition: CheckDefinition;
   /** The check passes only because the last connection was accepted, and tries no new one. */
   readonly isAssumed?: true | undefined;
+  /** The last that is known of the rights of an alias which follows the service of somebody else. */
+  readonly verdict?: AliasVerdict | undefined;
+}
+
+/** Whether the token of an alias may read a service. */
+export interface AliasVerdict {
+  /** The name of that service; `null` stands for any. */
+  readonly service: string | null;
+  readonly mayRead: boolean;
 }
 
 /** Why the catalog lacks a registration. */

@@ -10,9 +10,10 @@ import { LayeredMap, type MapDraft } from '../../base/layered-map.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { HealthCheck } from '../../model/catalog/health-check.ts';
-import { type AliasVerdict, aliasResults } from './alias.ts';
+import { aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
+  AliasVerdict,
   CentralSettings,
   CheckDefinition,
   ExposedChecks,
@@ -46,8 +47,6 @@ export interface CheckEntry {
   readonly token: string;
   /** The catalog has this ID under another owner, whose check the token may not replace. */
   readonly moved?: boolean;
-  /** Only of an alias that follows the service of somebody else. */
-  readonly verdict?: AliasVerdict;
 }
 
 export interface LocalState {
@@ -276,11 +275,7 @@ function withOwnResults(state: LocalState, results: readonly CheckResult[]): Loc
     const onlyOutput = check.Status === status && entry.sync !== 'pending';
     checks.set(id, {
       ...entry,
-      local: {
-        check: { ...check, Status: status, Output: output },
-        definition: local.definition,
-        isAssumed,
-      },
+      local: { ...local, check: { ...check, Status: status, Output: output }, isAssumed },
       sync: onlyOutput ? 'output waits' : 'pending',
     });
   }
@@ -306,9 +301,9 @@ export function withAliases(state: LocalState): LocalState {
 /** Notes what the token of an alias may read. Returns the same state if that is no news. */
 export function withAliasVerdict(state: LocalState, id: string, verdict: AliasVerdict): LocalState {
   const entry = state.checks.get(id);
-  if (!entry?.local || sameValue(entry.verdict, verdict)) return state;
+  if (!entry?.local || sameValue(entry.local.verdict, verdict)) return state;
   const checks = LayeredMap.over(state.checks);
-  checks.set(id, { ...entry, verdict });
+  checks.set(id, { ...entry, local: { ...entry.local, verdict } });
   return withAliases({ ...state, checks });
 }
 

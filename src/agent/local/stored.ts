@@ -4,7 +4,12 @@ import * as z from 'zod/mini';
 import { NodeService } from '../../model/catalog/catalog.ts';
 import { completed } from '../../model/completed.ts';
 import type { FileKind } from '../data/checked-files.ts';
-import { type CheckDefinition, type LocalService, TTL_EXPIRED } from './definitions.ts';
+import {
+  type AliasVerdict,
+  type CheckDefinition,
+  type LocalService,
+  TTL_EXPIRED,
+} from './definitions.ts';
 
 /** The directories of these files, in the data directory. */
 export const SERVICES = 'services';
@@ -16,6 +21,17 @@ export interface StoredCheck {
   readonly output: string;
   /** The wall clock time at which the status of a TTL check ends. Files of 0.1.0 lack it. */
   readonly expiresAtMs?: number;
+  /** Only of an alias: what was known of its rights, or `null`. Files of 0.2.0 lack it. */
+  readonly verdict?: AliasVerdict | null;
+}
+
+/**
+ * The verdict with which an alias starts, so that it works before a server answers. One of an earlier
+ * release has followed any service, and goes on with that until its rights are known.
+ */
+export function startingVerdict({ definition, verdict }: StoredCheck): AliasVerdict | undefined {
+  if (definition.run.kind !== 'alias' || verdict === null) return undefined;
+  return verdict ?? { service: null, mayRead: true };
 }
 
 /** The last result that a client sent for a TTL check, and the wall clock time at which it expires. */

@@ -1,13 +1,21 @@
 /** Goal: an alias check shows the health of a service only while its token may read it, whichever came first. */
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type AclAgent, ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
+import { type AclAgent, answerOf, ROOT, startAclAgent } from '../../support/acl/acl-agent.ts';
+import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
 
 const WRITES_WEB = 'service "web" { policy = "write" }';
 const READS_DB = `${WRITES_WEB}\nservice "db" { policy = "read" }`;
 const REFUSED = { Status: 'critical', Output: expect.stringContaining('Give it service:read') };
 /** The time within which an agent notices a change of rights. */
 const LOOKUP_MS = 16_000;
+
+const WEB = {
+  Name: 'web',
+  Check: { CheckID: 'alias', AliasService: 'db-1', DeregisterCriticalServiceAfter: '1m' },
+};
+const OUTAGE_MS = 180_000;
 
 let agent: AclAgent;
 beforeEach(async () => {
@@ -23,11 +31,11 @@ async function call(line: string, body?: unknown, token = ROOT) {
 }
 
 /** Registers `web` with an alias of `db-1`, which does not exist yet. */
-async function registerAlias(Rules: string) {
+async function registerAlias(Rules: string, how: 'named' | 'default' = 'named') {
   const policy = await call('PUT acl/policy', { Name: 'web', Rules });
   const token = await call('PUT acl/token', { Policies: [{ ID: policy.ID }] });
-  const web = { Name: 'web', Check: { CheckID: 'alias', AliasService: 'db-1' } };
-  await call('PUT agent/service/register', web, token.SecretID);
+  if (how === 'default') await call('PUT agent/token/default', { Token: token.SecretID });
+  await call('PUT agent/service/register', WEB, how === 'named' ? token.SecretID : '');
   return {
     changeRules: (Rules: string) => call(`PUT acl/policy/${policy.ID}`, { Name: 'web', Rules }),
     deleteToken: () => call(`DELETE acl/token/${token.AccessorID}`),
@@ -75,15 +83,65 @@ it('an alias does not follow its ID to a service of another name', async () => {
 });
 
 it('an alias follows the rights of its token', async () => {
-  const { changeRules, deleteToken } = await registerAlias(WRITES_WEB);
+  const { changeRules } = await registerAlias(WRITES_WEB);
   await registerTarget('db');
   for (const [change, expected] of [
     [() => changeRules(READS_DB), { Status: 'warning' }],
     [() => changeRules(WRITES_WEB), REFUSED],
     [() => changeRules(READS_DB), { Status: 'warning' }],
-    [deleteToken, REFUSED],
   ] as const) {
     await change();
     expect(await aliasAfter(LOOKUP_MS)).toMatchObject(expected);
   }
+});
+
+it.each([
+  [READS_DB, { Status: 'warning' }],
+  [WRITES_WEB, REFUSED],
+])('an alias without a token has the rights of the default token: %s', async (rules, expected) => {
+  await registerAlias(rules, 'default');
+  await registerTarget('db');
+  expect(await aliasAfter()).toMatchObject(expected);
+});
+
+it('the deletion of its token does not let an alias deregister its service', async () => {
+  const { deleteToken } = await registerAlias(READS_DB);
+  await registerTarget('db');
+  await deleteToken();
+  await agent.restart();
+  expect(await aliasAfter(OUTAGE_MS)).toMatchObject({ Status: 'warning' });
+});
+
+it.each([
+  [READS_DB, { Status: 'warning' }, OUTAGE_MS],
+  [WRITES_WEB, REFUSED, 0],
+])('a client that starts without a server keeps the verdict: %s', async (Rules, expected, ms) => {
+  const { simulation } = agent;
+  const { world } = simulation.host({ name: 'two', addresses: ['10.0.0.2'] });
+  const settings = `node_name = "two"
+    data_dir = "/data"
+    bind_addr = "10.0.0.2"
+    retry_join = ["10.0.0.1"]
+    ports { http = -1, dns = -1 }
+    acl { enabled = true, default_policy = "deny", tokens { agent = "${ROOT}" } }`;
+  const start = () => simulation.settle(startSimulatedAgent(world, silentLog, [settings]));
+  const { ID } = await call('PUT acl/policy', { Name: 'web', Rules });
+  const { SecretID } = await call('PUT acl/token', { Policies: [{ ID }] });
+  const first = await start();
+  await simulation.run(5_000);
+  const db = { ID: 'db-1', Name: 'db', Check: { TTL: '1h', Status: 'warning' } };
+  for (const [body, token] of [
+    [WEB, SecretID],
+    [db, ROOT],
+  ]) {
+    await simulation.settle(answerOf(first, 'PUT', '/v1/agent/service/register', { body, token }));
+  }
+  await simulation.run(1_000);
+  await simulation.settle(first.root.shutdown());
+
+  simulation.network.partition('one', 'two');
+  const second = await start();
+  await simulation.run(ms);
+  expect(second.context.local.view().checks.get('alias')?.check).toMatchObject(expected);
+  await simulation.settle(second.root.shutdown());
 });

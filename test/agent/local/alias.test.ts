@@ -12,6 +12,7 @@ import {
   withResults,
   withService,
 } from '../../../src/agent/local/state.ts';
+import { startingVerdict } from '../../../src/agent/local/stored.ts';
 import { ConnectProxyConfig, NodeService } from '../../../src/model/catalog/catalog.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 
@@ -63,6 +64,19 @@ it.each<[string, Given, string, string]>([
 ])('before its rights are known, the state of an alias of %s', (_, service, token, Status) => {
   const waiting = add(emptyLocalState('n1'), service, token, { alias: { AliasService: 'db-1' } });
   expect(checkOf(add(waiting, DB, 'of-db', {}), 'alias')).toMatchObject({ Status });
+});
+
+it('only an alias that 0.2.0 has stored follows its service before its rights are known', () => {
+  const waiting = add(emptyLocalState('n1'), WEB, 'other', { alias: { AliasService: 'db-1' } });
+  const definition = waiting.checks.get('alias')?.local?.definition ?? expect.unreachable();
+  const stored = { definition, status: 'critical', output: '' };
+  expect(startingVerdict({ ...stored, verdict: null })).toBeUndefined();
+  const started = withAliasVerdict(
+    waiting,
+    'alias',
+    startingVerdict(stored) ?? expect.unreachable(),
+  );
+  expect(checkOf(add(started, DB, 'of-db', {}), 'alias')).toMatchObject({ Status: 'passing' });
 });
 
 it.each([
