@@ -22,6 +22,7 @@ const LISTED = new Set([
   'test/acl/templates.test.ts',
   'test/acl/translate.test.ts',
   'test/actors/acl/replication-check.test.ts',
+  'test/actors/agent/acls.test.ts',
   'test/actors/agent/auto-config.test.ts',
   'test/actors/agent/checks.test.ts',
   'test/actors/agent/moved-servers.test.ts',

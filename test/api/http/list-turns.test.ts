@@ -1,10 +1,11 @@
 /**
- * Lists of the whole catalog are read, summarized and written in many short turns, so that other
- * clients are served meanwhile. Rows are counted, not milliseconds.
+ * Lists of the whole catalog, and of all tokens, are read, summarized and written in many short turns,
+ * so that other clients are served meanwhile. Rows are counted, not milliseconds.
  */
 
 import { describe, expect, it } from 'vitest';
 import type { HttpContext } from '../../../src/api/http/context.ts';
+import { ACL_ROUTES } from '../../../src/api/http/handlers/acl.ts';
 import { CATALOG_ROUTES } from '../../../src/api/http/handlers/catalog.ts';
 import { CATALOG_SUM_ROUTES } from '../../../src/api/http/handlers/catalog-sums.ts';
 import { HEALTH_ROUTES } from '../../../src/api/http/handlers/health.ts';
@@ -22,10 +23,12 @@ import {
 import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
 import { CATALOG_SERVICE_NODES } from '../../../src/rpc/methods/catalog.ts';
 import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
+import { tokenEndpoints } from '../../../src/server/endpoints/acl/tokens.ts';
 import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
 import { catalogSumEndpoints } from '../../../src/server/endpoints/catalog-sums.ts';
 import { healthEndpoints } from '../../../src/server/endpoints/health.ts';
 import { internalEndpoints } from '../../../src/server/endpoints/internal.ts';
+import { AclStore, granted, links } from '../../acl/builders.ts';
 import { CountedStore } from '../../support/store/counted-rows.ts';
 import { simulatedServer } from '../../support/store/simulated-server.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
@@ -34,10 +37,12 @@ import { WorkingClock } from '../../support/world/working-clock.ts';
 const NODES = 50;
 const SERVICES = 2_000;
 const WIDE_NODES = 2_000;
+const TOKENS = 2_000;
 /** A small part of the catalog: a slice of JSON, or two nodes with their services and checks. */
 const ROWS_MAX = 400;
 
 const TABLE = new RouteTable([
+  ...ACL_ROUTES,
   ...HEALTH_ROUTES,
   ...CATALOG_ROUTES,
   ...CATALOG_SUM_ROUTES,
@@ -109,6 +114,7 @@ function contextOf(store: CountedStore, clock: WorkingClock): HttpContext {
     ...catalogEndpoints(deps),
     ...internalEndpoints(deps),
     ...catalogSumEndpoints(deps),
+    ...tokenEndpoints(deps),
   ];
   const methods = new Map(all.map((served) => [served.method.name, served]));
   const rpc: RpcCaller = {
@@ -125,7 +131,14 @@ function contextOf(store: CountedStore, clock: WorkingClock): HttpContext {
 
 async function ask(target: string, context: HttpContext): Promise<unknown> {
   const { signal } = new AbortController();
-  const raw = { method: 'GET', target, headers: {}, signal, closing: signal };
+  const raw = {
+    method: 'GET',
+    target,
+    headers: {},
+    remoteAddress: '127.0.0.1',
+    signal,
+    closing: signal,
+  };
   const answer = await serveRequest(raw as unknown as RawRequest, TABLE, context, {
     aclDefaultPolicy: 'allow',
   });
@@ -188,4 +201,18 @@ describe('a list of a service with many instances reads few rows in a turn', () 
     const reply = await inShortTurns(({ rpc }) => rpc.call(INTERNAL_SERVICE_DUMP, request));
     expect(reply.Nodes).toHaveLength(WIDE_NODES);
   });
+});
+
+it('a list of all tokens looks up the policies of few tokens in a turn', async () => {
+  const stored = new AclStore().policy(0, '');
+  for (let number = 1; number <= TOKENS; number++) stored.token(number, { Policies: links(0) });
+  const clock = new WorkingClock();
+  const counted = new CountedStore(stored.store, clock);
+  const acls = { resolve: () => granted('acl:read', 'acl:write') };
+  const context = { ...contextOf(counted, clock), acls } as unknown as HttpContext;
+  expect(await ask('/v1/acl/tokens', context)).toHaveLength(TOKENS);
+  // One scan collects the stored tokens, which is cheap. The work on each token, which shows here as
+  // the lookup of its policy, must be spread over many turns.
+  expect(counted.total).toBeGreaterThanOrEqual(2 * TOKENS);
+  expect(counted.mostInTurn).toBeLessThan(TOKENS + ROWS_MAX);
 });
