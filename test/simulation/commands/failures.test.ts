@@ -6,7 +6,7 @@ import {
   useSynchronousAge,
   useSynchronousZlib,
 } from '../../support/world/repeatable.ts';
-import { buildEmptiedPrimary, buildFederation, type Stage } from './sweep/stages.ts';
+import { buildByHand, buildEmptiedPrimary, buildFederation, type Stage } from './sweep/stages.ts';
 import { type Failure, type Step, StepWatch } from './sweep/steps.ts';
 import { insistOnLine, runLine } from './sweep/trial.ts';
 
@@ -43,6 +43,24 @@ test('a lost answer names the silent server, and that of a rotation leaves a wor
   // The second run has deleted its own standby token, and names only the first as not replaced.
   expect(tokens.stdout.match(/Standby/g)).toHaveLength(1);
   expect(new Set(stdout.match(/\S+ Standby/g)).size).toBe(1);
+});
+
+test('a write that a secondary forwards names the primary whose answer is lost', async () => {
+  const stage = await buildByHand();
+  await insistOnLine(stage, 'intention create web db');
+  await insistOnLine(stage, 'intention get web db');
+  const step = { kind: 'rpc', host: 's1-0', name: 'Intention.Apply', earlier: 0 } as const;
+  const watch = failAt(stage, 'lost answer', step);
+  expect(await watch.during(() => runLine(stage, 'intention delete web db'))).toMatchObject({
+    exit: 1,
+    stderr: expect.stringMatching(
+      /EOF\)\nThe change may have been made: the server s1-0\S* of east has not confirmed it/,
+    ),
+  });
+  // The doubt is justified: the primary has deleted the intention.
+  const atPrimary = stage.connect(stage.nodes[0] ?? expect.fail('the stage has no primary'));
+  const listing = atPrimary.expectOk({ method: 'GET', path: '/v1/connect/intentions' });
+  expect(JSON.parse((await stage.simulation.settle(listing)).body.toString())).toEqual([]);
 });
 
 test('a recovery key is replaced only on request, and a site gets no other hub than the named one', async () => {
