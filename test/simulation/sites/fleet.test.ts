@@ -90,6 +90,24 @@ test('a site is invited, allowed, reached and given keys before it joins', LONG,
   });
 });
 
+test('a call that expose allows before its site joins works after the join', LONG, async () => {
+  const fleet = await FleetScene.start(1, []);
+  const { scene, hub } = fleet;
+  await scene.serve(hub, 5432);
+  const invitation = await hub.invite(scene.token, 'kind=site&name=shop');
+  await fleet.succeed('expose -allow=till@shop db 5432');
+
+  const shop = scene.host('box', 'dials out');
+  await shop.join(invitation);
+  const { exit, text } = await scene.run(
+    shop,
+    'reach -as=till db.hub 15432',
+    await scene.tokenOf(shop),
+  );
+  expect(exit, text).toBe(0);
+  await scene.reaches(shop, 15_432, hub);
+});
+
 test(
   'a denial says what it does, and outlasts a nightly run; a suspension ends sessions',
   LONG,
