@@ -21,7 +21,8 @@ export const BEFORE_RELEASE = `
 
   page/fleet page/inspector page/page-proxies page/sites
 
-  programs/nomad programs/patroni programs/terraform- programs/traefik programs/vault
+  programs/alert-rules-scraped programs/nomad programs/patroni programs/terraform- programs/traefik
+  programs/vault
 
   protocols/go- protocols/mixed-pool
 
