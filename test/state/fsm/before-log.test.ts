@@ -5,7 +5,7 @@ import { configEntryFields } from '../../../src/model/config-entry/config-entry.
 import { judgingBeforeLog } from '../../../src/state/fsm/before-log.ts';
 import { commandOf } from '../../../src/state/fsm/commands.ts';
 import { writingAs } from '../../../src/state/fsm/trailer.ts';
-import { configEntry } from '../../../src/state/store/index.ts';
+import { configEntry, kvGet, sessionById } from '../../../src/state/store/index.ts';
 import { gatewaysBefore } from '../../../src/state/store/read/gateways.ts';
 import { decidingIntention, exactIntention } from '../../../src/state/store/read/intentions.ts';
 import { virtualRow } from '../../../src/state/store/read/virtual-ip.ts';
@@ -37,6 +37,11 @@ const PERMISSIVE_COPY = entry('service-defaults', 'api', {
   MutualTLSMode: 'permissive',
   CreateIndex: 5,
 });
+/** Writes of the node `n1`, with its ID, as `N1`. */
+const IN_OTHER_CASE = [
+  register({ Node: 'N1', Check: { Node: 'N1', CheckID: 'c' } }),
+  command('Txn', { Ops: [{ Node: { Verb: 'set', Node: { Node: 'N1', ID: sessionId(1) } } }] }),
+];
 
 /** A store whose catalog has a server of this version. It can follow a log, or lead. */
 function groupWith(version: string, ...before: readonly SampleCommand[]) {
@@ -154,14 +159,29 @@ describe('a leader', () => {
     await expect(groupWith('2.0.0', ...before).lead(write)).resolves.toBeNull();
   });
 
-  test.each([
-    register({ Node: 'N1', Check: { Node: 'N1', CheckID: 'c' } }),
-    command('Txn', { Ops: [{ Node: { Verb: 'set', Node: { Node: 'N1', ID: sessionId(1) } } }] }),
-  ])('keeps the services of a node that is spelled in another case: %#', async (write) => {
-    const { harness, lead } = groupWith('2.0.0');
-    await lead(write);
-    expect(harness.view.count(servicesTable)).toBe(1);
-  });
+  test.each(IN_OTHER_CASE)(
+    'keeps the services of a node that is spelled in another case: %#',
+    async (write) => {
+      const { harness, lead } = groupWith('2.0.0');
+      await lead(write);
+      expect(harness.view.count(servicesTable)).toBe(1);
+    },
+  );
+
+  test.each(IN_OTHER_CASE)(
+    'keeps the session and lock of a node that is spelled in another case: %#',
+    async (write) => {
+      const ID = sessionId(2);
+      const { harness, lead } = groupWith(
+        '2.0.0',
+        command('Session', { Op: 'create', Session: { ID, Node: 'n1', Behavior: 'release' } }),
+        command('KVS', { Op: 'lock', DirEnt: { Key: 'primary', Session: ID } }),
+      );
+      await lead(write);
+      expect(sessionById(harness.view, ID).result).toMatchObject({ ID });
+      expect(kvGet(harness.view, 'primary').result).toMatchObject({ Session: ID, LockIndex: 1 });
+    },
+  );
 
   test.each([
     ['1.16.4', 'tcp'],
