@@ -144,7 +144,7 @@ describe.skipIf(lacksHungMounts('a configuration that hangs'))('a hung mount', (
     const serving = `net.createServer((one) => one.destroy()).listen('${share}/stock')`;
     host.launch([...mount.enter, process.execPath, '-e', serving]);
     await put('expose/stock', { Host: `${share}/stock`, Port: 0, Allow: [] });
-    await shows(`${share}/stock: Success`);
+    await shows(`A program listens at ${share}/stock`);
     const { ID, State } = JSON.parse(await reach('first')).Sidecar;
     expect(State).toBe('listening');
     await mount.hang();
@@ -155,7 +155,7 @@ describe.skipIf(lacksHungMounts('a configuration that hangs'))('a hung mount', (
     expect(await put('reach/15455', { As: 'till', Service: 'stock' })).toContain('"listening"');
     await expectUnharmed(server, 'sockets that hang');
     mount.resume();
-    await shows(`${share}/stock: Success`);
+    await shows(`A program listens at ${share}/stock`);
     await until('the end of the socket', READY_MS, () => !existsSync(join(mount.files, 'first')));
     expect(program.lines.filter((line) => line.includes('is replaced'))).toEqual([]);
   });
