@@ -2,9 +2,11 @@
 
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { request } from 'node:https';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ask, exportTo, peer, peerServer, shows, started } from '../peer-lab.ts';
@@ -34,6 +36,18 @@ const SETUPS = [
       ]
     : []),
 ];
+
+function untilListens(host: string, port: number): Promise<void> {
+  return until(`a listener at ${host}:${port}`, LIMIT_MS, () => {
+    const socket = connect(port, host);
+    return once(socket, 'connect')
+      .then(
+        () => true,
+        () => false,
+      )
+      .finally(() => socket.destroy());
+  });
+}
 
 describe.skipIf(!envoy).each(SETUPS)('with $name', (setup) => {
   const folder = temporaryFolder();
@@ -159,6 +173,9 @@ describe.skipIf(!envoy).each(SETUPS)('with $name', (setup) => {
       { DestinationName: 'shop', DestinationPeer: 'to-a' },
       { DestinationName: 'api' },
     ]);
+    // After five failed connections, a caller's Envoy gives a peer's service up for 30 s or more.
+    for (const gateway of [8, 9]) await untilListens(hostOf(gateway), 8443);
+    await untilListens(hostOf(10), 21_000);
   }, 3 * LIMIT_MS);
 
   afterAll(async () => {
