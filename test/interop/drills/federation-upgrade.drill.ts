@@ -119,7 +119,7 @@ function beginCalls(written: string[]): SteadyCalls {
 async function readStatus() {
   // Places with one server get warnings, with which the command fails.
   const text = await hub.run(BUNDLE, 'status', '-all').catch(String);
-  const rows = text.matchAll(/^\S+(?: \(primary\)| \(\w+\))? +online .* {2}(\S.*)$/gm);
+  const rows = text.matchAll(/^\S+(?: \(primary\)| \(site of hub\))? +online .* {2}(\S.*)$/gm);
   return {
     critical: text.match(/^Critical: .*/gm) ?? [],
     releases: Array.from(rows, (row) => row[1]),
