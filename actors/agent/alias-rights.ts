@@ -1,12 +1,13 @@
 /**
  * Asks whether the token of an alias check may read the service that it follows. A registration
  * cannot settle that: the service may come later, or return under another name, and rights change.
- * While no server answers, and after the token is deleted, the last verdict stands: neither says
- * anything about the service, which a critical alias could deregister.
+ * While no server answers, and after the token is deleted, the last verdict stands: a refusal
+ * would take a healthy service out of discovery.
  */
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
+import { isSubstitute } from '../../src/acl/token-cache.ts';
 import { foreignAliases } from '../../src/agent/local/alias.ts';
 import type {
   AliasVerdict,
@@ -31,7 +32,7 @@ export interface AliasRightsDeps {
   readonly tokens: AgentTokens;
   /** The rights of a token. Absent without ACLs. */
   readonly rightsOf?: ((secret: string) => Authorizer | Promise<Authorizer>) | undefined;
-  readonly judged: (id: string, verdict: AliasVerdict) => void;
+  readonly judged: (id: string, verdict: AliasVerdict, isUnconfirmed: boolean) => void;
 }
 
 interface Followed {
@@ -78,13 +79,16 @@ export class AliasRights {
       ask: async () => {
         const rights = await rightsOf?.(token || tokens.forDefinition(origin));
         const mayRead = rights?.allows('service:read', service) ?? true;
-        if (!signal.aborted) judged(id, { service, mayRead });
+        const isUnconfirmed = rights !== undefined && isSubstitute(rights);
+        if (!signal.aborted) judged(id, { service, mayRead }, isUnconfirmed);
         return 0;
       },
       answered: () => pauseUnless(signal, clock, REPEAT_MS),
       failed: (error, failures) => {
         if (failures !== FAILURES_WORTH_A_WARNING) return;
-        log.warn('cannot look up the rights of an alias check', { check: id, error });
+        const what =
+          'cannot look up the rights of an alias check: no server answers, or its token is gone';
+        log.warn(what, { check: id, error });
       },
     });
   }

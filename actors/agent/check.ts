@@ -109,9 +109,12 @@ export class CheckPool {
   }
 
   sweep(): void {
-    const due: CheckEvent = { type: 'sweep.due', nowMs: this.#deps.world.clock.monotonic() };
-    for (const { actor } of this.#checks.values())
+    const nowMs = this.#deps.world.clock.monotonic();
+    for (const { actor, local } of this.#checks.values()) {
+      const isRefused = local.verdict?.mayRead === false;
+      const due: CheckEvent = { type: 'sweep.due', nowMs, isRefused };
       if (actor.getSnapshot().can(due)) actor.send(due);
+    }
   }
 
   stop(): void {

@@ -74,7 +74,8 @@ export class LocalUpkeep {
     this.#aliases ??= new AliasRights({
       ...this.#deps,
       clock: this.#deps.world.clock,
-      judged: (id, verdict) => machine.send({ type: 'alias.judged', id, verdict }),
+      judged: (id, verdict, isUnconfirmed) =>
+        machine.send({ type: 'alias.judged', id, verdict, isUnconfirmed }),
     });
     this.#aliases.reconcile(view);
   }

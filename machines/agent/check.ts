@@ -59,7 +59,8 @@ export type CheckEvent =
   | { readonly type: 'check.hurried' }
   /** A sidecar could not connect a real call to the check's service. */
   | { readonly type: 'call.failed' }
-  | { readonly type: 'sweep.due'; readonly nowMs: number };
+  /** `isRefused`: the check is an alias that lacks a right, so its status says nothing about its service. */
+  | { readonly type: 'sweep.due'; readonly nowMs: number; readonly isRefused?: boolean };
 
 export interface CheckContext extends Defined, Omit<Stored, 'nowMs'> {
   readonly node: string;
@@ -102,6 +103,7 @@ const s = setup({
     statusChanged: ({ context, event }) => 'status' in event && event.status !== context.status,
     criticalTooLong: ({ context: { definition, sinceMs }, event }) =>
       event.type === 'sweep.due' &&
+      !event.isRefused &&
       definition.serviceId !== '' &&
       definition.deregisterServiceAfterMs > 0 &&
       event.nowMs - sinceMs >= definition.deregisterServiceAfterMs,

@@ -99,8 +99,13 @@ export type LocalServicesEvent =
   | Message<'service.doomed'>
   /** The settings that the servers add to a proxy have changed. */
   | { readonly type: 'central.changed'; readonly id: string; readonly settings: CentralSettings }
-  /** The rights of the token of an alias check were looked up. */
-  | { readonly type: 'alias.judged'; readonly id: string; readonly verdict: AliasVerdict }
+  /** The rights of the token of an alias check were looked up. Unconfirmed ones stand in for a server's answer. */
+  | {
+      readonly type: 'alias.judged';
+      readonly id: string;
+      readonly verdict: AliasVerdict;
+      readonly isUnconfirmed?: boolean;
+    }
   | { readonly type: 'full-sync.due' }
   | { readonly type: 'early-sync.due' }
   | { readonly type: 'outputs.due' }
@@ -235,6 +240,7 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
     case 'central.changed':
       return withCentral(state, event.id, event.settings);
     case 'alias.judged':
+      if (event.isUnconfirmed && state.checks.get(event.id)?.local?.verdict) return state;
       return withAliasVerdict(state, event.id, event.verdict);
     case 'outputs.due':
       return withDueOutputs(state);

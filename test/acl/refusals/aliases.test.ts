@@ -96,12 +96,18 @@ it('an alias follows the rights of its token', async () => {
 });
 
 it.each([
-  [READS_DB, { Status: 'warning' }],
-  [WRITES_WEB, REFUSED],
-])('an alias without a token has the rights of the default token: %s', async (rules, expected) => {
+  ['may', READS_DB, { Status: 'warning' }],
+  ['may not', WRITES_WEB, REFUSED],
+])('an alias without a token, whose default token %s read', async (_, rules, expected) => {
   await registerAlias(rules, 'default');
   await registerTarget('db');
   expect(await aliasAfter()).toMatchObject(expected);
+});
+
+it('a refused alias does not deregister its service', async () => {
+  await registerAlias(WRITES_WEB);
+  await registerTarget('db');
+  expect(await aliasAfter(OUTAGE_MS)).toMatchObject(REFUSED);
 });
 
 it('the deletion of its token does not let an alias deregister its service', async () => {
@@ -113,9 +119,10 @@ it('the deletion of its token does not let an alias deregister its service', asy
 });
 
 it.each([
-  [READS_DB, { Status: 'warning' }, OUTAGE_MS],
-  [WRITES_WEB, REFUSED, 0],
-])('a client that starts without a server keeps the verdict: %s', async (Rules, expected, ms) => {
+  ['a permission', 'extend-cache', READS_DB, { Status: 'warning' }],
+  ['a refusal', 'extend-cache', WRITES_WEB, REFUSED],
+  ['a refusal', 'allow', WRITES_WEB, REFUSED],
+])('a client without a server keeps %s, with down_policy %s', async (_, down, Rules, expected) => {
   const { simulation } = agent;
   const { world } = simulation.host({ name: 'two', addresses: ['10.0.0.2'] });
   const settings = `node_name = "two"
@@ -123,7 +130,7 @@ it.each([
     bind_addr = "10.0.0.2"
     retry_join = ["10.0.0.1"]
     ports { http = -1, dns = -1 }
-    acl { enabled = true, default_policy = "deny", tokens { agent = "${ROOT}" } }`;
+    acl { enabled = true, default_policy = "deny", down_policy = "${down}", tokens { agent = "${ROOT}" } }`;
   const start = () => simulation.settle(startSimulatedAgent(world, silentLog, [settings]));
   const { ID } = await call('PUT acl/policy', { Name: 'web', Rules });
   const { SecretID } = await call('PUT acl/token', { Policies: [{ ID }] });
@@ -141,7 +148,7 @@ it.each([
 
   simulation.network.partition('one', 'two');
   const second = await start();
-  await simulation.run(ms);
+  await simulation.run(OUTAGE_MS);
   expect(second.context.local.view().checks.get('alias')?.check).toMatchObject(expected);
   await simulation.settle(second.root.shutdown());
 });
