@@ -96,7 +96,7 @@ const TABLE = {
       simulation/catalog/ interop/client-agent/ interop/consul/`,
     names: `catalog health services agent-checks agent-services prepared-query member-reconciler`,
     also: `
-      simulation/access/callers simulation/federation/whole-federation
+      acl/refusals/aliases simulation/access/callers simulation/federation/whole-federation
       simulation/rotation/lifetimes`,
     sample: 'simulation/catalog/followers',
   },
