@@ -36,5 +36,6 @@ it('survives a garbage collection right after a refused answer', async () => {
     collector()();
     await setImmediate();
   }
-  for (const outcome of outcomes) expect(outcome).toContain('PROTOCOL_ERROR');
+  // Node 20 and Node 26 have different words for this error.
+  for (const outcome of outcomes) expect(outcome).toMatch(/PROTOCOL_ERROR|Protocol error/);
 });
