@@ -99,7 +99,7 @@ export type LocalServicesEvent =
   | Message<'service.doomed'>
   /** The settings that the servers add to a proxy have changed. */
   | { readonly type: 'central.changed'; readonly id: string; readonly settings: CentralSettings }
-  /** The rights of the token of an alias check were looked up. Unconfirmed ones stand in for a server's answer. */
+  /** An alias's rights were looked up. `isUnconfirmed`: no server has confirmed its token. */
   | {
       readonly type: 'alias.judged';
       readonly id: string;

@@ -168,7 +168,7 @@ export interface LocalCheck {
   readonly definition: CheckDefinition;
   /** The check passes only because the last connection was accepted, and tries no new one. */
   readonly isAssumed?: true | undefined;
-  /** The last that is known of the rights of an alias which follows the service of somebody else. */
+  /** For an alias of another service: whether its token could read that service at the last lookup. */
   readonly verdict?: AliasVerdict | undefined;
 }
 
