@@ -37,6 +37,7 @@ async function registerAlias(Rules: string, how: 'named' | 'default' = 'named') 
   if (how === 'default') await call('PUT agent/token/default', { Token: token.SecretID });
   await call('PUT agent/service/register', WEB, how === 'named' ? token.SecretID : '');
   return {
+    secret: token.SecretID,
     changeRules: (Rules: string) => call(`PUT acl/policy/${policy.ID}`, { Name: 'web', Rules }),
     deleteToken: () => call(`DELETE acl/token/${token.AccessorID}`),
   };
@@ -108,6 +109,16 @@ it('a refused alias does not deregister its service', async () => {
   await registerAlias(WRITES_WEB);
   await registerTarget('db');
   expect(await aliasAfter(OUTAGE_MS)).toMatchObject(REFUSED);
+});
+
+it('a restart that loses the default token keeps the service, whose alias recovers with that token', async () => {
+  const { secret } = await registerAlias(READS_DB, 'default');
+  await registerTarget('db');
+  await agent.restart();
+  expect(await aliasAfter(OUTAGE_MS)).toMatchObject(REFUSED);
+  await call('PUT agent/token/default', { Token: secret });
+  expect(await aliasAfter(OUTAGE_MS)).toMatchObject({ Status: 'warning' });
+  expect(await call('GET health/checks/web')).toMatchObject([{ Status: 'warning' }]);
 });
 
 it('the deletion of its token does not let an alias deregister its service', async () => {
