@@ -16,6 +16,7 @@ const LISTED = new Set([
   'test/acl/refusals/lasting-reads.test.ts',
   'test/acl/refusals/letter-case.test.ts',
   'test/acl/refusals/proxy-streams.test.ts',
+  'test/acl/refusals/remote-aliases.test.ts',
   'test/acl/refusals/writes.test.ts',
   'test/acl/routes.test.ts',
   'test/acl/store-tokens.test.ts',

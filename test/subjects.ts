@@ -96,8 +96,8 @@ const TABLE = {
       simulation/catalog/ interop/client-agent/ interop/consul/`,
     names: `catalog health services agent-checks agent-services prepared-query member-reconciler`,
     also: `
-      acl/refusals/aliases simulation/access/callers simulation/federation/whole-federation
-      simulation/rotation/lifetimes`,
+      acl/refusals/aliases acl/refusals/remote-aliases simulation/access/callers
+      simulation/federation/whole-federation simulation/rotation/lifetimes`,
     sample: 'simulation/catalog/followers',
   },
   dns: {

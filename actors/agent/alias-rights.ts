@@ -6,7 +6,7 @@
  */
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import type { Authorizer } from '../../src/acl/authorizer.ts';
+import { type Authorizer, MANAGE_ALL } from '../../src/acl/authorizer.ts';
 import { isSubstitute } from '../../src/acl/token-cache.ts';
 import { foreignAliases } from '../../src/agent/local/alias.ts';
 import type {
@@ -79,7 +79,8 @@ export class AliasRights {
       ask: async () => {
         const rights = await rightsOf?.(token || tokens.forDefinition(origin));
         const mayRead = rights?.allows('service:read', service) ?? true;
-        const isUnconfirmed = rights !== undefined && isSubstitute(rights);
+        // That the servers have no ACLs is an answer, unlike the rights of a down policy.
+        const isUnconfirmed = rights !== undefined && rights !== MANAGE_ALL && isSubstitute(rights);
         if (!signal.aborted) judged(id, { service, mayRead }, isUnconfirmed);
         return 0;
       },

@@ -3,7 +3,7 @@
 import { type ActorRefFrom, type AnyActorRef, createActor } from 'xstate';
 import { type CheckContext, type CheckEvent, checkMachine } from '../../machines/agent/check.ts';
 import type { ProbeWorld } from '../../src/agent/checks/probes/connect.ts';
-import { followRemoteAlias } from '../../src/agent/checks/probes/remote-alias.ts';
+import { type AliasDeps, followRemoteAlias } from '../../src/agent/checks/probes/remote-alias.ts';
 import { probe } from '../../src/agent/checks/probes.ts';
 import {
   type CheckRun,
@@ -16,18 +16,16 @@ import {
 import type { CheckResult } from '../../src/agent/local/state.ts';
 import { listChangedKeys } from '../../src/base/derived-maps.ts';
 import { takenPortOutput } from '../../src/model/catalog/check-words.ts';
-import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { TimerId } from '../../src/world/world.ts';
 import { tell } from '../tell.ts';
 
 /** The event with which XState stops an actor that it has not spawned itself. */
 const STOP = { type: 'xstate.stop' } as const;
 
-export interface CheckPoolDeps extends ProbeWorld {
+export interface CheckPoolDeps
+  extends ProbeWorld,
+    Pick<AliasDeps, 'rpc' | 'datacenter' | 'tokens' | 'rightsOf'> {
   readonly settings: Pick<CheckSettings, 'outputBytesMax'>;
-  /** For aliases of other nodes. */
-  readonly rpc: RpcCaller;
-  readonly datacenter: string;
   /** Whether this service is a sidecar of the agent that waits for its port. */
   readonly lacksPort?: (serviceId: string) => boolean;
   /** The actor that the checks' machines are children of. */
@@ -109,12 +107,9 @@ export class CheckPool {
   }
 
   sweep(): void {
-    const nowMs = this.#deps.world.clock.monotonic();
-    for (const { actor, local } of this.#checks.values()) {
-      const isRefused = local.verdict?.mayRead === false;
-      const due: CheckEvent = { type: 'sweep.due', nowMs, isRefused };
+    const due: CheckEvent = { type: 'sweep.due', nowMs: this.#deps.world.clock.monotonic() };
+    for (const { actor } of this.#checks.values())
       if (actor.getSnapshot().can(due)) actor.send(due);
-    }
   }
 
   stop(): void {
@@ -128,10 +123,11 @@ export class CheckPool {
     return check;
   }
 
-  #storedIn({ check }: LocalCheck) {
+  #storedIn({ check, isBlind }: LocalCheck) {
     return {
       status: check.Status,
       output: check.Output,
+      isBlind: isBlind === true,
       nowMs: this.#deps.world.clock.monotonic(),
     };
   }
@@ -193,12 +189,11 @@ export class CheckPool {
   #followAlias(check: Running): void {
     const { run, local } = check;
     if (run.kind !== 'alias') return;
-    const { rpc, datacenter, world } = this.#deps;
     const report = (results: readonly CheckResult[]): void => {
       for (const result of results) this.#deps.report(result);
     };
     check.stopping = new AbortController();
-    const deps = { rpc, datacenter, clock: world.clock, report };
+    const deps = { ...this.#deps, clock: this.#deps.world.clock, report };
     void followRemoteAlias(deps, local.definition, run, check.stopping.signal);
   }
 

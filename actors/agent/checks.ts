@@ -10,7 +10,10 @@ import { CheckPool, type CheckPoolDeps } from './check.ts';
 const REPORT_TIMEOUT_MS = 10_000;
 
 export interface ChecksDeps
-  extends Pick<CheckPoolDeps, 'world' | 'tls' | 'rpc' | 'datacenter' | 'lacksPort'> {
+  extends Pick<
+    CheckPoolDeps,
+    'world' | 'tls' | 'rpc' | 'datacenter' | 'tokens' | 'rightsOf' | 'lacksPort'
+  > {
   readonly settings: CheckSettings;
   readonly post: Post<'checks'>;
 }
@@ -54,9 +57,10 @@ function poolOf(
   waiting: Map<string, CheckResult>,
   parent: AnyActorRef,
 ): CheckPool {
-  const isStored = ({ id, status, output, isAssumed }: CheckResult): boolean => {
-    if (pool.stored(id)?.isAssumed !== isAssumed) return false;
-    const stored = pool.stored(id)?.check;
+  const isStored = ({ id, status, output, isAssumed, isBlind }: CheckResult): boolean => {
+    const local = pool.stored(id);
+    if (local?.isAssumed !== isAssumed || local?.isBlind !== isBlind) return false;
+    const stored = local?.check;
     const sameOutput = deps.settings.outputs === 'discard' || stored?.Output === output;
     return stored?.Status === status && sameOutput;
   };

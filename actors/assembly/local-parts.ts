@@ -107,7 +107,8 @@ export async function localParts(
   });
   const checks = createChecksActor({
     ...{ world, settings, tls: probeTls(base) },
-    ...{ rpc: asking.rpc, datacenter: plan.datacenter, post: bus.postFor('checks') },
+    ...{ rpc, tokens: base.tokens, rightsOf: acls?.resolve },
+    ...{ datacenter: plan.datacenter, post: bus.postFor('checks') },
     lacksPort: (id) => base.views.sidecars.get(id) === 'port in use',
   });
   const writer = createAgentFilesActor({

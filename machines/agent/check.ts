@@ -40,6 +40,8 @@ export interface Defined {
 export interface Stored {
   readonly status: string;
   readonly output: string;
+  /** The check is an alias that cannot see what it follows. That time does not count against its service. */
+  readonly isBlind: boolean;
   /** Monotonic clock. */
   readonly nowMs: number;
 }
@@ -59,12 +61,11 @@ export type CheckEvent =
   | { readonly type: 'check.hurried' }
   /** A sidecar could not connect a real call to the check's service. */
   | { readonly type: 'call.failed' }
-  /** `isRefused`: the check is an alias that lacks a right, so its status says nothing about its service. */
-  | { readonly type: 'sweep.due'; readonly nowMs: number; readonly isRefused?: boolean };
+  | { readonly type: 'sweep.due'; readonly nowMs: number };
 
 export interface CheckContext extends Defined, Omit<Stored, 'nowMs'> {
   readonly node: string;
-  /** Since when it has this status. */
+  /** Since when it has this status, and is blind or not. */
   readonly sinceMs: number;
   readonly streak: Streak;
   /** The status that the latest run reported; `null` if there were too few equal results. */
@@ -100,10 +101,11 @@ const s = setup({
     isFailing: ({ context }) => context.failing,
     isCritical: ({ context }) => context.status === 'critical',
     isWarning: ({ context }) => context.status === 'warning',
-    statusChanged: ({ context, event }) => 'status' in event && event.status !== context.status,
-    criticalTooLong: ({ context: { definition, sinceMs }, event }) =>
+    statusChanged: ({ context, event }) =>
+      'status' in event && (event.status !== context.status || event.isBlind !== context.isBlind),
+    criticalTooLong: ({ context: { definition, isBlind, sinceMs }, event }) =>
       event.type === 'sweep.due' &&
-      !event.isRefused &&
+      !isBlind &&
       definition.serviceId !== '' &&
       definition.deregisterServiceAfterMs > 0 &&
       event.nowMs - sinceMs >= definition.deregisterServiceAfterMs,
@@ -137,7 +139,7 @@ const takeDefinition = s.assign(({ context, event }) =>
 
 const takeStatus = s.assign(({ event }) =>
   event.type === 'result.stored'
-    ? { status: event.status, output: event.output, sinceMs: event.nowMs }
+    ? { status: event.status, output: event.output, isBlind: event.isBlind, sinceMs: event.nowMs }
     : {},
 );
 
@@ -212,8 +214,8 @@ export const checkMachine = s.createMachine({
     'Runs one health check of this agent, and deregisters its service if the check stays critical for too long.',
   options: { maxIterations: 1000 },
   context: ({ input }) => {
-    const { node, status, output, nowMs } = input;
-    return { node, status, output, sinceMs: nowMs, ...unprobed(input, status) };
+    const { node, status, output, isBlind, nowMs } = input;
+    return { node, status, output, isBlind, sinceMs: nowMs, ...unprobed(input, status) };
   },
   type: 'parallel',
   states: {

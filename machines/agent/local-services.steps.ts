@@ -32,6 +32,7 @@ import {
   type LocalState,
   portForSidecar,
   restoredState,
+  startsBlind,
   withAliasVerdict,
   withCentral,
   withCheck,
@@ -153,7 +154,12 @@ export function startingState({
   for (const service of restored.services.values()) state = withService(state, service, [], 'keep');
   for (const { definition, check, verdict } of restored.checks.values()) {
     state = withResults(withCheck(state, definition), [
-      { id: definition.id, status: check.Status, output: check.Output },
+      {
+        id: definition.id,
+        status: check.Status,
+        output: check.Output,
+        isBlind: startsBlind(definition),
+      },
     ]);
     if (verdict !== undefined) state = withAliasVerdict(state, definition.id, verdict);
   }
@@ -239,9 +245,11 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
       return withResults(state, shown(context, event.results));
     case 'central.changed':
       return withCentral(state, event.id, event.settings);
-    case 'alias.judged':
-      if (event.isUnconfirmed && state.checks.get(event.id)?.local?.verdict) return state;
+    case 'alias.judged': {
+      const known = state.checks.get(event.id)?.local?.verdict;
+      if (event.isUnconfirmed && known?.service === event.verdict.service) return state;
       return withAliasVerdict(state, event.id, event.verdict);
+    }
     case 'outputs.due':
       return withDueOutputs(state);
     case 'remote.read':

@@ -338,6 +338,7 @@ function startLocalServices(world: World, rpc: RpcCaller, tokens: AgentTokens) {
     world,
     tls,
     rpc,
+    tokens,
     datacenter: DATACENTER,
     settings: CHECKS,
     post,

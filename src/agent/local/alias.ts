@@ -39,26 +39,28 @@ export interface ForeignAlias {
 interface AliasState {
   readonly status: string;
   readonly output: string;
+  readonly isBlind?: LocalCheck['isBlind'];
 }
 
 /** A check of this agent, with the token that has registered it, and its place among all checks. */
 interface Watched {
   readonly id: string;
   readonly check: HealthCheck;
+  readonly isBlind: LocalCheck['isBlind'];
   readonly token: string;
   readonly place: number;
 }
 
 /**
  * The states of the aliases for this node and its services. An alias ignores its own state. One that
- * still waits for the verdict on its token has no result, and so keeps the state that it has.
+ * still waits for the verdict on its token keeps its status and output.
  */
 export function aliasResults(aliased: Aliased): readonly (AliasState & { readonly id: string })[] {
   const results: (AliasState & { readonly id: string })[] = [];
   let worst: ReadonlyMap<string, readonly Watched[]> | undefined;
   for (const [id, { local, token }] of aliased.checks) {
     if (local === null) continue;
-    const { definition, verdict } = local;
+    const { check, definition, verdict } = local;
     const targetId = localTarget(definition, aliased.node);
     if (targetId === null) continue;
     const target = aliased.services.get(targetId)?.local;
@@ -69,7 +71,10 @@ export function aliasResults(aliased: Aliased): readonly (AliasState & { readonl
       continue;
     }
     if (target && isForeign(definition, owner, target)) {
-      if (!isAbout(verdict, target)) continue;
+      if (!isAbout(verdict, target)) {
+        results.push({ id, status: check.Status, output: check.Output, isBlind: true });
+        continue;
+      }
       if (!verdict.mayRead) {
         results.push({ id, ...refusedState(targetId) });
         continue;
@@ -80,7 +85,10 @@ export function aliasResults(aliased: Aliased): readonly (AliasState & { readonl
       .filter((one) => one.id !== id)
       .sort(worstFirst);
     const isOpen = bad === undefined || mayRepeat(bad, token, owner);
-    results.push({ id, ...(isOpen ? stateBy(bad?.check) : stateWithoutOutput(bad.check)) });
+    const state = isOpen ? stateBy(bad?.check) : stateWithoutOutput(bad.check);
+    // What a blind alias reports is no better known to an alias behind it.
+    const isBlind = state.status === 'critical' ? bad?.isBlind : undefined;
+    results.push({ id, ...state, isBlind });
   }
   return results;
 }
@@ -138,11 +146,11 @@ function worstByService({ checks }: Aliased): ReadonlyMap<string, readonly Watch
   let place = 0;
   for (const [id, { local, token }] of checks) {
     if (local === null) continue;
-    const { check } = local;
+    const { check, isBlind } = local;
     const known = worst.get(check.ServiceID) ?? [];
     worst.set(
       check.ServiceID,
-      [...known, { id, check, token, place }].sort(worstFirst).slice(0, 2),
+      [...known, { id, check, isBlind, token, place }].sort(worstFirst).slice(0, 2),
     );
     place += 1;
   }
@@ -206,7 +214,7 @@ function refusedState(serviceId: string): AliasState {
   const output =
     `The token of this check may not read the service with the ID ${JSON.stringify(shortName(serviceId))}. ` +
     'Give it service:read on that service, or register the check with another token.';
-  return { status: 'critical', output };
+  return { status: 'critical', output, isBlind: true };
 }
 
 function stateWithoutOutput(check: HealthCheck): AliasState {

@@ -168,6 +168,8 @@ export interface LocalCheck {
   readonly definition: CheckDefinition;
   /** The check passes only because the last connection was accepted, and tries no new one. */
   readonly isAssumed?: true | undefined;
+  /** The check is an alias that cannot see what it follows, so its status says nothing about its service. */
+  readonly isBlind?: true | undefined;
   /** For an alias of another service: whether its token could read that service at the last lookup. */
   readonly verdict?: AliasVerdict | undefined;
 }

@@ -119,6 +119,7 @@ export interface CheckResult {
   readonly status: string;
   readonly output: string;
   readonly isAssumed?: LocalCheck['isAssumed'];
+  readonly isBlind?: LocalCheck['isBlind'];
 }
 
 /** Adds or replaces a service and its sidecar. A port for the sidecar must be available. */
@@ -241,7 +242,13 @@ function entryOf(state: LocalState, definition: CheckDefinition): CheckEntry {
   });
   const token = definition.token || (state.services.get(definition.serviceId)?.token ?? '');
   const isAssumed = keeps ? before.isAssumed : undefined;
-  return { local: { check, definition, isAssumed }, sync: 'pending', token };
+  const isBlind = startsBlind(definition);
+  return { local: { check, definition, isAssumed, isBlind }, sync: 'pending', token };
+}
+
+/** An alias has seen nothing before its first result. */
+export function startsBlind({ run }: CheckDefinition): LocalCheck['isBlind'] {
+  return run.kind === 'alias' || undefined;
 }
 
 export function withoutCheck(state: LocalState, id: string): LocalState {
@@ -264,19 +271,20 @@ export function withResults(state: LocalState, results: readonly CheckResult[]):
 
 function withOwnResults(state: LocalState, results: readonly CheckResult[]): LocalState {
   let checks: MapDraft<string, CheckEntry> | undefined;
-  for (const { id, status, output, isAssumed } of results) {
+  for (const { id, status, output, isAssumed, isBlind } of results) {
     const entry = (checks ?? state.checks).get(id);
     const local = entry?.local;
     if (entry === undefined || local === null || local === undefined) continue;
     const { check } = local;
-    if (check.Status === status && check.Output === output && local.isAssumed === isAssumed)
-      continue;
+    const looksSame = check.Status === status && check.Output === output;
+    if (looksSame && local.isAssumed === isAssumed && local.isBlind === isBlind) continue;
     checks ??= LayeredMap.over(state.checks);
     const onlyOutput = check.Status === status && entry.sync !== 'pending';
+    const changed = onlyOutput ? 'output waits' : 'pending';
     checks.set(id, {
       ...entry,
-      local: { ...local, check: { ...check, Status: status, Output: output }, isAssumed },
-      sync: onlyOutput ? 'output waits' : 'pending',
+      local: { ...local, check: { ...check, Status: status, Output: output }, isAssumed, isBlind },
+      sync: looksSame ? entry.sync : changed,
     });
   }
   return checks === undefined ? state : { ...state, checks };

@@ -111,6 +111,40 @@ it('a refused alias does not deregister its service', async () => {
   expect(await aliasAfter(OUTAGE_MS)).toMatchObject(REFUSED);
 });
 
+it('an alias behind a refused one does not deregister its service', async () => {
+  await registerAlias(WRITES_WEB);
+  await registerTarget('db');
+  const Check = { ...WEB.Check, CheckID: 'behind', AliasService: 'web' };
+  await call('PUT agent/service/register', { Name: 'front', Check });
+  await agent.simulation.run(OUTAGE_MS);
+  expect(await call('GET agent/checks')).toMatchObject({ behind: { Status: 'critical' } });
+});
+
+it('the time of a refusal does not count toward a deregistration', async () => {
+  const { changeRules } = await registerAlias(WRITES_WEB);
+  await registerTarget('db');
+  await agent.simulation.run(OUTAGE_MS);
+  await call('PUT agent/check/fail/up');
+  await changeRules(READS_DB);
+  expect(await aliasAfter(55_000)).toMatchObject({ Status: 'critical' });
+  expect(await aliasAfter(OUTAGE_MS)).toBeUndefined();
+});
+
+it('an alias that was refused deregisters its service when its target is gone', async () => {
+  await registerAlias(WRITES_WEB);
+  await registerTarget('db');
+  expect(await aliasAfter()).toMatchObject(REFUSED);
+  await call('PUT agent/service/deregister/db-1');
+  expect(await aliasAfter(OUTAGE_MS)).toBeUndefined();
+});
+
+it('an alias that gets no verdict on a later service does not deregister its own', async () => {
+  const { deleteToken } = await registerAlias(READS_DB);
+  await deleteToken();
+  await registerTarget('db');
+  expect(await aliasAfter(OUTAGE_MS)).toMatchObject({ Status: 'critical' });
+});
+
 it('a restart that loses the default token keeps the service, whose alias recovers with that token', async () => {
   const { secret } = await registerAlias(READS_DB, 'default');
   await registerTarget('db');
@@ -129,11 +163,10 @@ it('the deletion of its token does not let an alias deregister its service', asy
   expect(await aliasAfter(OUTAGE_MS)).toMatchObject({ Status: 'warning' });
 });
 
-it.each([
-  ['a permission', 'extend-cache', READS_DB, { Status: 'warning' }],
-  ['a refusal', 'extend-cache', WRITES_WEB, REFUSED],
-  ['a refusal', 'allow', WRITES_WEB, REFUSED],
-])('a client without a server keeps %s, with down_policy %s', async (_, down, Rules, expected) => {
+const DB = { ID: 'db-1', Name: 'db', Check: { TTL: '1h', Status: 'warning' } };
+
+/** Starts a client agent, on which `web` has an alias of `db-1`, with a token that has these rules. */
+async function startClient(down: string, Rules: string) {
   const { simulation } = agent;
   const { world } = simulation.host({ name: 'two', addresses: ['10.0.0.2'] });
   const settings = `node_name = "two"
@@ -145,21 +178,53 @@ it.each([
   const start = () => simulation.settle(startSimulatedAgent(world, silentLog, [settings]));
   const { ID } = await call('PUT acl/policy', { Name: 'web', Rules });
   const { SecretID } = await call('PUT acl/token', { Policies: [{ ID }] });
-  const first = await start();
+  let running = await start();
+  const stop = () => simulation.settle(running.root.shutdown());
+  const register = (body: unknown, token: string) =>
+    simulation.settle(answerOf(running, 'PUT', '/v1/agent/service/register', { body, token }));
   await simulation.run(5_000);
-  const db = { ID: 'db-1', Name: 'db', Check: { TTL: '1h', Status: 'warning' } };
-  for (const [body, token] of [
-    [WEB, SecretID],
-    [db, ROOT],
-  ]) {
-    await simulation.settle(answerOf(first, 'PUT', '/v1/agent/service/register', { body, token }));
-  }
+  await register(WEB, SecretID);
+  await register(DB, ROOT);
   await simulation.run(1_000);
-  await simulation.settle(first.root.shutdown());
+  return {
+    register,
+    stop,
+    async restartWithoutServer() {
+      await stop();
+      simulation.network.partition('one', 'two');
+      running = await start();
+    },
+    async aliasAfter(ms: number) {
+      await simulation.run(ms);
+      return running.context.local.view().checks.get('alias')?.check;
+    },
+  };
+}
 
-  simulation.network.partition('one', 'two');
-  const second = await start();
-  await simulation.run(OUTAGE_MS);
-  expect(second.context.local.view().checks.get('alias')?.check).toMatchObject(expected);
-  await simulation.settle(second.root.shutdown());
+it.each([
+  ['a permission', 'extend-cache', READS_DB, { Status: 'warning' }],
+  ['a refusal', 'extend-cache', WRITES_WEB, REFUSED],
+  ['a refusal', 'allow', WRITES_WEB, REFUSED],
+])('a client without a server keeps %s, with down_policy %s', async (_, down, rules, expected) => {
+  const client = await startClient(down, rules);
+  await client.restartWithoutServer();
+  expect(await client.aliasAfter(OUTAGE_MS)).toMatchObject(expected);
+  await client.stop();
+});
+
+it('down_policy allow decides about a service that returns under another name', async () => {
+  const client = await startClient('allow', READS_DB);
+  await client.restartWithoutServer();
+  const Check = { ...DB.Check, CheckID: 'new', Status: 'critical' };
+  await client.register({ ...DB, Name: 'db2', Check }, ROOT);
+  expect(await client.aliasAfter(40_000)).toMatchObject({ Status: 'critical' });
+  await client.stop();
+});
+
+it('a refusal ends when the servers have no ACLs any more', async () => {
+  const client = await startClient('extend-cache', WRITES_WEB);
+  expect(await client.aliasAfter(0)).toMatchObject(REFUSED);
+  await agent.restart('acl { enabled = false }');
+  expect(await client.aliasAfter(OUTAGE_MS)).toMatchObject({ Status: 'warning' });
+  await client.stop();
 });

@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { createActor, fromCallback } from 'xstate';
 import { CheckPool } from '../../../actors/agent/check.ts';
+import { AgentTokens } from '../../../src/acl/agent-tokens.ts';
 import type {
   CheckDefinition,
   CheckRun,
@@ -53,6 +54,7 @@ function start(definition: CheckDefinition) {
     parent: createActor(fromCallback(() => {})).start(),
     rpc: callerBy(() => Promise.reject(new Error('no servers'))),
     datacenter: 'dc1',
+    tokens: new AgentTokens('n1', 'allow'),
     tls: async () => ({ caPem: [] }),
     settings: { outputBytesMax: 4096 },
     withdraw: () => {},

@@ -1,6 +1,7 @@
 /** Goal: an alias check of another node follows the catalog, and reports when it cannot. */
 
 import { expect, it } from 'vitest';
+import { AgentTokens } from '../../../src/acl/agent-tokens.ts';
 import { followRemoteAlias } from '../../../src/agent/checks/probes/remote-alias.ts';
 import { checkRegistrationInput } from '../../../src/agent/local/bodies.ts';
 import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
@@ -41,7 +42,8 @@ async function follow(states: readonly ({ checks: object[]; services: string[] }
   };
   const rpc = { call } as unknown as RpcCaller;
   const report = (reported: readonly CheckResult[]) => void results.push(...reported);
-  const deps = { rpc, clock: IMPATIENT, datacenter: 'dc1', report };
+  const tokens = new AgentTokens('n1', 'deny');
+  const deps = { rpc, tokens, clock: IMPATIENT, datacenter: 'dc1', report };
   await followRemoteAlias(deps, checkDefinition(described, own), alias, stop.signal);
   return results.map(({ status, output }) => `${status}: ${output}`);
 }

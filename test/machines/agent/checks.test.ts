@@ -21,9 +21,11 @@ const defined = (run: CheckRun) => ({
 });
 
 it('reaches every state and transition of a check', () => {
+  const stored = { status: 'critical', output: '', isBlind: false, nowMs: 0 };
   const events: readonly CheckEvent[] = [
     ...RUNS.map((run) => ({ type: 'check.redefined', ...defined(run) }) as const),
-    ...STATUSES.map((status) => ({ type: 'result.stored', status, output: '', nowMs: 0 }) as const),
+    ...STATUSES.map((status) => ({ type: 'result.stored', ...stored, status }) as const),
+    { type: 'result.stored', ...stored, isBlind: true },
     ...STATUSES.map(
       (status) => ({ type: 'probe.finished', result: { status, output: '' } }) as const,
     ),
@@ -33,14 +35,13 @@ it('reaches every state and transition of a check', () => {
     { type: 'call.failed' },
     { type: 'sweep.due', nowMs: 60_000 },
   ];
-  const stored = { node: 'n1', status: 'critical', output: '', nowMs: 0 };
   modelTest(checkMachine, {
-    inputs: RUNS.map((run) => ({ ...defined(run), ...stored })),
-    key: ({ failing }: CheckContext) => failing,
+    inputs: RUNS.map((run) => ({ ...defined(run), ...stored, node: 'n1' })),
+    key: ({ failing, isBlind }: CheckContext) => `${failing} ${isBlind}`,
     events,
     invariant: ({ snapshot, effects }) => {
       if (!effects.some(({ type }) => type === 'deregisterService')) return;
-      expect(snapshot.context.status).toBe('critical');
+      expect(snapshot.context).toMatchObject({ status: 'critical', isBlind: false });
     },
   });
 });

@@ -43,8 +43,8 @@ export interface AclAgent {
   readonly log: MemoryLog;
   readonly running: RunningAgent;
   ask(method: string, target: string, asked?: RequestOptions): Promise<Answered>;
-  /** Stops it and starts it again with the same disk. */
-  restart(): Promise<void>;
+  /** Stops it and starts it again with the same disk. `changes` is configuration for this start. */
+  restart(changes?: string): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -53,8 +53,10 @@ export async function startAclAgent(more = ''): Promise<AclAgent> {
   const simulation = createSimulation({ seed: 1 });
   const { world } = simulation.host({ name: 'one', addresses: ['10.0.0.1'] });
   const log = createMemoryLog();
-  const start = async (): Promise<RunningAgent> => {
-    const agent = await simulation.settle(startSimulatedAgent(world, log, [CONFIG, more]));
+  const start = async (...changes: readonly string[]): Promise<RunningAgent> => {
+    const agent = await simulation.settle(
+      startSimulatedAgent(world, log, [CONFIG, more, ...changes]),
+    );
     await simulation.run(5_000);
     return agent;
   };
@@ -70,9 +72,9 @@ export async function startAclAgent(more = ''): Promise<AclAgent> {
     },
     ask: (method, target, asked = {}) =>
       simulation.settle(answerOf(running, method, target, asked)),
-    async restart() {
+    async restart(changes = '') {
       await stop();
-      running = await start();
+      running = await start(changes);
     },
     stop,
   };
