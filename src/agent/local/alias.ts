@@ -66,8 +66,7 @@ export function aliasResults(aliased: Aliased): readonly (AliasState & { readonl
     const target = aliased.services.get(targetId)?.local;
     const owner = aliased.services.get(definition.serviceId)?.local;
     if (targetId !== '' && !target) {
-      const output = `Service ${targetId} could not be found on node `;
-      results.push({ id, status: 'critical', output });
+      results.push({ id, ...missingState({ node: '', service: targetId }) });
       continue;
     }
     if (target && isForeign(definition, owner, target)) {
@@ -183,16 +182,23 @@ function mayRepeat(
   return owner ? standsFor(owner, ServiceName) : false;
 }
 
-/** The state of an alias for a service of another node, from the checks that its token may read. */
-export function remoteAliasResult(
-  { node, service }: { readonly node: string; readonly service: string },
-  checks: readonly HealthCheck[],
-  services: ReadonlySet<string>,
-): AliasState {
-  if (service !== '' && !services.has(service)) {
-    const output = `Service ${service} could not be found on node ${node}`;
-    return { status: 'critical', output };
-  }
+/** The state of an alias whose service, or without one its node, is not there. */
+export function missingState({
+  node,
+  service,
+}: {
+  readonly node: string;
+  readonly service: string;
+}): AliasState {
+  const output =
+    service === ''
+      ? `Node ${node} could not be found`
+      : `Service ${service} could not be found on node ${node}`;
+  return { status: 'critical', output };
+}
+
+/** The state of an alias for another node, or its `service`, from the checks that its token may read. */
+export function remoteAliasResult(service: string, checks: readonly HealthCheck[]): AliasState {
   const watched = checks.filter(({ ServiceID }) => ServiceID === '' || ServiceID === service);
   const worst = watched.reduce<HealthCheck | undefined>(
     (bad, check) => (bad === undefined || severity(check) > severity(bad) ? check : bad),

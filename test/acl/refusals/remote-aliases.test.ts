@@ -8,6 +8,7 @@ const READS_NODE = `${WRITES_WEB}\nnode "far" { policy = "read" }`;
 const READS_DB = `${READS_NODE}\nservice "db" { policy = "read" }`;
 const SEEN = { Status: 'warning', Output: 'Aliased check "up" failing: secret' };
 const HIDDEN = { Status: 'critical', Output: expect.stringContaining('Give it node:read') };
+const NO_NODE = { Status: 'critical', Output: 'Node gone could not be found' };
 /** Long enough for a change of rights to be noticed, and for a deregistration after that. */
 const LONG_MS = 240_000;
 
@@ -35,11 +36,11 @@ const registerTarget = (Status: string) =>
     Check: { Name: 'up', ServiceID: 'db-1', Status, Output: 'secret' },
   });
 
-async function registerAlias(Rules: string, how: 'named' | 'default' = 'named') {
+async function registerAlias(Rules: string, how: 'named' | 'default' = 'named', web: object = WEB) {
   const policy = await call('PUT acl/policy', { Name: 'web', Rules });
   const token = await call('PUT acl/token', { Policies: [{ ID: policy.ID }] });
   if (how === 'default') await call('PUT agent/token/default', { Token: token.SecretID });
-  await call('PUT agent/service/register', WEB, how === 'named' ? token.SecretID : '');
+  await call('PUT agent/service/register', web, how === 'named' ? token.SecretID : '');
   return { policy: `acl/policy/${policy.ID}`, token: `acl/token/${token.AccessorID}` };
 }
 
@@ -58,6 +59,18 @@ it.each([
   await registerAlias(rules, how);
   expect(await checkAfter(LONG_MS)).toMatchObject(expected);
 });
+
+it.each([
+  ['may read', 'far', READS_NODE, { Status: 'passing' }],
+  ['may not read', 'far', WRITES_WEB, HIDDEN],
+  ['would see', 'gone', `${WRITES_WEB}\nnode "gone" { policy = "read" }`, NO_NODE],
+])(
+  'an alias of a whole node, whose token %s the node %s',
+  async (_, AliasNode, rules, expected) => {
+    await registerAlias(rules, 'named', { Name: 'web', Check: { CheckID: 'alias', AliasNode } });
+    expect(await checkAfter(1_000)).toMatchObject(expected);
+  },
+);
 
 it('an alias in a file reads with the token of the agent', async () => {
   expect(await checkAfter(1_000, 'of-file')).toMatchObject(SEEN);

@@ -111,7 +111,7 @@ it('the outputs of aliases that follow each other stop growing', () => {
 
 it('an alias of another node repeats only the beginning of a long output', () => {
   const check = HealthCheck.of({ Name: 'up', Status: 'critical', Output: 'x'.repeat(1_000_000) });
-  const { output } = remoteAliasResult({ node: 'n2', service: '' }, [check], new Set());
+  const { output } = remoteAliasResult('', [check]);
   expect(output).toBe(`Aliased check "up" failing: ${'x'.repeat(4_096)}… (1000000 characters)`);
 });
 

@@ -12,13 +12,13 @@ import { CATALOG_NODE_SERVICE_LIST } from '../../../rpc/methods/catalog.ts';
 import { HEALTH_NODE_CHECKS } from '../../../rpc/methods/health.ts';
 import { followQuery } from '../../../world/follow-query.ts';
 import type { Clock } from '../../../world/world.ts';
-import { remoteAliasResult } from '../../local/alias.ts';
+import { missingState, remoteAliasResult } from '../../local/alias.ts';
 import type { CheckDefinition, CheckRun } from '../../local/definitions.ts';
 import type { CheckResult } from '../../local/state.ts';
 
 /** A server answers after this time even if nothing has changed. */
 const WAIT_NS = 60e9;
-/** The same while the service is missing, so that a withdrawn right is known before it deregisters anything. */
+/** The same while the target is missing, so that a withdrawn right is known before it deregisters anything. */
 const MISSING_WAIT_NS = 10e9;
 /** Any server may answer whose data is not older than this. */
 const STALE_NS = 15e9;
@@ -26,7 +26,7 @@ const RETRY_MS = 1_000;
 const RETRY_MAX_MS = 60_000;
 
 const MAY_BE_HIDDEN =
-  'The token of this check may not see it. Give it node:read on that node and service:read on that service.';
+  'The token of this check may not see it. Give it node:read on that node, and service:read on a service that it follows.';
 
 export interface AliasDeps {
   /** It must add no token of the agent to a request that has none. */
@@ -53,7 +53,8 @@ export function followRemoteAlias(
   const wouldSee = async (secret: string): Promise<boolean> => {
     const rights = await rightsOf?.(secret);
     if (rights === undefined) return true;
-    return rights.allows('node:read', alias.node) && rights.allows('service:read', name);
+    if (!rights.allows('node:read', alias.node)) return false;
+    return alias.service === '' || rights.allows('service:read', name);
   };
   return followQuery<number>(clock, signal, {
     retryMs: [RETRY_MS, RETRY_MAX_MS],
@@ -70,11 +71,12 @@ export function followRemoteAlias(
       const services = [...(list.NodeServices.Services ?? [])];
       const target = services.find(({ ID }) => ID === alias.service);
       name = target?.Service ?? name;
-      isMissing = alias.service !== '' && target === undefined;
+      isMissing = alias.service === '' ? !list.NodeServices.Node : target === undefined;
       const mayBeHidden = isMissing && !(await wouldSee(Token));
       signal.throwIfAborted();
-      const ids = new Set(services.map(({ ID }) => ID));
-      const { status, output } = remoteAliasResult(alias, [...(known.HealthChecks ?? [])], ids);
+      const { status, output } = isMissing
+        ? missingState(alias)
+        : remoteAliasResult(alias.service, [...(known.HealthChecks ?? [])]);
       if (mayBeHidden)
         report([{ id, status, output: `${output}. ${MAY_BE_HIDDEN}`, isBlind: true }]);
       else report([{ id, status, output }]);
