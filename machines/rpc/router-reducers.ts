@@ -245,10 +245,29 @@ function finishPings(
 }
 
 /** A remote datacenter keeps its order: another first server would need a new connection. */
-export function shuffleLocal(context: RouterContext): RouterContext {
+function shuffleLocal(context: RouterContext): RouterContext {
   const { datacenter, orders } = context;
   const { nodes, random } = shuffled(orders[datacenter] ?? [], context.random);
-  return { ...context, orders: { ...orders, [datacenter]: nodes }, random: nextRandom(random) };
+  const changed = {
+    ...context,
+    orders: { ...orders, [datacenter]: nodes },
+    random: nextRandom(random),
+  };
+  return { ...changed, ...viewOf(changed) };
+}
+
+/** The servers that a client agent pings in search of its next one, in a random order. */
+export function rebalanceTargets(context: RouterContext): readonly PingTarget[] {
+  return pingTargets(shuffleLocal(context));
+}
+
+/**
+ * A client agent keeps its server until another one has answered. Gossip reaches a server through
+ * others, so it lists as alive one that a firewall hides from this agent.
+ */
+export function rebalanced(context: RouterContext): RouterContext {
+  const changed = shuffleLocal(context);
+  return context.role === 'client' ? { ...context, random: changed.random } : changed;
 }
 
 /** The time comes last: callers would retry an error that ends with `EOF`. */
@@ -312,7 +331,7 @@ export function reduce(context: RouterContext, event: RouterEvent): RouterContex
 }
 
 /** The servers to ping: a client agent pings the local ones. */
-export function pingTargets(context: RouterContext): readonly PingTarget[] {
+function pingTargets(context: RouterContext): readonly PingTarget[] {
   return context.view.datacenters
     .filter(({ name }) => name === context.datacenter && context.role === 'client')
     .filter(({ servers }) => servers.length > 0)

@@ -2,10 +2,10 @@
  * Knows the servers of each datacenter, the order in which they are tried, and the local leader.
  *
  * Gossip and raft report the servers; failed calls change the order. Every two to three minutes the
- * order of the local servers is shuffled, and a client agent pings the first (`Status.Ping`). A
- * leader that gossip does not list as alive is pinged, and is called once it answers. Links report
- * which remote datacenters are down, and which of their servers answer. The result is published as
- * one view, which callers read synchronously for each call.
+ * order of the local servers is shuffled; a client agent pings them in that order (`Status.Ping`), and
+ * moves to the first that answers. A leader that gossip does not list as alive is pinged, and is called
+ * once it answers. Links report which remote datacenters are down, and which of their servers answer.
+ * The result is published as one view, which callers read synchronously for each call.
  */
 
 import { setup } from 'xstate';
@@ -21,10 +21,10 @@ import type {
 import {
   doubtfulTargets,
   hasDoubts,
-  pingTargets,
+  rebalanced,
+  rebalanceTargets,
   reduce,
   sameLeadership,
-  shuffleLocal,
   viewOf,
 } from './router-reducers.ts';
 
@@ -76,10 +76,7 @@ const absorb = s.assign(({ context, event }) => {
   const changed = reduce(context, event);
   return { ...changed, ...viewOf(changed) };
 });
-const shuffle = s.assign(({ context }) => {
-  const changed = shuffleLocal(context);
-  return { ...changed, ...viewOf(changed) };
-});
+const shuffle = s.assign(({ context }) => rebalanced(context));
 const publish = {
   type: 'publish',
   params: ({ context }: { readonly context: RouterContext }) => ({ view: context.view }),
@@ -153,15 +150,15 @@ export const rpcRouterMachine = s.createMachine({
               target: 'settled',
               reenter: true,
               actions: [
-                shuffle,
-                publish,
                 {
                   type: 'ping',
                   params: ({ context }) => ({
                     round: 'rebalance' as const,
-                    targets: pingTargets(context),
+                    targets: rebalanceTargets(context),
                   }),
                 },
+                shuffle,
+                publish,
               ],
             },
           },

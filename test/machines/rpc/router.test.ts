@@ -294,6 +294,25 @@ describe('the RPC router', () => {
     expect(later.effects.map((effect) => effect.type)).not.toContain('publish');
   });
 
+  it('on a client agent, pings each server first in some round, and moves only after an answer', () => {
+    const stepper = createStepper(rpcRouterMachine);
+    let { snapshot } = stepper.start({ ...INPUT, role: 'client' });
+    const servers = ['x', 'y', 'z'].map((name) => member(name, 'dc1'));
+    snapshot = stepper.next(snapshot, lan(...servers)).snapshot;
+    const tried = new Set<string>();
+    for (let rounds = 0; rounds < 20; rounds += 1) {
+      const round = stepper.next(snapshot, rebalance);
+      expect(round.snapshot.context.view).toEqual(snapshot.context.view);
+      const ping = round.effects.find(({ type }) => type === 'ping');
+      const { targets } = (ping?.params ?? {}) as { readonly targets: readonly PingTarget[] };
+      const first = targets[0]?.servers[0]?.node ?? '';
+      tried.add(first);
+      snapshot = stepper.next(round.snapshot, pinged('rebalance', first)).snapshot;
+      expect(nodesOf(snapshot.context.view, 'dc1')[0]).toBe(first);
+    }
+    expect([...tried].sort()).toEqual(['x', 'y', 'z']);
+  });
+
   it('on a client agent, marks the servers offline when none answered, until one does', () => {
     const stepper = createStepper(rpcRouterMachine);
     let { snapshot } = stepper.start({ ...INPUT, role: 'client' });
