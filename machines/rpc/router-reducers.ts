@@ -60,18 +60,28 @@ function shuffled(
   return { nodes: result, random };
 }
 
+/**
+ * A client agent leaves a server that answers only for another one that has answered. Gossip
+ * reaches a server through others, so it lists as alive one that a firewall hides from this agent.
+ */
+function keepsServer({ role, healths }: RouterContext, datacenter: string): boolean {
+  return role === 'client' && healths[datacenter]?.health === 'reachable';
+}
+
 /** Keeps the order of known servers and inserts new ones at random positions. */
 function mergeOrder(
   known: readonly string[],
   present: readonly string[],
   state: number,
+  keepsFirst: boolean,
 ): { readonly nodes: readonly string[]; readonly random: number } {
   const nodes = known.filter((node) => present.includes(node));
+  const from = keepsFirst && nodes.length > 0 ? 1 : 0;
   let random = state;
   for (const node of present) {
     if (nodes.includes(node)) continue;
     random = nextRandom(random);
-    nodes.splice(random % (nodes.length + 1), 0, node);
+    nodes.splice(from + (random % (nodes.length + 1 - from)), 0, node);
   }
   return { nodes, random };
 }
@@ -174,9 +184,10 @@ export function viewOf(
   for (const name of names) {
     const servers = byDatacenter.get(name) as Servers;
     const present = candidates(context, name, servers);
-    const merged = mergeOrder(context.orders[name] ?? [], namesOf(present), random);
+    const known = context.orders[name] ?? [];
+    const merged = mergeOrder(known, namesOf(present), random, keepsServer(context, name));
     random = merged.random;
-    const before = context.view.datacenters.find((known) => known.name === name);
+    const before = context.view.datacenters.find((earlier) => earlier.name === name);
     // While the statuses are unchanged, failed calls decide the order: an alive server may be
     // unreachable.
     const order = sameStatuses(before, servers) ? merged.nodes : aliveFirst(merged.nodes, servers);
@@ -261,10 +272,7 @@ export function rebalanceTargets(context: RouterContext): readonly PingTarget[] 
   return pingTargets(shuffleLocal(context));
 }
 
-/**
- * A client agent keeps its server until another one has answered. Gossip reaches a server through
- * others, so it lists as alive one that a firewall hides from this agent.
- */
+/** A client agent keeps its order for now: the answer to its pings decides where it moves. */
 export function rebalanced(context: RouterContext): RouterContext {
   const changed = shuffleLocal(context);
   return context.role === 'client' ? { ...context, random: changed.random } : changed;

@@ -313,6 +313,32 @@ describe('the RPC router', () => {
     expect([...tried].sort()).toEqual(['x', 'y', 'z']);
   });
 
+  describe('on a client agent, when servers join or return', () => {
+    const [x, y, z] = [member('x', 'dc1'), member('y', 'dc1'), member('z', 'dc1')];
+
+    /** The servers that fifty agents with different seeds call after the same events. */
+    function calledAfter(...events: readonly RouterEvent[]): readonly (string | undefined)[] {
+      const stepper = createStepper(rpcRouterMachine);
+      const called = Array.from({ length: 50 }, (_, seed) => {
+        let { snapshot } = stepper.start({ ...INPUT, role: 'client', seed });
+        for (const event of events) snapshot = stepper.next(snapshot, event).snapshot;
+        return nodesOf(snapshot.context.view, 'dc1')[0];
+      });
+      return [...new Set(called)].sort();
+    }
+
+    it('stays with a server that has answered', () => {
+      const withFailed = lan(x, member('y', 'dc1', 'failed'));
+      const success: RouterEvent = { type: 'call.succeeded', datacenter: 'dc1' };
+      expect(calledAfter(withFailed, success, lan(x, y, z))).toEqual(['x']);
+      expect(calledAfter(withFailed, pinged('rebalance', 'x'), lan(x, y, z))).toEqual(['x']);
+    });
+
+    it('takes any of them if no server has answered', () => {
+      expect(calledAfter(lan(x), lan(x, y), lan(x, y, z))).toEqual(['x', 'y', 'z']);
+    });
+  });
+
   it('on a client agent, marks the servers offline when none answered, until one does', () => {
     const stepper = createStepper(rpcRouterMachine);
     let { snapshot } = stepper.start({ ...INPUT, role: 'client' });
