@@ -3,21 +3,28 @@
  * for 2,000 characters. Compiling it to find out would take too long.
  */
 
+const UNICODE_CLASS = /\\[pP](?:\{[^}]*\}?|.)/.source;
+const CHARACTER = /(?:\\(?:x\{[^}]*\}?|x..|[0-7]{1,3}|.)|.)/.source;
+/** What a class lists. A range may end at `[`, which then begins no named class. */
+const MEMBER = String.raw`(?:\[:\^?\w*:\]|\\[dDsSwW]|${UNICODE_CLASS}|${CHARACTER}(?:-(?!\])${CHARACTER})?)`;
+
 /**
- * One element of an expression.
+ * One element of an expression. It must end where the library's parser ends it: otherwise a large
+ * expression can pass for a small one.
  * Linear: what is not closed extends to the end of the text, so no search begins again.
  */
 const ELEMENT = new RegExp(
   [
-    /\\Q.*?(?:\\E|$)/, // Quoted text: counts as one, which is enough for an estimate.
-    /\\(?:[pPx]\{[^}]*\}?|[pP].|x..|.)/,
-    /\[\^?\]?(?:\\.|\[:\^?\w*:\]|[^\\\]])*\]?/,
-    /\((?:\?(?:P?<\w+>|[imsU-]*:?))?/,
-    /\{(?<least>\d+)(?:,(?<most>\d*))?\}/,
-    /./,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
+    /\\Q(?<quoted>.*?)(?:\\E|$)/.source,
+    /(?<flags>\(\?[imsU-]*\))/.source,
+    UNICODE_CLASS,
+    // Only the first member of a class can be `]`.
+    String.raw`\[\^?${MEMBER}?(?:(?!\])${MEMBER})*\]?`,
+    /\((?:\?(?:P?<\w+>|[imsU-]*:))?/.source,
+    // A number with a leading zero makes the braces plain text.
+    /\{(?<least>0|[1-9]\d*)(?:,(?<most>0|[1-9]\d*|))?\}/.source,
+    CHARACTER,
+  ].join('|'),
   'gsu',
 );
 /** Operators that change only how often the element before them matches. */
@@ -25,8 +32,34 @@ const SUFFIX = /^[*+?]$/;
 /** Elements that match no character. */
 const WITHOUT_SIZE = /^(?:[\^$|)*+?]|\\[AbBz])$/;
 
+interface Element {
+  readonly text: string;
+  /** For a count in `{}`, how many copies it makes of the element before it. */
+  readonly copies?: number;
+}
+
+/** Flags such as `(?i)` and empty quotes are no elements: a count after them repeats what precedes them. */
+function* elementsOf(expression: string): Iterable<Element> {
+  for (const { 0: text, groups = {} } of expression.matchAll(ELEMENT)) {
+    const { quoted, flags, least, most = '0' } = groups;
+    if (quoted !== undefined) {
+      // A letter stands for each quoted character, since none of them is an operator.
+      yield* Array.from(quoted, () => ({ text: 'x' }));
+    } else if (least !== undefined) {
+      yield { text, copies: Math.max(Number(least), Number(most || 1)) };
+    } else if (flags === undefined) {
+      yield { text };
+    }
+  }
+}
+
+/** Whether an element opens a group, or is a count in `{}`. */
+export function isStructure(element: string): boolean {
+  return /^(?:\(|\{\d)/.test(element);
+}
+
 function charactersOf(element: string): number {
-  return WITHOUT_SIZE.test(element) ? 0 : 1;
+  return isStructure(element) || WITHOUT_SIZE.test(element) ? 0 : 1;
 }
 
 /** The number of characters and classes, each as often as the expression repeats it. */
@@ -35,22 +68,22 @@ export function expandedSize(expression: string, sizeOf = charactersOf): number 
   const outside: number[] = [];
   let before = 0;
   let last = 0;
-  for (const { 0: element, groups } of expression.matchAll(ELEMENT)) {
-    if (groups?.['least'] !== undefined) {
-      const most = groups['most'] === '' ? 1 : Number(groups['most'] ?? 0);
-      last *= Math.max(Number(groups['least']), most);
-    } else if (element.startsWith('(')) {
+  for (const { text, copies } of elementsOf(expression)) {
+    if (copies !== undefined) {
+      last = last * copies + sizeOf(text);
+    } else if (text.startsWith('(')) {
       outside.push(before + last);
-      before = 0;
+      before = sizeOf(text);
       last = 0;
-    } else if (element === ')') {
-      last += before + sizeOf(element);
+    } else if (text === ')') {
+      // An empty group is an instruction that matches no character, as `^` is.
+      last = Math.max(before + last + sizeOf(text), sizeOf('^'));
       before = outside.pop() ?? 0;
-    } else if (SUFFIX.test(element)) {
-      last += sizeOf(element);
+    } else if (SUFFIX.test(text)) {
+      last += sizeOf(text);
     } else {
       before += last;
-      last = sizeOf(element);
+      last = sizeOf(text);
     }
   }
   return before + last;
@@ -85,9 +118,11 @@ export function estimateCompileWork(expression: string): number {
 }
 
 function countElements(expression: string): number {
-  // A group that captures has an instruction at each end.
-  const marked = expression.replace(/\((?!\?)|\(\?P?<\w{1,1024}>/g, '(..');
-  return expandedSize(marked, (element) => (element === ')' ? 0 : 1));
+  return expandedSize(expression, (element) => {
+    // A group that captures has an instruction at each end.
+    if (element.startsWith('(')) return element.endsWith(':') ? 0 : 2;
+    return element === ')' ? 0 : 1;
+  });
 }
 
 function countFoldedCharacters(expression: string): number {

@@ -14,6 +14,7 @@ import { re2 } from './re2.lazy.ts';
 const EXPRESSION_MAX = 1_024;
 /** Most instructions of the compiled program: each character of a text may pass through all. */
 const PROGRAM_MAX = 20_000;
+const TOO_LARGE = 'error parsing regexp: expression too large';
 
 /** A compiled expression. Not anchored, like Go's MatchString. */
 export interface Matcher {
@@ -71,16 +72,21 @@ function createPackedMatcher(program: PackedProgram, size: number): Matcher {
   };
 }
 
+/** Refuses an expression that would take long to compile, without compiling it; `null` for any other. */
+export function slowPatternFault(expression: string): string | null {
+  return expression.length > EXPRESSION_MAX || isSlowToCompile(expression) ? TOO_LARGE : null;
+}
+
 /** For an expression that anybody may send: it is also too large if compiling it would take long. */
 export function compileQuickPattern(expression: string): Pattern {
-  if (expression.length <= EXPRESSION_MAX && isSlowToCompile(expression)) throw tooLarge();
+  if (slowPatternFault(expression) !== null) throw tooLarge();
   return compilePattern(expression);
 }
 
-/** Like `compilePattern`, but returns `null` for an expression that is invalid or too large. */
+/** Like `compileQuickPattern`, but returns `null` for an expression that is invalid or too large. */
 export function patternOrNull(expression: string): Pattern | null {
   try {
-    return compilePattern(expression);
+    return compileQuickPattern(expression);
   } catch (error) {
     if (error instanceof PatternError) return null;
     throw error;
@@ -98,5 +104,5 @@ function compiledOf(expression: string): RE2JS {
 }
 
 function tooLarge(): PatternError {
-  return new PatternError('error parsing regexp: expression too large');
+  return new PatternError(TOO_LARGE);
 }

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { expect, test } from 'vitest';
 import { compilePattern, patternOrNull } from '../../src/model/pattern.ts';
-import { expandedSize } from '../../src/model/pattern-size.ts';
+import { estimateCompileWork, expandedSize } from '../../src/model/pattern-size.ts';
 import { collectGarbage } from '../support/garbage.ts';
 
 function matches(expression: string, text: string): boolean {
@@ -47,12 +47,26 @@ test('takes linear time where a backtracking engine would take exponential time'
 });
 
 test('refuses what would take long to compile, without compiling it', () => {
-  const large = [`(${'é'.repeat(1000)}){1000}`, `(${'[^b]'.repeat(250)}){0,1000}`];
+  const long = 'a.'.repeat(495);
+  const large = [
+    `(${'é'.repeat(1000)}){1000}`,
+    `(${'[^b]'.repeat(250)}){0,1000}`,
+    // A count passes over flags and over empty quotes.
+    `(${long})(?i){1000}`,
+    `(${long})\\Q\\E{1000}`,
+    `(\\Q${long}\\E){1000}`,
+    // With a leading zero it is text, and no count.
+    `((${long}){00}){1000}`,
+    // The second bracket ends a range, and begins no named class.
+    `[!-[:a:](${long}){1000}`,
+    // What matches no character takes instructions too.
+    ...['()', '(?:)', 'a{0}'].map((empty) => `(?:${empty.repeat(250)}){1000}`),
+  ];
   for (const source of [...large, 'a{1000}'.repeat(146)]) {
     collectGarbage();
     const started = process.cpuUsage();
     expect(patternOrNull(source)).toBeNull();
-    expect(process.cpuUsage(started).user).toBeLessThan(100_000);
+    expect(process.cpuUsage(started).user, source).toBeLessThan(100_000);
   }
   expect(matches('^[^\\]{}]{1000}$', 'a'.repeat(1000))).toBe(true);
 });
@@ -97,6 +111,30 @@ test('never takes an expression for larger than it is', () => {
   });
   expect(compiled.length).toBeGreaterThan(1_000);
   expect(compiled.filter(({ least, size }) => least > size)).toEqual([]);
+});
+
+test('never takes an expression for much smaller than it is', () => {
+  // Pieces in any order, so that each meets the library's parser where nobody expects it.
+  const piece = fc.constantFrom(
+    ...['a', '!', '-', '^', '|', '*', '?', '[', '[^', ']', '[!-', '[:alpha:]', '\\d', '\\x41'],
+    ...['\\', '\\Q', '\\E', '\\Q\\E', '\\b', '\\01', '(', ')', '()', '(?:', '(?:)', '(?i)', '(?)'],
+    ...['(?P<n>', '{', '}', '{0}', '{00}', '{1}', '{0,1}', '{0,00}', '{1,}'],
+  );
+  const pieces = fc.array(piece, { maxLength: 3 }).map((parts) => parts.join(''));
+  const expression = fc
+    .tuple(pieces, pieces, pieces, pieces, pieces)
+    .map(([a, b, c, d, e]) => `${a}(?:${b}(?:${c.repeat(12)})${d})${e}{30}`);
+  const compiled = fc.sample(expression, { numRuns: 6_000, seed: 1 }).flatMap((source) => {
+    try {
+      const size = RE2JS.compile(source).programSize();
+      return [{ source, work: estimateCompileWork(source), size }];
+    } catch {
+      return [];
+    }
+  });
+  expect(compiled.length).toBeGreaterThan(500);
+  // An optional repetition, and a `*` of what may be empty, add branches.
+  expect(compiled.filter(({ work, size }) => size > 3 * work)).toEqual([]);
 });
 
 test('rejects a class that is not closed without backtracking', { timeout: 30_000 }, () => {

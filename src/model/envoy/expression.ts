@@ -4,7 +4,7 @@
  */
 
 import { chargeCompilation } from '../pattern-budget.ts';
-import { expandedSize } from '../pattern-size.ts';
+import { expandedSize, isStructure } from '../pattern-size.ts';
 import { re2 } from '../re2.lazy.ts';
 import { shown, type Violation } from './values.ts';
 
@@ -25,7 +25,6 @@ const BYTE_MAX = 0xff;
 
 const ESCAPE =
   /\\(?:Q.*?(?:\\E|$)|[pP]\{\^?(?<name>[^}]*)\}|x\{(?<code>[^}]*)\}|(?<high>[4-7][0-7]{2})|.)/gs;
-const FLAGS = /\(\?[imsU-]*\)/g;
 const CATEGORY = /^(?:Any|[LMNPSZ][a-z]?|C[cfos]?)$/;
 /** Scripts that Unicode 15 lacks, which is the version of RE2's tables. */
 const UNKNOWN_SCRIPTS: ReadonlySet<string> = new Set([
@@ -47,13 +46,12 @@ export function expressionViolation(expression: string): Violation {
 
 function sizeFault(expression: string): string | null {
   if (expression.length > CHARACTERS_MAX) return `it has more than ${CHARACTERS_MAX} characters`;
-  // Groups of flags such as `(?i)` are removed first, since a repetition after one applies to what
-  // stands before it.
-  const size = expandedSize(expression.replace(FLAGS, ''), instructionsOf);
+  const size = expandedSize(expression, instructionsOf);
   return size > INSTRUCTIONS_MAX ? 'it is too large; use lower counts in {}' : null;
 }
 
 function instructionsOf(element: string): number {
+  if (isStructure(element)) return 0;
   const classes = /\\[pP]/.test(element) ? INSTRUCTIONS_PER_UNICODE_CLASS : 0;
   return classes + element.length * INSTRUCTIONS_PER_CHARACTER;
 }

@@ -8,7 +8,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { evaluateTemplate, type Scope } from '../../base/hil/evaluate.ts';
 import { parseTemplate, type Tree } from '../../base/hil/parse.ts';
 import { TemplateError, text, type Value } from '../../base/hil/values.ts';
-import { compilePattern, type Pattern } from '../pattern.ts';
+import { compilePattern, type Pattern, slowPatternFault } from '../pattern.ts';
 import type { PreparedQuery, ServiceQuery } from './prepared-query.ts';
 
 /** The only type of template. */
@@ -36,11 +36,13 @@ export function isTemplate(query: PreparedQuery): boolean {
 }
 
 /**
- * Why a template could render to more than a server can hold; `null` if it cannot. Only the leader
- * asks this, because the state machine must accept what other servers accept.
+ * Why a template would take long to compile, or could render to more than a server can hold; `null`
+ * if neither. Only the leader asks this, because the state machine must accept what other servers accept.
  */
 export function templateViolation(query: PreparedQuery): string | null {
   if (!isTemplate(query)) return null;
+  const slow = slowPatternFault(query.Template.Regexp);
+  if (slow !== null) return `Bad Regexp: ${slow}`;
   const size = expressionCharacters(query);
   if (size <= EXPRESSIONS_MAX) return valueViolation(query, query.Name);
   return `the texts with a "$" are too long: together they have ${size} characters, and may have at most ${EXPRESSIONS_MAX}`;

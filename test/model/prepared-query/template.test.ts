@@ -8,7 +8,7 @@ import {
   ServiceQuery,
 } from '../../../src/model/prepared-query/prepared-query.ts';
 import { queryViolation } from '../../../src/model/prepared-query/rules.ts';
-import { compileTemplate } from '../../../src/model/prepared-query/template.ts';
+import { compileTemplate, templateViolation } from '../../../src/model/prepared-query/template.ts';
 import { re2 } from '../../../src/model/re2.lazy.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { resolvedQuery } from '../../../src/state/store/read/prepared-query.ts';
@@ -96,6 +96,19 @@ describe('rejected templates', () => {
     expect(() => render('a', 'geo-x', '(')).toThrow(/^Bad Regexp: error parsing regexp: /);
     const other = PreparedQuery.of({ Template: { Type: 'x', Regexp: '', RemoveEmptyTags: false } });
     expect(() => compileTemplate(other)).toThrow("Bad Template.Type 'x'");
+  });
+
+  it('an expression that is slow to compile, before it reaches the log', () => {
+    const violationOf = (Regexp: string): string | null =>
+      templateViolation(
+        PreparedQuery.of({
+          Template: { Type: 'name_prefix_match', Regexp, RemoveEmptyTags: false },
+        }),
+      );
+    expect(violationOf(`(?:${'()'.repeat(500)}){1000}`)).toBe(
+      'Bad Regexp: error parsing regexp: expression too large',
+    );
+    expect(violationOf('^geo-(.{1,1000})$')).toBeNull();
   });
 
   it('endless nesting, instead of a stack overflow', () => {
