@@ -53,6 +53,12 @@ function* elementsOf(expression: string): Iterable<Element> {
   }
 }
 
+/** Whether the expression ends in text that `\Q` quotes, without a `\E`. */
+export function endsInQuote(expression: string): boolean {
+  const last = [...expression.matchAll(ELEMENT)].at(-1)?.[0] ?? '';
+  return last.startsWith('\\Q') && !last.endsWith('\\E');
+}
+
 /** Whether an element opens a group, or is a count in `{}`. */
 export function isStructure(element: string): boolean {
   return /^(?:\(|\{\d)/.test(element);

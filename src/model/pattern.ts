@@ -6,7 +6,7 @@
 import type { RE2JS } from 're2js';
 import { atOnce, type Steps } from '../world/turns.ts';
 import { chargeCompilation } from './pattern-budget.ts';
-import { expandedSize, isSlowToCompile } from './pattern-size.ts';
+import { endsInQuote, expandedSize, isSlowToCompile } from './pattern-size.ts';
 import { PackedProgram } from './pattern-steps.ts';
 import { re2 } from './re2.lazy.ts';
 
@@ -14,6 +14,7 @@ import { re2 } from './re2.lazy.ts';
 const EXPRESSION_MAX = 1_024;
 /** Most instructions of the compiled program: each character of a text may pass through all. */
 const PROGRAM_MAX = 20_000;
+const INSTRUCTIONS_PER_GROUP = 2;
 const TOO_LARGE = 'error parsing regexp: expression too large';
 
 /** A compiled expression. Not anchored, like Go's MatchString. */
@@ -40,25 +41,29 @@ class PatternError extends Error {
   override readonly name = 'PatternError';
 }
 
-/** Throws a `PatternError` for an expression that is invalid or too large. */
+/**
+ * Throws a `PatternError` for an expression that is invalid or too large. The state machine calls it,
+ * so it judges by no estimate: a better one would refuse entries that are already in the log.
+ */
 export function compilePattern(expression: string): Pattern {
   if (expression.length > EXPRESSION_MAX) throw tooLarge();
-  if (expandedSize(expression) > PROGRAM_MAX) throw tooLarge();
-  const compiled = compiledOf(expression);
-  if (compiled.programSize() > PROGRAM_MAX) throw tooLarge();
+  const { compiled, addedGroups } = compiledOf(expression);
+  const size = compiled.programSize() - addedGroups * INSTRUCTIONS_PER_GROUP;
+  if (size > PROGRAM_MAX) throw tooLarge();
   let packed: PackedProgram | undefined;
   return {
-    size: compiled.programSize(),
+    size,
     matches: (text) => compiled.matcher(text).find(),
     matchInSteps: (text) => {
       packed ??= new PackedProgram(compiled.re2().prog);
       return packed.match(text);
     },
-    pack: () => createPackedMatcher(new PackedProgram(compiled.re2().prog), compiled.programSize()),
+    pack: () => createPackedMatcher(new PackedProgram(compiled.re2().prog), size),
     groups: (text) => {
       const matcher = compiled.matcher(text);
       if (!matcher.find()) return null;
-      return Array.from({ length: matcher.groupCount() + 1 }, (_, at) => matcher.group(at) ?? '');
+      const length = matcher.groupCount() + 1 - addedGroups;
+      return Array.from({ length }, (_, at) => matcher.group(at + addedGroups) ?? '');
     },
   };
 }
@@ -74,7 +79,11 @@ function createPackedMatcher(program: PackedProgram, size: number): Matcher {
 
 /** Refuses an expression that would take long to compile, without compiling it; `null` for any other. */
 export function slowPatternFault(expression: string): string | null {
-  return expression.length > EXPRESSION_MAX || isSlowToCompile(expression) ? TOO_LARGE : null;
+  const isSlow =
+    expression.length > EXPRESSION_MAX ||
+    expandedSize(expression) > PROGRAM_MAX ||
+    isSlowToCompile(expression);
+  return isSlow ? TOO_LARGE : null;
 }
 
 /** For an expression that anybody may send: it is also too large if compiling it would take long. */
@@ -93,12 +102,27 @@ export function patternOrNull(expression: string): Pattern | null {
   }
 }
 
-function compiledOf(expression: string): RE2JS {
+/** Throws the library's `RE2JSSyntaxException` for an invalid expression. It only parses. */
+export function checkSyntax(expression: string): void {
+  new (re2().RE2Set)().add(expression);
+}
+
+/**
+ * If a program begins with `^`, the library looks for a way to match it in one pass (`makeOnePass` of
+ * re2js), which can take it many seconds. It has no switch for that, so a group is put around such an
+ * expression, and the program begins with the group.
+ */
+function compiledOf(expression: string): { compiled: RE2JS; addedGroups: 0 | 1 } {
   chargeCompilation(expression);
+  const { RE2JS, RE2JSSyntaxException } = re2();
   try {
-    return re2().RE2JS.compile(expression);
+    if (!/\^|\\A/.test(expression)) return { compiled: RE2JS.compile(expression), addedGroups: 0 };
+    // The group would show in messages, and would make `^a)(b` valid.
+    checkSyntax(expression);
+    const closed = endsInQuote(expression) ? `${expression}\\E` : expression;
+    return { compiled: RE2JS.compile(`(${closed})`), addedGroups: 1 };
   } catch (cause) {
-    if (!(cause instanceof re2().RE2JSSyntaxException)) throw cause;
+    if (!(cause instanceof RE2JSSyntaxException)) throw cause;
     throw new PatternError(cause.message, { cause });
   }
 }

@@ -3,6 +3,7 @@
 import fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { expect, test } from 'vitest';
+import { expressionViolation } from '../../src/model/envoy/expression.ts';
 import { compilePattern, patternOrNull } from '../../src/model/pattern.ts';
 import { estimateCompileWork, expandedSize } from '../../src/model/pattern-size.ts';
 import { collectGarbage } from '../support/garbage.ts';
@@ -69,6 +70,55 @@ test('refuses what would take long to compile, without compiling it', () => {
     expect(process.cpuUsage(started).user, source).toBeLessThan(100_000);
   }
   expect(matches('^[^\\]{}]{1000}$', 'a'.repeat(1000))).toBe(true);
+});
+
+test('compiles an anchored row of optional characters as quickly as any other', () => {
+  const row = Array.from({ length: 480 }, (_, at) => `${String.fromCodePoint(0x4e00 + 2 * at)}?`);
+  const optional = `${row.join('')}\\PL$`;
+  compilePattern(optional);
+  // The third loses its first alternative, which matches nothing.
+  for (const start of ['^', '\\A', '[^\\s\\S]|^']) {
+    collectGarbage();
+    const started = process.cpuUsage();
+    expect(matches(start + optional, '一1')).toBe(true);
+    expect(expressionViolation(start + optional)).toBeNull();
+    expect(process.cpuUsage(started).user, start).toBeLessThan(300_000);
+  }
+});
+
+test('gives an anchored expression the groups, size and errors that the library gives it', () => {
+  const piece = fc.constantFrom(
+    ...['^', '\\A', '$', 'a', 'b', '(a)', '(b*)', '|', '?', '*', '(', ')', '(?i)', '[^b]'],
+    ...['\\', '\\Q', '\\E', '{2}'],
+  );
+  const expression = fc.array(piece, { maxLength: 6 }).map((parts) => parts.join(''));
+  const outcome = (find: () => unknown): unknown => {
+    try {
+      return find();
+    } catch (error) {
+      return (error as Error).message;
+    }
+  };
+  const text = fc.string({ unit: fc.constantFrom('a', 'b', 'A', '^', '\\'), maxLength: 4 });
+  fc.assert(
+    fc.property(expression, text, (source, subject) => {
+      const expected = outcome(() => {
+        const compiled = RE2JS.compile(source);
+        const matcher = compiled.matcher(subject);
+        const groups = { length: compiled.groupCount() + 1 };
+        const found = matcher.find()
+          ? Array.from(groups, (_, at) => matcher.group(at) ?? '')
+          : null;
+        return [compiled.programSize(), found];
+      });
+      const actual = outcome(() => {
+        const pattern = compilePattern(source);
+        return [pattern.size, pattern.groups(subject)];
+      });
+      expect(actual).toEqual(expected);
+    }),
+    { numRuns: 3_000, seed: 1 },
+  );
 });
 
 test('never takes an expression for larger than it is', () => {

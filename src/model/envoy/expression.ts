@@ -3,6 +3,7 @@
  * that mobius uses.
  */
 
+import { checkSyntax } from '../pattern.ts';
 import { chargeCompilation } from '../pattern-budget.ts';
 import { expandedSize, isStructure } from '../pattern-size.ts';
 import { re2 } from '../re2.lazy.ts';
@@ -59,7 +60,7 @@ function instructionsOf(element: string): number {
 function syntaxFault(expression: string): string | null {
   chargeCompilation(expression);
   try {
-    re2().RE2JS.compile(expression);
+    checkSyntax(expression);
     return null;
   } catch (error) {
     if (error instanceof re2().RE2JSSyntaxException) return error.getDescription();

@@ -188,6 +188,7 @@ const pattern: Target = {
       '(?i)(a|b)*?c\\b\nABABC',
       '(x+x+)+y\nxxxxxxxxxx',
       '[^\\]]\n]',
+      '^a?b?c?d?\\PL$\nab1',
     ].map(textBytes),
   read(pieces) {
     const [expression = '', ...text] = textOf(pieces).split('\n');

@@ -173,6 +173,18 @@ describe('a template that repeats the name', () => {
     expect(() => resolved('geo-'.padEnd(1_024, 'x'))).toThrow('may have at most 559');
   });
 
+  it('is applied and rendered from the log, whatever the leader would estimate today', () => {
+    // The library joins the common beginning, so the program is much smaller than the text.
+    const Regexp = '(?:\\Qabcdefghijk1\\E|\\Qabcdefghijk2\\E){1000}';
+    const usual = repeating(1);
+    const Query = { ...usual, Template: { ...usual.Template, Regexp } };
+    expect(templateViolation(Query)).toMatch('too large');
+    const store = new StoreHarness();
+    const request = PreparedQueryRequest.of({ Op: 'create', Query });
+    store.apply(COMMAND_TYPES.PreparedQuery, PreparedQueryRequest, request);
+    expect(resolvedQuery(store.view, 'geo-x', { Segment: '' })?.ID).toBe(ID);
+  });
+
   it('is not kept compiled beside many others', () => {
     const first = repeating(1);
     const compiled = compileTemplate(first);

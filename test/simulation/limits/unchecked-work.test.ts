@@ -1,6 +1,6 @@
 /** Goal: a caller without a token cannot have an agent do work that grows faster than its request. */
 
-import { RE2JS } from 're2js';
+import { RE2JS, RE2Set } from 're2js';
 import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { PARAMETERS_MAX } from '../../../src/api/http/query.ts';
 import { API_ROUTES } from '../../../src/api/http/routes.ts';
@@ -20,9 +20,9 @@ beforeAll(async () => {
 }, 60_000);
 
 function watchCompiler(): () => boolean {
-  const compile = vi.spyOn(RE2JS, 'compile');
-  onTestFinished(() => compile.mockRestore());
-  return () => compile.mock.calls.some(([source]) => source === SLOW);
+  const spies = [vi.spyOn(RE2JS, 'compile'), vi.spyOn(RE2Set.prototype, 'add')];
+  for (const spy of spies) onTestFinished(() => spy.mockRestore());
+  return () => spies.some(({ mock }) => mock.calls.some(([source]) => source === SLOW));
 }
 
 it('no parameter of any operation compiles a slow expression', async () => {
