@@ -11,7 +11,7 @@ import type { CompiledDiscoveryChain } from './discovery-chain.ts';
 import { type ChainDraft, type ChainRequest, NAMESPACE, newDraft, PARTITION } from './draft.ts';
 import type { ChainEntries } from './entries.ts';
 import { flattened } from './flatten.ts';
-import { requireReadableRequests } from './protocol.ts';
+import { protocolOf, requireReadableRequests } from './protocol.ts';
 import { RedirectRows } from './redirect-rows.ts';
 import { firstNode } from './router.ts';
 import { requireAllFailovers } from './size.ts';
@@ -77,6 +77,10 @@ export function chainChecker(
   const validParts = new ValidParts();
   const shared = { isOnlyChecked: true, validParts, redirectRows: new RedirectRows() };
   return (service) => {
+    // A gateway may list tens of thousands of such services.
+    if (isPlain(entries, service)) {
+      return { protocol: protocolOf(entries, service), startsWith: 'resolver' };
+    }
     const request = { ...common, service };
     try {
       const head = headOf(assembled({ ...newDraft(request, entries), ...shared }));
@@ -89,6 +93,14 @@ export function chainChecker(
       return checkChain(request, entries);
     }
   };
+}
+
+/** Whether the chain is only a default resolver, which is always valid. */
+function isPlain(entries: ChainEntries, service: string): boolean {
+  if (service === '') return false;
+  return (
+    (entries.router(service) ?? entries.splitter(service) ?? entries.resolver(service)) === null
+  );
 }
 
 function headOf({ draft, first }: Assembled): ChainHead {
