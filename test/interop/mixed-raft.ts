@@ -56,6 +56,14 @@ export class MixedGroup {
     this.all = [this.real, ...this.ours];
   }
 
+  /** Brings back what a failed test has left killed or frozen, so that the next ones do not fail too. */
+  revive(): void {
+    for (const server of this.all) {
+      if (server.pid === undefined) server.up();
+      else server.signal('SIGCONT');
+    }
+  }
+
   async kill(): Promise<void> {
     await Promise.all(this.all.map((server) => server.kill()));
   }

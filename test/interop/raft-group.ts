@@ -101,7 +101,8 @@ export async function writeAll(
   const left = keys.entries();
   const writeOn = async (): Promise<void> => {
     for (const [key, value] of left) {
-      if (!(await server.put(key, value))) throw new Error(`${key} was not acknowledged`);
+      const fault = await server.putFault(key, value);
+      if (fault !== null) throw new Error(`${key} was not acknowledged: ${fault}`);
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, writeOn));

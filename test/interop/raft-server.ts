@@ -136,8 +136,13 @@ export class HttpServer {
 
   /** Returns whether the write was acknowledged. */
   async put(key: string, value: string, limitMs?: number): Promise<boolean> {
+    return (await this.putFault(key, value, limitMs)) === null;
+  }
+
+  /** Returns the answer to a write that was not acknowledged, and else `null`. */
+  async putFault(key: string, value: string, limitMs?: number): Promise<string | null> {
     const { status, text } = await this.ask(`/v1/kv/${key}`, value, limitMs);
-    return status === 200 && text.trim() === 'true';
+    return status === 200 && text.trim() === 'true' ? null : `${status} ${text}`;
   }
 
   /** Keys and values below `prefix` in this server's own store. */

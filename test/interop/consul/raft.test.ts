@@ -2,7 +2,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { MixedGroup, SETTLE_LIMIT_MS, WRITE_LIMIT_MS } from '../mixed-raft.ts';
 import { consulPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, temporaryFolder, until } from '../program.ts';
@@ -46,6 +46,8 @@ function beside(consul: string | null): void {
     for (const server of all) server.up();
     await leaderOf(all);
   });
+
+  beforeEach(() => group.revive());
 
   afterAll(async () => {
     tellLogs(all);
