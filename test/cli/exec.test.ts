@@ -72,3 +72,14 @@ it('runs on several nodes, with scripts and arguments, and prints all output', a
     stdout: '0 / 0 node(s) completed / acknowledged\n',
   });
 });
+
+it.each([
+  ['node', 'web(', 'missing closing )'],
+  ['service', '(?:(?:^|$){40}){25}'.repeat(20), 'expression too large'],
+])('names the %s filter that it cannot compile, and the cause', async (name, filter, cause) => {
+  const { exit, stderr } = await run(`exec -${name}=${filter} true`);
+  expect(exit).toBe(1);
+  expect(stderr).toContain(
+    `Failed to compile ${name} filter regexp: error parsing regexp: ${cause}`,
+  );
+});

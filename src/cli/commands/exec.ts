@@ -4,10 +4,11 @@ import { followJob, type JobCounts, type JobNews } from '../../agent/exec/follow
 import { DEFAULT_PREFIX, JOB_KEY, type Job, REMOTE_EXEC_EVENT } from '../../agent/exec/protocol.ts';
 import { joinKey, KvClient } from '../../agent/locks/kv-client.ts';
 import { openSession, type Session, type SessionOptions } from '../../agent/locks/session.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { parseGoDuration } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { compilePattern } from '../../model/pattern.ts';
+import { compileQuickPattern } from '../../model/pattern.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
 import {
@@ -111,9 +112,12 @@ async function jobOf(flags: Flags, terminal: Terminal): Promise<Omit<Job, 'Wait'
 
 function refuseFilters(flags: Flags): void {
   for (const name of FILTERS) {
-    const expression = flags.string(name) ?? '';
-    if (compilePattern(expression) === null) {
-      throw new CommandError(`Failed to compile ${name} filter regexp: ${expression}`);
+    try {
+      compileQuickPattern(flags.string(name) ?? '');
+    } catch (cause) {
+      throw new CommandError(`Failed to compile ${name} filter regexp: ${textOf(cause)}`, {
+        cause,
+      });
     }
   }
   if (flags.string('tag') && !flags.string('service')) {
