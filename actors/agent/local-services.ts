@@ -16,6 +16,7 @@ import {
   type LocalView,
   type Registration,
 } from '../../src/agent/local/definitions.ts';
+import { listClashes } from '../../src/agent/local/letter-case.ts';
 import type { CatalogIdentity, RemoteCopy } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { toError } from '../../src/base/errors/text.ts';
@@ -130,6 +131,10 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
         answerAfter(post.ask(...saveRequest({ kind: 'TTL result', check })), reply),
       refuse: (_, { reply, error }) => refuse(reply, error),
       announceFailure: (_, { what, error }) => log.error(what, { error: error.message }),
+      announceClashes: (_, { view }) => {
+        const [first, ...others] = listClashes(view);
+        if (first !== undefined) log.warn(first, { otherClashes: others.length });
+      },
       announceDoom: (_, { id }) =>
         log.info('deregistered a service whose check stayed critical', { service: id }),
     },

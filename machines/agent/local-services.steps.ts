@@ -24,12 +24,14 @@ import {
   instancesOf,
   withFileDefinitions,
 } from '../../src/agent/local/file-definitions.ts';
+import { spellingRefusal } from '../../src/agent/local/letter-case.ts';
 import { proxyResult, withProxyCheck } from '../../src/agent/local/proxy-check.ts';
 import { shareRefusal } from '../../src/agent/local/share.ts';
 import {
   type CheckResult,
   emptyLocalState,
   type LocalState,
+  localView,
   portForSidecar,
   restoredState,
   startsBlind,
@@ -280,8 +282,9 @@ export function registrationRefusal(
       return new Error(`ServiceID ${JSON.stringify(serviceId)} does not exist`);
     }
   }
-  if (bytesMax === undefined) return null;
-  return shareRefusal(state, changedState(context, event), bytesMax);
+  const next = changedState(context, event);
+  const tooLarge = bytesMax === undefined ? null : shareRefusal(state, next, bytesMax);
+  return tooLarge ?? spellingRefusal(localView(state), localView(next));
 }
 
 /** Whether the catalog has yet to accept a definition of the files, or has refused one. */

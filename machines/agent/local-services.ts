@@ -9,7 +9,9 @@
  */
 
 import { fromCallback, setup } from 'xstate';
+import { withRetry } from '../../src/agent/local/absences.ts';
 import type { LocalCheck, LocalView } from '../../src/agent/local/definitions.ts';
+import { listSurvivors } from '../../src/agent/local/letter-case.ts';
 import { isDirty, type LocalState, localView } from '../../src/agent/local/state.ts';
 import { pendingWrites, type SyncWrite } from '../../src/agent/local/sync.ts';
 import { awaitedOf, type Settled } from '../../src/agent/local/waiters.ts';
@@ -111,6 +113,8 @@ const localSetup = setup({
     refuse: (_, _params: { readonly reply: Reply<null>; readonly error: Error }) => {},
     announceFailure: (_, _params: { readonly what: string; readonly error: Error }) => {},
     announceDoom: (_, _params: { readonly id: string }) => {},
+    /** Warn of IDs that differ only in letter case, if there are any. */
+    announceClashes: (_, _params: { readonly view: LocalView }) => {},
   },
   guards: {
     registrationFits: ({ context, event }) =>
@@ -166,6 +170,10 @@ const beginFullSync = localSetup.assign({ fullSync: 'running' as const });
 const endFullSync = localSetup.assign({ fullSync: 'none' as const });
 const noteTried = localSetup.assign(({ context }) => ({ tried: context.revision }));
 
+const rewriteSurvivors = localSetup.assign(({ context: { state } }) => ({
+  state: withRetry(state, listSurvivors(state)),
+}));
+
 const noteMembers = localSetup.assign(({ event }) =>
   event.type === 'lan-members.changed' ? { nodes: event.view.members.size } : {},
 );
@@ -179,6 +187,8 @@ const keep = {
   type: 'keep',
   params: ({ context }: { context: LocalServicesContext }) => ({ view: localView(context.state) }),
 } as const;
+
+const announceClashes = { ...publish, type: 'announceClashes' } as const;
 
 type WithReply = Extract<LocalServicesEvent, { readonly reply: Reply<null> }>;
 
@@ -283,7 +293,7 @@ export const localServicesMachine = localSetup.createMachine({
       { actions: refusePlan },
     ],
     'configuration.reloaded': [
-      { guard: 'definitionsFit', actions: [take, takeMeta, publish, commit] },
+      { guard: 'definitionsFit', actions: [take, takeMeta, publish, announceClashes, commit] },
       { actions: refusePlan },
     ],
     'definitions.confirm': [
@@ -360,7 +370,7 @@ export const localServicesMachine = localSetup.createMachine({
     },
     comparing: {
       description: 'Reads what the catalog has for this node, to find every difference.',
-      entry: [beginFullSync, 'readRemote'],
+      entry: [beginFullSync, announceClashes, 'readRemote'],
       on: {
         'remote.read': { target: 'writing', actions: [take, noteAnswered, publish] },
         'remote.failed': {
@@ -381,6 +391,7 @@ export const localServicesMachine = localSetup.createMachine({
       description: 'Writes to the catalog what differs from the registrations of this agent.',
       entry: [
         noteTried,
+        rewriteSurvivors,
         {
           type: 'write',
           params: ({ context }) => ({

@@ -18,6 +18,7 @@ import { type HealthCheck, SERF_HEALTH_CHECK_ID } from '../../model/catalog/heal
 import { isVirtualTag } from '../../model/catalog/virtual-ip.ts';
 import { effectiveService } from './central-settings.ts';
 import type { Obstacle } from './definitions.ts';
+import { listSurvivors } from './letter-case.ts';
 import {
   type CheckEntry,
   type LocalState,
@@ -191,10 +192,15 @@ export type SyncWrite =
       readonly request: DeregisterRequest;
     };
 
+type Removal = Exclude<SyncWrite, { readonly kind: 'register' }>;
+
 /** A write that the servers have answered. One with a `refusal` waits for the next full comparison. */
 export type TriedWrite = SyncWrite & { readonly refusal?: Obstacle };
 
-/** The pending writes in order: the node, services with their checks, other checks, removals. */
+/**
+ * The pending writes in order: the node, removals that make room for what follows, services with
+ * their checks, other checks, and the other removals.
+ */
 export function pendingWrites(state: LocalState, facts: CatalogIdentity): readonly SyncWrite[] {
   const writes: SyncWrite[] = [];
   const left = new Map(
@@ -202,6 +208,13 @@ export function pendingWrites(state: LocalState, facts: CatalogIdentity): readon
   );
   const register = registrar(state, facts);
   if (!state.nodeSynced) writes.push(register(null, []));
+  const respelled = new Set(
+    listSurvivors(state).map((one) => `deregister ${one.kind} ${one.removedId}`),
+  );
+  const last: SyncWrite[] = [];
+  for (const removal of removals(state, facts)) {
+    (respelled.has(`${removal.kind} ${removal.id}`) ? writes : last).push(removal);
+  }
   for (const [id, { moved }] of left) {
     if (moved !== true) continue;
     const where = { Datacenter: facts.datacenter, Node: facts.name, CheckID: id };
@@ -216,7 +229,7 @@ export function pendingWrites(state: LocalState, facts: CatalogIdentity): readon
     writes.push(register({ id, entry }, own));
   }
   for (const check of left) writes.push(register(null, [check]));
-  return [...writes, ...removals(state, facts)];
+  return [...writes, ...last];
 }
 
 function registrar(state: LocalState, facts: CatalogIdentity) {
@@ -251,8 +264,8 @@ function registrar(state: LocalState, facts: CatalogIdentity) {
   };
 }
 
-function removals(state: LocalState, facts: CatalogIdentity): SyncWrite[] {
-  const writes: SyncWrite[] = [];
+function removals(state: LocalState, facts: CatalogIdentity): Removal[] {
+  const writes: Removal[] = [];
   const base = { Datacenter: facts.datacenter, Node: facts.name };
   for (const [id, { sync, token }] of selectUnwrittenServices(state.services)) {
     if (sync !== 'removed') continue;

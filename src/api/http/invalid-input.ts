@@ -12,6 +12,8 @@ const INVALID: readonly RegExp[] = [
   // Services in the catalog, and transactions
   /\* (Ports\b|Cannot set both Port and Ports|One of the Ports|Only one port can be marked)/,
   /PeerMeta cannot be set|must be octal, as in|give each its own operation|checks: send several/,
+  // Services and checks of an agent
+  /differ only in letter case, and the catalog/,
   // Shared keys
   /are a read-only replica: their source is the datacenter/,
   // Config entries

@@ -9,7 +9,7 @@ import type {
   LocalView,
   Registration,
 } from '../../agent/local/definitions.ts';
-import { deriveGroups } from '../../base/derived-maps.ts';
+import { listSpellings } from '../../agent/local/letter-case.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
 import { NODE_MAINTENANCE_ID, serviceMaintenanceId } from '../../model/catalog/maintenance.ts';
 import type { Demand } from '../../rpc/needs.ts';
@@ -127,12 +127,9 @@ export function guardedLocal(
   };
 }
 
-const groupByCatalogId = deriveGroups<unknown>((_, id) => nameKey(id));
-
 /** The entries that have one of these IDs in the catalog, which ignores their letter case. */
 function withIds<Entry>(entries: ReadonlyMap<string, Entry>, ids: readonly string[]): Entry[] {
-  const groups = groupByCatalogId(entries);
-  const spellings = [...new Set(ids.map(nameKey))].flatMap((id) => [...(groups.get(id) ?? [])]);
+  const spellings = [...new Set(ids.map(nameKey))].flatMap((id) => listSpellings(entries, id));
   return spellings.map((id) => entries.get(id)).filter((entry) => entry !== undefined);
 }
 

@@ -142,6 +142,28 @@ test.each(seeds([2]))('seed %i: a reload gives what a start gives', LONG, async 
   await agent.stop();
 });
 
+/** The same settings with some IDs in capitals. For the catalog those are the same IDs. */
+function respelled(random: SeededRandom, settings: object): object {
+  const capitals = new Set(some(random, ['a', 'b', 'c', 'k1', 'k2', 'k3', 'k4', 'k5']));
+  return JSON.parse(JSON.stringify(settings), (key, value) =>
+    (key === 'id' || key === 'service_id') && capitals.has(value) ? value.toUpperCase() : value,
+  );
+}
+
+test.each(seeds([2]))('seed %i: a reload respells IDs, and loses none', LONG, async (seed) => {
+  const random = createSeededRandom(seed);
+  const first = randomSettings(random);
+  const agent = await startReloadingAgent(seed, first);
+  await agent.simulation.run(SETTLE_MS);
+  for (let step = 0; step < STEPS; step++) {
+    const settings = respelled(random, random.chance(0.5) ? first : randomSettings(random));
+    expect(await agent.reload(settings)).toMatchObject({ status: 200 });
+    const fresh = await observedFresh(seed, async () => {}, settings);
+    expect(await observed(agent), `step ${step}`).toEqual(fresh);
+  }
+  await agent.stop();
+});
+
 test.each(seeds([1]))('seed %i: a registration replaces the one before', LONG, async (seed) => {
   const random = createSeededRandom(seed);
   const agent = await startReloadingAgent(seed, LONE_SERVER);
