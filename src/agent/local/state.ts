@@ -10,6 +10,7 @@ import { LayeredMap, type MapDraft } from '../../base/layered-map.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { HealthCheck } from '../../model/catalog/health-check.ts';
+import { nameKey } from '../../state/store/table.ts';
 import { aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
@@ -169,9 +170,13 @@ export function withService(
   for (const definition of definitions) checks.set(definition.id, entryOf(next, definition));
   if (others === 'replace') {
     const kept = new Set(definitions.map((definition) => definition.id));
+    const overwritten = new Set([...kept].map(nameKey));
     for (const id of checksOfService(state, ID)) {
       const isAgents = next.checks.get(id)?.local?.definition.run.kind === 'proxy';
-      if (!kept.has(id) && !isAgents) markRemoved(checks, id);
+      if (kept.has(id) || isAgents) continue;
+      // Another spelling takes over the row. A removal would lose it if the catalog refuses that write.
+      if (overwritten.has(nameKey(id))) checks.set(id, { local: null, sync: 'synced', token: '' });
+      else markRemoved(checks, id);
     }
   }
   return withAliases(next);

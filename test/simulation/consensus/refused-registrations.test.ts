@@ -146,6 +146,23 @@ it('a registration that the catalog refuses fails, and changes nothing', SLOW, a
   expect(JSON.stringify(client.log.lines)).not.toContain('no room');
 });
 
+it('a full store loses no check whose ID a registration respells', SLOW, async () => {
+  const { simulation, server, client } = await datacenter();
+  await client.start();
+  const shop = (CheckID: string) => ({ Name: 'shop', Port: 1, Check: { CheckID, TTL: '1h' } });
+  expect(await client.register(shop('up'))).toEqual([200]);
+  await fill(server.ask, instances);
+
+  expect(await client.register({ ...shop('UP'), Tags: tags(5) })).toEqual([507]);
+  await simulation.run(2_000);
+  expect(await client.names('/v1/agent/checks')).toEqual(['up']);
+  expect(await listed(server.ask, 'shop')).toEqual(['shop 1 serfHealth up']);
+
+  expect(await client.register(shop('UP'))).toEqual([200]);
+  await simulation.run(150_000);
+  expect(await listed(server.ask, 'shop')).toEqual(['shop 1 UP serfHealth']);
+});
+
 it('what is acknowledged in an outage is named until the catalog has it', SLOW, async () => {
   const { simulation, server, client } = await datacenter();
   await client.start();
