@@ -3,6 +3,7 @@
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import { subjectsOf } from '../../src/agent/local/absences.ts';
 import { absenceKey, type Obstacle } from '../../src/agent/local/definitions.ts';
+import { listFailingOwners } from '../../src/agent/local/held-removals.ts';
 import type { SyncWrite, TriedWrite } from '../../src/agent/local/sync.ts';
 import { invalidInputStatus } from '../../src/api/http/invalid-input.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
@@ -28,8 +29,9 @@ export interface WriteOutcome {
 
 /**
  * A write that the servers refuse is not retried until the next full comparison. It does not stop
- * the others, among which are the states of checks and all removals. Its refusal is logged, unless a
- * caller gets it as the answer; `awaited` is the result of `awaitedOf` for those callers.
+ * the others, among which are the states of checks, except for the removals of `held-removals.ts`. Its
+ * refusal is logged, unless a caller gets it as the answer; `awaited` is the result of `awaitedOf` for
+ * those callers.
  */
 export async function writeAll(
   deps: CatalogWritesDeps,
@@ -38,7 +40,9 @@ export async function writeAll(
 ): Promise<WriteOutcome> {
   const written: TriedWrite[] = [];
   const refused = new Set<string | undefined>();
+  const heldOwners = new Set<string | undefined>();
   for (const write of writes) {
+    if (write.kind === 'deregister check' && heldOwners.has(write.owner)) continue;
     const { what, fields } = described(write);
     const key = keyOf(write);
     // A refused registration must not remove the checks that it was to replace.
@@ -62,6 +66,9 @@ export async function writeAll(
       else if (refusal.cause === 'denied') await deps.blocked.blocked(what, fields, token);
       else deps.blocked.refused(what, fields, refusal);
       written.push(refusal === undefined ? write : { refusal, ...write });
+      if (refusal !== undefined && write.kind === 'register') {
+        for (const owner of listFailingOwners(write.checks)) heldOwners.add(owner);
+      }
     }
   }
   return { written, error: null };

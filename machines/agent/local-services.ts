@@ -9,9 +9,8 @@
  */
 
 import { fromCallback, setup } from 'xstate';
-import { withRetry } from '../../src/agent/local/absences.ts';
 import type { LocalCheck, LocalView } from '../../src/agent/local/definitions.ts';
-import { listSurvivors } from '../../src/agent/local/letter-case.ts';
+import { withSurvivors } from '../../src/agent/local/letter-case.ts';
 import { isDirty, type LocalState, localView } from '../../src/agent/local/state.ts';
 import { pendingWrites, type SyncWrite } from '../../src/agent/local/sync.ts';
 import { awaitedOf, type Settled } from '../../src/agent/local/waiters.ts';
@@ -171,7 +170,7 @@ const endFullSync = localSetup.assign({ fullSync: 'none' as const });
 const noteTried = localSetup.assign(({ context }) => ({ tried: context.revision }));
 
 const rewriteSurvivors = localSetup.assign(({ context: { state } }) => ({
-  state: withRetry(state, listSurvivors(state)),
+  state: withSurvivors(state),
 }));
 
 const noteMembers = localSetup.assign(({ event }) =>

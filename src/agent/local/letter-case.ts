@@ -4,9 +4,11 @@
  */
 
 import { deriveGroups, listChangedKeys } from '../../base/derived-maps.ts';
+import { LayeredMap } from '../../base/layered-map.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import { isMaintenance } from '../../model/catalog/maintenance.ts';
 import { nameKey } from '../../state/store/table.ts';
+import { withRetry } from './absences.ts';
 import type { LocalView } from './definitions.ts';
 import {
   type LocalState,
@@ -66,6 +68,22 @@ export function listSurvivors(state: LocalState) {
         listSpellings(view[field], removedId).map((id) => ({ kind, id, removedId })),
       ),
   );
+}
+
+/**
+ * Prepares a write to the catalog: each survivor is written again. A check that is respelled and keeps
+ * its owner simply takes over its row. A removal would lose that row if the catalog refused the write.
+ */
+export function withSurvivors(state: LocalState): LocalState {
+  const survivors = listSurvivors(state);
+  if (survivors.length === 0) return state;
+  const checks = LayeredMap.over(state.checks);
+  for (const { kind, id, removedId } of survivors) {
+    if (kind !== 'check') continue;
+    const owner = state.checks.get(id)?.local?.definition.serviceId;
+    if (state.checks.get(removedId)?.formerOwner === owner) checks.delete(removedId);
+  }
+  return withRetry({ ...state, checks }, survivors);
 }
 
 function describeClash(kind: string, spellings: readonly string[]): string {

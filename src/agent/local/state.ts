@@ -10,7 +10,6 @@ import { LayeredMap, type MapDraft } from '../../base/layered-map.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { HealthCheck } from '../../model/catalog/health-check.ts';
-import { nameKey } from '../../state/store/table.ts';
 import { aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
@@ -48,6 +47,10 @@ export interface CheckEntry {
   readonly token: string;
   /** The catalog has this ID under another owner, whose check the token may not replace. */
   readonly moved?: boolean;
+  /** The catalog has refused the last write of this check. */
+  readonly isRefused?: boolean;
+  /** For a removed check: the ID of its service, or the empty string if it was the node's. */
+  readonly formerOwner?: string | undefined;
 }
 
 export interface LocalState {
@@ -170,13 +173,9 @@ export function withService(
   for (const definition of definitions) checks.set(definition.id, entryOf(next, definition));
   if (others === 'replace') {
     const kept = new Set(definitions.map((definition) => definition.id));
-    const overwritten = new Set([...kept].map(nameKey));
     for (const id of checksOfService(state, ID)) {
       const isAgents = next.checks.get(id)?.local?.definition.run.kind === 'proxy';
-      if (kept.has(id) || isAgents) continue;
-      // Another spelling takes over the row. A removal would lose it if the catalog refuses that write.
-      if (overwritten.has(nameKey(id))) checks.set(id, { local: null, sync: 'synced', token: '' });
-      else markRemoved(checks, id);
+      if (!kept.has(id) && !isAgents) markRemoved(checks, id);
     }
   }
   return withAliases(next);
@@ -265,7 +264,12 @@ export function withoutCheck(state: LocalState, id: string): LocalState {
 }
 
 function markRemoved(checks: MapDraft<string, CheckEntry>, id: string): void {
-  checks.set(id, { local: null, sync: 'removed', token: checks.get(id)?.token ?? '' });
+  const entry = checks.get(id);
+  if (entry !== undefined) checks.set(id, asRemovedCheck(entry));
+}
+
+export function asRemovedCheck({ local, token }: CheckEntry): CheckEntry {
+  return { local: null, sync: 'removed', token, formerOwner: local?.definition.serviceId };
 }
 
 /** Applies check results. Results of removed checks and unchanged results are ignored. */

@@ -15,9 +15,11 @@ import {
   RegisterRequest,
 } from '../../model/catalog/catalog.ts';
 import { type HealthCheck, SERF_HEALTH_CHECK_ID } from '../../model/catalog/health-check.ts';
+import { isMaintenance } from '../../model/catalog/maintenance.ts';
 import { isVirtualTag } from '../../model/catalog/virtual-ip.ts';
 import { effectiveService } from './central-settings.ts';
 import type { Obstacle } from './definitions.ts';
+import { selectHeldOwners } from './held-removals.ts';
 import { listSurvivors } from './letter-case.ts';
 import {
   type CheckEntry,
@@ -143,7 +145,8 @@ function comparedChecks(
     const entry = state.checks.get(copy.CheckID);
     if (entry?.local) checks.set(copy.CheckID, comparedCheck(entry, copy));
     else if (copy.CheckID !== SERF_HEALTH_CHECK_ID) {
-      checks.set(copy.CheckID, { local: null, sync: 'removed', token: entry?.token ?? '' });
+      const removed = { local: null, sync: 'removed', formerOwner: copy.ServiceID } as const;
+      checks.set(copy.CheckID, { ...removed, token: entry?.token ?? '' });
     }
   }
   return checks;
@@ -190,6 +193,8 @@ export type SyncWrite =
       readonly kind: 'deregister service' | 'deregister check';
       readonly id: string;
       readonly request: DeregisterRequest;
+      /** The owner of a removed check. A refused check of that owner can hold the removal back. */
+      readonly owner?: string | undefined;
     };
 
 type Removal = Exclude<SyncWrite, { readonly kind: 'register' }>;
@@ -211,7 +216,7 @@ export function pendingWrites(state: LocalState, facts: CatalogIdentity): readon
   const respelled = new Set(
     listSurvivors(state).map((one) => `deregister ${one.kind} ${one.removedId}`),
   );
-  const last: SyncWrite[] = [];
+  const last: Removal[] = [];
   for (const removal of removals(state, facts)) {
     (respelled.has(`${removal.kind} ${removal.id}`) ? writes : last).push(removal);
   }
@@ -229,7 +234,8 @@ export function pendingWrites(state: LocalState, facts: CatalogIdentity): readon
     writes.push(register({ id, entry }, own));
   }
   for (const check of left) writes.push(register(null, [check]));
-  return [...writes, ...last];
+  const held = selectHeldOwners(state, new Set(last.flatMap(({ owner }) => owner ?? [])));
+  return [...writes, ...last.filter(({ owner }) => owner === undefined || !held.has(owner))];
 }
 
 function registrar(state: LocalState, facts: CatalogIdentity) {
@@ -272,10 +278,12 @@ function removals(state: LocalState, facts: CatalogIdentity): Removal[] {
     const request = DeregisterRequest.of({ ...base, ServiceID: id, Token: token });
     writes.push({ kind: 'deregister service', id, request });
   }
-  for (const [id, { sync, token }] of selectUnwrittenChecks(state.checks)) {
+  for (const [id, { sync, token, formerOwner }] of selectUnwrittenChecks(state.checks)) {
     if (sync !== 'removed') continue;
     const request = DeregisterRequest.of({ ...base, CheckID: id, Token: token });
-    writes.push({ kind: 'deregister check', id, request });
+    // No check replaces a maintenance, so its end never waits.
+    const owner = isMaintenance(id) ? undefined : formerOwner;
+    writes.push({ kind: 'deregister check', id, request, owner });
   }
   return writes;
 }
@@ -284,7 +292,7 @@ function removals(state: LocalState, facts: CatalogIdentity): Removal[] {
 export function withWritten(
   state: LocalState,
   facts: CatalogIdentity,
-  writes: readonly SyncWrite[],
+  writes: readonly TriedWrite[],
 ): LocalState {
   const services = LayeredMap.over(state.services);
   const checks = LayeredMap.over(state.checks);
@@ -294,7 +302,8 @@ export function withWritten(
       nodeSynced ||= write.node && sameValue(write.request.NodeMeta, facts.meta);
       const { service } = write;
       if (service !== null) markSynced(services, service);
-      for (const check of write.checks) markSynced(checks, check);
+      const verdict = write.refusal && { isRefused: true };
+      for (const check of write.checks) markSynced(checks, check, verdict);
     } else {
       const entries: MapDraft<string, ServiceEntry | CheckEntry> =
         write.kind === 'deregister service' ? services : checks;
@@ -308,11 +317,12 @@ export function withWritten(
 function markSynced<Entry extends ServiceEntry | CheckEntry>(
   entries: MapDraft<string, Entry>,
   written: { readonly id: string; readonly entry: Entry },
+  verdict: Pick<CheckEntry, 'isRefused'> = {},
 ): void {
   const present = entries.get(written.id);
   if (present === undefined || !sameValue(present, written.entry)) return;
-  const { moved: _settled, ...rest } = present as Entry & Pick<CheckEntry, 'moved'>;
-  entries.set(written.id, { ...rest, sync: 'synced' } as Entry);
+  const { moved: _settled, isRefused: _outdated, ...rest } = present as CheckEntry;
+  entries.set(written.id, { ...rest, ...verdict, sync: 'synced' } as Entry);
 }
 
 /** The node's metadata in the catalog. Consul's agents add the first key even without a segment. */

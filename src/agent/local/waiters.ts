@@ -10,6 +10,7 @@ import { sameValue } from '../../base/same-value.ts';
 import { refusedDefinitions, subjectsOf, withoutEnded, withRetry } from './absences.ts';
 import { type Absence, absenceKey, type Obstacle } from './definitions.ts';
 import {
+  asRemovedCheck,
   type CheckEntry,
   type CheckResult,
   type LocalState,
@@ -167,10 +168,12 @@ function takenBack(
   for (const change of changes) {
     const isRefused = refusals.has(absenceKey(change));
     absent.delete(absenceKey(change));
-    if (change.kind === 'service') restore(services, change, isRefused);
-    else {
+    if (change.kind === 'service') {
+      restore(services, change, isRefused, { ...change.after, local: null, sync: 'removed' });
+    } else {
       const owner = change.before?.local?.definition.serviceId ?? '';
-      if (owner === '' || services.get(owner)?.local) restore(checks, change, isRefused);
+      const isOwned = owner === '' || services.get(owner)?.local;
+      if (isOwned) restore(checks, change, isRefused, asRemovedCheck(change.after));
     }
   }
   const restored = withAliases({ ...next, services, checks, absent });
@@ -191,12 +194,13 @@ function newerResults(state: LocalState, changes: readonly Change[]): readonly C
 /** What is new and has never reached the catalog need not be removed from there. */
 function restore<Entry extends ServiceEntry | CheckEntry>(
   entries: Map<string, Entry>,
-  { id, before, after }: ChangeOf<string, Entry>,
+  { id, before }: ChangeOf<string, Entry>,
   isRefused: boolean,
+  removed: Entry,
 ): void {
   if (before?.local) entries.set(id, before);
   else if (before === undefined && isRefused) entries.delete(id);
-  else entries.set(id, { ...after, local: null, sync: 'removed' });
+  else entries.set(id, removed);
 }
 
 /** For each service and check that a caller waits for, by its key: the key of what was registered. */

@@ -31,9 +31,17 @@ async function datacenter() {
       const [method = '', target = ''] = line.split(' ');
       return simulation.settle(answerOf(running, method, target, { body }));
     };
+    const file = async (settings: object) => {
+      const { disk } = host.world;
+      await simulation.settle(disk.makeDirectory('/conf'));
+      const content = Buffer.from(JSON.stringify(settings));
+      await simulation.settle(disk.writeFileAtomic('/conf/a.json', content));
+    };
     return {
       log,
       ask,
+      /** Replaces the configuration file, which the next reload or start reads. */
+      file,
       /** Sends all at once, and returns their statuses. */
       register: async (...bodies: object[]) => {
         const path = '/v1/agent/service/register?replace-existing-checks';
@@ -44,7 +52,11 @@ async function datacenter() {
       async start({ settings = '', heapBytes = 4096 * MIB } = {}) {
         const limits = { heapBytes, totalBytes: 16_384 * MIB };
         const memory = async () => ({ limits, isNearlyExhausted: () => false });
-        const starting = startSimulatedAgent({ ...host.world, memory }, log, [config, settings]);
+        const world = { ...host.world, memory };
+        await simulation.settle(world.disk.makeDirectory('/conf'));
+        const starting = startSimulatedAgent(world, log, [config, settings], {
+          directory: '/conf',
+        });
         running = await simulation.settle(starting);
         await simulation.run(15_000);
       },
@@ -161,6 +173,126 @@ it('a full store loses no check whose ID a registration respells', SLOW, async (
   expect(await client.register(shop('UP'))).toEqual([200]);
   await simulation.run(150_000);
   expect(await listed(server.ask, 'shop')).toEqual(['shop 1 UP serfHealth']);
+});
+
+type Datacenter = Awaited<ReturnType<typeof datacenter>>;
+
+/** The service `shop` with one check. With the tags, a full store has no room for it. */
+function shopWith(id: string, { tagCount = 0, status = 'critical' } = {}) {
+  return { name: 'shop', port: 1, tags: tags(tagCount), check: { id, ttl: '1h', status } };
+}
+
+type Shop = ReturnType<typeof shopWith>;
+
+function registerShop({ client }: Datacenter, { check: { id, ...check }, ...shop }: Shop) {
+  return client.register({ ...shop, check: { CheckID: id, ...check } });
+}
+
+async function reloadShop({ client }: Datacenter, shop: Shop) {
+  await client.file({ services: [shop] });
+  await client.ask('PUT /v1/agent/reload');
+}
+
+/** The ways to replace a service, each with the way in which it is registered at first. */
+const REPLACEMENTS = {
+  'the API': [registerShop, registerShop],
+  'a reload': [reloadShop, reloadShop],
+  'a restart': [
+    reloadShop,
+    async ({ client }: Datacenter, shop: Shop) => {
+      await client.file({ services: [shop] });
+      client.kill();
+      await client.start();
+    },
+  ],
+  'the API in an outage': [
+    registerShop,
+    async (dc: Datacenter, shop: Shop) => {
+      dc.server.kill();
+      await registerShop(dc, shop);
+      await dc.server.start();
+    },
+  ],
+} as const;
+
+const WAYS = Object.keys(REPLACEMENTS) as (keyof typeof REPLACEMENTS)[];
+/** The IDs of the check: at first, in a change that is accepted, and in one that is refused. */
+const CHECK_IDS = [
+  ['up', 'up', 'UP'],
+  ['up', 'UP', 'up'],
+  ['up', 'up', 'other'],
+  ['up', 'UP', 'other'],
+] as const;
+
+async function countPassing({ server }: Datacenter): Promise<number> {
+  return JSON.parse((await server.ask('GET /v1/health/service/shop?passing')).text).length;
+}
+
+it.each(WAYS.flatMap((way) => CHECK_IDS.map((ids) => [way, ids] as const)))(
+  'a failing instance does not pass if the catalog refuses what %s makes of its check: %j',
+  SLOW,
+  async (way, [first, accepted, refused]) => {
+    const dc = await datacenter();
+    const { simulation, server, client } = dc;
+    const [register, replace] = REPLACEMENTS[way];
+    await client.start();
+    await register(dc, shopWith(first));
+    await fill(server.ask, instances);
+    await replace(dc, shopWith(accepted));
+    await replace(dc, shopWith(refused, { tagCount: 5 }));
+    for (const waitMs of [1_000, 30_000, 150_000]) {
+      // An unrelated removal makes the agent write again, without what was refused.
+      await client.ask('PUT /v1/agent/maintenance?enable=true');
+      await client.ask('PUT /v1/agent/maintenance?enable=false');
+      await simulation.run(waitMs);
+      expect(await listed(server.ask, 'shop')).toEqual([
+        expect.stringMatching(/^shop 1 (UP serfHealth|serfHealth up)$/),
+      ]);
+      expect(await countPassing(dc)).toBe(0);
+    }
+
+    await server.ask('PUT /v1/catalog/deregister', { Node: 'far' });
+    await simulation.run(150_000);
+    const checks = [...(await client.names('/v1/agent/checks')), 'serfHealth'];
+    expect(await listed(server.ask, 'shop')).toEqual([`shop 1 ${checks.sort().join(' ')}`]);
+  },
+);
+
+it('a replaced check leaves a full store as soon as its successor passes', SLOW, async () => {
+  const dc = await datacenter();
+  await dc.client.start();
+  await reloadShop(dc, shopWith('old'));
+  await fill(dc.server.ask, instances);
+  await reloadShop(dc, shopWith('new', { tagCount: 5 }));
+  expect(await countPassing(dc)).toBe(0);
+  await dc.client.ask('PUT /v1/agent/check/pass/new');
+  await dc.simulation.run(1_000);
+  expect(await countPassing(dc)).toBe(1);
+});
+
+it('a maintenance ends although the catalog refuses a failing check', SLOW, async () => {
+  const dc = await datacenter();
+  await dc.client.start();
+  await reloadShop(dc, shopWith('old'));
+  await dc.client.ask('PUT /v1/agent/service/maintenance/shop?enable=true');
+  await fill(dc.server.ask, instances);
+  await reloadShop(dc, shopWith('new', { tagCount: 5 }));
+  expect(await listed(dc.server.ask, 'shop')).toEqual([expect.stringContaining('maintenance')]);
+  await dc.client.ask('PUT /v1/agent/service/maintenance/shop?enable=false');
+  await dc.simulation.run(1_000);
+  expect(await listed(dc.server.ask, 'shop')).toEqual(['shop 1 old serfHealth']);
+});
+
+it('a full store takes the status of a check whose respelling it has refused', SLOW, async () => {
+  const dc = await datacenter();
+  await dc.client.start();
+  await reloadShop(dc, shopWith('up', { status: 'passing' }));
+  await fill(dc.server.ask, instances);
+  await reloadShop(dc, shopWith('UP', { status: 'passing', tagCount: 5 }));
+  expect(await countPassing(dc)).toBe(1);
+  await dc.client.ask('PUT /v1/agent/check/fail/UP');
+  await dc.simulation.run(1_000);
+  expect(await countPassing(dc)).toBe(0);
 });
 
 it('what is acknowledged in an outage is named until the catalog has it', SLOW, async () => {
