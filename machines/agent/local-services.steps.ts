@@ -234,7 +234,7 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
     case 'local-check.register':
       return withCheck(state, event.definition);
     case 'local-check.deregister':
-      return withoutCheck(state, event.id);
+      return withoutCheck(state, event.id, { isDeregistered: true });
     case 'local-check.feed':
       return withResults(state, shown(context, [{ ...event, output: fedOutput(context, event) }]));
     case 'local-proxy.judged': {

@@ -1,8 +1,8 @@
 /**
  * A check is often removed because another replaces it. If the catalog refused the new one and still
- * removed the old one, a failing instance could be left without a check, and would pass. So checks
- * stay in the catalog while it refuses a check of the same owner that does not pass. The owner of a
- * check is the ID of its service, or the empty string for the node.
+ * removed the old one, a failing instance could be left without a check, and would pass. So a
+ * replaced check stays in the catalog while it refuses a check of the same owner that does not pass.
+ * The owner of a check is the ID of its service, or the empty string for the node.
  */
 
 import { HEALTH_PASSING } from '../../model/catalog/health-check.ts';

@@ -51,6 +51,8 @@ export interface CheckEntry {
   readonly isRefused?: boolean;
   /** For a removed check: the ID of its service, or the empty string if it was the node's. */
   readonly formerOwner?: string | undefined;
+  /** A caller has asked for this very removal, so it waits for no other check. */
+  readonly isDeregistered?: boolean | undefined;
 }
 
 export interface LocalState {
@@ -255,11 +257,15 @@ export function startsBlind({ run }: CheckDefinition): LocalCheck['isBlind'] {
   return run.kind === 'alias' || undefined;
 }
 
-export function withoutCheck(state: LocalState, id: string): LocalState {
+export function withoutCheck(
+  state: LocalState,
+  id: string,
+  why: Pick<CheckEntry, 'isDeregistered'> = {},
+): LocalState {
   const entry = state.checks.get(id);
   if (entry === undefined || entry.local === null) return state;
   const checks = LayeredMap.over(state.checks);
-  markRemoved(checks, id);
+  checks.set(id, { ...asRemovedCheck(entry), ...why });
   return withAliases({ ...state, checks });
 }
 

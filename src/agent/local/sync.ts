@@ -146,7 +146,7 @@ function comparedChecks(
     if (entry?.local) checks.set(copy.CheckID, comparedCheck(entry, copy));
     else if (copy.CheckID !== SERF_HEALTH_CHECK_ID) {
       const removed = { local: null, sync: 'removed', formerOwner: copy.ServiceID } as const;
-      checks.set(copy.CheckID, { ...removed, token: entry?.token ?? '' });
+      checks.set(copy.CheckID, { token: '', ...entry, ...removed });
     }
   }
   return checks;
@@ -166,7 +166,8 @@ function comparedCheck(entry: CheckEntry, copy: HealthCheck): CheckEntry {
   if (!sameValue(withoutIndexes(check), withoutIndexes(shown))) {
     return { ...entry, sync: 'pending' };
   }
-  return { ...entry, sync: waits ? 'output waits' : 'synced' };
+  const { isRefused: _outdated, ...found } = entry;
+  return { ...found, sync: waits ? 'output waits' : 'synced' };
 }
 
 /** The catalog does not store which services are sidecars of others, and adds virtual addresses. */
@@ -278,11 +279,13 @@ function removals(state: LocalState, facts: CatalogIdentity): Removal[] {
     const request = DeregisterRequest.of({ ...base, ServiceID: id, Token: token });
     writes.push({ kind: 'deregister service', id, request });
   }
-  for (const [id, { sync, token, formerOwner }] of selectUnwrittenChecks(state.checks)) {
+  for (const [id, { sync, token, formerOwner, isDeregistered }] of selectUnwrittenChecks(
+    state.checks,
+  )) {
     if (sync !== 'removed') continue;
     const request = DeregisterRequest.of({ ...base, CheckID: id, Token: token });
-    // No check replaces a maintenance, so its end never waits.
-    const owner = isMaintenance(id) ? undefined : formerOwner;
+    // Only a check that another may have replaced can be held back.
+    const owner = isDeregistered || isMaintenance(id) ? undefined : formerOwner;
     writes.push({ kind: 'deregister check', id, request, owner });
   }
   return writes;

@@ -270,6 +270,29 @@ it('a replaced check leaves a full store as soon as its successor passes', SLOW,
   expect(await countPassing(dc)).toBe(1);
 });
 
+it.each([false, true])(
+  'a check is deregistered beside a refused one; outage: %s',
+  SLOW,
+  async (isOutage) => {
+    const dc = await datacenter();
+    await dc.client.start();
+    await reloadShop(dc, shopWith('old'));
+    await dc.client.ask('PUT /v1/agent/check/register', {
+      Name: 'drain',
+      ServiceID: 'shop',
+      TTL: '1h',
+    });
+    await fill(dc.server.ask, instances);
+    await reloadShop(dc, shopWith('new', { tagCount: 5 }));
+    expect(await listed(dc.server.ask, 'shop')).toEqual(['shop 1 drain old serfHealth']);
+    if (isOutage) dc.server.kill();
+    expect((await dc.client.ask('PUT /v1/agent/check/deregister/drain')).status).toBe(200);
+    await dc.simulation.run(isOutage ? 60_000 : 1_000);
+    if (isOutage) await dc.server.start().then(() => dc.simulation.run(60_000));
+    expect(await listed(dc.server.ask, 'shop')).toEqual(['shop 1 old serfHealth']);
+  },
+);
+
 it('a maintenance ends although the catalog refuses a failing check', SLOW, async () => {
   const dc = await datacenter();
   await dc.client.start();
