@@ -5,7 +5,6 @@ import {
   refusedDefinitions,
   withoutEnded,
   withoutFound,
-  withRetry,
   withUnanswered,
   withVerdicts,
 } from '../../src/agent/local/absences.ts';
@@ -44,6 +43,7 @@ import {
   withoutService,
   withRegistration,
   withResults,
+  withRetry,
   withService,
 } from '../../src/agent/local/state.ts';
 import {

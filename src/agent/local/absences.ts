@@ -4,10 +4,8 @@
  */
 
 import { type Absence, absenceKey, type Obstacle } from './definitions.ts';
-import type { CheckEntry, LocalState, ServiceEntry } from './state.ts';
+import type { CheckEntry, LocalState, ServiceEntry, Subject } from './state.ts';
 import type { TriedWrite } from './sync.ts';
-
-type Subject = Pick<Absence, 'kind' | 'id'>;
 
 /** What a write registers: a service with its checks, or checks alone. */
 export function subjectsOf(write: TriedWrite): readonly Subject[] {
@@ -69,23 +67,6 @@ export function withoutEnded(state: LocalState): LocalState {
 /** After a full comparison: forgets what the catalog has after all. */
 export function withoutFound(state: LocalState): LocalState {
   return keeping(state, (one) => entryOf(state, one)?.sync !== 'synced');
-}
-
-/** Makes the next write include these services and checks, if they are still registered. */
-export function withRetry(state: LocalState, subjects: readonly Subject[]): LocalState {
-  if (subjects.length === 0) return state;
-  const [services, checks] = [new Map(state.services), new Map(state.checks)];
-  const retry = <Entry extends ServiceEntry | CheckEntry>(all: Map<string, Entry>, id: string) => {
-    const entry = all.get(id);
-    if (entry?.local) all.set(id, { ...entry, sync: 'pending' });
-  };
-  const ids = new Set(subjects.flatMap(({ kind, id }) => (kind === 'service' ? [id] : [])));
-  for (const id of ids) retry(services, id);
-  for (const { kind, id } of subjects) if (kind === 'check') retry(checks, id);
-  for (const [id, { local }] of state.checks) {
-    if (local !== null && ids.has(local.definition.serviceId)) retry(checks, id);
-  }
-  return { ...state, services, checks };
 }
 
 function isOfFile({ local }: ServiceEntry | CheckEntry): boolean {

@@ -8,13 +8,13 @@ import { LayeredMap } from '../../base/layered-map.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import { isMaintenance } from '../../model/catalog/maintenance.ts';
 import { nameKey } from '../../state/store/table.ts';
-import { withRetry } from './absences.ts';
 import type { LocalView } from './definitions.ts';
 import {
   type LocalState,
   localView,
   selectUnwrittenChecks,
   selectUnwrittenServices,
+  withRetry,
 } from './state.ts';
 
 const KINDS = [

@@ -13,6 +13,7 @@ import { HealthCheck } from '../../model/catalog/health-check.ts';
 import { aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
 import type {
+  Absence,
   AliasVerdict,
   CentralSettings,
   CheckDefinition,
@@ -336,4 +337,24 @@ export function isDirty(state: LocalState): boolean {
   return (
     selectUnwrittenServices(state.services).size + selectUnwrittenChecks(state.checks).size > 0
   );
+}
+
+/** Names one service or one check. */
+export type Subject = Pick<Absence, 'kind' | 'id'>;
+
+/** Makes the next write include these services and checks, if they are still registered. */
+export function withRetry(state: LocalState, subjects: readonly Subject[]): LocalState {
+  if (subjects.length === 0) return state;
+  const [services, checks] = [new Map(state.services), new Map(state.checks)];
+  const retry = <Entry extends ServiceEntry | CheckEntry>(all: Map<string, Entry>, id: string) => {
+    const entry = all.get(id);
+    if (entry?.local) all.set(id, { ...entry, sync: 'pending' });
+  };
+  const ids = new Set(subjects.flatMap(({ kind, id }) => (kind === 'service' ? [id] : [])));
+  for (const id of ids) retry(services, id);
+  for (const { kind, id } of subjects) if (kind === 'check') retry(checks, id);
+  for (const [id, { local }] of state.checks) {
+    if (local !== null && ids.has(local.definition.serviceId)) retry(checks, id);
+  }
+  return { ...state, services, checks };
 }

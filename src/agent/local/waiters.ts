@@ -7,7 +7,7 @@
 
 import { listChangedKeys } from '../../base/derived-maps.ts';
 import { sameValue } from '../../base/same-value.ts';
-import { refusedDefinitions, subjectsOf, withoutEnded, withRetry } from './absences.ts';
+import { refusedDefinitions, subjectsOf, withoutEnded } from './absences.ts';
 import { type Absence, absenceKey, type Obstacle } from './definitions.ts';
 import {
   asRemovedCheck,
@@ -18,6 +18,7 @@ import {
   withAliases,
   withoutService,
   withResults,
+  withRetry,
 } from './state.ts';
 import type { TriedWrite } from './sync.ts';
 
