@@ -97,7 +97,8 @@ const TABLE = {
     names: `catalog health services agent-checks agent-services prepared-query member-reconciler`,
     also: `
       acl/refusals/aliases acl/refusals/remote-aliases simulation/access/callers
-      simulation/federation/whole-federation simulation/rotation/lifetimes`,
+      simulation/consensus/refused-registrations simulation/federation/whole-federation
+      simulation/rotation/lifetimes`,
     sample: 'simulation/catalog/followers',
   },
   dns: {
