@@ -345,16 +345,20 @@ export type Subject = Pick<Absence, 'kind' | 'id'>;
 /** Makes the next write include these services and checks, if they are still registered. */
 export function withRetry(state: LocalState, subjects: readonly Subject[]): LocalState {
   if (subjects.length === 0) return state;
-  const [services, checks] = [new Map(state.services), new Map(state.checks)];
-  const retry = <Entry extends ServiceEntry | CheckEntry>(all: Map<string, Entry>, id: string) => {
-    const entry = all.get(id);
-    if (entry?.local) all.set(id, { ...entry, sync: 'pending' });
-  };
-  const ids = new Set(subjects.flatMap(({ kind, id }) => (kind === 'service' ? [id] : [])));
-  for (const id of ids) retry(services, id);
-  for (const { kind, id } of subjects) if (kind === 'check') retry(checks, id);
-  for (const [id, { local }] of state.checks) {
-    if (local !== null && ids.has(local.definition.serviceId)) retry(checks, id);
+  const services = LayeredMap.over(state.services);
+  const checks = LayeredMap.over(state.checks);
+  for (const { kind, id } of subjects) {
+    if (kind === 'service') markPending(services, id);
+    const checkIds = kind === 'service' ? checksOfService(state, id) : [id];
+    for (const checkId of checkIds) markPending(checks, checkId);
   }
   return { ...state, services, checks };
+}
+
+function markPending<Entry extends ServiceEntry | CheckEntry>(
+  entries: MapDraft<string, Entry>,
+  id: string,
+): void {
+  const entry = entries.get(id);
+  if (entry?.local) entries.set(id, { ...entry, sync: 'pending' });
 }
