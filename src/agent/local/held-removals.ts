@@ -17,7 +17,8 @@ export function listFailingOwners(checks: readonly { readonly entry: CheckEntry 
 export function selectHeldOwners(state: LocalState, owners: ReadonlySet<string>): Set<string> {
   const holds = (id: string): boolean => {
     const entry = state.checks.get(id);
-    // A pending check is written before the removals, and that write decides anew.
+    // A pending check is about to be written again, before the removals. If the catalog refuses it
+    // again, `writeAll` skips those removals, so they need not be held back here.
     return entry?.isRefused === true && entry.sync !== 'pending' && isFailing(entry);
   };
   return new Set([...owners].filter((owner) => checksOfService(state, owner).some(holds)));
