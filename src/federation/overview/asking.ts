@@ -17,9 +17,9 @@ import { clockFindings } from '../status/clocks.ts';
 import { withSafeRemedies } from '../status/earlier-reports.ts';
 import { type Indexed, withContentIndex } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
+import type { Reports } from './datacenter-report.ts';
 import { earlierReport } from './earlier.ts';
-import { unpackedSite } from './packing.ts';
-import type { Reports } from './site-report.ts';
+import { unpackDatacenterReport } from './packing.ts';
 
 /** While a client waits, the measurements of a datacenter are at most this old. */
 const WAIT_MS = MINUTE_MS;
@@ -83,7 +83,7 @@ export class ReportFetcher {
     const request = BriefRequest.of({ ...question, ...more });
     const { Status, Site, Index } = await rpc.call(OPERATOR_PACKED_REPORTS, request, signal);
     const status = this.#checked(question.Datacenter, unpacked(Status ?? new Uint8Array(0), names));
-    const site = unpackedSite(Site ?? new Uint8Array(0));
+    const site = unpackDatacenterReport(Site ?? new Uint8Array(0));
     return { status: { status, site, isEarlier: false }, index: Index };
   }
 

@@ -24,9 +24,9 @@ import { optionalTime } from '../status/findings.ts';
 import type { Gathered, GatheredPart } from '../status/gather.ts';
 import { linkFinding, type StatusSources } from '../status/server-report.ts';
 import { causesOf, type Tried } from './causes.ts';
+import type { LastReports, OverviewViews, Reports } from './datacenter-report.ts';
 import { inOrder, keyOf, problemOf, worstOf } from './problems.ts';
 import { EARLIER_RELEASE, releaseProblems, releasesOf } from './releases.ts';
-import type { LastReports, OverviewViews, Reports } from './site-report.ts';
 
 export interface OverviewSources {
   readonly status: StatusSources;

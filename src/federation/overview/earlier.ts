@@ -12,15 +12,15 @@ import {
   type HealthCheck,
   SERF_HEALTH_CHECK_ID,
 } from '../../model/catalog/health-check.ts';
-import { SiteReport } from '../../model/federation/overview.ts';
+import { DatacenterReport } from '../../model/federation/overview.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import { CATALOG_LIST_NODES, CATALOG_LIST_SERVICES } from '../../rpc/methods/catalog.ts';
 import { HEALTH_CHECKS_IN_STATE } from '../../rpc/methods/health.ts';
 import { GATEWAY_SERVICE } from '../joining/access.ts';
 import { addTo, nodeCheckProblem, serviceProblem } from './checks.ts';
+import { limited } from './datacenter-report.ts';
 import { type NodePlace, nodeProblem } from './nodes.ts';
 import { NO_ONSETS } from './onsets.ts';
-import { limited } from './site-report.ts';
 
 /** Lists of names do not say what is a sidecar, so the usual name must. */
 const SIDECAR = /-sidecar-proxy$/;
@@ -38,7 +38,7 @@ export async function earlierReport(
   place: NodePlace,
   Token: string,
   signal: AbortSignal,
-): Promise<SiteReport | null> {
+): Promise<DatacenterReport | null> {
   const { datacenter } = place;
   const asked = { Datacenter: datacenter, Token, AllowStale: true };
   const inState = (State: string) =>
@@ -84,7 +84,7 @@ export async function earlierReport(
   const counted = names.filter((name) => isCounted(name) && !SIDECAR.test(name));
   const Total = new Set([...counted, ...ofServices.keys()]).size;
   const failingNodes = dead.size + ofNodes.size;
-  return SiteReport.of({
+  return DatacenterReport.of({
     Nodes: { Total: nodes, Failing: failingNodes, Unknown: 0 },
     // These lists do not say which services run on a failing node.
     Services: { Total, Failing: ofServices.size, Unknown: failingNodes && Total - ofServices.size },

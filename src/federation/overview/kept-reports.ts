@@ -10,7 +10,7 @@ import type { RpcCaller } from '../../rpc/method.ts';
 import { within } from '../../world/within.ts';
 import type { StatusSources } from '../status/server-report.ts';
 import { ReportFetcher } from './asking.ts';
-import type { LastReports, OverviewViews } from './site-report.ts';
+import type { LastReports, OverviewViews } from './datacenter-report.ts';
 
 /** A new datacenter gets its services in its first minutes, so the pauses begin short. */
 const PAUSE_MS = { min: 30 * SECOND_MS, max: 15 * MINUTE_MS };

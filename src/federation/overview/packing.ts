@@ -4,7 +4,7 @@
  */
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { SiteReport } from '../../model/federation/overview.ts';
+import { DatacenterReport } from '../../model/federation/overview.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 
 const INFLATED_BYTES_MAX = 4 * 2 ** 20;
@@ -16,12 +16,12 @@ const dictionary = Buffer.from(
     'Services Nodes Failing Total Unknown',
 );
 
-export function packedSite(report: SiteReport): Uint8Array {
-  return deflateRawSync(encode(SiteReport, report), { dictionary });
+export function packDatacenterReport(report: DatacenterReport): Uint8Array {
+  return deflateRawSync(encode(DatacenterReport, report), { dictionary });
 }
 
 /** Throws if the bytes are no report. */
-export function unpackedSite(sent: Uint8Array): SiteReport {
+export function unpackDatacenterReport(sent: Uint8Array): DatacenterReport {
   const options = { dictionary, maxOutputLength: INFLATED_BYTES_MAX };
-  return decode(SiteReport, inflateRawSync(sent, options));
+  return decode(DatacenterReport, inflateRawSync(sent, options));
 }

@@ -158,16 +158,16 @@ const ReleaseNodes = struct({ Release: str, Nodes: u64, Names: list(str) });
 export type ReleaseNodes = TypeOf<typeof ReleaseNodes>;
 
 /** What a datacenter knows of itself and of its peers, besides its `DatacenterStatus`. */
-export const SiteReport = struct({
+export const DatacenterReport = struct({
   ...SITE_COLUMNS,
   Releases: list(ReleaseNodes),
   Problems: list(NamedProblem),
   Peers: list(Site),
   Accepted: list(Acceptance),
 });
-export type SiteReport = TypeOf<typeof SiteReport>;
+export type DatacenterReport = TypeOf<typeof DatacenterReport>;
 
-export const SiteReportReply = struct({ Status: SiteReport, ...QueryMeta.fields });
+export const DatacenterReportReply = struct({ Status: DatacenterReport, ...QueryMeta.fields });
 
 /** Both reports of a datacenter, compressed for the WAN; see `src/federation/overview/packing.ts`. */
 export const PackedReports = struct({ Status: bytes, Site: bytes, ...QueryMeta.fields });

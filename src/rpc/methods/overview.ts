@@ -10,12 +10,12 @@ import {
   AcceptRequest,
   CallHealth,
   ClosedPortsRequest,
+  type DatacenterReport,
+  DatacenterReportReply,
   type NamedProblem,
   type Overview,
   OverviewReply,
   PackedReports,
-  type SiteReport,
-  SiteReportReply,
   UnmetReport,
   UnregisteredReport,
   UnsavedReport,
@@ -26,11 +26,14 @@ import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import type { StatusMethod } from './federation-status.ts';
 
-/** Only the leader knows the calls and the peers. It is no blocking query. */
-export const OPERATOR_SITE_REPORT: StatusMethod<SiteReport> = {
+/**
+ * Only the leader knows the calls and the peers. It is no blocking query. The name on the wire is
+ * released: "site" in it means a datacenter, not an untrusted site.
+ */
+export const OPERATOR_SITE_REPORT: StatusMethod<DatacenterReport> = {
   name: 'Operator.SiteReport',
   request: DCSpecificRequest,
-  reply: SiteReportReply,
+  reply: DatacenterReportReply,
   effect: ONLY_READS,
   feature: 'status',
   needs: {
@@ -159,7 +162,7 @@ function seesCall({ Source, Service, Problem }: CallHealth, may: Authorizer): bo
 }
 
 /** A problem of a node or service that the token may not read is still reported, without names. */
-function readablePart(report: SiteReport, may: Authorizer): SiteReport {
+function readablePart(report: DatacenterReport, may: Authorizer): DatacenterReport {
   const seesNode = (name: string): boolean => may.allows('node:read', name);
   const sees = (problem: NamedProblem): boolean => seesProblem(may, problem);
   const seesKey = ({ Key }: { readonly Key: string }): boolean =>

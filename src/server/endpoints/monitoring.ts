@@ -18,9 +18,9 @@ import {
   serverSeries,
   withinLimit,
 } from '../../federation/metrics/series.ts';
+import type { OverviewViews } from '../../federation/overview/datacenter-report.ts';
 import { judgedNodes } from '../../federation/overview/nodes.ts';
 import { releasesOf } from '../../federation/overview/releases.ts';
-import type { OverviewViews } from '../../federation/overview/site-report.ts';
 import { namesOf, type StatusSources } from '../../federation/status/server-report.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { MetricsRequest, ScrapedDatacenter } from '../../model/federation/metrics.ts';

@@ -17,17 +17,17 @@ import {
 import { type EarlierTokens, ReportFetcher } from '../../federation/overview/asking.ts';
 import { PORT_REPORTS } from '../../federation/overview/closed-ports.ts';
 import { overviewOf } from '../../federation/overview/compose.ts';
-import { RemoteInstances } from '../../federation/overview/instances.ts';
-import { NodeReports } from '../../federation/overview/node-reports.ts';
-import { packedSite } from '../../federation/overview/packing.ts';
-import type { RecentRefusals } from '../../federation/overview/refusals.ts';
 import {
   type Asking,
+  DatacenterReporter,
   type LastReports,
   type OverviewViews,
   type Reports,
-  SiteReporter,
-} from '../../federation/overview/site-report.ts';
+} from '../../federation/overview/datacenter-report.ts';
+import { RemoteInstances } from '../../federation/overview/instances.ts';
+import { NodeReports } from '../../federation/overview/node-reports.ts';
+import { packDatacenterReport } from '../../federation/overview/packing.ts';
+import type { RecentRefusals } from '../../federation/overview/refusals.ts';
 import { LinkTrials } from '../../federation/overview/trials.ts';
 import { UNMET_REPORTS } from '../../federation/overview/unmet-ports.ts';
 import { ABSENCE_REPORTS } from '../../federation/overview/unregistered.ts';
@@ -44,10 +44,10 @@ import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { DatacenterStatus } from '../../model/federation/federation-status.ts';
 import {
   type AcceptRequest,
+  type DatacenterReport,
   NOT_ACCEPTED,
   type Overview,
   type Problem,
-  type SiteReport,
 } from '../../model/federation/overview.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -86,7 +86,7 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
   const unmet = new NodeReports(deps.clock, UNMET_REPORTS);
   const ports = new NodeReports(deps.clock, PORT_REPORTS);
   const instances = new RemoteInstances(deps.rpc, deps.clock);
-  const reporter = new SiteReporter({
+  const reporter = new DatacenterReporter({
     status,
     views,
     changes,
@@ -132,7 +132,11 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
         origin,
       );
       if ('error' in found) throw new RpcError(found.error);
-      return { ...meta, Status: packed(found.status, asked.Names), Site: packedSite(found.site) };
+      return {
+        ...meta,
+        Status: packed(found.status, asked.Names),
+        Site: packDatacenterReport(found.site),
+      };
     }),
     serve(method.OPERATOR_OVERVIEW, async (asked, origin) => {
       const running = trials.run();
@@ -171,7 +175,7 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
 }
 
 type OwnReports =
-  | { readonly status: DatacenterStatus; readonly site: SiteReport }
+  | { readonly status: DatacenterStatus; readonly site: DatacenterReport }
   | { readonly error: string };
 
 /** Gathers the two reports of this datacenter. That of the site has no blocking query, and is polled. */
@@ -193,7 +197,7 @@ function askingServers(
     // The own report has no calls, by which the overview knows that the leader's is missing.
     return ofLeader ?? own();
   };
-  return (Token: string): Gathering<DatacenterStatus | SiteReport, OwnReports> => ({
+  return (Token: string): Gathering<DatacenterStatus | DatacenterReport, OwnReports> => ({
     clock,
     limitMs: OWN_LIMIT_MS,
     lookMs: LOOK_MS,
@@ -214,7 +218,7 @@ function askingServers(
       const [status, site] = [parts.get('status') ?? none, parts.get('site') ?? none];
       if ('error' in status) return status;
       if ('error' in site) return site;
-      return { status: status.status as DatacenterStatus, site: site.status as SiteReport };
+      return { status: status.status as DatacenterStatus, site: site.status as DatacenterReport };
     },
   });
 }

@@ -14,7 +14,7 @@ import {
   LinkStatus,
   ServerStatus,
 } from '../../../src/model/federation/federation-status.ts';
-import { Problem, SiteReport } from '../../../src/model/federation/overview.ts';
+import { DatacenterReport, Problem } from '../../../src/model/federation/overview.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { Store } from '../../../src/state/store/store.ts';
 
@@ -100,7 +100,7 @@ it('says what an earlier release does not report, once the warning of that relea
   } as unknown as OverviewSources;
   const kinds = (accepted: readonly string[]) => {
     const status = DatacenterStatus.of({ Name: 'east', Report: 'current', Leader: 'east-1' });
-    const site = SiteReport.of({
+    const site = DatacenterReport.of({
       Releases: ['0.2.0', '0.1.0'].map((Release) => ({ Release, Nodes: 1, Names: [] })),
       Accepted: accepted.map((Key) => ({ Key, At: '2027-01-01T00:00:00Z' })),
     });

@@ -19,10 +19,10 @@ import {
 import type { Link } from '../../../src/federation/links/view.ts';
 import { claimName } from '../../../src/federation/name-claim.ts';
 import { type HealthSources, judgedCalls } from '../../../src/federation/overview/call-health.ts';
+import { limited } from '../../../src/federation/overview/datacenter-report.ts';
 import { nodeProblem } from '../../../src/federation/overview/nodes.ts';
 import { peerRows } from '../../../src/federation/overview/peers.ts';
 import { namedProblem } from '../../../src/federation/overview/problems.ts';
-import { limited } from '../../../src/federation/overview/site-report.ts';
 import { COPY_REMEDY } from '../../../src/federation/paths/rivals.ts';
 import { detourWarnings, NO_PATHS, pathFault } from '../../../src/federation/paths/view.ts';
 import { fault as faultOf, found } from '../../../src/federation/problems/found.ts';

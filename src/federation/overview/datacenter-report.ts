@@ -10,8 +10,8 @@ import type { DatacenterStatus } from '../../model/federation/federation-status.
 import type {
   BackupElsewhere,
   ClosedPort,
+  DatacenterReport,
   NamedProblem,
-  SiteReport,
   UnmetPort,
   Unregistered,
   Unsaved,
@@ -54,7 +54,7 @@ export interface Reports {
   /** The error says why it has none. */
   readonly status: GatheredPart<DatacenterStatus>;
   /** `null`: it runs Consul or an earlier release, and the token cannot read its whole catalog. */
-  readonly site: SiteReport | null;
+  readonly site: DatacenterReport | null;
   /** Set if it runs Consul or an earlier release. */
   readonly isEarlier: boolean;
 }
@@ -104,9 +104,9 @@ export interface SiteSources {
 /** How other datacenters are asked for instances: with this token, or not at all for this reason. */
 export type Asking = { readonly token: string } | { readonly error: string };
 
-type OfCatalog = CatalogHealth & Pick<SiteReport, 'Releases'>;
+type OfCatalog = CatalogHealth & Pick<DatacenterReport, 'Releases'>;
 
-export class SiteReporter {
+export class DatacenterReporter {
   readonly #sources: SiteSources;
   #kept: { readonly version: readonly unknown[]; readonly found: OfCatalog } | undefined;
 
@@ -114,7 +114,7 @@ export class SiteReporter {
     this.#sources = sources;
   }
 
-  async report(asking: Asking, signal: AbortSignal): Promise<SiteReport> {
+  async report(asking: Asking, signal: AbortSignal): Promise<DatacenterReport> {
     const calls = await this.calls(asking, signal);
     return inTurns(this.#report(calls), this.#sources.status.clock, signal);
   }
@@ -162,7 +162,7 @@ export class SiteReporter {
     return yield* judgedCalls(sources, declared);
   }
 
-  *#report(judged: readonly JudgedCall[]): Steps<SiteReport> {
+  *#report(judged: readonly JudgedCall[]): Steps<DatacenterReport> {
     const { status, views, refusals } = this.#sources;
     const { datacenter } = status;
     const reader = status.store.view();
