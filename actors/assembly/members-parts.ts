@@ -11,7 +11,11 @@ import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
-import { membershipEndpoints, verdictEndpoint } from '../../src/server/endpoints/membership.ts';
+import {
+  membershipEndpoints,
+  termEndpoint,
+  verdictEndpoint,
+} from '../../src/server/endpoints/membership.ts';
 import type { JoinDeps } from '../../src/server/joining/host.ts';
 import type { MembersDeps } from '../../src/server/members/deps.ts';
 import { memberChanges } from '../../src/server/members/owner.ts';
@@ -20,6 +24,7 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { followStore } from '../federation/store-watch.ts';
 import { expulsionDuty } from '../leader/expulsion.ts';
 import { expulsionsExchangeDuty, memberUpkeepDuty } from '../leader/member-upkeep.ts';
+import { recoveryWatchDuty } from '../leader/recovery-watch.ts';
 import { type CallerOf, changeRequester, recordOwnerSpec } from '../server/record-owner.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
@@ -87,6 +92,7 @@ export function membersParts(
   const methods = membershipEndpoints(depsOf('rpc-endpoints'), endpoints, waiting);
   for (const method of guardedAll(endpoints, methods)) server.registry.add(method);
   server.insecureRegistry.add(verdictEndpoint(deps));
+  server.insecureRegistry.add(termEndpoint(deps));
   const upkeep = { ...depsOf('member-upkeep'), kept, announceLeader: () => announceLeader(base) };
   const exchange = expulsionsExchangeDuty(depsOf('expulsions-exchange'));
   const changeCharter = changeRequester(base.bus, 'member-record', 'charter-record');
@@ -101,7 +107,10 @@ export function membersParts(
   };
   return {
     owner: recordOwnerSpec('member-record', memberChanges(owning)),
-    duties: managed === undefined ? [] : [expulsion, memberUpkeepDuty(upkeep), exchange],
+    duties:
+      managed === undefined
+        ? []
+        : [expulsion, memberUpkeepDuty(upkeep), exchange, recoveryWatchDuty(base, consensus)],
   };
 }
 

@@ -32,6 +32,9 @@ To recover:
 3. Start them. Each takes everything in its log for committed, also what never was, makes the
    servers named the only members, and deletes the file.
 
+If the file names no majority of the former voters, any server that was started without it stops
+taking part as soon as it meets these servers. It keeps its data.
+
 This peers.info is written at the first start. A peers.json that is older than it is deleted unread.
 `;
 

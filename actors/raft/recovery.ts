@@ -2,11 +2,12 @@
  * Manual recovery: when a majority of the servers is lost for ever, `peers.json` in the raft folder
  * names the remaining ones. Every entry on this disk then counts as committed. A snapshot of all of
  * them is written with the new configuration, and the log starts again after it. (Consul's manual
- * recovery, raft.md 2.5.)
+ * recovery, raft.md 2.5.) `machines/raft/eras.ts` keeps the lost servers from going on beside it.
  *
  * `peers.json` is deleted last, so that the next start repeats all steps after a crash.
  */
 
+import { recoverHardState } from '../../machines/raft/eras.ts';
 import type { LogView } from '../../machines/raft/log-view.ts';
 import type { PlacedConfiguration, StoredState } from '../../machines/raft/node.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -18,6 +19,7 @@ import type { Disk } from '../../src/world/world.ts';
 import { type LogStore, resetRecord } from './log-store.ts';
 import { PEERS_INFO, parsePeersFile } from './peers-file.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
+import type { StableStore } from './stable-store.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** Entries handed to the state machine at once. */
@@ -41,6 +43,7 @@ export interface FoundState {
   readonly stored: StoredState;
   readonly store: LogStore;
   readonly snapshots: SnapshotStore;
+  readonly stable: StableStore;
 }
 
 /**
@@ -88,7 +91,7 @@ async function readPeers(
 
 async function recover(
   deps: RecoveryDeps,
-  { stored, store, snapshots }: FoundState,
+  { stored, store, snapshots, stable }: FoundState,
   configuration: RaftConfiguration,
 ): Promise<StoredState> {
   const { log, hardState } = stored;
@@ -98,6 +101,15 @@ async function recover(
     );
   }
   await applyRest(deps, log);
+  const former = newestConfiguration(stored);
+  const next = recoverHardState({
+    hardState,
+    lastTerm: log.lastTerm,
+    former,
+    recovered: configuration,
+  });
+  // The term goes first: once the snapshot is written, the former configuration is no longer known.
+  await stable.save(next);
   const at = { index: log.lastIndex, term: log.lastTerm };
   const placed: PlacedConfiguration = { index: CONFIGURATION_INDEX, configuration };
   const frozen = await deps.state.freeze();
@@ -112,9 +124,7 @@ async function recover(
     frozen.release();
   }
   await store.append([resetRecord(at)]);
-  // The operator has decided that this state is valid, so the node need not catch up.
-  const trusted = { ...hardState, catchingUp: false };
-  return { hardState: trusted, log: log.reset(at), configuration: placed };
+  return { hardState: next, log: log.reset(at), configuration: placed };
 }
 
 /** Applies the commands after the snapshot, in batches. */

@@ -19,8 +19,7 @@ export class StableStore {
     if (!(await this.#disk.exists(this.#path))) return { term: 0, votedFor: '' };
     const held = decodeOwnFile(await this.#disk.readFile(this.#path))?.value;
     if (!isHardState(held)) throw this.lost('damaged');
-    const { term, votedFor, catchingUp } = held;
-    return { term, votedFor, catchingUp };
+    return pickHardState(held);
   }
 
   lost(fault: 'damaged' | 'missing'): DamageError {
@@ -31,14 +30,18 @@ export class StableStore {
   }
 
   /** Durable when it resolves. */
-  async save({ term, votedFor, catchingUp }: HardState): Promise<void> {
-    await this.#disk.writeFileAtomic(this.#path, encodeOwnFile({ term, votedFor, catchingUp }));
+  async save(hardState: HardState): Promise<void> {
+    await this.#disk.writeFileAtomic(this.#path, encodeOwnFile(pickHardState(hardState)));
   }
+}
+
+function pickHardState({ term, votedFor, catchingUp, supersededBy }: HardState): HardState {
+  return { term, votedFor, catchingUp, ...(supersededBy && { supersededBy }) };
 }
 
 function isHardState(value: unknown): value is HardState {
   if (typeof value !== 'object' || value === null) return false;
-  const { term, votedFor, catchingUp } = value as Partial<HardState>;
+  const { term, votedFor, catchingUp, supersededBy = 0 } = value as Partial<HardState>;
   const known = catchingUp === undefined || typeof catchingUp === 'boolean';
-  return known && Number.isSafeInteger(term) && typeof votedFor === 'string';
+  return known && [term, supersededBy].every(Number.isSafeInteger) && typeof votedFor === 'string';
 }

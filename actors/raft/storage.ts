@@ -132,7 +132,7 @@ export class RaftStorage {
         log.info('the record of the end of the raft log is written again', { path: logEnd.path });
         await logEnd.save(store.end);
       }
-      return { storage, stored: await recover({ stored: found, store, snapshots }) };
+      return { storage, stored: await recover({ stored: found, store, snapshots, stable }) };
     } catch (error) {
       await store.close();
       throw error;

@@ -19,6 +19,7 @@ export function copyOf(node: RaftNode): RaftNode {
     votedFor: node.votedFor,
     catchingUp: node.catchingUp,
     catchUpTarget: node.catchUpTarget,
+    supersededBy: node.supersededBy,
     leader: node.leader,
     leaderGone: node.leaderGone,
     log: node.log,

@@ -77,7 +77,8 @@ function sendVoters(step: Step, message: PeerMessage, after: number): void {
   }
 }
 
-function ableToStand({ storage, hang, installing, catchingUp }: RaftNode): boolean {
+function ableToStand({ storage, hang, installing, catchingUp, supersededBy }: RaftNode): boolean {
+  if (supersededBy !== undefined) return false;
   return storage === 'ready' && hang === undefined && installing === undefined && !catchingUp;
 }
 

@@ -69,7 +69,8 @@ export function appendRequested(step: Step, body: AppendEntriesRequest): AppendE
 
 /** Whether this node follows, and has the log of the entry's leader up to it (Raft paper 5.3). */
 export function followsThrough(node: RaftNode, { index, term }: LogPoint): boolean {
-  const follows = node.role === 'follower' && node.installing === undefined;
+  const follows =
+    node.role === 'follower' && node.installing === undefined && node.supersededBy === undefined;
   return follows && node.log.termAt(index) === term;
 }
 

@@ -42,6 +42,8 @@ export interface HardState {
   readonly votedFor: string;
   /** As in `RaftNode`. Absent when nothing was saved, or by a version without this field. */
   readonly catchingUp?: boolean | undefined;
+  /** As in `RaftNode`. */
+  readonly supersededBy?: number | undefined;
 }
 
 /** The replication state of one other server. */
@@ -150,6 +152,8 @@ export interface RaftNode {
   catchingUp: boolean;
   /** While catching up: the term of the latest leader, and the first commit index that it sent. */
   catchUpTarget: LogPoint | undefined;
+  /** The term of a later era that this node has met; it then takes part in nothing (`eras.ts`). */
+  supersededBy: number | undefined;
   leader: RaftLeader | undefined;
   /** The leader's process is gone. Other candidates are refused only until its lease ends. */
   leaderGone: boolean;
@@ -430,6 +434,7 @@ export type Input =
       readonly proposals: readonly Proposal[];
       readonly wallMs?: number;
     }
+  | Message<'term.learned'>
   | { readonly type: 'commit.learned'; readonly entry: LogPoint }
   | { readonly type: 'leadership.verify'; readonly reply: Reply<null> }
   | {

@@ -167,6 +167,7 @@ export const raftMachine = s.createMachine({
             at('leading-hung', 'leader.hung'),
             at('hung', 'hung'),
             at('stalled', 'stalled'),
+            at('superseded', 'superseded'),
           ],
         },
         unconfigured: {
@@ -232,6 +233,11 @@ export const raftMachine = s.createMachine({
           description: 'The disk rejects writes, so it promises nothing until they succeed again.',
           tags: 'trouble',
           always: left('stalled'),
+        },
+        superseded: {
+          description:
+            'Other servers were recovered without it, so it keeps its log and takes part in nothing.',
+          tags: 'trouble',
         },
       },
     },

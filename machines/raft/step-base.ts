@@ -77,8 +77,8 @@ export function noteLeaderContact(step: Step): void {
 /** Persists the hard state. Votes and answers that depend on it wait until it is durable. */
 export function saveHardState(step: Step): void {
   const { node } = step;
-  const { term, votedFor, catchingUp } = node;
-  const hardState = { term, votedFor, catchingUp };
+  const { term, votedFor, catchingUp, supersededBy } = node;
+  const hardState = { term, votedFor, catchingUp, ...(supersededBy && { supersededBy }) };
   node.hardStateIssued = ++node.persistIssued;
   step.effects.push({ type: 'persist', sequence: node.hardStateIssued, hardState });
 }

@@ -5,7 +5,6 @@
  * committed and applied, the timer armed) is done once, at the end of every step.
  */
 
-import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import { configurationOf } from '../../src/wire/raft/configuration.ts';
 import { ENTRY_TYPE, type LogEntry } from '../../src/wire/raft/log-entry.ts';
 import {
@@ -17,7 +16,6 @@ import {
   UNSUPPORTED_PROTOCOL,
 } from '../../src/wire/raft/messages.ts';
 import { isVoter } from '../../src/wire/raft/servers.ts';
-import type { Reply } from '../messages.ts';
 import { endCatchingUp } from './catching-up.ts';
 import {
   countVotes,
@@ -29,6 +27,7 @@ import {
   voteAnswered,
   voteRequested,
 } from './election.ts';
+import { meetTerm, noteSuperseded, refuseAsSuperseded } from './eras.ts';
 import * as follower from './follower.ts';
 import { checkDisk, endHang, handOverIfHung, looksAtDiskAtMs, timeWrites } from './hung-disk.ts';
 import {
@@ -39,14 +38,7 @@ import {
   settleVerifications,
   verify,
 } from './leader.ts';
-import {
-  APPLY_BYTES_MAX,
-  APPLY_ENTRIES_MAX,
-  isLogTooLarge,
-  type RaftSettings,
-  trailingBytes,
-} from './limits.ts';
-import type { LogPoint } from './log-view.ts';
+import { APPLY_BYTES_MAX, APPLY_ENTRIES_MAX, isLogTooLarge, type RaftSettings } from './limits.ts';
 import {
   bootstrap,
   driveTransfer,
@@ -57,7 +49,6 @@ import {
   requestTransfer,
 } from './membership.ts';
 import type { Effect, Input, PlacedConfiguration, RaftNode, StoredState } from './node.ts';
-import { oldestAwaited } from './progress.ts';
 import { nextSendAtMs, peerAnswered, pumpAll } from './replication.ts';
 import {
   requestRestore,
@@ -67,6 +58,7 @@ import {
   snapshotWritten,
 } from './restoring.ts';
 import { becomeFollower, storageFailed } from './roles.ts';
+import { snapshotTaken, takeSnapshot } from './snapshotting.ts';
 import { missedTime } from './stall.ts';
 import {
   beginStep,
@@ -107,6 +99,7 @@ export function startNode(options: NodeOptions): Stepped {
     votedFor: hardState.votedFor,
     catchingUp: hardState.catchingUp ?? log.lastIndex === 0,
     catchUpTarget: undefined,
+    supersededBy: hardState.supersededBy,
     leader: undefined,
     leaderGone: false,
     log,
@@ -139,6 +132,7 @@ export function startNode(options: NodeOptions): Stepped {
   node.electionAtMs = node.nowMs + randomSpanMs(step, node.settings.heartbeatTimeoutMs);
   node.snapshotAtMs = node.nowMs + randomSpanMs(step, node.settings.snapshotIntervalMs);
   if (hasState(node)) node.votesFromMs += node.settings.leaderLeaseTimeoutMs;
+  if (node.supersededBy !== undefined) noteSuperseded(step);
   electAtOnceIfAlone(step);
   step.effects.push({ type: 'view.changed' });
   armClock(step);
@@ -180,6 +174,7 @@ function take(step: Step, input: Input): void {
       return;
     case 'answers.received':
       for (const { from, answer } of input.answers) {
+        if (answer.kind !== 'failed' && meetTerm(step, answer.response?.Term ?? 0)) return;
         if (answer.kind === 'vote') voteAnswered(step, from, answer);
         else if (answer.kind === 'pre-vote') preVoteAnswered(step, from, answer);
         else peerAnswered(step, from, answer);
@@ -204,6 +199,9 @@ function take(step: Step, input: Input): void {
       return;
     case 'proposals.submitted':
       propose(step, input.proposals, input.wallMs);
+      return;
+    case 'term.learned':
+      meetTerm(step, input.term);
       return;
     case 'commit.learned':
       follower.commitLearned(node, input.entry);
@@ -306,6 +304,11 @@ function requestReceived(step: Step, ticket: number, request: RaftRequest): void
     answer(UNSUPPORTED_PROTOCOL, null, 0);
     return;
   }
+  if (meetTerm(step, request.body.Term ?? 0)) {
+    const response = refuseAsSuperseded(node, request);
+    answer(response === null ? 'this server is superseded' : '', response, 0);
+    return;
+  }
   switch (request.rpc) {
     case 'append-entries': {
       const body = follower.appendRequested(step, request.body);
@@ -405,41 +408,6 @@ function isMember(node: RaftNode): boolean {
   return latestConfiguration(node).servers.some((server) => server.id === node.self.id);
 }
 
-/** Takes a snapshot of what was handed to the state machine, with the configuration there. */
-function takeSnapshot(step: Step, reply: Reply<StoredSnapshot> | undefined): void {
-  const { node } = step;
-  const replies = reply === undefined ? [] : [reply];
-  const index = node.applyingIndex;
-  const term = node.log.termAt(index);
-  if (index === 0 || term === undefined || node.installing !== undefined) {
-    step.effects.push({ type: 'refuse', replies, error: 'nothing-to-snapshot' });
-    return;
-  }
-  const configuration = committedPlaced(node);
-  if (configuration.index > index) {
-    const text =
-      'cannot take snapshot now, wait until the configuration entry at ' +
-      `${configuration.index} has been applied (have applied ${index})`;
-    step.effects.push({ type: 'refuse', replies, error: 'configuration', text });
-    return;
-  }
-  if (reply === undefined && index === node.log.snapshot.index) return;
-  node.snapshotsTaking += 1;
-  step.effects.push({ type: 'snapshot.take', at: { index, term }, configuration, reply });
-}
-
-function snapshotTaken(step: Step, at: LogPoint | undefined): void {
-  const { node } = step;
-  node.snapshotsTaking -= 1;
-  if (at === undefined || at.index <= node.log.snapshot.index) return;
-  // The snapshot belongs to a log that has been replaced since.
-  if (node.log.termAt(at.index) !== at.term) return;
-  const awaited = node.log.lastIndex + 1 - oldestAwaited(node);
-  const trailing = Math.max(node.settings.trailingLogs, awaited);
-  node.log = node.log.compact(at, trailing, trailingBytes(node.settings));
-  step.effects.push({ type: 'compact', through: node.log.firstIndex - 1 });
-}
-
 /** Arms the only timer for the next time at which something is due. */
 function armClock(step: Step): void {
   const { node } = step;
@@ -478,9 +446,11 @@ export type Phase =
   | 'transferring'
   | 'leading-hung'
   | 'hung'
-  | 'stalled';
+  | 'stalled'
+  | 'superseded';
 
 export function phaseOf(node: RaftNode): Phase {
+  if (node.supersededBy !== undefined) return 'superseded';
   if (node.storage === 'failed') return 'stalled';
   if (node.leadership !== undefined) {
     if (node.leadership.transfer !== undefined) return 'transferring';

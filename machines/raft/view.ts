@@ -40,6 +40,7 @@ function measureLastContact({ contactAtMs, hang, writingSinceMs }: RaftNode, now
  * obstacle: it is shorter than an election timeout.
  */
 function obstacleOf(node: RaftNode, nowMs: number): Obstacle | undefined {
+  if (node.supersededBy !== undefined) return 'superseded';
   if (node.storage === 'failed') return 'disk-failing';
   const isLate = nowMs - node.writingSinceMs > node.settings.leaderLeaseTimeoutMs;
   if (isLate || node.hang !== undefined) return 'disk-stalled';

@@ -88,6 +88,8 @@ export interface RaftMessages {
   };
   /** The leader has applied this entry, and has said so outside of an append. */
   'commit.learned': { readonly entry: { readonly index: number; readonly term: number } };
+  /** Another server has this term, and has said so outside of raft's messages. */
+  'term.learned': { readonly term: number };
   'leadership.verify': { readonly reply: Reply<null> };
   'leadership.transfer': {
     /** `null` = the best follower. */
@@ -131,6 +133,12 @@ export const RAFT_ROUTES = [
   { from: 'raft', type: 'leadership.lost', to: 'leader-duties', why: 'all of them end' },
   { from: 'consensus', type: 'proposals.submitted', to: 'raft', why: 'writes and barriers' },
   { from: 'consensus', type: 'commit.learned', to: 'raft', why: 'reads on a follower' },
+  {
+    from: 'recovery-watch',
+    type: 'term.learned',
+    to: 'raft',
+    why: 'a missing server may have been recovered without this one',
+  },
   { from: 'consensus', type: 'leadership.verify', to: 'raft', why: 'consistent reads' },
   { from: 'consensus', type: 'leadership.transfer', to: 'raft', why: 'leave, failed duties' },
   { from: 'consensus', type: 'configuration.change', to: 'raft', why: 'members come and go' },

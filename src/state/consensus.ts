@@ -23,6 +23,7 @@ export type Obstacle =
   | 'installing-snapshot'
   | 'disk-failing'
   | 'disk-stalled'
+  | 'superseded'
   | 'stopped';
 
 /**

@@ -24,6 +24,10 @@ export const OBSTACLES: Readonly<Record<Obstacle | 'no-answer', ObstacleText>> =
     cause: 'its disk does not finish a write',
     remedy: 'Check the disk of its data directory, and what else uses it.',
   },
+  superseded: {
+    cause: 'other servers were recovered without it, with peers.json',
+    remedy: 'Stop it; "mobius status" says what to do with its data.',
+  },
   stopped: {
     cause: 'its raft is not running',
     remedy: 'Unless it is just starting or stopping, look for the cause in its log.',

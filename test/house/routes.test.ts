@@ -41,6 +41,7 @@ const WITHOUT_CHART: ReadonlySet<string> = new Set([
   'expelled-pruner',
   'local-view',
   'program-runner',
+  'recovery-watch',
   'sidecar-runner',
   'socket-transport.lan',
   'socket-transport.wan',

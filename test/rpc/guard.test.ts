@@ -131,6 +131,7 @@ it('only these methods are answered with any token', () => {
     'Membership.Barred',
     'Membership.Enrol',
     'Membership.Read',
+    'Membership.Term',
     'Membership.Verdict',
     'Operator.DataHashes',
     'Operator.FederationCopies',

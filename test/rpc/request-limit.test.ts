@@ -28,7 +28,7 @@ it.each([
   ['exempt', 'Status.Leader Operator.RaftRemovePeerByID Restart.Order Site.Remove'],
   [
     'exempt',
-    'Membership.Exchange Membership.Expel Membership.Verdict Secrets.Exchange Secrets.Rotate',
+    'Membership.Exchange Membership.Expel Membership.Term Membership.Verdict Secrets.Exchange Secrets.Rotate',
   ],
 ])('counts as %s: %s', (kind, names) => {
   for (const name of names.split(' ')) expect(requestKind(named(name)), name).toBe(kind);

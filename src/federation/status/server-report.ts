@@ -244,6 +244,10 @@ function voteFindings(sources: StatusSources): readonly Finding[] {
   const obstacle = sources.obstacle();
   if (obstacle === undefined) return [];
   const { node, datacenter } = sources;
+  if (obstacle === 'superseded') {
+    const isManaged = sources.renews;
+    return [finding('critical', faultOf('server.superseded', { datacenter, node, isManaged }))];
+  }
   return [finding('warning', faultOf(`server.${obstacle}`, { datacenter, node }))];
 }
 

@@ -13,7 +13,7 @@ import {
   MembershipRequest,
   RecordedNode,
 } from '../../model/federation/membership.ts';
-import { list, str, struct } from '../../wire/msgpack/schema.ts';
+import { list, str, struct, u64 } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
@@ -55,6 +55,17 @@ export const MEMBERSHIP_VERDICT: RpcMethod<{ readonly Certificate: string }, str
   name: 'Membership.Verdict',
   request: struct({ Certificate: str }),
   reply: str,
+  effect: ONLY_READS,
+  limitedAs: 'exempt',
+  needs: NOTHING,
+  routing: { to: 'here' },
+};
+
+/** The raft term of the server, by which an expelled majority learns of a recovery. Also on type byte 7. */
+export const MEMBERSHIP_TERM: RpcMethod<Record<string, never>, number> = {
+  name: 'Membership.Term',
+  request: struct({}),
+  reply: u64,
   effect: ONLY_READS,
   limitedAs: 'exempt',
   needs: NOTHING,

@@ -71,6 +71,10 @@ export function verdictEndpoint({ store }: MembersDeps): ServedMethod {
   });
 }
 
+export function termEndpoint({ consensus }: MembersDeps): ServedMethod {
+  return serve(method.MEMBERSHIP_TERM, () => consensus.view().term);
+}
+
 function recordedNodes(deps: MembersDeps): readonly RecordedNode[] {
   const view = deps.store.view();
   const time = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');

@@ -313,6 +313,7 @@ export const OPEN: Readonly<Record<string, string>> = {
   'Site.Report': 'the same; no other connection serves it',
   'Site.Remove': 'has the rights of Operator.FederationRemove, and only servers of start serve it',
   'Membership.Enrol': 'the certificate in the request is the proof',
+  'Membership.Term': 'writes nothing',
   'Membership.Verdict': 'writes nothing',
   'Invitation.Redeem': 'the secret of the invitation is the proof',
   'Invitation.RenewCertificate': 'needs node:write, on the port for agents without certificate',

@@ -19,6 +19,7 @@ describe('the raft node', () => {
           node.configurations.length > 2,
           node.installing,
           node.storage,
+          node.supersededBy,
           node.hang !== undefined,
           node.nowMs >= hangsAtMs(node),
           node.persistDone === node.persistIssued,
@@ -41,6 +42,9 @@ describe('the raft node', () => {
             node.hang === undefined ||
             node.role === 'follower' ||
             (node.role === was.role && node.term === was.term),
+          'a superseded server keeps its term, and never stands':
+            was.supersededBy === undefined ||
+            (node.role === 'follower' && node.term === was.term && node.supersededBy !== undefined),
           'only a leader is shown as one':
             !snapshot.matches({ serving: 'leader' }) || node.role === 'leader',
         };

@@ -88,8 +88,8 @@ export class MemberScene {
     await at.until(this.token, `${FEDERATION}/expel`, (text) => JSON.parse(text).Phase === 'done');
   }
 
-  save(at: InvitedHost): Promise<Buffer> {
-    const request = SnapshotRequest.of({ Token: this.token, Op: SNAPSHOT_SAVE });
+  save(at: InvitedHost, { AllowStale = false } = {}): Promise<Buffer> {
+    const request = SnapshotRequest.of({ Token: this.token, Op: SNAPSHOT_SAVE, AllowStale });
     const saving = async () => {
       const reply = await at.agent?.context.snapshots.exchange(request, NO_ARCHIVE);
       const pieces: Uint8Array[] = [];

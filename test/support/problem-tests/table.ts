@@ -55,6 +55,7 @@ export const PRODUCED_IN: KindsBy = {
   'simulation/catalog/unsaved.test.ts': 'node.unsaved',
   'simulation/sites/fleet.test.ts': 'node.ports site.ports',
   'simulation/consensus/data-comparison.test.ts': 'server.data-differs',
+  'simulation/consensus/lost-majority.test.ts': 'server.superseded',
   'simulation/consensus/refused-registrations.test.ts': 'service.unregistered',
   'simulation/consensus/store-quota.test.ts': 'store.filling store.full',
   'simulation/diagnosis/explain-table.test.ts': `
@@ -124,6 +125,8 @@ export const NOT_CURED: KindsBy = {
   'The remedy edits files or stops a host by hand. Its command only applies that, or names another course.': `
     agreement.primary agreement.two-primaries backup.unmirrored copy.failing datacenter.name-taken
     peering.address-closed site.copy`,
+  '`simulation/everything/operations/lose-majority.ts` stops the server by hand, and then expels it.':
+    'server.superseded',
   'The remedy is carried out in Vault, which no simulation has. Its command only sets up a lost engine again.':
     'certificate.vault',
   'The remedy makes a certificate with `tls cert create` and reloads it, as that of `tls.expired` does.': `

@@ -1,5 +1,6 @@
 /** Realistic inputs of a raft node, for tests of its chart. */
 
+import { ERA_TERMS } from '../../../machines/raft/eras.ts';
 import { hangsAtMs } from '../../../machines/raft/hung-disk.ts';
 import { consulSettings } from '../../../machines/raft/limits.ts';
 import type { RaftNode } from '../../../machines/raft/node.ts';
@@ -94,6 +95,7 @@ function inputs(node: RaftNode): readonly object[] {
     { type: 'storage.failed', nowMs, error: new Error('no space') },
     { type: 'storage.recovered', nowMs },
     { type: 'leadership.transfer', to: null, reply },
+    ...(node.term === 1 ? [{ type: 'term.learned', term: ERA_TERMS }] : []),
     append(node, 'us'),
     append(node, 'nobody'),
     install(node),

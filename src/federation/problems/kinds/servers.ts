@@ -253,6 +253,24 @@ export const SERVER_PROBLEMS = {
   'server.disk-failing': cannotVote('disk-failing'),
   'server.disk-stalled': cannotVote('disk-stalled'),
   'server.stopped': cannotVote('stopped'),
+  'server.superseded': problem({
+    ...OF_SERVER,
+    means:
+      'a server runs although the others were [recovered without it](../operate/replace-a-host.md#if-the-lost-servers-return), so it takes no writes',
+    health: 'critical',
+    hop: 'leader',
+    traits: ['of-path', 'spare-used', 'node-runs'],
+    fields: { ...SERVER, isManaged: 'flag' },
+    cause: ({ datacenter, node }) =>
+      `The server ${node} of ${datacenter} takes no writes, because other servers were recovered without it, with peers.json. It may have writes that they lack.`,
+    remedy({ datacenter, node, isManaged }) {
+      const save = mobius('snapshot save', { stale: true }, `${node}.snap`);
+      const then = isManaged
+        ? advice`Unless it is expelled already, run ${runAt({ datacenter }, mobius('federation expel', {}, node))} on a recovered server.`
+        : advice`To use its host again, move raft/ out of its data directory, and start it.`;
+      return advice`To keep those writes, run ${runAt({ datacenter, node }, save)} on ${node}. Then stop ${node}. ${then} If peers.json has named ${node} too, start it with the same file instead.`;
+    },
+  }),
   'server.cloned': problem({
     ...OF_SERVER,
     means:

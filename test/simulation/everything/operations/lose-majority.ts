@@ -1,16 +1,24 @@
 /**
  * All servers of a datacenter but one are lost. It goes on alone with `peers.json`, as the manual
- * says. One of the lost ones returns after its expulsion, and must stay out.
+ * says, and the status must not advise starting the lost ones. They return all the same: one after its
+ * expulsion, or all of them before or after it. None may go on taking writes.
  */
 
+import { SECOND_MS } from '../../../../src/base/time.ts';
+import { problemsAt, textOfProblems } from '../checks/status.ts';
 import { checkWrites } from '../checks/writes.ts';
 import type { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
-import { answerOf, ask, insist } from '../operator.ts';
-import { type Scene, serversOf } from '../scene.ts';
+import { answerOf, ask, demand, insist } from '../operator.ts';
+import { type Scene, serversOf, Violation } from '../scene.ts';
 import { expelNode } from './expel.ts';
 import { disconnect } from './expose.ts';
 import { switchOff } from './switch-off.ts';
+
+/** Which of the lost servers return, and whether before or after their expulsion. */
+const COMEBACKS = ['one', 'all before', 'all after'] as const;
+/** Long enough for the lost servers to elect a leader of their own. */
+const APART_MS = 20 * SECOND_MS;
 
 export const loseMajority: Operation = (scene, places) => {
   const left = scene.pick(
@@ -25,11 +33,11 @@ export const loseMajority: Operation = (scene, places) => {
       await disconnect(scene, lost);
       const { peers, voters } = await groupOf(scene, left);
       const fromMs = await untilCaughtUp(scene, left);
-      // A majority of the former group would take writes by itself. So only one server returns, and
-      // none if the others are so new that it may have the only vote.
-      const returning = voters > 1 ? 1 : 0;
-      const switchOn = switchOff(scene, lost.slice(0, returning));
-      for (const node of lost.slice(returning)) node.retire();
+      // If the others are so new that one may have the only vote, no majority is lost, and none returns.
+      const comeback = voters > 1 ? scene.pick(COMEBACKS) : undefined;
+      const returning = lost.slice(0, comeback === 'one' ? 1 : comeback ? lost.length : 0);
+      const switchOn = switchOff(scene, returning);
+      for (const node of lost.slice(returning.length)) node.retire();
       datacenter.nodes = datacenter.nodes.filter((one) => !lost.includes(one));
       scene.say(`Lost: ${lost.map((one) => one.name).join(', ')}.`);
       scene.losses.push({ datacenter, fromMs, untilMs: scene.stage.nowMs() });
@@ -42,8 +50,11 @@ export const loseMajority: Operation = (scene, places) => {
       scene.say(`${name} is started with a peers.json.`);
       release();
       await checkWrites(scene, datacenter);
+      await checkAdvice(scene, left, lost);
+      if (comeback === 'all before') await bringBack(scene, left, lost, switchOn);
       for (const node of lost) await expelNode(scene, node);
-      await switchOn();
+      if (comeback === 'all after') await bringBack(scene, left, lost, switchOn);
+      if (comeback === 'one') await switchOn();
       // A site forgets the gateway of a server that is down, and may not have heard of its return.
       if (left.troubledMs === 0) return;
       const sites = scene.datacenters.filter(
@@ -54,6 +65,49 @@ export const loseMajority: Operation = (scene, places) => {
     },
   };
 };
+
+async function checkAdvice(scene: Scene, left: Node, lost: readonly Node[]): Promise<void> {
+  await scene.stage.pause(APART_MS);
+  const harmful = (await problemsAt(scene, left)).filter(
+    ({ Key, Remedy }) =>
+      lost.some(({ name }) => Key.split(':').includes(name)) && /\bstart it\b/.test(Remedy),
+  );
+  if (harmful.length === 0) return;
+  throw new Violation(`The status advises starting a lost server: ${textOfProblems(harmful)}`);
+}
+
+/**
+ * Starts the lost servers where they reach only each other, and then lets them meet the recovered one. The
+ * operator stops them for good once they refuse writes, as their status says.
+ */
+async function bringBack(
+  scene: Scene,
+  { datacenter }: Node,
+  lost: readonly Node[],
+  switchOn: () => Promise<void>,
+): Promise<void> {
+  const { stage } = scene;
+  const theirs = lost.map(({ host }) => host);
+  const ours = scene.nodes.map(({ host }) => host);
+  const cuts = [stage.cut(theirs, ours), stage.cut(ours, theirs)];
+  await switchOn();
+  await stage.pause(APART_MS);
+  const key = `recovered${scene.number()}`;
+  await insist(scene, datacenter, ['kv put', key, '1']);
+  const fromMs = stage.nowMs();
+  for (const undo of cuts) undo();
+  scene.say('The lost servers can reach the others again.');
+  await scene.until('The end of the writes through the lost servers', async () => {
+    await stage.pause(APART_MS);
+    const answers = await Promise.all(lost.map((node) => ask(node, 'PUT', '/v1/kv/through-lost')));
+    return answers.some(({ status }) => status === 200) ? 'one is acknowledged' : undefined;
+  });
+  for (const node of lost) node.retire();
+  // Until the two groups had met, other hosts could write to either.
+  scene.losses.push({ datacenter, fromMs, untilMs: stage.nowMs() });
+  const { status } = await answerOf(scene, datacenter, { path: `/v1/kv/${key}?consistent` });
+  demand(status === 200, `${datacenter.name} has lost ${key} to the servers that came back`);
+}
 
 /** The text of a `peers.json` that names only this server, and the number of votes in its group. */
 async function groupOf(scene: Scene, { datacenter, name }: Node) {
