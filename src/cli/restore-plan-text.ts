@@ -8,8 +8,9 @@ export function restorePlanText({ Datacenter, Changes, Kept, Warnings }: Restore
   const rows = Changes.map(({ Kind, Returning, Changed, Lost }) =>
     [Kind, Returning, Changed, Lost].map(String),
   );
-  const named = (what: 'Lost' | 'Returning') => (change: RestoreChange) => {
-    const names = change[`${what}Names`];
+  const named = (what: 'Lost' | 'Changed' | 'Returning') => (change: RestoreChange) => {
+    // A server of release 1.0.0 does not name what changes.
+    const names = change[`${what}Names`] ?? [];
     const more = change[what] > names.length ? `, and ${change[what] - names.length} more` : '';
     return names.length === 0 ? [] : `${change.Kind}: ${names.join(', ')}${more}`;
   };
@@ -18,6 +19,7 @@ export function restorePlanText({ Datacenter, Changes, Kept, Warnings }: Restore
       ? `The snapshot has the same data as ${Datacenter}.\n\n`
       : `${columns([[`In ${Datacenter}`, 'Come back', 'Change', 'Are lost'], ...rows])}\n\n`,
     section('Lost:', Changes.flatMap(named('Lost'))),
+    section('Lose their later changes:', Changes.flatMap(named('Changed'))),
     section('Come back:', Changes.flatMap(named('Returning'))),
     section('Kept:', Kept),
     section('Warnings:', Warnings),

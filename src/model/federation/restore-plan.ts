@@ -13,8 +13,9 @@ export const RestoreChange = record('RestoreChange', {
   Returning: u64,
   Changed: u64,
   Lost: u64,
-  /** The names of the first few that are lost, and of those that return. */
+  /** The names of the first few that are lost, that lose their later changes, and that return. */
   LostNames: list(str),
+  ChangedNames: list(str),
   ReturningNames: list(str),
 });
 export type RestoreChange = TypeOf<typeof RestoreChange>;

@@ -210,15 +210,19 @@ function* compared<Row>(
   describe: Describe<Row>,
 ): Steps<RestoreChange> {
   const counts = { Returning: 0, Changed: 0, Lost: 0 };
-  const names = { LostNames: [] as string[], ReturningNames: [] as string[] };
-  const note = (what: 'Lost' | 'Returning', row: Row): void => {
+  const names = {
+    LostNames: [] as string[],
+    ChangedNames: [] as string[],
+    ReturningNames: [] as string[],
+  };
+  const note = (what: keyof typeof counts, row: Row): void => {
     counts[what] += 1;
     if (counts[what] <= NAMED_MAX) names[`${what}Names`].push(describe(row)[0]);
   };
   for (const row of now.rows) {
     const before = then.find(row);
     if (before === undefined) note('Lost', row);
-    else if (describe(before)[1] !== describe(row)[1]) counts.Changed += 1;
+    else if (describe(before)[1] !== describe(row)[1]) note('Changed', row);
     yield;
   }
   for (const row of then.rows) {

@@ -459,7 +459,7 @@ export interface Schemas {
   ResolvedConsumers: Readonly<{ Peers: readonly (string)[] | null }>;
   ResolvedExportedService: Readonly<{ Service: string; Consumers: Schemas['ResolvedConsumers'] }>;
   RestartNode: Readonly<{ Node: string; ID: string; Role: string; Status: string; Release: string; Run: string; Healthy: boolean }>;
-  RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
+  RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ChangedNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
   RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
   RotationPlan: Readonly<{ Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; NotReplaced: readonly (string)[] | null; Progress: Schemas['RotationProgress'] | null; ManagementToken: string }>;

@@ -79,7 +79,7 @@ function adviseOnGap({ place, sign, isRefused, stopped: [secondary] }: Values<ty
     secondary === undefined
       ? []
       : advice` Without a backup, ${runAt({ datacenter: secondary }, mobius('operator join-primary'))} in ${secondary} says how to restore what that has replicated.`;
-  return advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes, and then check that what you had revoked is gone. ${adviseOnReplicas(place)}${fromSecondary} To go on without those changes, run ${consent}, which first lists what is given up.`;
+  return advice`If a copy of ${place} runs in place of the original, stop the copy. Otherwise restore a backup of ${place} that has those changes. That undoes what was written since the revert, denials too, which ${mobius('snapshot restore', { plan: true }, blank('FILE'))} lists. Then check that what you had revoked is gone. ${adviseOnReplicas(place)}${fromSecondary} To go on without those changes, run ${consent}, which first lists what is given up.`;
 }
 
 export const LINEAGE_PROBLEMS = {

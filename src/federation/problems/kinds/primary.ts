@@ -53,12 +53,12 @@ function restoreRemedy(primary: string, secondary: string): Remedy {
     mobius('snapshot restore', {}, `${secondary}.snap`),
   );
   const keep = runAt({ datacenter: secondary }, mobius('kv export', {}, blank('PREFIX')));
-  return advice`To restore ${primary} from ${secondary}, run ${save(secondary)} in ${secondary}, then ${restore} in ${primary}; a recent snapshot of ${primary} itself works too. ${giveUp(primary, secondary)} In both cases ${secondary} goes back to the shared keys and values of ${primary}, so first save each shared prefix with ${keep} there, and in each site that has one.`;
+  return advice`To restore ${primary} from ${secondary}, run ${save(secondary)} in ${secondary}, then ${restore} in ${primary}; a recent snapshot of ${primary} itself works too. That undoes the later changes of config entries, intentions and ACLs in ${primary}, denials too; with -plan, the command only lists them. ${giveUp(primary, secondary)} In both cases ${secondary} goes back to the shared keys and values of ${primary}, so first save each shared prefix with ${keep} there, and in each site that has one.`;
 }
 
 /** Consul and earlier versions take all of a snapshot, and do not replace a missing root key. */
 function foreignRemedy(primary: string, secondary: string): Remedy {
-  return advice`Restore a snapshot of ${primary} there. Without one, run ${save(secondary)} in ${secondary} and restore that in ${primary}, whose catalog and keys it replaces too; then give ${primary} a new CA root with "connect ca set-config", a new PrivateKey and ForceWithoutCrossSigning. ${giveUp(primary, secondary)}`;
+  return advice`Restore a snapshot of ${primary} there, which undoes all its later changes, denials too. Without one, run ${save(secondary)} in ${secondary} and restore that in ${primary}, whose catalog and keys it replaces too; then give ${primary} a new CA root with "connect ca set-config", a new PrivateKey and ForceWithoutCrossSigning. ${giveUp(primary, secondary)}`;
 }
 
 function save(datacenter: string): ShellCommand {
