@@ -21,7 +21,7 @@ import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import * as tables from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
-import { isNewer, isSameMove } from '../charter/order.ts';
+import { isNewer } from '../charter/order.ts';
 import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { isSuperseded } from '../secrets/managed-tokens.ts';
 import { merged, sharedSecretsIn } from '../secrets/shared-secrets.ts';
@@ -100,7 +100,6 @@ function restoredMetadata(merge: Merge): readonly SystemMetadataEntry[] {
   const rows = [
     ...snapshot.scan(tables.systemMetadataTable, '').filter(returns),
     ...present.scan(tables.systemMetadataTable, '').filter(stays),
-    ...laterCharter(merge),
     ...(isSameAuthority ? mergeSites(merge) : []),
   ];
   return lastOfEach(rows, ({ Key }) => Key.toLowerCase()).filter((row) => !isExpelledNode(row));
@@ -126,18 +125,6 @@ function mergeSites({ present, snapshot }: Merge): readonly SystemMetadataEntry[
 function isOf({ Datacenter, Node, Key, AtMs }: Expulsion, datacenter: string, node: MemberNode) {
   if (Key !== '') return Key === keyOf(node);
   return Datacenter === datacenter && Node === node.name && node.sinceMs < AtMs;
-}
-
-/**
- * Returns the current row of the charter (the record of the primary's moves and of removed
- * datacenters), if it is newer than the snapshot's and names the same primary. If the primary has
- * moved since the snapshot, `keepingCharter` repeats that move after the restore.
- */
-function laterCharter({ present, snapshot }: Merge): readonly SystemMetadataEntry[] {
-  const [now, then] = [charterIn(present), charterIn(snapshot)];
-  const row = systemMetadata(present, ROWS.charter.name).result;
-  const isLater = isNewer(now, then) && isSameMove(now.Moves.at(-1), then.Moves.at(-1));
-  return isLater && row !== null ? [row] : [];
 }
 
 /**

@@ -5,6 +5,7 @@
  * with the snapshot (`lineage/catch-up.ts`).
  */
 
+import { changeIn } from '../../federation/charter/change.ts';
 import type { Role } from '../../federation/charter/role.ts';
 import { listRegainedEpochs } from '../../federation/lineage/branch.ts';
 import { catchUpPresent } from '../../federation/lineage/catch-up.ts';
@@ -15,12 +16,16 @@ import type { LocalSnapshots } from '../../rpc/snapshots.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import type { StateEdit } from '../../state/fsm/rewrite.ts';
 import { fateOf, ROWS } from '../../state/rows/table.ts';
-import { systemMetadata, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
+import { systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import { storedAuthority } from '../joining/records.ts';
-import { keepingCharter, type PrimaryRestoreDeps, restorePrimary } from '../primary/restore.ts';
+import {
+  listLaterCharter,
+  type PrimaryRestoreDeps,
+  restoreFromSecondary,
+} from '../primary/restore.ts';
 import { restoredSharesRow } from '../shares/restoring.ts';
 import { identityRefusal } from '../sites/identity.ts';
 import { restorePlan } from './restore-plan.ts';
@@ -42,33 +47,32 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
     if (storedAuthority(present, 'agent-ca') === undefined) return undefined;
     return restoredTables({ datacenter, present, snapshot, caller });
   };
+  const takesCopies = (snapshot: StoreReader): boolean =>
+    role.isPrimary && hasJoined(snapshot, datacenter);
   const requireIdentity = (snapshot: StoreReader): void => {
     const refusal = identityRefusal(datacenter, store.view(), snapshot);
     if (refusal !== undefined) throw new RpcError(refusal);
   };
   return {
-    // The present members are written into the snapshot before raft gets it, so a crash cannot
-    // leave the snapshot's old members in effect.
+    // All that stays is written into the snapshot before raft gets it. So no server ever sees the
+    // snapshot's old members, charter or lineage, and a crash cannot leave them in effect.
     restoring: (shared, replace, caller) =>
       deps.withOwnersSuspended(async () => {
         await deps.barrier();
         requireIdentity(shared);
-        const tables = () => kept(catchUp(shared, caller), shared, caller);
         const regained = listRegainedEpochs(store.view(), shared);
-        // The primary takes its identity from the snapshot, and writes its lineage again afterwards.
-        const lineage = role.isPrimary
-          ? null
-          : systemMetadata(store.view(), ROWS.lineage.name).result;
-        const makeEdit = (): StateEdit | undefined => {
+        await deps.lineage.restoring(async (lineageRows) => {
           const present = catchUp(shared, caller);
-          const shares = restoredSharesRow(store.view(), shared);
-          const staying = rowsThatStay(present).concat(shares ?? [], lineage ?? []);
-          return editOf(kept(present, shared, caller), staying);
-        };
-        const replaceAll = () => keepingCharter(deps, () => replace(makeEdit()));
-        if (role.isPrimary) return restorePrimary(deps, shared, replaceAll, tables, regained);
-        await replaceAll();
-        await deps.lineage.choose(regained);
+          const tables = kept(present, shared, caller);
+          if (takesCopies(shared)) return restoreFromSecondary(deps, shared, tables);
+          const staying = rowsThatStay(present).concat(
+            restoredSharesRow(store.view(), shared) ?? [],
+            listLaterCharter(datacenter, store.view(), shared),
+            lineageRows(shared),
+          );
+          await replace(editOf(shared, tables, staying));
+          return 0;
+        }, regained);
       }),
     planning: async (snapshot, caller) => {
       await deps.barrier();
@@ -80,7 +84,7 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
         snapshot,
         caughtUp,
         kept: kept(caughtUp, snapshot, caller),
-        scope: role.isPrimary && hasJoined(snapshot, datacenter) ? 'copies' : 'all',
+        scope: takesCopies(snapshot) ? 'copies' : 'all',
         primary: role.primaryDatacenter,
       });
       return inTurns(steps, deps.clock);
@@ -95,16 +99,21 @@ function rowsThatStay(present: StoreReader): readonly SystemMetadataEntry[] {
   );
 }
 
+/** The edit also drops a move or a removal that the snapshot shows as running, so that it is not resumed. */
 function editOf(
+  snapshot: StoreReader,
   tables: RestoredTables | undefined,
   staying: readonly SystemMetadataEntry[],
 ): StateEdit | undefined {
-  const replaced = new Set(staying.map(({ Key }) => Key));
+  const replaced = new Set([ROWS.change.name, ...staying.map(({ Key }) => Key)]);
   const merged = (rows: readonly SystemMetadataEntry[]) => [
     ...rows.filter(({ Key }) => !replaced.has(Key)),
     ...staying,
   ];
-  if (tables === undefined) return staying.length === 0 ? undefined : { metadata: merged };
+  if (tables === undefined) {
+    const isUnchanged = staying.length === 0 && changeIn(snapshot) === null;
+    return isUnchanged ? undefined : { metadata: merged };
+  }
   return {
     metadata: () => merged(tables.metadata),
     policies: () => tables.policies,

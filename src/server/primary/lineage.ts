@@ -4,6 +4,11 @@
  * that has lost its disk or was rolled back. In a datacenter that was set up by hand, the record is
  * written only once a neighbour has asked.
  *
+ * Every server makes stamps from its own copy of the record, and a follower does not know what its leader
+ * is in the middle of. So a change of the epoch within one term takes two writes: the first marks the record
+ * as `hasEnded`, which stops all stamps, and the second begins the next epoch. A restored state has that
+ * mark from its first moment. A leader that finds the mark makes the second write.
+ *
  * Only the actor `charter-record` calls the methods that write, or a restore that has suspended it.
  */
 
@@ -18,6 +23,7 @@ import {
 } from '../../federation/replication/identity.ts';
 import { stampOf } from '../../federation/replication/verdict.ts';
 import { ACLTokenBootstrapRequest } from '../../model/acl/acl.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { PrimaryStamp } from '../../model/federation/primary-stamp.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import type { Consensus } from '../../state/consensus.ts';
@@ -33,7 +39,7 @@ import {
   systemMetadata,
 } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import { ACL_BOOTSTRAP_ROW } from '../../state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -42,6 +48,12 @@ import type { Clock, Random } from '../../world/world.ts';
 /** A neighbour that has missed more elections than this needs an operator's consent. */
 const EPOCHS_MAX = 1000;
 const EPOCH_BYTES = 6;
+
+/** Returns the row of the lineage that the state restored from `snapshot` must have, if it needs one. */
+export type LineageRows = (snapshot: StoreView) => readonly SystemMetadataEntry[];
+
+/** What an epoch inherits from those before it. */
+type Inheritance = Pick<Lineage, 'earlier' | 'restoredAtMs'>;
 
 export interface LineageDeps {
   readonly datacenter: string;
@@ -61,7 +73,6 @@ export interface LineageDeps {
 
 export class LineageKeeper {
   readonly #deps: LineageDeps;
-  #isRestoring = false;
 
   constructor(deps: LineageDeps) {
     this.#deps = deps;
@@ -80,24 +91,19 @@ export class LineageKeeper {
 
   /** Records that an operator has chosen the present history, so that all neighbours follow it. */
   async choose(regained: Epochs = []): Promise<void> {
-    const { store, clock, datacenter } = this.#deps;
-    const before = lineageIn(store.view());
+    const before = await this.#endEpoch();
     if (before === null) return;
-    const restoredAtMs = Math.max(
-      Math.floor(clock.now()),
-      readChosenAtMs(store.view(), datacenter) + 1,
-    );
     const { clusterId, generation } = before;
-    const earlier = this.#history(before, regained);
-    await this.#write({ clusterId, generation, earlier, restoredAtMs });
+    await this.#write({ clusterId, generation, ...this.#choice(before, regained) });
   }
 
   /** Gives the primary's identity to a datacenter that a move has made the primary. Can be repeated. */
   async succeed(generation: number): Promise<void> {
     const { store, raftApply } = this.#deps;
     await this.#closeBootstrap();
-    const [followed, before] = [followedIn(store.view()), lineageIn(store.view())];
-    if ((before?.generation ?? 0) < generation) {
+    const followed = followedIn(store.view());
+    if ((lineageIn(store.view())?.generation ?? 0) < generation) {
+      const before = await this.#endEpoch();
       const clusterId = followed?.clusterId ?? before?.clusterId;
       await this.#write({ clusterId, generation, ...this.#continuation(before) });
     }
@@ -105,15 +111,11 @@ export class LineageKeeper {
     if (followed !== null) await writeRecord(raftApply, ROWS.followed, null);
   }
 
-  /**
-   * Whether the epoch of the current leader is recorded in the store. It is not during a restore: the
-   * snapshot may bring back the record of this very term, and a secondary that got a stamp of that
-   * epoch after the restore would take the next epoch for a primary that has lost writes.
-   */
+  /** Whether the store has the epoch of the current leader, and that epoch has not ended. */
   get isSettled(): boolean {
     const { store, consensus } = this.#deps;
-    if (lineageIn(store.view())?.hasEnded) return false;
-    return !this.#isRestoring && lineageIn(store.view())?.term === consensus.view().term;
+    const lineage = lineageIn(store.view());
+    return lineage?.term === consensus.view().term && !lineage.hasEnded;
   }
 
   /**
@@ -124,16 +126,9 @@ export class LineageKeeper {
     return this.#beginEpoch();
   }
 
-  /**
-   * Begins another epoch within a leader's term. A first write ends the present one, so that no server
-   * makes a stamp with an index after the end that the second write records.
-   */
+  /** Begins another epoch within a leader's term. */
   async renew(): Promise<void> {
-    const { store, raftApply } = this.#deps;
-    const before = lineageIn(store.view());
-    if (before === null) return;
-    await writeRecord(raftApply, ROWS.lineage, { ...before, hasEnded: true });
-    await this.#beginEpoch();
+    if ((await this.#endEpoch()) !== null) await this.#beginEpoch();
   }
 
   /**
@@ -155,33 +150,81 @@ export class LineageKeeper {
   }
 
   /**
-   * Runs an operator's restore, and records that the secondaries are to follow its result. `restore`
-   * may resolve with a generation that the primary must have at least. `regained` are the lost epochs
-   * that the snapshot brings back.
+   * Runs an operator's restore, and records that the neighbours are to follow its result. `restore` must
+   * write the rows that `lineageRows` returns into the state that it restores. It may resolve with a
+   * generation that the primary must have at least. `regained` are the lost epochs that the snapshot
+   * brings back.
    */
-  async restoring(restore: () => Promise<number>, regained: Epochs = []): Promise<void> {
-    this.#isRestoring = true;
-    try {
-      await this.#restoreAndRecord(restore, regained);
-    } finally {
-      this.#isRestoring = false;
-    }
-  }
-
-  async #restoreAndRecord(restore: () => Promise<number>, regained: Epochs): Promise<void> {
-    const { store, clock, mayRecord } = this.#deps;
-    const before = lineageIn(store.view());
-    const earlier = this.#history(before, regained);
-    const least = await restore();
+  async restoring(
+    restore: (lineageRows: LineageRows) => Promise<number>,
+    regained: Epochs = [],
+  ): Promise<void> {
+    const { store, mayRecord } = this.#deps;
+    const before = await this.#endEpoch();
+    const present = store.view();
+    const choice = this.#choice(before, regained);
+    const least = await restore((snapshot) => this.#endedRows(present, snapshot, choice)).catch(
+      async (error: unknown) => {
+        // If this write fails too, the next neighbour that asks for a stamp causes another try.
+        await this.leads().catch(() => {});
+        throw error;
+      },
+    );
+    if (!this.#isPrimary) return this.choose(regained);
     if (wasSecondary(store.view())) await this.#takeOver();
-    const restored = lineageIn(store.view());
+    const restored = await this.#endEpoch();
     if (before === null && !mayRecord()) return;
     await this.#write({
       clusterId: restored?.clusterId,
       generation: Math.max(least, before?.generation ?? 1, restored?.generation ?? 1),
-      earlier,
-      restoredAtMs: Math.max(Math.floor(clock.now()), (before?.restoredAtMs ?? 0) + 1),
+      earlier: choice.earlier,
+      restoredAtMs: Math.max(choice.restoredAtMs, Math.floor(this.#deps.clock.now())),
     });
+  }
+
+  /**
+   * The lineage with which a restored state begins: the present history and the operator's choice, marked
+   * as ended. A primary takes its identity from the snapshot.
+   */
+  #endedRows(present: StoreView, snapshot: StoreView, choice: Inheritance): SystemMetadataEntry[] {
+    const [before, saved] = [lineageIn(present), lineageIn(snapshot)];
+    const row = systemMetadata(before === null ? snapshot : present, ROWS.lineage.name).result;
+    const ended = (record: Lineage, ModifyIndex: number) =>
+      row === null
+        ? []
+        : [{ ...row, ModifyIndex, Value: JSON.stringify({ ...record, hasEnded: true }) }];
+    if (before === null) {
+      const { restoredAtMs } = choice;
+      return saved === null ? [] : ended({ ...saved, restoredAtMs }, snapshot.appliedIndex + 1);
+    }
+    const ofSnapshot = {
+      clusterId: saved?.clusterId ?? before.clusterId,
+      // The takeover that follows the restore of a secondary's state raises the generation by itself.
+      generation: Math.max(saved?.generation ?? 1, wasSecondary(snapshot) ? 0 : before.generation),
+    };
+    const record = { ...before, ...choice, ...(this.#isPrimary && ofSnapshot) };
+    return ended(record, row?.ModifyIndex ?? 0);
+  }
+
+  /**
+   * Stops the stamps of all servers, so that none has an index after the end that the next record gives to
+   * this epoch. An epoch of an earlier term has ended with that term. Resolves with the stored lineage.
+   */
+  async #endEpoch(): Promise<Lineage | null> {
+    const { store, raftApply } = this.#deps;
+    const lineage = lineageIn(store.view());
+    if (lineage === null || !this.isSettled) return lineage;
+    await writeRecord(raftApply, ROWS.lineage, { ...lineage, hasEnded: true });
+    return lineageIn(store.view());
+  }
+
+  /** The history so far, and a time after every earlier choice of it, whatever the clock says. */
+  #choice(before: Lineage | null, regained: Epochs): Inheritance {
+    const { store, clock, datacenter } = this.#deps;
+    return {
+      earlier: this.#history(before, regained),
+      restoredAtMs: Math.max(Math.floor(clock.now()), readChosenAtMs(store.view(), datacenter) + 1),
+    };
   }
 
   async #beginEpoch(): Promise<void> {
@@ -195,7 +238,7 @@ export class LineageKeeper {
   }
 
   /** What a new epoch inherits. A lineage goes on when its datacenter gains or loses the primary's role. */
-  #continuation(before: Lineage | null): Pick<Lineage, 'earlier' | 'restoredAtMs'> {
+  #continuation(before: Lineage | null): Inheritance {
     return {
       earlier: this.#history(before),
       restoredAtMs: Math.max(before?.restoredAtMs ?? 0, this.#deps.tookOverAtMs ?? 0),
@@ -228,7 +271,7 @@ export class LineageKeeper {
     const followed = followedIn(view);
     if (followed === null && joinedPrimary(view) === undefined && !mayRecord()) return;
     const generation = Math.max(1, followed?.generation ?? 0, lineageIn(view)?.generation ?? 0) + 1;
-    const continuation = this.#continuation(lineageIn(view));
+    const continuation = this.#continuation(await this.#endEpoch());
     await this.#write({ clusterId: followed?.clusterId, generation, ...continuation });
     // From now on this datacenter has data of its own, so it needs an operator's consent before it
     // replicates a primary again.

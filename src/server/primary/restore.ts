@@ -4,10 +4,8 @@
  * local tokens belong to another datacenter, and those of the primary stay.
  */
 
-import { changeIn, writeChange } from '../../federation/charter/change.ts';
-import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
+import { charterIn, type StoredCharter } from '../../federation/charter/charter.ts';
 import { isNewer, isSameMove } from '../../federation/charter/order.ts';
-import type { Epochs } from '../../federation/lineage/branch.ts';
 import type { RestoredTables } from '../../federation/members/restoring.ts';
 import {
   type AclKind,
@@ -20,11 +18,12 @@ import { replicationWrites } from '../../federation/replication/acl-writes.ts';
 import { reachConfigEntries } from '../../federation/replication/config-detour.ts';
 import { configReplicationSteps } from '../../federation/replication/config-entries.ts';
 import { followedIn, lineageIn } from '../../federation/replication/identity.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { FederationStateRequest } from '../../model/federation/federation-state.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
-import { hasJoined } from '../../state/fsm/primary-join.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
 import {
   caConfiguration,
@@ -32,6 +31,7 @@ import {
   configEntries,
   federationState,
   federationStates,
+  systemMetadata,
 } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -50,49 +50,41 @@ export interface PrimaryRestoreDeps extends ChangesCa {
 }
 
 /**
- * Carries out an operator's restore in a primary. `shared` has the snapshot's records that
- * datacenters share; `replaceAll` replaces the whole state; `kept` has its ACL objects with those of
- * the present members. A restore that was cut off can be repeated.
+ * Restores a primary from `shared`, the snapshot of one of its secondaries. `kept` has the snapshot's ACL
+ * objects with those of the present members. Resolves with the generation that the primary must have at
+ * least. A restore that was cut off can be repeated.
  */
-export async function restorePrimary(
+export async function restoreFromSecondary(
   deps: PrimaryRestoreDeps,
   shared: StoreReader,
-  replaceAll: () => Promise<void>,
-  kept: () => RestoredTables | undefined,
-  regained: Epochs = [],
-): Promise<void> {
-  await deps.lineage.restoring(async () => {
-    if (!hasJoined(shared, deps.datacenter)) {
-      await replaceAll();
-      return 0;
-    }
-    await takeCopies(deps, shared, kept());
-    return (followedIn(shared)?.generation ?? 0) + 1;
-  }, regained);
+  kept: RestoredTables | undefined,
+): Promise<number> {
+  await takeCopies(deps, shared, kept);
+  return (followedIn(shared)?.generation ?? 0) + 1;
 }
 
 /**
- * Runs `replaceAll`, and then puts the present charter back. A restore must not undo a move or a
- * removal, nor resume one that the snapshot shows as running.
+ * Returns the row of the present charter if it is newer than the snapshot's, because a restore must not
+ * undo a move of the primary or a removal.
  */
-export async function keepingCharter(
-  { store, raftApply, datacenter }: Pick<PrimaryRestoreDeps, 'store' | 'raftApply' | 'datacenter'>,
-  replaceAll: () => Promise<void>,
-): Promise<void> {
-  const { charter } = storedCharter(store.view());
-  const clusterId = (followedIn(store.view()) ?? lineageIn(store.view()))?.clusterId ?? '';
-  await replaceAll();
-  if (changeIn(store.view()) !== null) await writeChange(raftApply, null);
-  const restored = charterIn(store.view());
-  if (!isNewer(charter, restored)) return;
+export function listLaterCharter(
+  datacenter: string,
+  present: StoreReader,
+  snapshot: StoreReader,
+): readonly SystemMetadataEntry[] {
+  const [charter, saved] = [charterIn(present), charterIn(snapshot)];
+  const row = systemMetadata(present, ROWS.charter.name).result;
+  if (row === null || !isNewer(charter, saved)) return [];
   const move = charter.Moves.at(-1);
+  if (isSameMove(move, saved.Moves.at(-1))) return [row];
+  const clusterId = (followedIn(present) ?? lineageIn(present))?.clusterId ?? '';
   // Only a secondary gets an `arrival`, which makes it take up its role again.
   // For a primary, the rest of the restore does that.
-  const descends = move?.To !== datacenter && !isSameMove(move, restored.Moves.at(-1));
-  await writeCharter(raftApply, {
+  const stored: StoredCharter = {
     charter,
-    ...(descends && { arrival: { clusterId, crossSigned: [] } }),
-  });
+    ...(move?.To !== datacenter && { arrival: { clusterId, crossSigned: [] } }),
+  };
+  return [{ ...row, Value: JSON.stringify(stored) }];
 }
 
 async function takeCopies(

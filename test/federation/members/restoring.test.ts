@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { GLOBAL_MANAGEMENT } from '../../../src/acl/builtin.ts';
 import { restoredTables } from '../../../src/federation/members/restoring.ts';
 import { policyHash, tokenHash } from '../../../src/model/acl/hash.ts';
-import { digest, expulsion, move, NOW_MS, policy, token } from '../../server/members/builders.ts';
+import { digest, expulsion, NOW_MS, policy, token } from '../../server/members/builders.ts';
 import { gatewayAt, Stored } from '../../server/members/stored.ts';
 
 const store = () => new Stored().founded();
@@ -75,35 +75,6 @@ describe('rows of system metadata', () => {
     const expelling = store().expelled(expulsion('db'), expulsion('web', fields));
     const both = [restored(expelling, listing()), restored(listing(), expelling)];
     expect(both.map(({ rows }) => 'members-node-web' in rows)).toEqual([stays, stays]);
-  });
-
-  const [first, second] = [move('east', 'west'), move('west', 'east', { Generation: 3 })];
-  test.each([
-    ['a later charter with the same primary stays', { Revision: 3, Moves: [first, second] }, 3],
-    ['an earlier one does not', { Revision: 1, Moves: [first, second] }, 2],
-    [
-      'a later move is left to be repeated',
-      { Revision: 3, Moves: [first, second, { ...first, Generation: 4 }] },
-      2,
-    ],
-  ])('%s', (_, now, revision) => {
-    const then = store().charter({ Revision: 2, Moves: [first, second] });
-    expect(restored(store().charter(now), then).rows['federation-charter'].charter.Revision).toBe(
-      revision,
-    );
-  });
-
-  test('a later charter stays also after a single move', () => {
-    const having = (Revision: number) => store().charter({ Revision, Moves: [first] });
-    expect(restored(having(3), having(2)).rows['federation-charter'].charter.Revision).toBe(3);
-  });
-
-  test('a later move is left to be repeated also if it is the first', () => {
-    const { rows } = restored(
-      store().charter({ Revision: 2, Moves: [first] }),
-      store().charter({}),
-    );
-    expect(rows['federation-charter'].charter.Moves).toEqual([]);
   });
 });
 

@@ -10,27 +10,29 @@ import { DirEntry } from '../../../src/model/kv/kv.ts';
 import { Session } from '../../../src/model/kv/session.ts';
 import { PreparedQuery } from '../../../src/model/prepared-query/prepared-query.ts';
 import { type RestoreDeps, restoreHooks } from '../../../src/server/members/restoring.ts';
+import type { LineageRows } from '../../../src/server/primary/lineage.ts';
 import { recordJoined } from '../../../src/state/fsm/primary-join.ts';
 import type { StateEdit } from '../../../src/state/fsm/rewrite.ts';
 import * as tables from '../../../src/state/store/tables.ts';
-import { expulsion, numbered, policy, token } from './builders.ts';
+import { expulsion, move, numbered, policy, token } from './builders.ts';
 import { Leader } from './leader.ts';
 import { Stored } from './stored.ts';
 
+const RUNNING_REMOVAL = { id: '1', name: 'west', phase: 'preparing' };
 const OF_PRIMARY = 'Secondary datacenters go back to these config entries and ACLs too.';
 const MEMBERS_STAY = 'The members keep their certificates and tokens.';
 
 function hooks(east: Leader, primaryDatacenter = 'east') {
-  const noting = (name: string) => (work: () => Promise<unknown>) => {
+  const noting = (name: string) => (work: (lineageRows: LineageRows) => Promise<unknown>) => {
     east.asked.push([name]);
-    return work();
+    return work(() => []);
   };
   return restoreHooks({
     ...east.members(),
     role: { isPrimary: primaryDatacenter === 'east', primaryDatacenter },
     barrier: async () => east.catchUp(),
     withOwnersSuspended: noting('suspend owners'),
-    lineage: { restoring: noting('note in lineage'), choose: async () => {} },
+    lineage: { restoring: noting('note in lineage') },
     changeCa: east.ask,
   } as unknown as RestoreDeps);
 }
@@ -124,6 +126,7 @@ describe('the plan', () => {
     write(east, 'changed', 2);
     const names = {
       LostNames: [form.replace('%', 'new')],
+      ChangedNames: [form.replace('%', 'changed')],
       ReturningNames: [form.replace('%', 'deleted')],
     };
     expect(await plan(east, snapshot)).toEqual({
@@ -138,7 +141,7 @@ describe('the plan', () => {
     const [east, snapshot] = [new Leader().founded(), new Stored()];
     for (const stored of [east, snapshot]) stored.kv('set', 'a');
     expect((await plan(east, snapshot))?.Changes).toEqual([
-      RestoreChange.of({ Kind: 'keys', Changed: 1 }),
+      RestoreChange.of({ Kind: 'keys', Changed: 1, ChangedNames: ['a'] }),
     ]);
   });
 
@@ -321,16 +324,36 @@ describe('a restore', () => {
     ).sort();
   }
 
+  const [first, second] = [move('east', 'west'), move('west', 'east', { Generation: 3 })];
+  const third = { ...first, Generation: 4 };
   test.each([
-    ['east', [['suspend owners'], ['note in lineage']]],
-    ['west', [['suspend owners']]],
-  ])(
+    ['a later one with the same primary', { Revision: 3, Moves: [first, second] }, 3, false],
+    ['an earlier one', { Revision: 1, Moves: [first, second] }, undefined, false],
+    ['a later move', { Revision: 3, Moves: [first, second, third] }, 3, true],
+  ])('writes the right charter into the snapshot: %s', async (_, now, revision, takesUpRole) => {
+    const snapshot = new Stored().charter({ Revision: 2, Moves: [first, second] });
+    const [edit] = await editsOf(new Leader().charter(now), snapshot, 'west');
+    const [row] = edit?.metadata?.(snapshot.view.scan(tables.systemMetadataTable, '')) ?? [];
+    const stored = row && JSON.parse(row.Value);
+    expect([stored?.charter.Revision, stored?.arrival !== undefined]).toEqual([
+      revision,
+      takesUpRole,
+    ]);
+  });
+
+  test('drops a removal that the snapshot shows as running', async () => {
+    const snapshot = new Stored().record('federation-change', RUNNING_REMOVAL);
+    const [edit] = await editsOf(new Leader(), snapshot);
+    expect(edit?.metadata?.(snapshot.view.scan(tables.systemMetadataTable, ''))).toEqual([]);
+  });
+
+  test.each(['east', 'west'])(
     'holds other changes back, and edits nothing without need; the primary is %s',
-    async (primary, asked) => {
+    async (primary) => {
       const east = new Leader();
       expect([await editsOf(east, new Stored(), primary), east.asked]).toEqual([
         [undefined],
-        asked,
+        [['suspend owners'], ['note in lineage']],
       ]);
     },
   );
