@@ -100,6 +100,12 @@ export const otherFolder: Hint = (program) =>
 
 const freeSpace = (): string => 'Free space on that disk, and run the same command again.';
 
+const writableDisk: Hint = () =>
+  'The disk of the data directory is mounted read-only. Linux does that after errors of a disk, ' +
+  'which "dmesg" shows: repair or replace the disk, mount it writable, and run the same command ' +
+  'again. In a container, mount a writable volume there. For a new node, name another directory ' +
+  'with -data-dir.';
+
 const higherPort = (): string =>
   'This user may not listen on that port: choose one above 1023 in "ports" of the -config-file.';
 
@@ -112,7 +118,7 @@ const REMEDIES: Readonly<Record<string, Hint>> = {
   ENOSPC: freeSpace,
   ENOTDIR: otherFolder,
   EPERM: otherFolder,
-  EROFS: otherFolder,
+  EROFS: writableDisk,
 };
 
 /** Why the node failed to start or ended, with a remedy if one is known. */

@@ -38,7 +38,10 @@ export async function lockFolder(
 ): Promise<() => Promise<void>> {
   await nodeDisk.makeDirectory(folder);
   const own = await ownLife();
-  const socket = await claimBySocket(folder, own).catch(weakened);
+  const socket = await claimBySocket(folder, own).catch((cause: unknown) => {
+    weakened(cause);
+    return undefined;
+  });
   let link: Claim | undefined;
   // The socket last: the next process to get it must not find this one's link.
   const giveBack = async (): Promise<void> => {
