@@ -15,11 +15,12 @@ import type { NodeService } from '../../src/model/catalog/catalog.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
+import { Cache } from '../../src/world/cache.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 
-/** Maximum number of tokens with shared reads; when it is exceeded, all are evicted. */
-const TOKENS_MAX = 1_024;
+/** What the calls of a token take while no proxy reads through them. */
+const CALLS_BYTES = 1_024;
 
 /** Why a stream is ended; the codes are those of gRPC. */
 export interface StreamRefusal {
@@ -90,7 +91,7 @@ export interface ProxyCallsDeps {
  */
 export function proxyCalls(deps: ProxyCallsDeps): (proxy: string) => Calls {
   const { clock, log, tokens, services } = deps;
-  const known = new Map<string, Calls>();
+  const known = new Cache<string, Calls>('notes');
   return (proxy) => {
     const { token = '', origin = 'client' } = services.view().services.get(proxy) ?? {};
     const key = `${token === '' ? origin : ''} ${token}`;
@@ -98,8 +99,7 @@ export function proxyCalls(deps: ProxyCallsDeps): (proxy: string) => Calls {
     if (before !== undefined) return before;
     const rpc = callerWithToken(deps.rpc, () => token || tokens.forDefinition(origin));
     const calls = { rpc, reads: new SharedReads(rpc, clock, log, deps.fetches) };
-    if (known.size >= TOKENS_MAX) known.clear();
-    known.set(key, calls);
+    known.set(key, calls, CALLS_BYTES);
     return calls;
   };
 }

@@ -3,6 +3,8 @@
  * Neither the policies nor other authorizers compiled from them are modified.
  */
 
+import { nameKey } from '../state/store/table.ts';
+import type { SharedPart } from '../world/cache.ts';
 import { type Merge, RuleTree } from './rule-tree.ts';
 import {
   type Level,
@@ -99,6 +101,8 @@ export interface Authorizer {
   writesNothing?(): boolean;
   /** Whether connections are allowed that no intention matches. */
   readonly allowsByDefault: boolean;
+  /** What the compiled rules keep in memory, for the caches that hold them. */
+  readonly memory?: readonly SharedPart[];
 }
 
 type Trees = Readonly<Record<NamedKind, RuleTree>>;
@@ -108,37 +112,69 @@ const SHARED_RULES_MIN = 64;
 /** Each shared policy of a token adds a lookup to its checks. Smaller ones beyond this are copied. */
 const SHARED_POLICIES_MAX = 8;
 
-/** The trees of some large policies, and those with one more policy. */
-interface Shared {
-  readonly trees: Trees | undefined;
-  readonly next: WeakMap<PolicyRules, Shared>;
+/** Measured sizes of a tree without rules, and of a rule in one tree without its name. */
+const TREE_BYTES = 800;
+const RULE_BYTES = 250;
+
+/** Most tokens have rules for few resources, and share this tree for the others. */
+const NO_RULES = new RuleTree([], strongestLevel);
+
+/** The trees of some policies, which also find the rules of the layer below. */
+interface Layer extends SharedPart {
+  readonly trees: Trees;
 }
 
-const NOTHING_SHARED: Shared = { trees: undefined, next: new WeakMap() };
+/**
+ * The layers on top of each layer, by their policy. A layer lives only while an authorizer has it:
+ * tokens can combine the same large policies in ever new ways.
+ */
+const UPPER_LAYERS = new WeakMap<Layer, WeakMap<PolicyRules, WeakRef<Layer>>>();
+/** There is only one of these for each policy, so it may live as long as that. */
+const LOWEST_LAYERS = new WeakMap<PolicyRules, Layer>();
 
-function compiled(policies: readonly PolicyRules[]): Trees {
+/** The shared layers, and last the one with all other rules. */
+function compiled(policies: readonly PolicyRules[]): readonly Layer[] {
   const bySize = [...policies].sort((a, b) => b.named.length - a.named.length);
   const large = bySize
     .slice(0, SHARED_POLICIES_MAX)
     .filter(({ named }) => named.length >= SHARED_RULES_MIN);
-  let shared = NOTHING_SHARED;
-  for (const policy of large) {
-    const next = shared.next.get(policy) ?? {
-      trees: treesOf(policy.named, shared.trees),
-      next: new WeakMap(),
-    };
-    shared.next.set(policy, next);
-    shared = next;
-  }
+  const layers: Layer[] = [];
+  for (const policy of large) layers.push(sharedLayer(policy, layers.at(-1)));
   const others = bySize.slice(large.length).flatMap(({ named }) => named);
-  return treesOf(others, shared.trees);
+  return [...layers, layerOf(others, layers.at(-1))];
+}
+
+function sharedLayer(policy: PolicyRules, below: Layer | undefined): Layer {
+  if (below === undefined) {
+    const lowest = LOWEST_LAYERS.get(policy) ?? layerOf(policy.named, undefined);
+    LOWEST_LAYERS.set(policy, lowest);
+    return lowest;
+  }
+  const upper = UPPER_LAYERS.get(below) ?? new WeakMap<PolicyRules, WeakRef<Layer>>();
+  const layer = upper.get(policy)?.deref() ?? layerOf(policy.named, below);
+  UPPER_LAYERS.set(below, upper.set(policy, new WeakRef(layer)));
+  return layer;
+}
+
+function layerOf(rules: readonly NamedRule[], below: Layer | undefined): Layer {
+  const trees = treesOf(rules, below?.trees);
+  const isOwn = (kind: string, tree: RuleTree) =>
+    tree !== (below?.trees[kind as NamedKind] ?? NO_RULES);
+  let bytes = TREE_BYTES * (1 + Object.entries(trees).filter((one) => isOwn(...one)).length);
+  for (const { resource, name } of rules) {
+    // A rule for services is also in the tree of intentions, and one with capitals also in lower case.
+    const copies = (resource === 'service' ? 2 : 1) * (nameKey(name) === name ? 1 : 2);
+    bytes += copies * (RULE_BYTES + 2 * name.length);
+  }
+  return { trees, bytes };
 }
 
 function treesOf(rules: readonly NamedRule[], base: Trees | undefined): Trees {
   const tree = (kind: NamedKind, resource: NamedResource, merge: Merge) => {
     const own = rules.filter((rule) => rule.resource === resource);
-    const shared = base?.[kind];
-    return [kind, own.length === 0 && shared ? shared : new RuleTree(own, merge, shared)];
+    const shared = base?.[kind] ?? NO_RULES;
+    if (own.length === 0) return [kind, shared];
+    return [kind, new RuleTree(own, merge, shared === NO_RULES ? undefined : shared)];
   };
   return Object.fromEntries([
     ...NAMED_RESOURCES.map((one) => tree(one, one, strongestLevel)),
@@ -147,12 +183,15 @@ function treesOf(rules: readonly NamedRule[], base: Trees | undefined): Trees {
 }
 
 export class PolicyAuthorizer implements Authorizer {
+  readonly memory: readonly SharedPart[];
   readonly #named: Trees;
   readonly #plain: Readonly<Partial<Record<PlainResource, Level>>>;
   readonly #default: DefaultPolicy;
 
   constructor(policies: readonly PolicyRules[], defaultPolicy: DefaultPolicy) {
-    this.#named = compiled(policies);
+    const layers = compiled(policies);
+    this.memory = layers;
+    this.#named = (layers.at(-1) as Layer).trees;
     this.#plain = plainLevels(policies);
     this.#default = defaultPolicy;
   }

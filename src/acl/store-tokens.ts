@@ -3,12 +3,15 @@
  * token, or any policy or role, changes. Tokens with the same policies share the compiled rights.
  */
 
+import { ObjectNumbers } from '../base/object-numbers.ts';
 import type { ACLPolicy, ACLToken } from '../model/acl/acl.ts';
 import { maxIndex } from '../state/store/index-rows.ts';
+import { objectBytes } from '../state/store/size.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { nameKey } from '../state/store/table.ts';
 import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../state/store/tables.ts';
 import type { StoreReader } from '../state/store/view.ts';
+import { Cache } from '../world/cache.ts';
 import type { Log } from '../world/log/log.ts';
 import type { Clock } from '../world/world.ts';
 import { type Authorizer, type DefaultPolicy, PolicyAuthorizer } from './authorizer.ts';
@@ -18,11 +21,6 @@ import { expires, isExpired } from './expiry.ts';
 import { doubtsAbout } from './parse.ts';
 import { templateKey } from './templates.ts';
 import { NO_PARTS, rulesOf, syntaxOf, type TokenParts, tokenParts } from './token-rules.ts';
-
-/**
- * Maximum number of cached tokens, and of cached sets of policies. At the limit all are dropped.
- */
-const REMEMBERED_MAX = 10_240;
 
 const ACL_TABLES = [aclTokensTable, aclPoliciesTable, aclRolesTable];
 
@@ -49,10 +47,10 @@ interface Resolved {
 
 export class StoreTokens {
   readonly #options: StoreTokensOptions;
-  readonly #resolved = new Map<string, Resolved>();
-  readonly #compiled = new Map<string, Authorizer>();
+  readonly #resolved = new Cache<string, Resolved>('rights');
+  readonly #compiled = new Cache<string, Authorizer>('rights');
   /** The rights by `#tables`, without those of tokens that expire. */
-  readonly #current = new Map<string, Authorizer>();
+  readonly #current = new Cache<string, Authorizer>('rights');
   readonly #examined = new WeakSet<ACLPolicy>();
   /** The rows of `ACL_TABLES` at the last use. A view shares those that no write has changed. */
   #tables: readonly unknown[] = [];
@@ -70,7 +68,7 @@ export class StoreTokens {
     const token = this.tokenOf(secret);
     if (token !== null) {
       const rights = this.rightsOf(token);
-      if (!expires(token)) remember(this.#current, secret, rights);
+      if (!expires(token)) this.#current.set(secret, rights, 0, rights.memory);
       return rights;
     }
     // Until the leader has written the anonymous token, it counts as a token without rights.
@@ -80,7 +78,7 @@ export class StoreTokens {
 
   /** Whether the token is in this store, and has not expired. */
   has(secret: string): boolean {
-    return this.#currentRights().has(secret) || this.tokenOf(secret) !== null;
+    return this.#currentRights().get(secret) !== undefined || this.tokenOf(secret) !== null;
   }
 
   /** The token of a request with this secret; `null` if it is unknown or has expired. */
@@ -106,11 +104,12 @@ export class StoreTokens {
       known.rolesIndex === rolesIndex;
     if (holds) return known.authorizer;
     const authorizer = this.#authorizerOf(token, reader);
-    remember(this.#resolved, named, { token, policiesIndex, rolesIndex, authorizer });
+    const resolved = { token, policiesIndex, rolesIndex, authorizer };
+    this.#resolved.set(named, resolved, objectBytes(token), authorizer.memory);
     return authorizer;
   }
 
-  #currentRights(): ReadonlyMap<string, Authorizer> {
+  #currentRights(): Cache<string, Authorizer> {
     const { number, trees } = this.#options.store.view();
     if (this.#viewNumber === number) return this.#current;
     this.#viewNumber = number;
@@ -133,7 +132,7 @@ export class StoreTokens {
     const known = this.#compiled.get(key);
     if (known !== undefined) return known;
     const authorizer = new PolicyAuthorizer(rulesOf(parts), this.#options.defaultPolicy);
-    remember(this.#compiled, key, authorizer);
+    this.#compiled.set(key, authorizer, 0, authorizer.memory);
     for (const policy of parts.policies) this.#warnOnce(policy);
     return authorizer;
   }
@@ -176,22 +175,9 @@ function setKey(
   token: ACLToken,
 ): string {
   const texts = legacy === '' ? policies : [...policies, token];
-  return JSON.stringify([texts.map(numberOf), services, nodes, templates.map(templateKey)]);
+  const numbers = texts.map((row) => NUMBERS.of(row));
+  return JSON.stringify([numbers, services, nodes, templates.map(templateKey)]);
 }
 
 /** Rows of the store are immutable, so the same object has the same rules. */
-const NUMBERS = new WeakMap<object, number>();
-let numbered = 0;
-
-function numberOf(row: object): number {
-  const known = NUMBERS.get(row);
-  if (known !== undefined) return known;
-  numbered += 1;
-  NUMBERS.set(row, numbered);
-  return numbered;
-}
-
-function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  if (map.size >= REMEMBERED_MAX) map.clear();
-  map.set(key, value);
-}
+const NUMBERS = new ObjectNumbers();

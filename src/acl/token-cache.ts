@@ -4,6 +4,7 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
+import { Cache, type SharedPart } from '../world/cache.ts';
 import type { Clock } from '../world/world.ts';
 import { type Authorizer, MANAGE_ALL, PolicyAuthorizer } from './authorizer.ts';
 import { ACL_DISABLED, PERMISSION_DENIED } from './errors.ts';
@@ -23,8 +24,8 @@ export interface TokenCacheOptions<Kept extends Answer> {
   readonly clock: Clock;
   readonly downPolicy: DownPolicy;
   readonly defaultPolicy: 'allow' | 'deny';
-  /** Maximum number of cached answers. Beyond it the oldest one is evicted. */
-  readonly keptMax: number;
+  /** What an answer keeps in memory: by itself, and together with other answers. */
+  readonly sizeOf: (answer: Kept) => { bytes: number; parts?: readonly SharedPart[] };
   /**
    * How long a cached answer is used after a request without a response, before the next request.
    */
@@ -42,7 +43,7 @@ export type Found<Kept> = Kept | { readonly instead: Authorizer };
 
 export class TokenCache<Kept extends Answer> {
   readonly #options: TokenCacheOptions<Kept>;
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Cache<string, Kept>('rights');
   /** Callers with the same token share one request. */
   readonly #asked = new Map<string, Promise<Kept>>();
   #disabledUntilMs = 0;
@@ -89,9 +90,8 @@ export class TokenCache<Kept extends Answer> {
   #keep(secret: string, answer: Kept): Kept {
     this.#kept.delete(secret);
     if (this.#options.isUnknown(answer)) return answer;
-    this.#kept.set(secret, answer);
-    const [oldest] = this.#kept.keys();
-    if (this.#kept.size > this.#options.keptMax && oldest !== undefined) this.#kept.delete(oldest);
+    const { bytes, parts } = this.#options.sizeOf(answer);
+    this.#kept.set(secret, answer, bytes, parts);
     return answer;
   }
 

@@ -4,6 +4,8 @@
  * new items have to be derived again.
  */
 
+import { ObjectNumbers } from './object-numbers.ts';
+
 /** Kinds of values for one list, in each family. Beyond it the oldest kind is dropped. */
 const KINDS_MAX = 8;
 /** Size of an entry without its value, bytes. */
@@ -26,13 +28,19 @@ export interface Derivation<Item, Value> {
 type Name = Omit<Derivation<unknown, unknown>, 'derive'>;
 export type Owner = Pick<Name, 'maker' | 'key' | 'family'>;
 
-interface Kind extends Name {
+interface Kind extends Omit<Name, 'maker'> {
+  /** Only its number, because a maker may be the compiled rights of a token that is deleted. */
+  readonly maker: number;
   readonly values: Map<unknown, unknown>;
   bytes: number;
 }
 
 /** Counts bytes, or frees them if negative. Returns false if there is no room for them. */
 type Grow = (bytes: number) => boolean;
+
+const MAKERS = new ObjectNumbers();
+/** Stands for the item of a value that was left. */
+const LEFT = Symbol('left');
 
 const noBytes = (): number => 0;
 
@@ -58,7 +66,7 @@ export class ItemMemo {
 
   /** The value that was left for the next version of the list. */
   left<Value>({ maker, key }: Owner): Value | undefined {
-    return this.#find(maker, key)?.values.get(maker) as Value | undefined;
+    return this.#find(maker, key)?.values.get(LEFT) as Value | undefined;
   }
 
   /** The same, and removes it. */
@@ -73,7 +81,7 @@ export class ItemMemo {
     const kind = this.#kindOf({ maker, key, family, bytesOf: noBytes });
     this.#empty(kind);
     if (!this.#grow(bytes)) return false;
-    kind.values.set(maker, value);
+    kind.values.set(LEFT, value);
     kind.bytes = bytes;
     return true;
   }
@@ -101,13 +109,14 @@ export class ItemMemo {
   }
 
   #find(maker: object, key: string): Kind | undefined {
-    return this.#kinds.find((kind) => kind.maker === maker && kind.key === key);
+    const number = MAKERS.of(maker);
+    return this.#kinds.find((kind) => kind.maker === number && kind.key === key);
   }
 
   #kindOf({ maker, key, family, bytesOf }: Name): Kind {
     const known = this.#find(maker, key);
     if (known !== undefined) return known;
-    const kind = { maker, key, family, bytesOf, values: new Map(), bytes: 0 };
+    const kind = { maker: MAKERS.of(maker), key, family, bytesOf, values: new Map(), bytes: 0 };
     const dropped = this.#kinds.filter((other) => other.family === family).at(-KINDS_MAX);
     if (dropped !== undefined) this.#empty(dropped);
     this.#kinds = [...this.#kinds.filter((other) => other !== dropped), kind];

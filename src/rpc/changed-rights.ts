@@ -5,33 +5,50 @@
  */
 
 import type { Authorizer } from '../acl/authorizer.ts';
+import { ObjectNumbers } from '../base/object-numbers.ts';
 import { maxIndex } from '../state/store/index-rows.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../state/store/tables.ts';
 import { WatchingReader } from '../state/store/view.ts';
 import { WatchSet } from '../state/store/watch.ts';
+import { Cache } from '../world/cache.ts';
 import type { Clock } from '../world/world.ts';
 
-/** Tokens that are remembered for one method. At the limit all are dropped. */
-const TOKENS_MAX = 10_240;
+/** Sizes of the map of a token's methods, and of one note in it. */
+const TOKEN_BYTES = 200;
+const NOTE_BYTES = 100;
 /** Each look resolves the tokens of all waits, so a burst of logins must share one. */
 const LOOK_AFTER_MS = 200;
 
 const ACL_TABLES = [aclTokensTable.name, aclPoliciesTable.name, aclRolesTable.name];
 
+interface Note {
+  /** The number of the rights, which are too large to keep for a token that may be deleted. */
+  rights: number;
+  indexMin: number;
+}
+
+const RIGHTS = new ObjectNumbers();
+/** For each server: by token, the notes of all methods, which so share one limit. */
+const NOTES = new WeakMap<StoreSource, Cache<string, Map<FilteredAnswers, Note>>>();
+
 /** The tokens that have got a filtered answer of one method. */
 export class FilteredAnswers {
   readonly #store: StoreSource;
-  readonly #tokens = new Map<string, { may: Authorizer; indexMin: number }>();
+  readonly #tokens: Cache<string, Map<FilteredAnswers, Note>>;
 
   constructor(store: StoreSource) {
     this.#store = store;
+    this.#tokens = NOTES.get(store) ?? new Cache('filteredTokens');
+    NOTES.set(store, this.#tokens);
   }
 
   note(secret: string, may: Authorizer): void {
-    if (this.#tokens.has(secret)) return;
-    if (this.#tokens.size >= TOKENS_MAX) this.#tokens.clear();
-    this.#tokens.set(secret, { may, indexMin: 0 });
+    const notes = this.#tokens.get(secret) ?? new Map<FilteredAnswers, Note>();
+    if (notes.has(this)) return;
+    if (notes.size === 0) this.#tokens.set(secret, notes, TOKEN_BYTES);
+    notes.set(this, { rights: RIGHTS.of(may), indexMin: 0 });
+    this.#tokens.grow(secret, NOTE_BYTES);
   }
 
   /**
@@ -39,10 +56,11 @@ export class FilteredAnswers {
    * the store is read: an answer has to contain all writes up to its index.
    */
   indexMin(secret: string, may: Authorizer): number {
-    const known = this.#tokens.get(secret);
+    const known = this.#tokens.get(secret)?.get(this);
     if (known === undefined) return 0;
-    if (known.may !== may) {
-      known.may = may;
+    const rights = RIGHTS.of(may);
+    if (known.rights !== rights) {
+      known.rights = rights;
       known.indexMin = this.#store.view().appliedIndex;
     }
     return known.indexMin;

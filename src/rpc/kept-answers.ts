@@ -11,16 +11,8 @@ import { startMemoizing } from '../base/memoize.ts';
 import { type Indexed, query, type StoreQuery } from '../state/store/blocking-query.ts';
 import { ExactReader } from '../state/store/exact-reader.ts';
 import type { StoreSource } from '../state/store/store.ts';
+import { Cache } from '../world/cache.ts';
 
-/**
- * Maximum size of all cached answers and the values derived from them. Beyond it the oldest answers
- * are evicted.
- */
-export const KEPT_BYTES_MAX = 32 * 1024 * 1024;
-/** Number of remembered questions. An answer is cached when its question is repeated. */
-const QUESTIONS_MAX = 8192;
-/** Characters of the remembered questions together. */
-const QUESTIONS_LENGTH_MAX = 2 * 1024 * 1024;
 /** The answer to a longer question is not cached: it would evict too many others. */
 const QUESTION_LENGTH_MAX = 64 * 1024;
 /** A character of a question takes up to two bytes, in the key and in what is watched. */
@@ -55,7 +47,6 @@ const NOTHING = (): void => {};
 class Entry {
   readonly question: string;
   answer: Answer<unknown> | undefined;
-  bytes = 0;
   /** Ends the watch on everything that the answer was read from. */
   release = NOTHING;
 
@@ -63,15 +54,20 @@ class Entry {
     this.question = question;
     this.answer = answer;
   }
+
+  empty(): void {
+    this.release();
+    this.release = NOTHING;
+    this.answer = undefined;
+  }
 }
 
 class KeptAnswers {
   readonly #store: StoreSource;
-  /** By question, the oldest first. */
-  readonly #kept = new Map<string, Entry>();
-  readonly #asked = new Set<string>();
-  #askedLength = 0;
-  #bytes = 0;
+  /** By question. The values that are derived from an answer count toward its size. */
+  readonly #kept = new Cache<string, Entry>('answers', { removed: (kept) => kept.empty() });
+  /** An answer is cached when its question is repeated. */
+  readonly #asked = new Cache<string, true>('notes');
 
   constructor(store: StoreSource) {
     this.#store = store;
@@ -79,7 +75,7 @@ class KeptAnswers {
 
   /** Size of all cached answers. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#kept.bytes;
   }
 
   /** The cached answer, which is what a read would find now. */
@@ -106,35 +102,21 @@ class KeptAnswers {
     const answer = { index, result: finish(result) };
     const kept = new Entry(question, answer);
     kept.release = this.#store.keep(reader.watches, () => this.#drop(kept));
-    this.#kept.set(question, kept);
-    this.grow(kept, ANSWER_BYTES + question.length * QUESTION_BYTES_EACH);
+    this.#kept.set(question, kept, ANSWER_BYTES + question.length * QUESTION_BYTES_EACH);
     void this.#complete(kept, answer, asked.bytesOf);
     return answer;
   }
 
   /** Remembers a question that is new. */
   #isRepeated(question: string): boolean {
-    if (this.#asked.has(question)) return true;
-    if (this.#asked.size >= QUESTIONS_MAX || this.#askedLength >= QUESTIONS_LENGTH_MAX) {
-      this.#asked.clear();
-      this.#askedLength = 0;
-    }
-    this.#asked.add(question);
-    this.#askedLength += question.length;
+    if (this.#asked.get(question)) return true;
+    this.#asked.set(question, true, 0);
     return false;
   }
 
   /** Adds to the size of an answer. Returns false if the answer has been evicted, now or before. */
   grow(kept: Entry, bytes: number): boolean {
-    if (this.#kept.get(kept.question) !== kept) return false;
-    kept.bytes += bytes;
-    this.#bytes += bytes;
-    if (this.#bytes <= KEPT_BYTES_MAX) return true;
-    for (const oldest of this.#kept.values()) {
-      if (this.#bytes <= KEPT_BYTES_MAX) break;
-      this.#drop(oldest);
-    }
-    return this.#kept.get(kept.question) === kept;
+    return kept.answer !== undefined && this.#kept.grow(kept.question, bytes);
   }
 
   async #complete<T extends object>(
@@ -155,12 +137,7 @@ class KeptAnswers {
   }
 
   #drop(kept: Entry): void {
-    if (this.#kept.get(kept.question) !== kept) return;
-    this.#kept.delete(kept.question);
-    this.#bytes -= kept.bytes;
-    kept.release();
-    kept.release = NOTHING;
-    kept.answer = undefined;
+    if (kept.answer !== undefined) this.#kept.delete(kept.question);
   }
 }
 

@@ -62,7 +62,7 @@ export function rowsOf<Request, Reply, Name extends keyof Reply>(
 
   function* filtered(reply: Reply, may: Authorizer, request: Request): Steps<Reply> {
     const rows = reply[name] as Rows | null;
-    const seen = yield* followedRows(rows, may, (row) => passes(may, row, request));
+    const seen = yield* followedRows(rows, may, request, passes);
     if (rows && seen) memoize(rows, may, seen, (seen.length ?? 0) * REFERENCE_BYTES);
     return withRows(reply, seen);
   }
@@ -87,16 +87,19 @@ function isFew<Row>(rows: Sequence<Row> | null): rows is readonly Row[] {
 /** Checking so many rows again takes less time than finding those that have changed. */
 const UNFOLLOWED_ROWS_MAX = 16;
 
+type RowTest<Row, Request> = (may: Authorizer, row: Row, request: Request) => boolean;
+
 /** Of a list that is kept up to date, only new rows are checked. It answers a single question. */
-function* followedRows<Row>(
+function* followedRows<Row, Request>(
   rows: Sequence<Row> | null,
   may: Authorizer,
-  passes: (row: Row) => boolean,
+  request: Request,
+  passes: RowTest<Row, Request>,
 ): Steps<Sequence<Row> | null> {
   if (!Array.isArray(rows) || rows.length <= UNFOLLOWED_ROWS_MAX || !itemMemoOf(rows)) {
-    return yield* shownRows(rows, passes);
+    return yield* shownRows(rows, (row) => passes(may, row, request));
   }
-  const empty = () => new HiddenRows(passes);
+  const empty = () => new HiddenRows(may, request, passes);
   const { hidden } = yield* aggregated(rows, { maker: may, key: '', family: 'rights', empty });
   if (hidden.size === 0) return rows;
   return withItemMemo(
@@ -108,18 +111,24 @@ function* followedRows<Row>(
 /** Size of a row in the kept version of its list, and in a set. */
 const CHECKED_ROW_BYTES = 40;
 
-class HiddenRows<Row> implements Aggregate<Row> {
+class HiddenRows<Row, Request> implements Aggregate<Row> {
   readonly hidden = new Set<Row>();
   bytes = 0;
-  readonly #passes: (row: Row) => boolean;
+  /** The list must not keep the rights of deleted tokens. A read that adds rows holds them itself. */
+  readonly #may: WeakRef<Authorizer>;
+  readonly #request: Request;
+  readonly #passes: RowTest<Row, Request>;
 
-  constructor(passes: (row: Row) => boolean) {
+  constructor(may: Authorizer, request: Request, passes: RowTest<Row, Request>) {
+    this.#may = new WeakRef(may);
+    this.#request = request;
     this.#passes = passes;
   }
 
   add(row: Row): void {
     this.bytes += CHECKED_ROW_BYTES;
-    if (!this.#passes(row)) this.hidden.add(row);
+    const may = this.#may.deref();
+    if (may === undefined || !this.#passes(may, row, this.#request)) this.hidden.add(row);
   }
 
   remove(row: Row): void {

@@ -8,6 +8,7 @@
  */
 
 import { SECOND_MS } from '../base/time.ts';
+import { Cache } from './cache.ts';
 import { codeOf, systemError, systemErrorFrom } from './errors.ts';
 import type { Clock, ConnectOptions, SystemError, TimerId } from './world.ts';
 
@@ -17,8 +18,8 @@ const QUEUED_MS = 25;
 const RUNNING_MS = SECOND_MS;
 /** After this time without an answer, a caller that may use the last addresses gets them. */
 const FRESH_MS = 250;
-/** Names whose last result is remembered; beyond this, the least recently resolved is forgotten. */
-const REMEMBERED_MAX = 4096;
+/** What an address takes in a list. */
+const ADDRESS_BYTES = 80;
 
 /** The codes of `getaddrinfo` for a resolver that is silent or reports a failure of its own. */
 const RESOLVER_FAILURES: ReadonlySet<string | undefined> = new Set(['EAI_AGAIN', 'EAI_FAIL']);
@@ -57,9 +58,9 @@ export class Names {
   /** Names that hold a thread, with or without callers. */
   readonly #running = new Map<string, 'proven' | 'doubtful'>();
   /** Whether the last look-up of a name was answered. */
-  readonly #wasAnswered = new Map<string, boolean>();
+  readonly #wasAnswered = new Cache<string, boolean>('notes');
   /** Only of names that were asked with `ifResolverFails`, so that other names cannot evict them. */
-  readonly #lastAddresses = new Map<string, readonly string[]>();
+  readonly #lastAddresses = new Cache<string, readonly string[]>('notes');
 
   constructor(clock: Clock, sources: NameSources) {
     this.#clock = clock;
@@ -78,7 +79,7 @@ export class Names {
   #orLast(name: string, fresh: Promise<readonly string[]>, timeoutMs: number) {
     const last = this.#lastAddresses.get(name);
     const answer = fresh.then(
-      (addresses) => remember(this.#lastAddresses, name, addresses),
+      (addresses) => this.#remember(name, addresses),
       (error: unknown) => {
         if (codeOf(error) === 'ENOTFOUND') this.#lastAddresses.delete(name);
         else if (last !== undefined) return last;
@@ -109,7 +110,7 @@ export class Names {
       };
       const timer = this.#clock.setTimeout(() => {
         leave();
-        remember(this.#wasAnswered, name, false);
+        this.#wasAnswered.set(name, false, 0);
         reject(this.#resolverError(name, 'does not answer'));
       }, timeoutMs);
       lookUp.callers.add(take);
@@ -172,11 +173,11 @@ export class Names {
 
   #settle(name: string, outcome: Outcome): void {
     const isAnswered = !(outcome instanceof Error) || outcome.code === 'ENOTFOUND';
-    remember(this.#wasAnswered, name, isAnswered);
+    this.#wasAnswered.set(name, isAnswered, 0);
     // An answer may come after all its callers have left.
-    if (this.#lastAddresses.has(name) && isAnswered) {
+    if (this.#lastAddresses.peek(name) !== undefined && isAnswered) {
       if (outcome instanceof Error) this.#lastAddresses.delete(name);
-      else this.#lastAddresses.set(name, outcome);
+      else this.#remember(name, outcome);
     }
     const lookUp = this.#open.get(name);
     if (lookUp === undefined) return;
@@ -197,12 +198,9 @@ export class Names {
     const cause = Object.assign(new Error(text), { code: 'EAI_AGAIN' });
     return systemErrorFrom(cause, `lookup ${name}`);
   }
-}
 
-function remember<Value>(known: Map<string, Value>, name: string, value: Value): Value {
-  known.delete(name);
-  known.set(name, value);
-  const [oldest] = known.keys();
-  if (known.size > REMEMBERED_MAX && oldest !== undefined) known.delete(oldest);
-  return value;
+  #remember(name: string, addresses: readonly string[]): readonly string[] {
+    this.#lastAddresses.set(name, addresses, ADDRESS_BYTES * addresses.length);
+    return addresses;
+  }
 }

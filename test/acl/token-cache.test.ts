@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { isKnownCaller } from '../../src/acl/known-caller.ts';
 import { TokenError } from '../../src/acl/store-tokens.ts';
 import { TokenCache, type TokenCacheOptions } from '../../src/acl/token-cache.ts';
+import { cacheBytesMax } from '../../src/world/cache-limits.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
 import { errorOf, granted } from './builders.ts';
 
@@ -25,7 +26,7 @@ function cached(options: Partial<TokenCacheOptions<Numbered>> = {}) {
     clock,
     downPolicy: 'extend-cache',
     defaultPolicy: 'deny',
-    keptMax: 2,
+    sizeOf: () => ({ bytes: 0.4 * cacheBytesMax('rights') }),
     extendedMs: 50,
     whenDisabled: 'follow',
     isUnknown: ({ secret }) => secret === 'unknown',
@@ -73,11 +74,11 @@ describe('while the servers answer', () => {
     expect([await of('unknown'), await of('unknown')]).toEqual([1, 2]);
   });
 
-  it('drops the oldest answer beyond its limit', async () => {
+  it('beyond its limit, drops the oldest answer that was not used again', async () => {
     const { of } = cached();
     const numbers: unknown[] = [];
-    for (const secret of 'abacba') numbers.push(await of(secret));
-    expect(numbers).toEqual([1, 2, 1, 3, 2, 4]);
+    for (const secret of 'abacab') numbers.push(await of(secret));
+    expect(numbers).toEqual([1, 2, 1, 3, 1, 4]);
   });
 
   it('with async-cache, gives the old answer at once, and the new one next time', async () => {

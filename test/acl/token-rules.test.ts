@@ -6,6 +6,7 @@ import { tokenParts } from '../../src/acl/token-rules.ts';
 import { ACLPolicy, ACLRole, ACLToken } from '../../src/model/acl/acl.ts';
 import { createLog, type LogLine } from '../../src/world/log/log.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
+import { limitCachesToHeapOf } from '../support/world/small-heap.ts';
 import {
   AclStore,
   ANONYMOUS_ID,
@@ -185,7 +186,8 @@ it('collects from a token and its roles what is valid in the datacenter, each pa
   }
 });
 
-it('keeps the rights of 10,240 tokens from another datacenter, and then begins again', () => {
+it('keeps the rights of 10,240 tokens from another datacenter, and drops those that are not used', () => {
+  limitCachesToHeapOf(128);
   const { state, tokens } = server();
   state.policy(1, reads('a'));
   const first = ACLToken.of({ SecretID: 'first', Policies: links(1) });
@@ -199,6 +201,6 @@ it('keeps the rights of 10,240 tokens from another datacenter, and then begins a
     return lookups.mock.calls.some(([, key]) => key === uuid(1));
   };
   expect(isLookedUp()).toBe(false);
-  tokens.rightsOf({ ...other, SecretID: 'one more' });
+  for (let at = 0; at < 60_000; at += 1) tokens.rightsOf({ ...other, SecretID: `more ${at}` });
   expect(isLookedUp()).toBe(true);
 });

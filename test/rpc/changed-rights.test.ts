@@ -5,6 +5,7 @@ import type { Authorizer } from '../../src/acl/authorizer.ts';
 import { FilteredAnswers, RightsWatch } from '../../src/rpc/changed-rights.ts';
 import { AclStore, granted } from '../acl/builders.ts';
 import { ManualClock } from '../support/world/manual-clock.ts';
+import { limitCachesToHeapOf } from '../support/world/small-heap.ts';
 
 const [OLD, NEW] = [granted(), granted()];
 
@@ -21,10 +22,14 @@ describe('the least index of a filtered answer', () => {
     expect([answers.indexMin('a', NEW), answers.indexMin('a', OLD)]).toEqual([2, 3]);
   });
 
-  it('is kept for a limited number of tokens', () => {
-    const answers = new FilteredAnswers(new AclStore().token(1).store);
+  it('is kept for as many tokens as its memory allows, and for each method apart', () => {
+    limitCachesToHeapOf(512);
+    const { store } = new AclStore().token(1);
+    const answers = new FilteredAnswers(store);
     for (let at = 0; at < 10_240; at += 1) answers.note(`s${at}`, OLD);
     expect(answers.indexMin('s0', NEW)).toBe(1);
+    expect(new FilteredAnswers(store).indexMin('s0', NEW)).toBe(0);
+    for (let at = 0; at < 60_000; at += 1) answers.note(`more ${at}`, OLD);
     answers.note('one more', OLD);
     expect([answers.indexMin('s0', NEW), answers.indexMin('one more', NEW)]).toEqual([0, 1]);
   });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
 import { ItemMemo, itemMemoOf, withItemMemo } from '../../src/base/item-memo.ts';
-import { startMemoizing } from '../../src/base/memoize.ts';
+import { MEMOIZED_BYTES, startMemoizing } from '../../src/base/memoize.ts';
 import { rowsOf } from '../../src/rpc/needs.ts';
 import type { Sequence } from '../../src/wire/msgpack/sequence.ts';
 import { atOnce } from '../../src/world/turns.ts';
@@ -68,7 +68,7 @@ it('a cached list is filtered once for the same rights, and the result counts as
   const [list, may, bytes] = [keys(5), reading(['k1', 'k2']), [] as number[]];
   startMemoizing(list, (more) => bytes.push(more) > 0);
   expect([rows(list, may), rows(list, may)]).toEqual([list.slice(1, 3), list.slice(1, 3)]);
-  expect([checked.length, bytes]).toEqual([5, [16]]);
+  expect([checked.length, bytes]).toEqual([5, [MEMOIZED_BYTES + 16]]);
   expect(rows(list, reading(['k4']))).toEqual(['k4']);
 });
 

@@ -1,9 +1,9 @@
 /** Caches answers until the catalog changes, so that frequent questions are read only once. */
 
+import { Cache } from '../../world/cache.ts';
 import type { Clock } from '../../world/world.ts';
+import { estimatePreparedBytes, type Prepared } from './prepared.ts';
 
-/** Cached answers. A full cache is cleared, and refills with the answers still in demand. */
-const ANSWERS_MAX = 4096;
 /**
  * Limits the age of an answer, because a token can expire, and the contact to the leader can end,
  * without a change of the store.
@@ -15,10 +15,10 @@ interface Kept<T> {
   readonly madeAt: number;
 }
 
-export class AnswerMemory<T> {
+export class AnswerMemory<T extends Prepared | null> {
   readonly #clock: Clock;
   readonly #version: () => unknown;
-  readonly #kept = new Map<string, Kept<T>>();
+  readonly #kept = new Cache<string, Kept<T>>('dnsAnswers');
   #of: unknown;
 
   /** `version` must return a different value after each change of the data behind the answers. */
@@ -46,8 +46,7 @@ export class AnswerMemory<T> {
     const madeAt = this.#clock.monotonic();
     const answer = await make();
     if (before !== this.#version() || before !== this.#of || !mayKeep(answer)) return answer;
-    if (this.#kept.size >= ANSWERS_MAX) this.#kept.clear();
-    this.#kept.set(key, { answer, madeAt });
+    this.#kept.set(key, { answer, madeAt }, estimatePreparedBytes(answer));
     return answer;
   }
 }

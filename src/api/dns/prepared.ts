@@ -1,5 +1,6 @@
 /** The parts of answers that are the same for all clients, cached until the catalog changes. */
 
+import { objectBytes } from '../../state/store/size.ts';
 import type { DnsRecord } from '../../wire/dns/message.ts';
 import type { Choice } from './instance-records.ts';
 
@@ -37,6 +38,18 @@ export function fixedAnswer(code: number, given: Partial<FixedAnswer> = {}): Fix
   return { kind: 'fixed', code, answers: [], additionals: [], authority: 'none', ...given };
 }
 
+/** What an answer keeps in memory. */
+export function estimatePreparedBytes(answer: Prepared | null): number {
+  if (answer === null || answer.kind === 'fixed') return objectBytes(answer);
+  return (answer.kind === 'service' ? answer.choices : answer.servers).estimateBytes();
+}
+
+/** The size of a list without items, and of the function that stands for an item. */
+const DRAW_BYTES = 256;
+const DEFERRED_ITEM_BYTES = 256;
+/** The size of a list is computed from so many of its items. */
+const SAMPLED_ITEMS = 8;
+
 /** An item, or the function that makes it when it is first drawn. */
 export type Drawable<T> = T | (() => T);
 
@@ -52,6 +65,17 @@ export class Draw<T extends object> {
 
   get size(): number {
     return this.#items.length;
+  }
+
+  estimateBytes(): number {
+    const step = Math.ceil(this.size / SAMPLED_ITEMS);
+    let bytes = DRAW_BYTES;
+    for (let at = 0; at < this.size; at += step) {
+      const item = this.#items[at];
+      const itemBytes = typeof item === 'function' ? DEFERRED_ITEM_BYTES : objectBytes(item);
+      bytes += Math.min(step, this.size - at) * itemBytes;
+    }
+    return bytes;
   }
 
   /** Up to `count` different items. A random selection reorders the list, which does no harm. */

@@ -6,9 +6,10 @@
 import { isRefusal } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { isMemoizing, startMemoizing } from '../../base/memoize.ts';
+import { ObjectNumbers } from '../../base/object-numbers.ts';
 import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
+import { cacheBytesMax } from '../../world/cache-limits.ts';
 import { followQuery } from '../../world/follow-query.ts';
-import { heapBytesMax } from '../../world/heap.ts';
 import type { Clock } from '../../world/world.ts';
 import type { CacheOptions } from './options.ts';
 import { estimateReplyBytes } from './reply-size.ts';
@@ -23,11 +24,14 @@ export const CERTIFICATE_ENTRIES_MAX = 16_384;
  */
 const USUAL_KEY_LENGTH_MAX = 768;
 const LONG_KEYS_LENGTH_MAX = 256 * 1024;
-/** Answers above the usual size share a part of the heap. The number of entries bounds the others. */
+/** Answers above the usual size have a room of their own, so that they cannot crowd out the others. */
 const USUAL_ANSWER_BYTES_MAX = 32 * 1024;
-const LARGE_ANSWERS_PART_OF_HEAP = 1 / 8;
 /** Their JSON is kept too, but only while they take less than this part of that room. */
 const ROOM_FOR_JSON = 1 / 2;
+/** What an entry and its refresh take, without key and answer. */
+const ENTRY_BYTES = 4 * 1024;
+/** Other answers leave certificates the rest of the room for answers of the usual size. */
+const ROOM_BESIDE_CERTIFICATES = 3 / 4;
 /** A full cache is searched for old entries at most this often. */
 const SWEEP_MS = 1000;
 /** An entry that was not read for this long is evicted, and its refresh stops. */
@@ -84,7 +88,10 @@ export interface Cached<T> extends Fetched<T> {
 
 interface Entry {
   latest: Fetched<unknown>;
-  rights: object | undefined;
+  /** By `numberOfRights`. */
+  rights: number;
+  /** What it takes of the room for answers of the usual size. */
+  bytes: number;
   fetchedAt: number;
   usedAt: number;
   /** When the entry was last current, while refreshes fail; else `null`. */
@@ -95,6 +102,14 @@ interface Entry {
   readonly turn: FetchTurn;
 }
 
+const RIGHTS = new ObjectNumbers();
+
+/** An entry does not keep the rights themselves, which may be large. */
+function numberOfRights({ rights }: CacheRequest): number {
+  return rights === undefined ? 0 : RIGHTS.of(rights);
+}
+
+/** Unlike a `Cache`, it evicts nothing for a new entry: requests wait for the entries that it has. */
 export class AgentCache {
   readonly #clock: Clock;
   readonly #limit: FetchLimit;
@@ -105,13 +120,15 @@ export class AgentCache {
   /** The sizes of the large answers, by their keys. */
   readonly #largeAnswers = new Map<string, number>();
   readonly #largeBytesMax: number;
+  readonly #usualBytesMax = cacheBytesMax('agentAnswers');
+  #usualBytes = 0;
   #sweptAt = Number.NEGATIVE_INFINITY;
 
   /** `limit` applies to each entry. */
   constructor(
     clock: Clock,
     limit = new FetchLimit(clock, null),
-    largeBytesMax = heapBytesMax() * LARGE_ANSWERS_PART_OF_HEAP,
+    largeBytesMax = cacheBytesMax('largeAgentAnswers'),
   ) {
     this.#largeBytesMax = largeBytesMax;
     this.#clock = clock;
@@ -122,7 +139,9 @@ export class AgentCache {
   async get<T>(request: CacheRequest, fetch: Fetch<T>): Promise<Cached<T>> {
     const known = this.#entries.get(request.key);
     const hit =
-      known !== undefined && known.rights === request.rights && !this.#tooOld(known, request);
+      known !== undefined &&
+      known.rights === numberOfRights(request) &&
+      !this.#tooOld(known, request);
     const entry = hit ? known : await this.#fetchOnce(request, fetch);
     entry.usedAt = this.#clock.monotonic();
     const waits = this.#hasNews(entry, request) && entry.latest.index <= request.minIndex;
@@ -138,6 +157,7 @@ export class AgentCache {
   close(): void {
     for (const entry of this.#entries.values()) entry.stop.abort(new Error('cache closed'));
     this.#entries.clear();
+    this.#usualBytes = 0;
   }
 
   /** Waits at the servers instead. Otherwise a client would fetch its answer in a busy loop. */
@@ -200,12 +220,13 @@ export class AgentCache {
       // The entry object is kept: other requests may wait for a change of it.
       known.stop.abort(new Error('fetched again'));
       known.stop = stop;
-      known.rights = request.rights;
+      known.rights = numberOfRights(request);
       this.#renew(known, latest);
     }
     const entry: Entry = known ?? {
       latest,
-      rights: request.rights,
+      rights: numberOfRights(request),
+      bytes: 0,
       fetchedAt: now,
       usedAt: now,
       failingSince: null,
@@ -226,16 +247,27 @@ export class AgentCache {
 
   /** Whether a new entry fits. A full cache first evicts old entries that are not refreshed. */
   #hasRoom({ entriesMax = CACHE_ENTRIES_MAX }: CacheRequest): boolean {
-    if (this.#entries.size < entriesMax) return true;
+    const share = entriesMax > CACHE_ENTRIES_MAX ? 1 : ROOM_BESIDE_CERTIFICATES;
+    const fits = () =>
+      this.#entries.size < entriesMax && this.#usualBytes < share * this.#usualBytesMax;
+    if (fits()) return true;
     this.#evictOutdated();
-    return this.#entries.size < entriesMax;
+    return fits();
   }
 
   /** Counts the latest answer of an entry. If there is no room for it, the entry ends. */
   #keepIfFitting(key: string, entry: Entry): boolean {
     this.#largeAnswers.delete(key);
     const ownBytes = estimateReplyBytes(entry.latest.value);
-    if (ownBytes <= USUAL_ANSWER_BYTES_MAX) return true;
+    const isUsual = ownBytes <= USUAL_ANSWER_BYTES_MAX;
+    const bytes = ENTRY_BYTES + 2 * key.length + (isUsual ? ownBytes : 0);
+    this.#usualBytes += bytes - entry.bytes;
+    entry.bytes = bytes;
+    if (this.#usualBytes > this.#usualBytesMax) {
+      this.#end(key, entry, NO_ROOM);
+      return false;
+    }
+    if (isUsual) return true;
     this.#largeAnswers.set(key, ownBytes);
     this.#evictOutdated();
     if (this.#countLargeBytes() > this.#largeBytesMax) {
@@ -269,8 +301,16 @@ export class AgentCache {
     }
   }
 
-  #end(key: string, entry: Entry, reason: Error): void {
+  #remove(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
     this.#entries.delete(key);
+    this.#usualBytes -= entry.bytes;
+    entry.bytes = 0;
+  }
+
+  #end(key: string, entry: Entry, reason: Error): void {
+    this.#remove(key);
     entry.stop.abort(reason);
     for (const wake of [...entry.waiters]) wake();
   }
@@ -281,7 +321,7 @@ export class AgentCache {
     this.#sweptAt = now;
     for (const [key, entry] of this.#entries) {
       const refreshed = !entry.stop.signal.aborted;
-      if (!refreshed && this.#ageMs(entry) > UNREFRESHED_MAX_AGE_MS) this.#entries.delete(key);
+      if (!refreshed && this.#ageMs(entry) > UNREFRESHED_MAX_AGE_MS) this.#remove(key);
     }
   }
 
@@ -303,7 +343,7 @@ export class AgentCache {
       retryMs: [RETRY_MIN_MS, RETRY_MAX_MS],
       ask: async () => {
         if (this.#clock.monotonic() - entry.usedAt >= CACHE_IDLE_MS) {
-          this.#entries.delete(key);
+          this.#remove(key);
           stop.abort(new Error('not read any more'));
         }
         const wait = entry.turn();

@@ -5,11 +5,12 @@
 
 import { promisify } from 'node:util';
 import { gzip, gzipSync, type ZlibOptions } from 'node:zlib';
+import { Cache } from '../../world/cache.ts';
 
-/** Total length of the bodies in the cache before compression, in characters or bytes. */
-const KEPT_MAX = 8 * 1024 * 1024;
-/** A larger body is not cached: it would evict too many others. */
-const BODY_MAX = KEPT_MAX / 8;
+/** A longer body, in characters or bytes, is not cached: it would evict too many others. */
+const BODY_MAX = 1024 * 1024;
+/** What a buffer takes besides its bytes. */
+const BUFFER_BYTES = 200;
 
 /** A third of the time of zlib's default (6), for an eighth more bytes of JSON. */
 export const GZIP_LEVEL = 2;
@@ -22,18 +23,15 @@ const SHORT_OPTIONS = { level: GZIP_LEVEL, windowBits: 13, memLevel: 5, chunkSiz
 const gzipAsync = promisify<string | Uint8Array, ZlibOptions, Buffer>(gzip);
 
 export class PackedBodies {
-  /** Texts are keys by value, byte arrays by identity. The most recently used entry is last. */
-  readonly #packed = new Map<string | Uint8Array, Buffer | Promise<Buffer>>();
-  #kept = 0;
+  /** Texts are keys by value, byte arrays by identity. */
+  readonly #packed = new Cache<string | Uint8Array, { bytes: Buffer | Promise<Buffer> }>(
+    'compressed',
+  );
 
   /** Returns without a promise if the body is short, or has been compressed before. */
   pack(body: string | Uint8Array): Buffer | Promise<Buffer> {
     const known = this.#packed.get(body);
-    if (known !== undefined) {
-      this.#packed.delete(body);
-      this.#packed.set(body, known);
-      return known;
-    }
+    if (known !== undefined) return known.bytes;
     const packed =
       body.length <= SHORT_BODY_MAX
         ? gzipSync(body, SHORT_OPTIONS)
@@ -43,18 +41,16 @@ export class PackedBodies {
   }
 
   #keep(body: string | Uint8Array, packed: Buffer | Promise<Buffer>): void {
-    this.#packed.set(body, packed);
-    this.#kept += body.length;
+    const kept = { bytes: packed };
+    this.#packed.set(body, kept, typeof body === 'string' ? 0 : BUFFER_BYTES + body.length);
     const done = (bytes: Buffer): void => {
-      if (this.#packed.get(body) === packed) this.#packed.set(body, bytes);
+      kept.bytes = bytes;
+      if (this.#packed.peek(body) !== kept) return;
+      this.#packed.grow(body, BUFFER_BYTES + bytes.buffer.byteLength);
     };
     // An error goes to the callers of `pack`.
     if (packed instanceof Promise) packed.then(done, () => {});
-    for (const oldest of this.#packed.keys()) {
-      if (this.#kept <= KEPT_MAX) return;
-      this.#packed.delete(oldest);
-      this.#kept -= oldest.length;
-    }
+    else done(packed);
   }
 }
 

@@ -2,7 +2,6 @@
 
 import { isMemoizing, memoize, memoized } from '../../base/memoize.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
-import { KEPT_BYTES_MAX } from '../../rpc/kept-answers.ts';
 import { joinedInTurns } from '../../rpc/long-values.ts';
 import type { Clock } from '../../world/world.ts';
 import { SharedChunks } from './shared-chunks.ts';
@@ -10,7 +9,7 @@ import { SharedChunks } from './shared-chunks.ts';
 /** Longer texts are cached as the bytes that are sent. */
 const TEXT_LENGTH_MAX = 4096;
 /** Longer JSON is not cached: it would evict many other responses. */
-const JSON_BYTES_MAX = KEPT_BYTES_MAX / 4;
+const JSON_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The JSON of `value`, if it is cached. */
 export function keptJson<T>(output: JsonOutput<T>, value: T): string | Uint8Array | undefined {

@@ -4,6 +4,7 @@
  */
 
 import { doubledPauseMs } from '../../base/time.ts';
+import { Cache } from '../../world/cache.ts';
 import type { Address } from './instances.ts';
 import { addressText, type Route } from './routes.ts';
 
@@ -14,10 +15,8 @@ import { addressText, type Route } from './routes.ts';
 const PENALTY_FIRST_MS = 1_000;
 const PENALTY_MAX_MS = 30_000;
 
-/** Maximum number of addresses with remembered failures; beyond it, the oldest is dropped. */
-const REMEMBERED_MAX = 1_024;
-/** The most routes whose connections are counted. Beyond it, all counts start again. */
-const ROUTES_MAX = 50_000;
+/** What a penalty, or the count of a route, takes. */
+const NOTE_BYTES = 64;
 
 /**
  * Multiples of this number, modulo 1, spread connections evenly over any weights, without a short
@@ -31,19 +30,20 @@ interface Penalty {
 }
 
 export class Candidates {
-  readonly #penalties = new Map<string, Penalty>();
+  readonly #penalties = new Cache<string, Penalty>('notes');
   /**
    * Counts the connections of each route, to rotate its addresses. With one count for all routes, a
    * route could skip some of its addresses.
    */
-  readonly #turns = new Map<string, number>();
+  readonly #turns = new Cache<string, { turn: number }>('notes');
 
   /** Returns the addresses to try, best first. `nowMs` is monotonic. */
   order({ name, healthy, unhealthy, weights }: Route, nowMs: number): readonly Address[] {
     if (healthy.length + unhealthy.length < 2) return [...healthy, ...unhealthy];
-    const turn = ((this.#turns.get(name) ?? 0) + 1) % 0x40000000;
-    if (this.#turns.size >= ROUTES_MAX) this.#turns.clear();
-    this.#turns.set(name, turn);
+    const count = this.#turns.get(name) ?? { turn: 0 };
+    if (count.turn === 0) this.#turns.set(name, count, NOTE_BYTES);
+    count.turn = (count.turn + 1) % 0x40000000;
+    const { turn } = count;
     const inTurn = (addresses: readonly Address[]) =>
       this.#failedLast(rotated(addresses, turn), nowMs);
     const first =
@@ -79,12 +79,7 @@ export class Candidates {
     const key = addressText(address);
     const failures = (this.#penalties.get(key)?.failures ?? 0) + 1;
     const pause = doubledPauseMs(failures, PENALTY_FIRST_MS, PENALTY_MAX_MS);
-    this.#penalties.delete(key);
-    this.#penalties.set(key, { failures, until: nowMs + pause });
-    const first = this.#penalties.keys().next().value;
-    if (this.#penalties.size > REMEMBERED_MAX && first !== undefined) {
-      this.#penalties.delete(first);
-    }
+    this.#penalties.set(key, { failures, until: nowMs + pause }, NOTE_BYTES);
   }
 
   succeeded(address: Address): void {

@@ -5,6 +5,7 @@
  */
 
 import { doubledPauseMs, SECOND_MS } from '../../base/time.ts';
+import { Cache } from '../../world/cache.ts';
 import type { Winner } from '../../world/race-hops.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -15,8 +16,7 @@ const TRIAL_MIN_MS = 100;
 /** A failing hop is tried last for this long. The time doubles with each failure, up to the limit. */
 const AVOIDED_FIRST_MS = 2 * SECOND_MS;
 const AVOIDED_MAX_MS = 30 * SECOND_MS;
-/** The most pairs of a name and a hop. Beyond it, the oldest is forgotten. */
-const REMEMBERED_MAX = 4_096;
+const FAILURE_BYTES = 80;
 
 interface Failure {
   readonly count: number;
@@ -28,7 +28,7 @@ interface Failure {
 export class FailingHops<Hop> {
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #textOf: (hop: Hop) => string;
-  readonly #failures = new Map<string, Failure>();
+  readonly #failures = new Cache<string, Failure>('notes');
 
   constructor(clock: Pick<Clock, 'monotonic'>, textOf: (hop: Hop) => string) {
     this.#clock = clock;
@@ -59,10 +59,7 @@ export class FailingHops<Hop> {
     const count = (this.#failures.get(key)?.count ?? 0) + 1;
     const avoidedMs = doubledPauseMs(count, AVOIDED_FIRST_MS, AVOIDED_MAX_MS);
     const avoidedUntilMs = this.#clock.monotonic() + avoidedMs;
-    this.#failures.delete(key);
-    this.#failures.set(key, { count, avoidedUntilMs, trialMs });
-    const [oldest = key] = this.#failures.keys();
-    if (this.#failures.size > REMEMBERED_MAX) this.#failures.delete(oldest);
+    this.#failures.set(key, { count, avoidedUntilMs, trialMs }, FAILURE_BYTES);
   }
 
   #key(name: string, hop: Hop): string {

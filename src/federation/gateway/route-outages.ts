@@ -1,6 +1,7 @@
 /** Logs one line when a route stops working, and one when it works again. */
 
 import { SECOND_MS } from '../../base/time.ts';
+import { Cache } from '../../world/cache.ts';
 import type { Log, LogFields } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -8,16 +9,13 @@ import type { Clock } from '../../world/world.ts';
  * The grace period for a destination that starts or restarts, since it is dialed before it listens.
  */
 const STARTING_MS = 5 * SECOND_MS;
-/**
- * The most outages that are remembered. Beyond it, the oldest is forgotten, and logged again if it
- * lasts.
- */
-const OUTAGES_MAX = 1_024;
+const OUTAGE_BYTES = 64;
 
 export class RouteOutages {
   readonly #log: Log;
   readonly #clock: Pick<Clock, 'monotonic'>;
-  readonly #outages = new Map<string, { readonly sinceMs: number; warned: boolean }>();
+  /** An outage that is evicted is logged again if it lasts. */
+  readonly #outages = new Cache<string, { readonly sinceMs: number; warned: boolean }>('notes');
 
   constructor(log: Log, clock: Pick<Clock, 'monotonic'>) {
     this.#log = log;
@@ -29,9 +27,7 @@ export class RouteOutages {
     const nowMs = this.#clock.monotonic();
     const outage = this.#outages.get(route);
     if (outage === undefined) {
-      const [oldest] = this.#outages.keys();
-      if (this.#outages.size >= OUTAGES_MAX && oldest !== undefined) this.#outages.delete(oldest);
-      this.#outages.set(route, { sinceMs: nowMs, warned: false });
+      this.#outages.set(route, { sinceMs: nowMs, warned: false }, OUTAGE_BYTES);
       this.#log.info(`waits for ${route}`, fields);
     } else if (!outage.warned && nowMs - outage.sinceMs >= STARTING_MS) {
       outage.warned = true;
@@ -40,6 +36,8 @@ export class RouteOutages {
   }
 
   connected(route: string): void {
-    if (this.#outages.delete(route)) this.#log.info(`reaches ${route} again`);
+    if (this.#outages.peek(route) === undefined) return;
+    this.#outages.delete(route);
+    this.#log.info(`reaches ${route} again`);
   }
 }

@@ -5,7 +5,9 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { objectBytes } from '../../state/store/size.ts';
 import { RecentReads } from '../../wire/http/recent-reads.ts';
+import { Cache } from '../../world/cache.ts';
 import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock } from '../../world/world.ts';
 import { lanAddress, type ServiceInstance, weightOf } from './instances.ts';
@@ -14,8 +16,8 @@ import { meshName, type Route } from './routes.ts';
 import type { GatewaySnapshot, Resolver, Subset } from './snapshot.ts';
 import { type Tally, TrafficCounts } from './traffic.ts';
 
-/** Beyond this number of names, the one that was used longest ago is forgotten. */
-const REMEMBERED_MAX = 20_000;
+/** What the reads of a name take, without their outcome. */
+const READS_BYTES = 1_200;
 /**
  * Any client can send any name, so names that the catalog does not list are looked up at this rate.
  * Some are valid: new services, and those of which only a proxy is registered.
@@ -38,7 +40,7 @@ export class ServiceRoutes {
   readonly traffic = new TrafficCounts();
   readonly #agent: Pick<MeshClient, 'instances' | 'mayRead' | 'problem'>;
   readonly #clock: Clock;
-  readonly #remembered = new Map<string, Remembered>();
+  readonly #remembered = new Cache<string, Remembered>('gatewayRoutes');
   #unlisted = fullBucket(UNLISTED_LOOKUPS);
   #datacenter = '';
   /** The end of all local names; '' while the services are not known. */
@@ -121,11 +123,7 @@ export class ServiceRoutes {
     if (known === undefined && !isListed && !this.#mayLookUpUnlisted()) {
       return `the catalog lists no service ${target.service}`;
     }
-    const remembered = known ?? this.#follow(name, target);
-    this.#remembered.delete(key);
-    this.#remembered.set(key, remembered);
-    const [oldest = key] = this.#remembered.keys();
-    if (this.#remembered.size > REMEMBERED_MAX) this.#remembered.delete(oldest);
+    const remembered = known ?? this.#follow(key, name, target);
 
     await remembered.reads.refresh();
     if (typeof remembered.outcome === 'string') await remembered.reads.settled();
@@ -140,12 +138,15 @@ export class ServiceRoutes {
     return true;
   }
 
-  #follow(name: string, target: Target): Remembered {
+  #follow(key: string, name: string, target: Target): Remembered {
     const remembered: Remembered = { reads: new RecentReads(this.#clock), outcome: '' };
+    this.#remembered.set(key, remembered, READS_BYTES);
     remembered.reads.follow({
       ask: () => this.#ask(name, target),
       answered: (outcome) => {
         remembered.outcome = outcome;
+        if (this.#remembered.peek(key) !== remembered) return;
+        this.#remembered.set(key, remembered, READS_BYTES + objectBytes(outcome));
       },
       // A known route stays while the agent or its servers do not answer.
       failed: (error) => {

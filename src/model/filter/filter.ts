@@ -1,6 +1,7 @@
 /** Turns a filter expression into a predicate over values of a known shape. */
 
 import { detached } from '../../base/text/detached.ts';
+import { Cache } from '../../world/cache.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { FieldShape, ObjectShape } from './fields.ts';
 import { FilterError, type FilterTree, type MatchOperator, parseFilter } from './parse.ts';
@@ -135,9 +136,10 @@ export function passingOrNone<T>(items: readonly T[], expression: string, shape:
   }
 }
 
-/** A watcher sends its filter again after each change. A full cache is cleared. */
-const PARSED = new Map<string, FilterTree>();
-const PARSED_MAX = 512;
+/** A watcher sends its filter again after each change. */
+const PARSED = new Cache<string, FilterTree>('filters');
+/** The most that a tree takes for each character of its filter. */
+const TREE_BYTES_EACH = 50;
 const PARSED_LENGTH_MAX = 512;
 
 function parsed(expression: string): FilterTree {
@@ -146,8 +148,7 @@ function parsed(expression: string): FilterTree {
   if (known !== undefined) return known;
   const text = detached(expression);
   const tree = parseFilter(text);
-  if (PARSED.size >= PARSED_MAX) PARSED.clear();
-  PARSED.set(text, tree);
+  PARSED.set(text, tree, TREE_BYTES_EACH * text.length);
   return tree;
 }
 

@@ -8,6 +8,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { evaluateTemplate, type Scope } from '../../base/hil/evaluate.ts';
 import { parseTemplate, type Tree } from '../../base/hil/parse.ts';
 import { TemplateError, text, type Value } from '../../base/hil/values.ts';
+import { cacheBytesMax } from '../../world/cache-limits.ts';
 import { compilePattern, type Pattern, slowPatternFault } from '../pattern.ts';
 import type { PreparedQuery, ServiceQuery } from './prepared-query.ts';
 
@@ -23,8 +24,8 @@ const VALUE_MAX = 1_024;
  * `EXPRESSIONS_MAX` has accepted can reach it, and that then takes shorter values.
  */
 const PRODUCT_MAX = 8 * EXPRESSIONS_MAX * VALUE_MAX;
-/** The size of all compiled templates that are kept, in characters and instructions of patterns. */
-const KEPT_SIZE_MAX = 100_000;
+/** What a compiled template takes for a character of an expression, or an instruction of its pattern. */
+const COMPILED_BYTES_EACH = 150;
 
 export interface QueryTemplate {
   /** Renders the query for a name that starts with the template's name. Throws a TemplateError. */
@@ -65,14 +66,18 @@ function expressionCharacters({ Service }: PreparedQuery): number {
   return size;
 }
 
-/** A compiled template takes many times the memory of the stored one, so not all are kept. */
-let keptTemplates = { templates: new WeakMap<PreparedQuery, QueryTemplate>(), size: 0 };
+/**
+ * A compiled template takes many times the memory of the stored one, so not all are kept. This is no
+ * `Cache`, whose keys would keep deleted queries in memory.
+ */
+let keptTemplates = { templates: new WeakMap<PreparedQuery, QueryTemplate>(), bytes: 0 };
 
 function keep(query: PreparedQuery, template: QueryTemplate, size: number): void {
-  if (keptTemplates.size + size > KEPT_SIZE_MAX)
-    keptTemplates = { templates: new WeakMap(), size: 0 };
+  const bytes = size * COMPILED_BYTES_EACH;
+  if (keptTemplates.bytes + bytes > cacheBytesMax('templates'))
+    keptTemplates = { templates: new WeakMap(), bytes: 0 };
   keptTemplates.templates.set(query, template);
-  keptTemplates.size += size;
+  keptTemplates.bytes += bytes;
 }
 
 /** Throws a TemplateError, also if the template cannot be rendered for its own name. */

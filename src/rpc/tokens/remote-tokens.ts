@@ -12,6 +12,7 @@ import { refuseRootNames, TokenError } from '../../acl/store-tokens.ts';
 import { type Answer, type DownPolicy, TokenCache } from '../../acl/token-cache.ts';
 import { rulesOf, tokenParts } from '../../acl/token-rules.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { Memo } from '../../base/memoize.ts';
 import type { ACLPolicy, ACLRole, ACLToken } from '../../model/acl/acl.ts';
 import {
   ACLPolicyBatchGetRequest,
@@ -21,14 +22,16 @@ import {
 } from '../../model/acl/rpc.ts';
 import type { QueryOptions } from '../../model/blocks.ts';
 import { same } from '../../state/store/same.ts';
+import { objectBytes } from '../../state/store/size.ts';
+import { Cache, type SharedPart } from '../../world/cache.ts';
 import type { Clock } from '../../world/world.ts';
 import type { RpcCaller, RpcMethod } from '../method.ts';
 import { ACL_POLICY_RESOLVE, ACL_ROLE_RESOLVE, ACL_TOKEN_READ } from '../methods/acl.ts';
 
 export type { DownPolicy } from '../../acl/token-cache.ts';
 
-/** Maximum number of cached tokens. */
-const REMEMBERED_MAX = 1024;
+/** A policy takes about so many times the size of its record, together with its parsed rules. */
+const PARSED_POLICY_FACTOR = 5;
 /** How often the token is read again if its links change while they are being resolved. */
 const READS_MAX = 5;
 
@@ -70,13 +73,13 @@ export class RemoteTokens {
    * The cached policies by ID. Tokens share one object for each policy, so that its rules are
    * compiled once.
    */
-  readonly #shared = new Map<string, ACLPolicy>();
+  readonly #shared = new Cache<string, ACLPolicy>('rights');
 
   constructor(options: RemoteTokensOptions) {
     this.#options = options;
     this.#rights = new TokenCache({
       ...options,
-      keptMax: REMEMBERED_MAX,
+      sizeOf: sizeOfRights,
       extendedMs: options.tokenTtlMs,
       whenDisabled: options.primaryDatacenter === undefined ? 'follow' : 'go on',
       isUnknown: ({ token }) => token.value === null,
@@ -193,10 +196,24 @@ export class RemoteTokens {
   #share(policy: ACLPolicy): ACLPolicy {
     const known = this.#shared.get(policy.ID);
     if (known?.ModifyIndex === policy.ModifyIndex && known.Rules === policy.Rules) return known;
-    if (this.#shared.size >= REMEMBERED_MAX) this.#shared.clear();
-    this.#shared.set(policy.ID, policy);
+    this.#shared.set(policy.ID, policy, 0, [memoryOfPolicy(policy)]);
     return policy;
   }
+}
+
+const POLICY_MEMORY = new Memo<ACLPolicy, SharedPart>();
+
+function memoryOfPolicy(policy: ACLPolicy): SharedPart {
+  return POLICY_MEMORY.from(policy, '', () => ({
+    bytes: PARSED_POLICY_FACTOR * objectBytes(policy),
+  }));
+}
+
+function sizeOfRights({ token, roles, policies, authorizer }: Rights) {
+  return {
+    bytes: objectBytes([token, roles]),
+    parts: [...policies.value.map(memoryOfPolicy), ...(authorizer.memory ?? [])],
+  };
 }
 
 /** Reads what a token links to from any server, or from the leader if that one lacks the token. */

@@ -13,15 +13,13 @@ import { type Answer, type DownPolicy, type Found, TokenCache } from '../../acl/
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
+import { objectBytes } from '../../state/store/size.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { aclPoliciesTable, aclTokensTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Clock } from '../../world/world.ts';
 import type { RpcCaller } from '../method.ts';
 import { RemoteTokens, readToken } from './remote-tokens.ts';
-
-/** The maximum number of cached tokens, the same as on servers of Consul. */
-const REMEMBERED_MAX = 10_240;
 
 export interface SecondaryTokensOptions {
   readonly own: StoreTokens;
@@ -57,7 +55,7 @@ export class SecondaryTokens {
     this.#beforeFirstCopy = new RemoteTokens({ ...options, roleTtlMs: ttlMs, policyTtlMs: ttlMs });
     this.#known = new TokenCache({
       ...options,
-      keptMax: REMEMBERED_MAX,
+      sizeOf: (known) => ({ bytes: objectBytes(known) }),
       extendedMs: options.tokenTtlMs,
       // A server with ACLs keeps enforcing them, even if others report that they have none.
       whenDisabled: 'go on',

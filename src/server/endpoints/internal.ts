@@ -21,7 +21,7 @@ import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/me
 import * as coordinate from '../../rpc/methods/coordinate.ts';
 import * as method from '../../rpc/methods/internal.ts';
 import { seesInstance, seesNode } from '../../rpc/visible.ts';
-import { FOLLOWED_ITEMS_MAX, followedLists } from '../../state/store/followed-lists.ts';
+import { followedLists } from '../../state/store/followed-lists.ts';
 import {
   coordinates,
   gatewayIntentions,
@@ -151,7 +151,8 @@ async function answerServiceDump(
   const { UseServiceKind, ServiceKind, Filter, PeerName: peer = '' } = request;
   const question = questionOf('dump', UseServiceKind, ServiceKind, key);
   const isWatched = request.MinQueryIndex > 0 || followedLists(deps.store).has({ question, peer });
-  const isFollowed = isWatched && deps.store.view().count(servicesTable) <= FOLLOWED_ITEMS_MAX;
+  const isFollowed =
+    isWatched && deps.store.view().count(servicesTable) <= followedLists(deps.store).itemsMax;
   // Instances are joined with their nodes while the response is written: 50,000 joined ones are
   // much work for the garbage collector. Not for other servers, which need their number first,
   // nor for watches of gateways, which would keep an old state of the store in memory.

@@ -17,6 +17,7 @@ import {
   sumOf,
 } from '../../state/store/size.ts';
 import type { DryRunStore, StoreSource } from '../../state/store/store.ts';
+import { Cache } from '../../world/cache.ts';
 import { type Bucket, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock } from '../../world/world.ts';
 import { entryBytes, growthOf, type Write } from './growth.ts';
@@ -47,8 +48,7 @@ const LARGE_KIND_PERCENT = 4;
 /** A catalog that is this share of all data is what fills the store, and has no reserve to grow in. */
 const FILLING_CATALOG_SHARE = 1 / 2;
 const RATION = { rate: 1, burst: 10 };
-/** Beyond this many sources, the one that has waited longest is forgotten. */
-const SOURCES_MAX = 4_096;
+const BUCKET_BYTES = 64;
 
 export interface AdmissionDeps {
   readonly store: StoreSource & DryRunStore;
@@ -69,7 +69,7 @@ export class Admission {
   readonly #deps: AdmissionDeps;
   /** The growth of the writes that were admitted, and are not applied yet. */
   #pending = NO_SIZE;
-  readonly #rations = new Map<string, Bucket>();
+  readonly #rations = new Cache<string, Bucket>('notes');
 
   constructor(deps: AdmissionDeps) {
     this.#deps = deps;
@@ -152,9 +152,7 @@ export class Admission {
     const before = rations.get(source) ?? fullBucket(RATION);
     const { bucket } = takeToken(before, RATION, this.#deps.clock.monotonic());
     if (bucket.tokens < 0) return false;
-    rations.delete(source);
-    rations.set(source, bucket);
-    if (rations.size > SOURCES_MAX) rations.delete(rations.keys().next().value ?? '');
+    rations.set(source, bucket, BUCKET_BYTES);
     return true;
   }
 

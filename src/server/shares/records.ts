@@ -9,6 +9,7 @@ import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checke
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import { type StoreReader, StoreView } from '../../state/store/view.ts';
+import { Cache } from '../../world/cache.ts';
 import { isFor } from './patterns.ts';
 
 export interface Share {
@@ -85,13 +86,13 @@ export function overlaps(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
 }
 
-const GRANTS = new WeakMap<readonly Share[], Map<string, readonly Share[]>>();
-const GRANTS_KEPT_MAX = 10_000;
+const GRANTS = new WeakMap<readonly Share[], Cache<string, readonly Share[]>>();
+const REFERENCE_BYTES = 16;
 
 /** The shares that are for a datacenter. One that lies within another comes before it. */
 export function sharesFor(reader: StoreReader, datacenter: string): readonly Share[] {
   const all = sharesIn(reader);
-  const byName = GRANTS.get(all) ?? new Map<string, readonly Share[]>();
+  const byName = GRANTS.get(all) ?? new Cache<string, readonly Share[]>('notes');
   const known = byName.get(datacenter);
   if (known !== undefined) return known;
   const own = all.filter((share) => isFor(share, datacenter));
@@ -99,7 +100,8 @@ export function sharesFor(reader: StoreReader, datacenter: string): readonly Sha
     if (overlaps(one, other)) return other.length - one.length;
     return one < other ? -1 : 1;
   });
-  if (byName.size < GRANTS_KEPT_MAX) GRANTS.set(all, byName.set(datacenter, own));
+  byName.set(datacenter, own, REFERENCE_BYTES * own.length);
+  GRANTS.set(all, byName);
   return own;
 }
 

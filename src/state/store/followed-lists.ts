@@ -5,6 +5,7 @@
  */
 
 import { ItemMemo, withItemMemo } from '../../base/item-memo.ts';
+import { Cache } from '../../world/cache.ts';
 import type { Steps } from '../../world/turns.ts';
 import { Journal } from './journal.ts';
 import { type PartedList, partKey } from './parts.ts';
@@ -13,14 +14,8 @@ import type { StoreSource } from './store.ts';
 import type { StoreView } from './view.ts';
 import type { Touched } from './watch.ts';
 
-/**
- * Maximum size of all lists and of what is derived from their items. Beyond it those that were read
- * longest ago are dropped. The items of one list may take half of it, and so may its derived values.
- */
-export const FOLLOWED_BYTES_MAX = 64 * 1024 * 1024;
 /** Estimated size of an item that is joined from rows of the store. */
 export const ITEM_BYTES = 256;
-export const FOLLOWED_ITEMS_MAX = FOLLOWED_BYTES_MAX / 2 / ITEM_BYTES;
 /** A list that is made from so few rows is quicker to read than to keep. */
 const FEW_ROWS_MAX = 16;
 /** Size of a list without its items and its question. */
@@ -47,30 +42,31 @@ interface Version<Item> {
 interface Followed {
   version: Version<unknown>;
   readonly memo: ItemMemo;
-  listBytes: number;
   memoBytes: number;
 }
 
 class FollowedLists {
+  /** The items of one list may take half of the cache, and so may the values derived from them. */
+  readonly itemsMax: number;
   readonly #store: StoreSource;
-  /** By peer and question; the one that was read longest ago is the first. */
-  readonly #lists = new Map<string, Followed>();
+  /** By peer and question. */
+  readonly #lists = new Cache<string, Followed>('lists', { removed: ({ memo }) => memo.clear() });
   /** Absent while no list is followed: writes then cost nothing more. */
   #journal: Journal | undefined;
   #unfollow = (): void => {};
-  #bytes = 0;
 
   constructor(store: StoreSource) {
     this.#store = store;
+    this.itemsMax = Math.floor(this.#lists.bytesMax / 2 / ITEM_BYTES);
   }
 
   /** Size of all lists. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#lists.bytes;
   }
 
   has(asked: Pick<ListQuestion<unknown>, 'question' | 'peer'>): boolean {
-    return this.#lists.has(keyOf(asked));
+    return this.#lists.peek(keyOf(asked)) !== undefined;
   }
 
   /** The same items as those of `list.all()`. */
@@ -112,51 +108,30 @@ class FollowedLists {
     if (version.view < Math.max(this.#journal?.since ?? Infinity, known?.version.view ?? 0)) {
       return undefined;
     }
-    if (version.items.length > FOLLOWED_ITEMS_MAX) {
-      this.#drop(key);
+    if (version.items.length > this.itemsMax) {
+      this.#lists.delete(key);
       return undefined;
     }
     const followed = known ?? this.#newList(key, version);
-    const bytes = LIST_BYTES + 2 * key.length + version.items.length * ITEM_BYTES;
-    this.#lists.delete(key);
-    this.#lists.set(key, followed);
+    const bytes = version.items.length * ITEM_BYTES;
+    if (known === undefined) this.#lists.set(key, followed, LIST_BYTES + bytes);
+    else this.#lists.grow(key, bytes - known.version.items.length * ITEM_BYTES);
     followed.version = version;
-    this.#bytes += bytes - followed.listBytes;
-    followed.listBytes = bytes;
-    this.#makeRoom();
     return followed;
   }
 
   /** A function of its own, so that the memo keeps neither a view nor the first version. */
   #newList(key: string, version: Version<unknown>): Followed {
     const memo: ItemMemo = new ItemMemo((bytes) => this.#growMemo(key, memo, bytes));
-    return { version, memo, listBytes: 0, memoBytes: 0 };
+    return { version, memo, memoBytes: 0 };
   }
 
   #growMemo(key: string, memo: ItemMemo, bytes: number): boolean {
-    const followed = this.#lists.get(key);
-    if (followed?.memo !== memo || followed.memoBytes + bytes > FOLLOWED_BYTES_MAX / 2)
-      return false;
+    const followed = this.#lists.peek(key);
+    if (followed?.memo !== memo) return false;
+    if (followed.memoBytes + bytes > this.#lists.bytesMax / 2) return false;
     followed.memoBytes += bytes;
-    this.#bytes += bytes;
-    if (bytes > 0) this.#makeRoom();
-    return this.#lists.has(key);
-  }
-
-  #makeRoom(): void {
-    if (this.#bytes <= FOLLOWED_BYTES_MAX) return;
-    for (const oldest of this.#lists.keys()) {
-      this.#drop(oldest);
-      if (this.#bytes <= FOLLOWED_BYTES_MAX) return;
-    }
-  }
-
-  #drop(key: string): void {
-    const followed = this.#lists.get(key);
-    if (followed === undefined) return;
-    this.#lists.delete(key);
-    this.#bytes -= followed.listBytes + followed.memoBytes;
-    followed.memo.clear();
+    return this.#lists.grow(key, bytes);
   }
 
   #follow(): void {
@@ -172,7 +147,7 @@ class FollowedLists {
     if (touched !== 'restored') journal.add(this.#store.view().number, touched);
     const since = touched === 'restored' ? Infinity : journal.since;
     if (since === before) return;
-    for (const [key, { version }] of this.#lists) if (version.view < since) this.#drop(key);
+    this.#lists.deleteWhere(({ version }) => version.view < since);
     if (this.#lists.size > 0) return;
     this.#unfollow();
     this.#journal = undefined;

@@ -25,8 +25,14 @@ export class LockDelays {
 
   /** Starts the delay of a key; a running one is replaced. */
   begin({ key, delayMs }: LockDelay): void {
+    const now = this.#clock.monotonic();
+    // Delays that are over would stay until their keys are locked again, which may be never.
+    for (const [oldest, until] of this.#until) {
+      if (until > now) break;
+      this.#until.delete(oldest);
+    }
     this.#until.delete(key);
-    this.#until.set(key, this.#clock.monotonic() + delayMs);
+    this.#until.set(key, now + delayMs);
     if (this.#until.size > LOCK_DELAYS_MAX) this.#shrink();
   }
 

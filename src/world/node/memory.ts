@@ -1,13 +1,11 @@
 /** The memory of this process: the limits of its heap, its container and its host. */
 
+import { oldSpaceBytes } from '../heap.ts';
 import type { MemoryLimits, MemoryUse, ProcessMemory } from '../memory.ts';
 import { controlGroupLimit } from './control-groups.ts';
 import { memoryUse } from './memory-use.ts';
 
 const MIB = 2 ** 20;
-/** V8 gives young objects up to 48 MiB of its limit, and less on a small host. */
-const YOUNG_BYTES_MAX = 48 * MIB;
-const YOUNG_SHARE_MAX = 1 / 32;
 /** What a process takes besides its heap and its buffers: code, stacks and young objects. */
 export const OTHER_BYTES = 64 * MIB;
 /**
@@ -61,15 +59,6 @@ export function nodeMemory(): ProcessMemory {
       return looksExhausted();
     },
   };
-}
-
-/** V8 tells only the sum of its two generations. The command line overrides `NODE_OPTIONS`. */
-function oldSpaceBytes(): number {
-  const { heap_size_limit: bothBytes } = process.getBuiltinModule('node:v8').getHeapStatistics();
-  const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  if (Number(given) > 0) return Math.min(bothBytes, Number(given) * MIB);
-  return Math.floor(bothBytes - Math.min(YOUNG_BYTES_MAX, YOUNG_SHARE_MAX * bothBytes));
 }
 
 function textOfFile(path: string): string | undefined {

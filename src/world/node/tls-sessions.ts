@@ -6,6 +6,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Server, TLSSocket } from 'node:tls';
+import { cacheBytesMax } from '../cache-limits.ts';
 import { TlsError } from '../errors.ts';
 import type { PeerCertificate } from '../world.ts';
 import { hexOf, nextExpiryOf, readPeer, type VerifiedPeer } from './tls-peers.ts';
@@ -22,46 +23,79 @@ const LIFETIME_TAG = 0xa9;
 /** A sequence with a length of two bytes, as any session with a certificate has. */
 const SEQUENCE = Buffer.of(0x30, 0x82);
 const OWN_LIFETIME = Buffer.of(0x02, 2, SESSION_SECONDS >> 8, SESSION_SECONDS & 0xff);
-/** Above this number of peers or destinations, all sessions end. */
-const PEERS_MAX = 4_096;
+/** What OpenSSL takes for a parsed identity with its authorities. */
+export const CONTEXT_BYTES = 32 * 1024;
+/** What a peer or a session takes besides its certificate, whose names are also kept as texts. */
+const PEER_BYTES = 1024;
 /**
  * Idle servers that are kept for each set of options. Each parses the certificates again, and with too
  * few of them a crowd of agents would need one for nearly every connection.
  */
 const IDLE_SERVERS_MAX = 256;
+/** They leave most of the cache to the sessions, which save bytes on the line. */
+const IDLE_SERVERS_SHARE = 1 / 4;
 const TICKET_KEY_BYTES = 48;
+
+/** Adds to the size of the identity that some sessions belong to. */
+export type Grow = (bytes: number) => void;
+
+function bytesOfPeer({ der }: PeerCertificate): number {
+  return PEER_BYTES + 2 * (der?.length ?? 0);
+}
+
+/** As `readPeer`, and counts a peer that is new. */
+function countedPeer(
+  socket: TLSSocket,
+  known: Map<string, VerifiedPeer>,
+  caPem: readonly string[],
+  grow: Grow,
+): VerifiedPeer | undefined {
+  const before = known.size;
+  const peer = readPeer(socket, known, caPem);
+  if (peer !== undefined && known.size !== before) grow(bytesOfPeer(peer.certificate));
+  return peer;
+}
 
 /** The sessions that one set of server options has granted. They end together, with their key. */
 export class ServerSessions {
   readonly ticketKeys = randomBytes(TICKET_KEY_BYTES);
   /** Each runs one handshake at a time. */
   readonly #idle: Server[] = [];
+  readonly #idleMax = Math.min(
+    IDLE_SERVERS_MAX,
+    (IDLE_SERVERS_SHARE * cacheBytesMax('tlsSessions')) / CONTEXT_BYTES,
+  );
   readonly #peers = new Map<string, VerifiedPeer>();
   readonly #caPem: readonly string[];
+  readonly #grow: Grow;
   #untilMs: number;
 
-  constructor(caPem: readonly string[], ownChain: string) {
+  constructor(caPem: readonly string[], ownChain: string, grow: Grow) {
+    this.#grow = grow;
     this.#caPem = caPem;
     this.#untilMs = Math.min(Date.now() + SESSION_MS, nextExpiryOf([...caPem, ownChain]));
   }
 
   /** Then a new object takes over, and clients fall back to full handshakes. */
   get areOver(): boolean {
-    return Date.now() >= this.#untilMs || this.#peers.size >= PEERS_MAX;
+    return Date.now() >= this.#untilMs;
   }
 
   borrowServer(): Server | undefined {
+    if (this.#idle.length > 0) this.#grow(-CONTEXT_BYTES);
     return this.#idle.pop();
   }
 
   returnServer(server: Server): void {
-    if (this.#idle.length < IDLE_SERVERS_MAX) this.#idle.push(server);
+    if (this.#idle.length >= this.#idleMax) return;
+    this.#idle.push(server);
+    this.#grow(CONTEXT_BYTES);
   }
 
   /** The client of a completed handshake, or why its session does not count. */
   peerOf(socket: TLSSocket): PeerCertificate | TlsError | undefined {
     if (!socket.isSessionReused()) {
-      const peer = readPeer(socket, this.#peers, this.#caPem);
+      const peer = countedPeer(socket, this.#peers, this.#caPem, this.#grow);
       this.#untilMs = Math.min(this.#untilMs, peer?.untilMs ?? this.#untilMs);
       return peer?.certificate;
     }
@@ -112,10 +146,12 @@ export class ClientSessions {
   readonly #peers = new Map<string, VerifiedPeer>();
   readonly #pems: readonly string[];
   readonly #caPem: readonly string[];
+  readonly #grow: Grow;
   #nextExpiryMs = 0;
 
   /** The certificates are parsed for the first session. */
-  constructor(caPem: readonly string[], ownChain: string) {
+  constructor(caPem: readonly string[], ownChain: string, grow: Grow) {
+    this.#grow = grow;
     this.#caPem = caPem;
     this.#pems = [...caPem, ownChain];
   }
@@ -128,8 +164,7 @@ export class ClientSessions {
 
   /** The server of a full handshake. */
   peerOf(socket: TLSSocket): VerifiedPeer | undefined {
-    if (this.#peers.size >= PEERS_MAX) this.#peers.clear();
-    return readPeer(socket, this.#peers, this.#caPem);
+    return countedPeer(socket, this.#peers, this.#caPem, this.#grow);
   }
 
   /**
@@ -141,7 +176,10 @@ export class ClientSessions {
     let verified: VerifiedPeer | undefined;
     const keep = (): void => {
       if (ticket === undefined || verified === undefined) return;
-      if (this.#kept.size >= PEERS_MAX) this.#kept.clear();
+      const before = this.#kept.get(destination)?.ticket.length;
+      this.#grow(
+        ticket.length + (before === undefined ? PEER_BYTES + destination.length : -before),
+      );
       if (this.#nextExpiryMs <= Date.now()) this.#nextExpiryMs = nextExpiryOf(this.#pems);
       const untilMs = Math.min(verified.untilMs, this.#nextExpiryMs, Date.now() + SESSION_MS);
       this.#kept.set(destination, { ticket, certificate: verified.certificate, untilMs });

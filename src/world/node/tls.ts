@@ -12,6 +12,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { textOf } from '../../base/errors/text.ts';
+import { Cache } from '../cache.ts';
 import {
   codeOf,
   endpointText,
@@ -30,11 +31,17 @@ import type {
 } from '../world.ts';
 import { NodeStream, takeSocket } from './stream.ts';
 import { commonNameOf, summaryOf } from './tls-peers.ts';
-import { ClientSessions, SESSION_SECONDS, ServerSessions } from './tls-sessions.ts';
+import {
+  ClientSessions,
+  CONTEXT_BYTES,
+  type Grow,
+  SESSION_SECONDS,
+  ServerSessions,
+} from './tls-sessions.ts';
 
 /**
- * Cache size for parsed identities, by their PEM texts. Parsing one costs about as much as a
- * handshake.
+ * Parsed identities that are cached, by their PEM texts. Parsing one costs about as much as a
+ * handshake. Those that were replaced should not stay for long, however much room there is.
  */
 const CONTEXTS_MAX = 32;
 const LEGACY_SERVERS = constants.SSL_OP_LEGACY_SERVER_CONNECT | constants.SSL_OP_NO_RENEGOTIATION;
@@ -132,14 +139,16 @@ interface Client {
 
 /** Parsed identities, each with its sessions. */
 export class TlsContexts {
-  readonly #clients = new Map<string, Client>();
-  readonly #servers = new Map<string, ServerSessions>();
+  readonly #clients = new Cache<string, Client>('tlsSessions', { entriesMax: CONTEXTS_MAX });
+  readonly #servers = new Cache<string, ServerSessions>('tlsSessions', {
+    entriesMax: CONTEXTS_MAX,
+  });
 
   client(options: TlsClientOptions, stream: ByteStream): Client {
     const key = [...options.caPem, options.identity?.certPem, options.identity?.keyPem].join('|');
     const rules = `${options.minVersion}|${options.ciphers}|${options.legacyServers}`;
-    return remember(this.#clients, `${rules}|${key}`, () => ({
-      sessions: new ClientSessions(options.caPem, options.identity?.certPem ?? ''),
+    return remember(this.#clients, `${rules}|${key}`, (grow) => ({
+      sessions: new ClientSessions(options.caPem, options.identity?.certPem ?? '', grow),
       context: orBadIdentity(stream, () =>
         createSecureContext({
           ca: trustAnchors(options.caPem),
@@ -156,11 +165,11 @@ export class TlsContexts {
 
   serverSessions(options: TlsServerOptions): ServerSessions {
     const key = serverKey(options);
-    if (this.#servers.get(key)?.areOver) this.#servers.delete(key);
+    if (this.#servers.peek(key)?.areOver) this.#servers.delete(key);
     return remember(
       this.#servers,
       key,
-      () => new ServerSessions(options.caPem, options.identity.certPem),
+      (grow) => new ServerSessions(options.caPem, options.identity.certPem, grow),
     );
   }
 }
@@ -195,14 +204,17 @@ function serverKey(options: TlsServerOptions): string {
   return [...rules, ...texts].join('|');
 }
 
-/** The cached value for `key`, created if missing. Above the limit the oldest one is evicted. */
-function remember<T>(kept: Map<string, T>, key: string, make: () => T): T {
+/**
+ * The cached identity for `key`, created if missing. Its sessions count toward its size, and end with
+ * it: their peers then fall back to full handshakes.
+ */
+function remember<T>(kept: Cache<string, T>, key: string, make: (grow: Grow) => T): T {
   const known = kept.get(key);
   if (known !== undefined) return known;
-  const made = make();
-  kept.set(key, made);
-  const oldest = kept.keys().next().value;
-  if (kept.size > CONTEXTS_MAX && oldest !== undefined) kept.delete(oldest);
+  const made = make((bytes) => {
+    if (kept.peek(key) === made) kept.grow(key, bytes);
+  });
+  kept.set(key, made, CONTEXT_BYTES);
   return made;
 }
 

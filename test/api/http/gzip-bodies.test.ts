@@ -1,6 +1,7 @@
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { PackedBodies } from '../../../src/api/http/gzip-bodies.ts';
+import { limitCachesToHeapOf } from '../../support/world/small-heap.ts';
 
 it('a body is compressed once for all callers', async () => {
   const bodies = new PackedBodies();
@@ -18,6 +19,7 @@ it('a body is compressed once for all callers', async () => {
 });
 
 it('the oldest entries are evicted', async () => {
+  limitCachesToHeapOf(256);
   const bodies = new PackedBodies();
   const texts = Array.from({ length: 10 }, (_, n) => String(n).repeat(1_000_000));
   const packed = texts.map((text) => bodies.pack(text));

@@ -14,7 +14,7 @@ import { KV_ROUTES } from '../../../src/api/http/handlers/kv.ts';
 import { RouteTable } from '../../../src/api/http/router.ts';
 import { type RawRequest, serveRequest } from '../../../src/api/http/serve.ts';
 import { ConnectProxyConfig, ServiceSpecificRequest } from '../../../src/model/catalog/catalog.ts';
-import { KEPT_BYTES_MAX, keptAnswers } from '../../../src/rpc/kept-answers.ts';
+import { keptAnswers } from '../../../src/rpc/kept-answers.ts';
 import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
 import { CATALOG_SERVICE_NODES } from '../../../src/rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
@@ -23,10 +23,12 @@ import { healthEndpoints } from '../../../src/server/endpoints/health.ts';
 import { guardedAll } from '../../../src/server/endpoints/index.ts';
 import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
+import { cacheBytesMax } from '../../../src/world/cache-limits.ts';
 import { simulatedServer } from '../../support/store/simulated-server.ts';
 import { StoreHarness, sessionId } from '../../support/store/store-harness.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 
+const KEPT_BYTES_MAX = cacheBytesMax('answers');
 const TABLE = new RouteTable([...KV_ROUTES, ...HEALTH_ROUTES, ...CATALOG_ROUTES]);
 
 const RIGHTS = new Map(

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import { begunJson, keepingJson, keptJson } from '../../../src/api/http/kept-json.ts';
-import { memoize, startMemoizing } from '../../../src/base/memoize.ts';
+import { MEMOIZED_BYTES, memoize, startMemoizing } from '../../../src/base/memoize.ts';
 import { sequence, str } from '../../../src/model/json/output.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 
@@ -55,7 +55,7 @@ it('is generated once for all responses that are sent at the same time', async (
   expect(await readOn(respond())).toBe('["a"]');
   expect(kept()).toBe('["a"]');
   expect(await readOn(slow)).toBe(']');
-  expect([generated, keptBytes]).toEqual([1, 5]);
+  expect([generated, keptBytes]).toEqual([1, MEMOIZED_BYTES + 5]);
 });
 
 it('is completed by the next response after a client has disconnected', async () => {
@@ -93,5 +93,5 @@ it('is not cached when it is too long, and reaches all readers', async () => {
 
 it('counts once, however many requests have derived it', () => {
   for (let request = 0; request < 3; request++) memoize(rows, OUTPUT, '["a"]', 5);
-  expect(keptBytes).toBe(5);
+  expect(keptBytes).toBe(MEMOIZED_BYTES + 5);
 });

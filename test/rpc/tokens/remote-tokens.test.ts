@@ -5,6 +5,7 @@ import { ACLPolicy, ACLToken } from '../../../src/model/acl/acl.ts';
 import { RemoteTokens, type RemoteTokensOptions } from '../../../src/rpc/tokens/remote-tokens.ts';
 import { errorOf, links, refusalOf, START_MS, timeAt, uuid } from '../../acl/builders.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
+import { limitCachesToHeapOf } from '../../support/world/small-heap.ts';
 import { TokenServer } from './token-server.ts';
 
 const reads = (key: string) => `key "${key}" { policy = "read" }`;
@@ -225,27 +226,52 @@ it('the refusal for a policy that cannot be read keeps its cause', async () => {
 });
 
 describe('the memory of an agent', () => {
-  it('has room for 1024 tokens, and drops the one that was read first', async () => {
+  it('has room for 1024 tokens in a small heap, and drops first what is not in use', async () => {
+    limitCachesToHeapOf(64);
     const { rpc, tokens } = client();
     const Token = ACLToken.zero();
     rpc.intercept = () => ({ Token });
     for (let at = 0; at < 1024; at += 1) await tokens.resolve(`s${at}`);
     rpc.asked();
-    for (const secret of ['s0', 'one more', 's1', 's0']) await tokens.resolve(secret);
-    expect(rpc.questions.map(({ TokenID }) => TokenID)).toEqual(['one more', 's0']);
+    for (let at = 0; at < 1024; at += 1) {
+      await tokens.resolve('s0');
+      await tokens.resolve(`more ${at}`);
+    }
+    expect(rpc.asked()).toHaveLength(1024);
+    for (let at = 0; at < 1024; at += 1) await tokens.resolve(`still more ${at}`);
+    rpc.asked();
+    for (const secret of ['s0', 's1']) await tokens.resolve(secret);
+    expect(rpc.questions.map(({ TokenID }) => TokenID)).toEqual(['s1']);
+  });
+
+  it('has room for 1,000 tokens with a service identity in a heap of 128 MB', async () => {
+    limitCachesToHeapOf(128);
+    const { rpc, tokens } = client();
+    const ServiceIdentities = [{ ServiceName: 'a-name-of-usual-length', Datacenters: null }];
+    rpc.intercept = () => ({ Token: ACLToken.of({ ServiceIdentities }) });
+    for (let at = 0; at < 2_000; at += 1) await tokens.resolve(uuid(at % 1_000));
+    expect(rpc.asked()).toHaveLength(1_000);
   });
 
   it('has room for the parsed rules of 1024 policies, which tokens share', async () => {
+    limitCachesToHeapOf(64);
     const { rpc, tokens } = client();
     const parsed: string[] = [];
     // The syntax of a policy is read only when its rules are parsed.
-    const policyOf = (ID: string) => ({
-      ...ACLPolicy.of({ ID }),
-      get Syntax() {
-        parsed.push(ID);
-        return 2;
-      },
-    });
+    const policyOf = (ID: string) =>
+      Object.defineProperty(
+        {
+          ...ACLPolicy.of({ ID }),
+        },
+        'Syntax',
+        {
+          enumerable: false,
+          get() {
+            parsed.push(ID);
+            return 2;
+          },
+        },
+      );
     let [Policies, secrets] = [links(), 0];
     rpc.intercept = ({ PolicyIDs }) =>
       PolicyIDs ? { Policies: PolicyIDs.map(policyOf) } : { Token: ACLToken.of({ Policies }) };
@@ -255,6 +281,8 @@ describe('the memory of an agent', () => {
       return parsed.splice(0).length;
     };
     expect(await parsedFor(...Array(1024).keys())).toBe(1024);
-    expect([await parsedFor(0), await parsedFor(1024), await parsedFor(0)]).toEqual([0, 1, 1]);
+    expect([await parsedFor(0), await parsedFor(1024), await parsedFor(0)]).toEqual([0, 1, 0]);
+    await parsedFor(...Array.from({ length: 4096 }, (_, at) => 2048 + at));
+    expect(await parsedFor(1)).toBe(1);
   });
 });

@@ -15,6 +15,7 @@ import {
 } from '../../../src/server/shares/records.ts';
 import { WatchingReader } from '../../../src/state/store/view.ts';
 import { WatchSet } from '../../../src/state/store/watch.ts';
+import { limitCachesToHeapOf } from '../../support/world/small-heap.ts';
 import { Datacenter, settled, share, tentative } from './datacenter.ts';
 
 test.each([
@@ -94,11 +95,14 @@ test('a datacenter gets its own shares, each before those that it lies within', 
   expect(prefixes('shop')).toEqual(['c/']);
 });
 
-test('the shares of 10,000 names are worked out once, and further names take no memory', () => {
+test('the shares of 10,000 names are worked out once, and further names displace them', () => {
+  limitCachesToHeapOf(256);
   const { view } = new Datacenter().shares(share('p/', '*'));
-  const isKept = (name: string) => Object.is(sharesFor(view, name), sharesFor(view, name));
-  for (let at = 1; at < 10_000; at++) sharesFor(view, `shop-${at}`);
-  expect([isKept('last'), isKept('further')]).toEqual([true, false]);
+  const [first, second] = ['shop-a', 'shop-b'].map((name) => sharesFor(view, name));
+  for (let at = 2; at < 10_000; at++) sharesFor(view, `shop-${at}`);
+  expect(sharesFor(view, 'shop-a')).toBe(first);
+  for (let at = 0; at < 10_000; at++) sharesFor(view, `plant-${at}`);
+  expect(sharesFor(view, 'shop-b')).not.toBe(second);
 });
 
 test('the sources are read once for each version of the records', () => {

@@ -18,7 +18,7 @@ import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import { CATALOG_LIST_SERVICES } from '../../../src/rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
 import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
-import { FOLLOWED_BYTES_MAX, followedLists } from '../../../src/state/store/followed-lists.ts';
+import { followedLists } from '../../../src/state/store/followed-lists.ts';
 import { JOURNAL_BYTES_MAX } from '../../../src/state/store/journal.ts';
 import { partedByNode } from '../../../src/state/store/parts.ts';
 import { checkServiceNodes, serviceInstances } from '../../../src/state/store/read/health.ts';
@@ -27,6 +27,7 @@ import { same } from '../../../src/state/store/same.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
 import { importedServicesTable, servicesTable } from '../../../src/state/store/tables.ts';
 import { deleteService } from '../../../src/state/store/write/service.ts';
+import { cacheBytesMax } from '../../../src/world/cache-limits.ts';
 import { createSeededRandom, type SeededRandom } from '../../../src/world/simulated/random.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import { pick } from '../../support/choices.ts';
@@ -285,15 +286,16 @@ describe('memory', () => {
   });
 
   it('stays within its limit, with what is derived from items', () => {
+    const bytesMax = cacheBytesMax('lists');
     const harness = filled(['']);
     const lists = followedLists(harness.store);
     for (let at = 0; at < 10; at++) {
       atOnce(readWeb(harness, `question ${at}`));
       const items = atOnce(readWeb(harness, `question ${at}`));
-      const derive = itemMemoOf(items)?.deriving(weighing(FOLLOWED_BYTES_MAX / 20));
+      const derive = itemMemoOf(items)?.deriving(weighing(bytesMax / 20));
       for (const item of items) expect(derive?.(item)).toBe(1);
-      expect(lists.bytes).toBeGreaterThan(FOLLOWED_BYTES_MAX / 4);
-      expect(lists.bytes).toBeLessThanOrEqual(FOLLOWED_BYTES_MAX);
+      expect(lists.bytes).toBeGreaterThan(bytesMax / 4);
+      expect(lists.bytes).toBeLessThanOrEqual(bytesMax);
     }
   });
 

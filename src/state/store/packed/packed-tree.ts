@@ -32,6 +32,7 @@ const LEAF_ROWS_MAX = 64;
 const LEAF_ROWS_FEW = LEAF_ROWS_MAX / 4;
 /** Ranges that a frozen tree caches. */
 const RANGES_KEPT_MAX = 64;
+const KEPT_PREFIX_LENGTH_MAX = 1024;
 /**
  * Bytes that compaction scans for each byte that becomes garbage: enough to keep up when a third of
  * all bytes is garbage.
@@ -168,6 +169,7 @@ class FrozenRows<Row> extends PackedRows<Row> {
     const known = this.#ranges.get(prefix);
     if (known !== undefined) return known;
     const range = super.range(prefix);
+    if (prefix.length > KEPT_PREFIX_LENGTH_MAX) return range;
     if (this.#ranges.size >= RANGES_KEPT_MAX) this.#ranges.clear();
     this.#ranges.set(prefix, range);
     return range;
