@@ -131,12 +131,33 @@ function countElements(expression: string): number {
   });
 }
 
+/** A member of a class, with the ends of a range. Linear: as `ELEMENT`. */
+const MEMBER_WITH_ENDS = new RegExp(
+  String.raw`\[:\^?\w*:\]|\\[dDsSwW]|${UNICODE_CLASS}|(${CHARACTER})(?:-(?!\])(${CHARACTER}))?`,
+  'gsu',
+);
+/** No escape without braces stands for a later character: `\777` is the last. */
+const LAST_SHORT_ESCAPE = 0o777;
+
+/** A hyphen makes a range only within a class. */
 function countFoldedCharacters(expression: string): number {
   if (!/\(\?[msU]*i/.test(expression)) return 0;
   let characters = 0;
-  for (const [, hex, plain] of expression.matchAll(/-(?:\\x\{([\da-f]+)|([^-]))/giu)) {
-    const last = hex === undefined ? (plain?.codePointAt(0) ?? 0) : Number.parseInt(hex, 16);
-    characters += Math.min(last, LAST_FOLDED_CHARACTER);
+  for (const { text } of elementsOf(expression)) {
+    if (!text.startsWith('[')) continue;
+    const members = text.slice(text.startsWith('[^') ? 2 : 1);
+    for (const [, from, to] of members.matchAll(MEMBER_WITH_ENDS)) {
+      if (from === undefined || to === undefined) continue;
+      const last = Math.min(codePointOf(to) ?? LAST_SHORT_ESCAPE, LAST_FOLDED_CHARACTER);
+      characters += Math.max(last + 1 - (codePointOf(from) ?? 0), 0);
+    }
   }
   return characters;
+}
+
+/** `undefined` for an escape without braces, and for one that is malformed. */
+function codePointOf(character: string): number | undefined {
+  if (!character.startsWith('\\')) return character.codePointAt(0);
+  const hex = /^\\x\{([\da-f]+)/i.exec(character)?.[1];
+  return hex === undefined ? undefined : Number.parseInt(hex, 16);
 }

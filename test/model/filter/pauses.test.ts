@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { CHECK_SERVICE_NODE_FIELDS as FIELDS } from '../../../src/model/filter/fields.ts';
 import { compileFilter, compileFilterInSteps } from '../../../src/model/filter/filter.ts';
 import { compilePattern } from '../../../src/model/pattern.ts';
+import { isSlowToCompile } from '../../../src/model/pattern-size.ts';
 import { Selection } from '../../../src/state/store/selection.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 
@@ -88,6 +89,23 @@ it('keeps the limit on its work', () => {
 it.each(['(((()))){1000}'.repeat(70), `(?i)${'[B-\u{1e942}]'.repeat(150)}`])(
   'refuses expression %#, which would take seconds to compile',
   (source) => expect(() => startFilter(`Service.ID matches "${source}"`, [])).toThrow('too large'),
+);
+
+it.each([
+  '^(서울-강남|서울-종로|서울-마포|부산-해운대|대구-중구|인천-송도|광주-서구)$',
+  `^${'[가-힣]?'.repeat(8)}-마포$`,
+  `^${'[-힣]?[힣-]?'.repeat(8)}서울-마포$`,
+])('counts only the real ranges of %s, each by its width', (source) => {
+  const rows = [{ Service: { ID: '서울-마포' } }];
+  expect(atOnce(startFilter(`Service.ID matches "(?i)${source}"`, rows))).toEqual(rows);
+});
+
+it.each(['[]-𞥂]', '[^]-𞥂]', '[--𞥂]', '[\\d[-𞥂]', '[\\102-\\x{1E942}]', '[[:alpha:]\\x42-𞥂]'])(
+  'finds the wide range in %s',
+  (wide) => {
+    const isSlow = (times: number) => isSlowToCompile(`(?i)${wide.repeat(times)}`);
+    expect([isSlow(2), isSlow(3)]).toEqual([false, true]);
+  },
 );
 
 it('accepts the ranges of whole alphabets in any case', () => {
