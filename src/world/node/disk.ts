@@ -145,6 +145,8 @@ async function replaceFile(
 }
 
 async function syncDirectory(calls: FileCalls, path: string): Promise<void> {
+  // Windows refuses to sync what is open only for reading. Only commands run there, no agents.
+  if (process.platform === 'win32') return;
   const handle = await calls.open(path, 'r');
   try {
     await handle.sync().catch(ignoring(NO_DIRECTORY_SYNC));
