@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
+import { mkdtemp, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -92,6 +92,19 @@ test.runIf(process.platform === 'linux')(
     expect(await readdir(folder)).toEqual([]);
   },
 );
+
+test('without start times, a dead socket shows that the ID of its process means nothing', async () => {
+  const { child } = await rival();
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  // As after a power cut on macOS, when a running program has got the ID.
+  for (const name of await readdir(folder)) {
+    await rename(join(folder, name), join(folder, name.replace(/\d+-\d+/, `${process.ppid}-0`)));
+  }
+  expect(await readdir(folder)).toHaveLength(2);
+  await (await lockFolder(folder))();
+  expect(await readdir(folder)).toEqual([]);
+});
 
 test('a path that is too long for the address of a socket is locked too', async () => {
   const long = join(folder, 'a'.repeat(120), 'data');

@@ -34,8 +34,12 @@ export async function claimByProcess(folder: string, own: Life): Promise<Claim> 
   }
   return {
     others: () => othersIn(folder, own),
-    giveBack: () => rm(claimOf(folder, own), { force: true }),
+    giveBack: () => removeClaimOf(folder, own),
   };
+}
+
+export function removeClaimOf(folder: string, life: Life): Promise<void> {
+  return rm(claimOf(folder, life), { force: true });
 }
 
 function claimOf(folder: string, { pid, started }: Life): string {
@@ -49,7 +53,7 @@ async function othersIn(folder: string, own: Life): Promise<readonly Life[]> {
     const life = { pid: Number(pid), started: Number(started) };
     if (pid === undefined || (life.pid === own.pid && life.started === own.started)) continue;
     if (await goesOn(life)) living.push(life);
-    else await rm(claimOf(folder, life), { force: true });
+    else await removeClaimOf(folder, life);
   }
   return living;
 }

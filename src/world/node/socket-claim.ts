@@ -11,7 +11,7 @@ import { mkdtemp, open, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { resolve } from 'node:path';
 import { codeOf } from '../errors.ts';
-import type { Claim, Life } from './process-claim.ts';
+import { type Claim, type Life, removeClaimOf } from './process-claim.ts';
 
 const CLAIM = /^lock-(\d+)-(\d+)-([0-9a-f]+)(\.new)?$/;
 /** A socket's address holds 103 bytes on macOS, and Node cuts a longer one without an error. */
@@ -69,9 +69,16 @@ async function othersIn(folder: string, ownName: string): Promise<readonly Claim
   for (const name of await readdir(folder)) {
     const [, pid, started, nonce, unfinished] = CLAIM.exec(name) ?? [];
     if (nonce === undefined || name === ownName) continue;
-    if (await hasEnded(`${folder}/${name}`)) await rm(`${folder}/${name}`, { force: true });
-    // The owner of an unfinished claim will find this one.
-    else if (!unfinished) living.push({ pid: Number(pid), started: Number(started), nonce });
+    const life = { pid: Number(pid), started: Number(started) };
+    if (await hasEnded(`${folder}/${name}`)) {
+      // Where start times are unknown, as on macOS, only the socket shows that the claim by process ID
+      // has ended, since another program may have that ID now. So the socket is removed last.
+      if (!unfinished && life.started === 0) await removeClaimOf(folder, life);
+      await rm(`${folder}/${name}`, { force: true });
+    } else if (!unfinished) {
+      // The owner of an unfinished claim will find this one.
+      living.push({ ...life, nonce });
+    }
   }
   return living;
 }
