@@ -256,7 +256,8 @@ export interface Network {
   /**
    * Whether this host is seen to have a listener at an IP address and port, or at the path of a unix
    * socket. Nothing connects to it. False is no proof: the system may not tell, or may redirect the port.
-   * `perhaps`: for an IPv4 address, there is only a listener at `::`, which may be limited to IPv6.
+   * `perhaps`: for an IPv4 address, there is only a listener at `::`, which may be limited to IPv6; for
+   * a socket, there is only one of that name that was bound by a relative path.
    */
   seesListener(at: Endpoint | string): Promise<boolean | 'perhaps'>;
   /** Addresses of this host's interfaces, as in `os.networkInterfaces`, without zone. */

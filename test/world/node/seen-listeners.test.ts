@@ -1,11 +1,19 @@
 /** Goal: a listener of this host is seen for as long as it listens, and gets no connection. */
 
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
 import { mkdtemp, rm, symlink } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { basename } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { seesListener } from '../../../src/world/node/seen-listeners.ts';
+
+vi.mock('node:fs', async (original) => {
+  const real = await original<typeof import('node:fs')>();
+  return { ...real, createReadStream: vi.fn(real.createReadStream) };
+});
 
 const hasIpv6 = Object.values(networkInterfaces())
   .flat()
@@ -37,6 +45,38 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
       expect(await seesListener({ address: '::1', port })).toBe(true);
     },
   );
+
+  it.runIf(hasIpv6)('a listener at ::ffff:0.0.0.0 counts for IPv4 alone', async () => {
+    const server = createServer(() => expect.unreachable('a connection'));
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, '::ffff:0.0.0.0'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const seen = ['127.0.0.77', '::1'].map((address) => seesListener({ address, port }));
+    expect(await Promise.all(seen)).toEqual([true, false]);
+  });
+
+  it('a socket that was bound by a relative path may be the one, while its program runs', async () => {
+    const cwd = await mkdtemp(`${tmpdir()}/seen-`);
+    const name = basename(cwd);
+    const program = `require('node:net').createServer().listen('./${name}', () => console.log())`;
+    const child = spawn(process.execPath, ['-e', program], { cwd });
+    onTestFinished(() => rm(cwd, { recursive: true }).finally(() => child.kill('SIGKILL')));
+    await once(child.stdout, 'data');
+    const before = await seesListener(`${cwd}/${name}`);
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    expect([before, await seesListener(`${cwd}/${name}`)]).toEqual(['perhaps', false]);
+  });
+
+  it('many checks share one reading of each table', async () => {
+    vi.mocked(createReadStream).mockClear();
+    const looks = Array.from({ length: 200 }, () =>
+      seesListener({ address: '127.0.0.77', port: 1 }),
+    );
+    expect(new Set(await Promise.all(looks))).toEqual(new Set([false]));
+    const read = vi.mocked(createReadStream).mock.calls.map(([path]) => path);
+    expect(read).toEqual(['/proc/net/tcp', '/proc/net/tcp6']);
+  });
 
   it('a socket counts by each of its names, until its file is deleted', async () => {
     const folder = await mkdtemp(`${tmpdir()}/seen `);
