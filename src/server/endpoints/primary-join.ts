@@ -1,6 +1,8 @@
 /** `Operator.PrimaryJoin…` on a server. */
 
+import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { remedyText } from '../../base/shell/remedy.ts';
+import { charterIn } from '../../federation/charter/charter.ts';
 import { readNeighbour } from '../../federation/lineage/records.ts';
 import { withoutFullStop } from '../../federation/problems/words.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
@@ -15,7 +17,7 @@ import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import type { Needs, ReplicationAccess } from './deps.ts';
 
-type PrimaryJoinDeps = Needs<'datacenter' | 'replication' | 'store' | 'log' | 'raftApply'>;
+type PrimaryJoinDeps = Needs<'acls' | 'datacenter' | 'replication' | 'store' | 'log' | 'raftApply'>;
 
 export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMethod[] {
   const replicated = (): ReplicationAccess => {
@@ -47,17 +49,20 @@ export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMeth
       };
     }),
 
-    serve(OPERATOR_PRIMARY_JOIN, async ({ Primary }) => {
+    serve(OPERATOR_PRIMARY_JOIN, async ({ Primary, Token }) => {
       const { primary, checked } = replicated();
       if (Primary !== primary) {
         throw new RpcError(`the primary datacenter is ${primary}, not ${JSON.stringify(Primary)}`);
       }
       const view = deps.store.view();
-      if (followedOf(view, primary)?.refused || readNeighbour(view, primary).seen?.gap) {
+      const isBehind = followedOf(view, primary)?.refused || readNeighbour(view, primary).seen?.gap;
+      const hasMoved = !hasJoined(view, primary) && charterIn(view).Moves.length > 0;
+      if (isBehind || hasMoved) await requireAclRight(deps, primary, Token);
+      if (isBehind) {
         // The next stamp of the primary then counts as its first, so the shared keys follow too.
         await writeRecord(deps.raftApply, ROWS.neighbours.at(primary), null);
+        await checked.agree();
       }
-      await checked.agree();
       await recordJoined(deps.raftApply, primary);
       deps.log.warn('an operator has agreed to replace what this datacenter has of its own', {
         primary,
@@ -65,4 +70,15 @@ export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMeth
       return {};
     }),
   ];
+}
+
+/**
+ * Following a primary that lacks writes makes revoked tokens valid again. That needs the same rights here
+ * as with `federation accept-revert` and `promote`. Only a datacenter's first join does with less.
+ */
+async function requireAclRight({ acls }: PrimaryJoinDeps, primary: string, token: string) {
+  if (!acls || (await acls.resolve(token)).allows('acl:write')) return;
+  throw new RpcError(
+    `${PERMISSION_DENIED}: following ${primary} can make revoked tokens valid again, so it needs acl:write besides operator:write`,
+  );
 }

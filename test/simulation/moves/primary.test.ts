@@ -297,3 +297,27 @@ test.each(seeds([1, 2, 3, 4, 5, 7, 13, 25]))(
     expect(await west.json('GET', '/v1/acl/replication')).toMatchObject({ Running: true });
   },
 );
+
+test('the yes to an old copy needs the right to write ACLs', { timeout: 600_000 }, async () => {
+  const scenario = new Scenario(1);
+  const { east, west } = scenario;
+  await east.start();
+  await west.restart();
+  await east.json('PUT', '/v1/acl/policy', { Name: 'ops', Rules: 'operator = "write"' });
+  const { SecretID: token } = await east.json<{ SecretID: string }>('PUT', '/v1/acl/token', {
+    Policies: [{ Name: 'ops' }],
+  });
+  const join = () => west.ask('PUT', '/v1/operator/primary-join?primary=east', { token });
+  await scenario.progress();
+  expect(await join()).toMatchObject({ status: 200 });
+  east.kill();
+  const old = await east.copyDisks();
+  await east.restart();
+  await scenario.progress();
+  await scenario.simulation.run(20_000);
+  await east.replaceDisks(old);
+  await east.restart();
+  await scenario.stopped();
+  expect(await join()).toMatchObject({ status: 403, text: expect.stringContaining('acl:write') });
+  expect(await west.json('GET', '/v1/acl/replication')).toMatchObject({ Running: false });
+});
