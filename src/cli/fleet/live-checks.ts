@@ -3,7 +3,14 @@
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { type BlockReader, quoteName, suggestName } from '../../config/block-reader.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
-import { GROUPS_PREFIX, groupPrefix, type Inventory } from '../../model/fleet/keys.ts';
+import { findRecorded } from '../../model/fleet/digests.ts';
+import {
+  findListedGroup,
+  GROUPS_PREFIX,
+  groupPrefix,
+  type Inventory,
+  parsePortList,
+} from '../../model/fleet/keys.ts';
 import { AccessIndex } from '../../model/intention/access.ts';
 import { describeSites, summarizeCalls } from '../../model/intention/access-text.ts';
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
@@ -110,6 +117,7 @@ export function listWarnings(
     ...listDoubtfulNames(source, live),
     ...listDoubtfulImports(source, live),
     ...listDoubtfulPrefixes(source, live, previous),
+    ...listStrayLists(fleet, live, previous),
     ...listCallsBetweenSites(fleet, live),
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
@@ -122,6 +130,24 @@ export function listWarnings(
       ? ['Calls are allowed by default here, so "allow" alone keeps no caller out.']
       : []),
   ];
+}
+
+/** The lists of groups that neither this file nor the one before has. */
+function listStrayLists(
+  { groups }: Fleet,
+  live: LiveFleet,
+  previous: Inventory,
+): readonly string[] {
+  return [...live.keys].flatMap(([key, { text }]) => {
+    const group = findListedGroup(key);
+    if (group === undefined || !parsePortList(text)?.length) return [];
+    const isOwned =
+      groups.some(({ name }) => name.text === group) ||
+      findRecorded(previous, objectKey({ kind: 'ports', name: group })) !== undefined;
+    if (isOwned) return [];
+    const remove = inSentence(mobius('kv delete', {}, key));
+    return `The key ${key} has a list of ports, but the file has no group ${group}. Add the group, or run ${remove}.`;
+  });
 }
 
 /** These ports work despite a suspension: they lead to other sites, which have their own intentions. */

@@ -10,7 +10,6 @@
  * | `ports shops` | the ports in the list of the group |
  */
 
-import { createHash } from 'node:crypto';
 import type { Fleet } from '../../config/fleet/file.ts';
 import { describePort, groupPrefix, parsePortList, portListKey } from '../../model/fleet/keys.ts';
 import type { Access } from '../../model/intention/access.ts';
@@ -34,10 +33,6 @@ export function objectKey({ kind, name }: FleetObject): string {
 export function parseObjectKey(key: string): FleetObject | undefined {
   const kind = KINDS.find((one) => key.startsWith(`${one} `));
   return kind && { kind, name: key.slice(kind.length + 1) };
-}
-
-export function digestItems(items: Items): string {
-  return createHash('sha256').update(JSON.stringify(items)).digest('hex').slice(0, 16);
 }
 
 export function subtractItems(items: Items, others: Items): Items {

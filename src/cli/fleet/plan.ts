@@ -8,6 +8,7 @@ import { listNames } from '../../base/text/name-list.ts';
 import { BlockReader } from '../../config/block-reader.ts';
 import { checkCalls, expandAccess } from '../../config/fleet/checks.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
+import { digestItems, findRecorded } from '../../model/fleet/digests.ts';
 import {
   GROUPS_PREFIX,
   INVENTORY_KEY,
@@ -26,7 +27,6 @@ import { parseCaller } from '../../model/intention/caller.ts';
 import type { LiveFleet } from './live.ts';
 import { checkLiveNames, listWarnings } from './live-checks.ts';
 import {
-  digestItems,
   expandTarget,
   type FleetObject,
   type Items,
@@ -200,9 +200,8 @@ function listPassedStates(change: ObjectChange, previous: Inventory): string[] {
   ];
 }
 
-function findDigests(object: FleetObject, { Objects }: Inventory): Items | undefined {
-  const key = objectKey(object);
-  return Objects.find(([name]) => name === key)?.[1];
+function findDigests(object: FleetObject, inventory: Inventory): Items | undefined {
+  return findRecorded(inventory, objectKey(object));
 }
 
 function isChangedByHand(change: ObjectChange, previous: Inventory): boolean {

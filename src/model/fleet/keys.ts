@@ -4,7 +4,7 @@
  * | Key | Holds | Is read by |
  * | --- | --- | --- |
  * | `fleet/groups/GROUP/ports` | the list of a group's ports | the hosts that follow it; it is shared with the group's sites |
- * | `fleet/applied` | the inventory of what the file owns | `apply`, and the hub's status; it is not shared |
+ * | `fleet/applied` | the inventory of what the file owns | `apply`, the hub's status, and the hub's hosts that follow a list; it is not shared |
  */
 
 import * as z from 'zod/mini';
@@ -27,6 +27,12 @@ export function groupPrefix(group: string): string {
 
 export function portListKey(group: string): string {
   return `${groupPrefix(group)}ports`;
+}
+
+/** The group whose list would have this key; `undefined` for any other key. */
+export function findListedGroup(key: string): string | undefined {
+  const [group = ''] = key.slice(GROUPS_PREFIX.length).split('/', 1);
+  return key === portListKey(group) ? group : undefined;
 }
 
 const name = z.string().check(z.refine(isPlainName));

@@ -1,24 +1,48 @@
 /**
- * Guards the keys of `mobius apply`. An application that may write all keys could otherwise close the
- * ports of every site, or make the next run delete rules that the file never owned.
+ * Guards the keys of `mobius apply`. An application that may write all keys could otherwise open and
+ * close the ports of every site, or make the next run delete rules that the file never owned.
+ *
+ * The guard lasts as long as a host may follow a list: a host of the hub needs the inventory for that,
+ * and a site needs a share (`../sites/followed-lists.ts`). Without both, the keys are ordinary ones.
  */
 
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
-import { hasFleet } from '../../federation/sites/fleet.ts';
-import { GROUPS_PREFIX, INVENTORY_KEY } from '../../model/fleet/keys.ts';
+import { hasFleet, readKeyText } from '../../federation/sites/fleet.ts';
+import { readListsUnder } from '../../federation/sites/stored-lists.ts';
+import {
+  findListedGroup,
+  GROUPS_PREFIX,
+  INVENTORY_KEY,
+  parsePortList,
+} from '../../model/fleet/keys.ts';
 import { RpcError } from '../../rpc/errors.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { overlaps } from '../shares/records.ts';
+import { overlaps, readableShares } from '../shares/records.ts';
 import type { Needs } from './deps.ts';
 
+interface KeyValue {
+  readonly Key: string;
+  readonly Value: Uint8Array | null;
+}
+
 /** Whether a write of this key, or for `delete-tree` of this prefix, needs `operator:write`. */
-export function isFleetWrite(reader: StoreReader, verb: string, key: string): boolean {
+export function isFleetWrite(reader: StoreReader, verb: string, written: KeyValue): boolean {
+  const { Key: key } = written;
   if (key === INVENTORY_KEY) return true;
-  const isCovered =
-    verb === 'delete-tree'
-      ? INVENTORY_KEY.startsWith(key) || overlaps(key, GROUPS_PREFIX)
-      : key.startsWith(GROUPS_PREFIX);
-  return isCovered && hasFleet(reader);
+  if (verb !== 'delete-tree') {
+    if (!key.startsWith(GROUPS_PREFIX)) return false;
+    if (hasFleet(reader)) return true;
+    if (findListedGroup(key) === undefined || !isShared(reader, key)) return false;
+    const texts = [Buffer.from(written.Value ?? []).toString('utf8'), readKeyText(reader, key)];
+    return texts.some((text) => parsePortList(text ?? '') !== undefined);
+  }
+  if (hasFleet(reader)) return overlaps(key, GROUPS_PREFIX) || INVENTORY_KEY.startsWith(key);
+  return [...readListsUnder(reader, key)].some((list) => isShared(reader, list.key));
+}
+
+/** While the record of shares is damaged, any key may be shared. */
+function isShared(reader: StoreReader, key: string): boolean {
+  return readableShares(reader)?.some(({ prefix }) => key.startsWith(prefix)) ?? true;
 }
 
 export async function requireFleetRight({ acls }: Needs<'acls'>, token: string): Promise<void> {

@@ -22,7 +22,7 @@ export function kvsEndpoints(deps: KvDeps): readonly ServedMethod[] {
   return [
     serve(method.KVS_APPLY, async (request, origin) => {
       if (request.Op === 'lock' || mayLackClaims(deps)) await leadingCurrent(deps);
-      if (isFleetWrite(deps.store.view(), request.Op, request.DirEnt.Key)) {
+      if (isFleetWrite(deps.store.view(), request.Op, request.DirEnt)) {
         await requireFleetRight(deps, request.Token);
       }
       if (!mayApply(deps, request)) return false;

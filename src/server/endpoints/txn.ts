@@ -48,7 +48,7 @@ export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
       }
       const changesFleet = request.Ops?.some(
         (op) =>
-          op.KV && isTxnWrite(op) && isFleetWrite(deps.store.view(), op.KV.Verb, op.KV.DirEnt.Key),
+          op.KV && isTxnWrite(op) && isFleetWrite(deps.store.view(), op.KV.Verb, op.KV.DirEnt),
       );
       if (changesFleet) await requireFleetRight(deps, request.Token);
       const { ops, errors } = preparedOps(deps, request.Ops ?? []);

@@ -5,6 +5,7 @@
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { WriteCommand } from '../../federation/replication/identity.ts';
+import { findUnappliedList } from '../../federation/sites/stored-lists.ts';
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
@@ -139,6 +140,11 @@ function shareRefusal(reader: StoreReader, { prefix, to }: Share): string {
   const replica = findClaim(reader, (claimed) => overlaps(claimed, prefix));
   if (replica !== undefined) {
     return `the keys under ${JSON.stringify(replica.prefix)} are a replica, and cannot be passed on: share them in ${replica.source}`;
+  }
+  const isNew = !sharesIn(reader).some((one) => one.prefix === prefix);
+  const list = isNew ? findUnappliedList(reader, prefix) : undefined;
+  if (list !== undefined) {
+    return `the key ${JSON.stringify(list)} is a list of ports that hosts may follow, and "mobius apply" has not written it: apply a file with that group, or run ${inSentence(mobius('kv delete', {}, list))}`;
   }
   if (sharesIn(reader).filter((one) => one.prefix !== prefix).length >= SHARES_MAX) {
     return `a datacenter shares at most ${SHARES_MAX} prefixes: share a shorter prefix in place of several`;

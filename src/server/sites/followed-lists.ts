@@ -4,29 +4,40 @@ import { textOf } from '../../base/errors/text.ts';
 import { readInventory, readKeyText } from '../../federation/sites/fleet.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import type { FollowedList } from '../../model/fleet/declared-ports.ts';
-import { parsePortList, portListKey } from '../../model/fleet/keys.ts';
+import { isAppliedList } from '../../model/fleet/digests.ts';
+import { INVENTORY_KEY, parsePortList, portListKey } from '../../model/fleet/keys.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { type StoreReader, WatchingReader } from '../../state/store/view.ts';
 import { WatchSet } from '../../state/store/watch.ts';
 import { sourcesIn } from '../shares/records.ts';
 
 /**
- * Only two kinds of key count: a replica, which nobody here can write, and the hub's own key, which
- * needs `operator:write`. After a share has ended, any application in the site may write its keys.
+ * A list counts only if `apply` has written it, since an application may have stored one before the
+ * keys were guarded. The inventory proves that. A replica usually comes without one, and relies on its
+ * source, which begins to share only such lists, and guards them from then on. After the share has
+ * ended, any application in the site may write the key.
  */
 function readList(reader: StoreReader, group: string): FollowedList {
   const key = portListKey(group);
   const text = readKeyText(reader, key);
-  const isReplica = sourcesIn(reader).some(({ claims }) =>
-    claims.some(({ prefix, isSettled }) => isSettled && key.startsWith(prefix)),
+  const notApplied = { group, error: `no applied file gives this datacenter a group ${group}` };
+  if (text === undefined) return notApplied;
+  const shared = sourcesIn(reader).flatMap(({ claims }) =>
+    claims.flatMap(({ prefix, isSettled }) => (isSettled && key.startsWith(prefix) ? prefix : [])),
   );
-  const isOwn = hubIn(reader) === null && readInventory(reader) !== undefined;
-  if (text === undefined) {
-    return { group, error: `no applied file gives this datacenter a group ${group}` };
+  if (shared.length === 0 && hubIn(reader) !== null) {
+    return { group, error: `no hub shares the key ${key} any more` };
   }
-  if (!isReplica && !isOwn) return { group, error: `no hub shares the key ${key} any more` };
   const ports = parsePortList(text);
-  return ports ? { group, ports } : { group, error: `the key ${key} is not a list of ports` };
+  if (ports === undefined) return { group, error: `the key ${key} is not a list of ports` };
+  const isReplicaAlone =
+    shared.length > 0 && !shared.some((prefix) => INVENTORY_KEY.startsWith(prefix));
+  if (isReplicaAlone) return { group, ports };
+  const inventory = readInventory(reader);
+  if (inventory === undefined) return notApplied;
+  return isAppliedList(inventory, group, ports)
+    ? { group, ports }
+    : { group, error: `"mobius apply" has not written the list in the key ${key}` };
 }
 
 /** Reads the lists, and calls `changed` once when they may differ, unless `cancel` is called first. */

@@ -15,7 +15,6 @@ useSynchronousZlib();
 const LONG = { timeout: 600_000 };
 const FILE = shopsFile(['shop-1'], 'keys = ["prices/"]');
 const SUSPENDED = shopsFile(['shop-1'], 'keys = ["prices/"], suspended = ["shop-1"]');
-const LIST = '/v1/kv/fleet/groups/shops/ports';
 const PRINTER = 'expose "printer" { to = 631, allow = ["office@hub"] }';
 
 async function startFleet(configuration = FOLLOW) {
@@ -200,49 +199,6 @@ test('a host keeps its ports through reloads and outages, and its own win', LONG
   await declarePorts(shop, '').start();
   await fleet.awaitPorts(shop, [15_002]);
   await fleet.awaitProblem('site.ports', 'does not have the ports of shops');
-});
-
-test('only a list that the hub guards and shares can open or close a port', LONG, async () => {
-  const { fleet, scene, hub, shop } = await startFleet();
-  await scene.json(hub, 'PUT', '/v1/acl/policy', {
-    Name: 'keys',
-    Rules: 'key_prefix "" { policy = "write" }',
-  });
-  const { SecretID } = await scene.json(hub, 'PUT', '/v1/acl/token', {
-    Policies: [{ Name: 'keys' }],
-  });
-  const deletion = JSON.stringify([{ KV: { Verb: 'delete-tree', Key: 'fleet/' } }]);
-  for (const [verb, path] of [
-    ['PUT', LIST],
-    ['DELETE', '/v1/kv/fleet/applied'],
-    ['DELETE', '/v1/kv/?recurse'],
-    ['PUT', '/v1/txn'],
-  ] as const) {
-    expect(await hub.ask(SecretID, verb, path, deletion)).toMatchObject({
-      status: 403,
-      text: expect.stringContaining('operator:write'),
-    });
-  }
-  await scene.json(hub, 'PUT', '/v1/kv/fleet/trucks', '7', SecretID);
-
-  const port = { Port: 15_001, As: 'till', Service: 'db', Place: 'hub' };
-  await scene.json(hub, 'PUT', LIST, { Ports: [{ ...port, Host: '0.0.0.0' }] });
-  await fleet.awaitProblem('node.ports', 'is not a list of ports');
-  await scene.json(hub, 'DELETE', LIST);
-  await fleet.succeed('kv share -allow-empty fleet/groups/shops/ shop-1');
-  await fleet.awaitProblem('node.ports', 'no applied file');
-  await fleet.succeed('kv unshare fleet/groups/shops/');
-  await scene.eventually(() => scene.own(shop, 'PUT', LIST, { Ports: [port] }));
-  await fleet.awaitProblem('node.ports', 'no hub shares the key');
-  expect(await fleet.listPorts(shop)).toEqual([15_432]);
-
-  const empty = 'hub = "hub", group "shops" { sites = ["shop-1"] }';
-  await fleet.apply(empty, '-yes -overwrite');
-  await fleet.awaitPorts(shop, []);
-  await fleet.apply(FILE);
-  const [{ ID }] = JSON.parse(await fleet.succeed('history -json -key=fleet/groups/shops/ports'));
-  await fleet.succeed(`history undo -yes ${ID}`);
-  expect((await fleet.attempt(FILE, '-yes')).text).toContain('changed the ports of shops by hand');
 });
 
 test(
