@@ -35,6 +35,7 @@ const APPLIED = jsonForm('One object.', {
   Gains: 'The calls that become allowed, each with Caller and Service.',
   Losses: 'The calls that become denied. StaysOpen says whether open connections go on.',
   Writes: 'The objects that differ, each with Kind, Name, Added and Removed.',
+  Revoked: 'The sites that leave the file, and whose open invitations are revoked.',
   Conflicts: 'The changes by hand that the file would undo, as sentences.',
   Warnings: 'What is probably not meant, as sentences.',
   Invitations: 'The new invitations, each with Site and File.',
@@ -206,7 +207,7 @@ async function reportSites(
   run: FleetRun,
   invitations: readonly InvitationFile[],
 ) {
-  const invited = new Set([...run.live.invited, ...invitations.map(({ Site }) => Site)]);
+  const invited = new Set([...run.live.invited.keys(), ...invitations.map(({ Site }) => Site)]);
   try {
     session.terminal.status?.('Waiting for the sites');
     const outcomes = await awaitSites(

@@ -25,8 +25,8 @@ export function checkLiveNames(
   live: LiveFleet,
   previous: Inventory,
 ): void {
-  const known = new Set([...live.joined.keys(), ...live.invited, ...previous.Sites]);
-  const unlisted = [...live.joined.keys(), ...live.invited].filter(
+  const known = new Set([...live.joined.keys(), ...live.invited.keys(), ...previous.Sites]);
+  const unlisted = [...live.joined.keys(), ...live.invited.keys()].filter(
     (name) => !fleet.sites.has(name),
   );
   const places = new Set(['', ...live.datacenters, ...live.peers, ...unlisted, ...fleet.sites]);
@@ -123,6 +123,7 @@ export function listWarnings(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
     ...listForeignShares(fleet, live, previous, [...shutOut]),
+    ...listSuspendedInvitations(fleet, live),
     ...(left.length > 0
       ? [`The file no longer has ${describeSites(left)}. A site stays a member until ${remove}.`]
       : []),
@@ -130,6 +131,16 @@ export function listWarnings(
       ? ['Calls are allowed by default here, so "allow" alone keeps no caller out.']
       : []),
   ];
+}
+
+/** Such an invitation stays, since a stolen site may be coming back with it before its suspension ends. */
+function listSuspendedInvitations({ suspended }: Fleet, live: LiveFleet): readonly string[] {
+  return [...suspended].flatMap((site) =>
+    (live.invited.get(site) ?? []).map(
+      (id) =>
+        `The suspended site ${site} can still join with its invitation. To prevent that, run ${inSentence(mobius('federation revoke', {}, id))}.`,
+    ),
+  );
 }
 
 /** The lists of groups that neither this file nor the one before has. */

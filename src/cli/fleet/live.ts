@@ -50,8 +50,8 @@ export interface LiveFleet {
   readonly peers: readonly string[];
   /** The hub of each site that has joined. */
   readonly joined: ReadonlyMap<string, string>;
-  /** The sites that have an open invitation. */
-  readonly invited: ReadonlySet<string>;
+  /** The sites that have an open invitation, each with the IDs of those invitations. */
+  readonly invited: ReadonlyMap<string, readonly string[]>;
   /** The names in the hub's catalog. */
   readonly services: readonly string[];
   /** The services that each site or peer exports to the hub, as far as this agent knows them. */
@@ -81,6 +81,10 @@ export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise
   const lists = await readKeys(api, { dc, key: GROUPS_PREFIX, recurse: true });
   const { Shared } = await api.read('GET /v1/operator/kv-shares', { dc });
   const invitations = await api.read('GET /v1/operator/federation/invitations', { dc });
+  const invited = new Map<string, readonly string[]>();
+  for (const { Kind, State, Name, ID } of invitations) {
+    if (Kind === 'site' && State === 'open') invited.set(Name, [...(invited.get(Name) ?? []), ID]);
+  }
   const peerings = await api.read('GET /v1/peerings');
   return {
     primary: access.Primary,
@@ -92,11 +96,7 @@ export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise
     datacenters,
     peers: peerings.flatMap(({ Name, Meta }) => (Meta?.['mobius-site'] === undefined ? Name : [])),
     joined: new Map(sites.map(({ Name, Hub }) => [Name, Hub])),
-    invited: new Set(
-      invitations.flatMap(({ Kind, State, Name }) =>
-        Kind === 'site' && State === 'open' ? Name : [],
-      ),
-    ),
+    invited,
     services: Object.keys((await api.read('GET /v1/catalog/services', { dc })) ?? {}),
     imports: new Map(
       peerings.map(({ Name, StreamStatus }) => [Name, StreamStatus?.ImportedServices ?? []]),

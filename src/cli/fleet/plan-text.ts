@@ -22,6 +22,7 @@ export function describePlan(
     ({ kind, name }) => (kind === 'intentions' || kind === 'export') && !affected.has(name),
   );
   const invited = describeSites(invitations.map(({ Site }) => Site));
+  const revoked = describeSites(plan.uninvited);
   const sections = {
     Calls: [
       ...describeEffect(effect, { linesMax: Number.POSITIVE_INFINITY }),
@@ -34,7 +35,12 @@ export function describePlan(
       ...shares.filter(isList).flatMap(describeMembers),
     ],
     Keys: shares.filter((share) => !isList(share)).flatMap((share) => describeShare(plan, share)),
-    Invitations: invited === '' ? [] : [`New for ${invited}.`],
+    Invitations: [
+      ...(invited === '' ? [] : [`New for ${invited}.`]),
+      ...(revoked === ''
+        ? []
+        : [`The open invitation is revoked for ${revoked}, which the file no longer has.`]),
+    ],
     'Changed by hand': plan.conflicts,
   };
   const lines = Object.entries(sections).flatMap(([title, own]) =>
@@ -78,7 +84,7 @@ function describeShare(plan: FleetPlan, change: ObjectChange): readonly string[]
   ].filter((line) => line !== false);
 }
 
-export function toPlanJson({ effect, changes, conflicts, warnings }: FleetPlan) {
+export function toPlanJson({ effect, changes, uninvited, conflicts, warnings }: FleetPlan) {
   const toCall = ({ caller, service }: JudgedAccess) => ({
     Caller: callerText(caller),
     Service: service,
@@ -92,6 +98,7 @@ export function toPlanJson({ effect, changes, conflicts, warnings }: FleetPlan) 
       Added: added,
       Removed: removed,
     })),
+    Revoked: uninvited,
     Conflicts: conflicts,
     Warnings: warnings,
   };

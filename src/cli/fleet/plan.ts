@@ -51,6 +51,8 @@ export interface ObjectChange extends FleetObject {
 export interface FleetPlan {
   readonly changes: readonly ObjectChange[];
   readonly effect: AccessEffect;
+  /** The sites that leave the file before they have joined. Their open invitations are revoked. */
+  readonly uninvited: readonly string[];
   /** What was made by hand and would be undone, as sentences. These need `-overwrite`. */
   readonly conflicts: readonly string[];
   readonly warnings: readonly string[];
@@ -75,7 +77,7 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
 
   const reader = new BlockReader();
   checkLiveNames(reader, fleet, live, previous);
-  const foreign = new Set([...live.peers, ...live.joined.keys(), ...live.invited]);
+  const foreign = new Set([...live.peers, ...live.joined.keys(), ...live.invited.keys()]);
   if (reader.mistakes.length === 0) checkCalls(reader, fleet, { index, isLive: true, foreign });
   refuseMistakes(source, reader.mistakes);
 
@@ -91,6 +93,7 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
   return {
     changes,
     effect,
+    uninvited: previous.Sites.filter((site) => !fleet.sites.has(site) && live.invited.has(site)),
     conflicts: [
       ...(readable
         ? []

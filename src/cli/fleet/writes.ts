@@ -3,7 +3,7 @@
  * order matters:
  *
  * 1. The inventory records each state that the run can leave, so that a repetition can finish it.
- * 2. Access is withdrawn: first the exports, which also ends open connections, and then the shares.
+ * 2. Access is withdrawn: first the exports, which also ends open connections, then shares and invitations.
  * 3. The intentions of each service are replaced in one write, those that lose a caller first.
  * 4. Access is granted by exports. Then the lists are written and shared, so a new port works at once.
  * 5. The inventory records only the new state.
@@ -74,6 +74,9 @@ export async function writePlan(run: FleetRun): Promise<void> {
   );
   for (const { name: prefix, removed } of shares.filter((one) => one.removed.length > 0)) {
     await api.send('DELETE /v1/operator/kv-shares', { dc, prefix, to: removed.join() });
+  }
+  for (const id of plan.uninvited.flatMap((site) => live.invited.get(site) ?? [])) {
+    await api.send('DELETE /v1/operator/federation/invitations', { dc, id });
   }
   const intentions = selectChanges(plan, 'intentions');
   for (const change of intentions.sort((a, b) => b.removed.length - a.removed.length)) {

@@ -17,7 +17,7 @@ export const EMPTY_HUB: LiveFleet = {
   datacenters: ['hq', 'west'],
   peers: ['acme'],
   joined: new Map(),
-  invited: new Set(),
+  invited: new Map(),
   services: ['db', 'reports'],
   imports: new Map([['shop-1', ['printer']]]),
 };

@@ -172,7 +172,7 @@ test('the plan names what a suspended site keeps, and a doubtful caller', () => 
 
 test('a site with another number is a new one, and no misspelling', () => {
   const planBeside = (...names: string[]) =>
-    planFleet(read(FILE), { ...EMPTY_HUB, invited: new Set(names) });
+    planFleet(read(FILE), { ...EMPTY_HUB, invited: new Map(names.map((name) => [name, ['id']])) });
   expect(planBeside('shop', 'shop-2').isApplied).toBe(false);
   expect(() => planBeside('shop1')).toThrow('Did you mean "shop1"?');
 });

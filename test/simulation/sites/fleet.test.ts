@@ -418,3 +418,19 @@ test(
     await fleet.awaitProblem('site.ports', 'runs an earlier release');
   },
 );
+
+test('a site that leaves the file loses its open invitation', LONG, async () => {
+  const fleet = await FleetScene.start(1);
+  const { scene, hub } = fleet;
+  await fleet.succeed('federation invite -untrusted depot');
+  await fleet.apply(shopsFile(['shop-1', 'shop-2', 'shop-3']), '-yes -invitations=/out');
+  const fewer = shopsFile(['shop-2', 'shop-3'], 'suspended = ["shop-3"]');
+  const text = await fleet.apply(fewer);
+  expect(text).toContain('The open invitation is revoked for shop-1,');
+  expect(text).toContain('The suspended site shop-3 can still join');
+  const path = '/v1/operator/federation/invitations';
+  const all = await scene.json<{ Name: string; State: string }[]>(hub, 'GET', path);
+  const open = all.flatMap(({ Name, State }) => (State === 'open' ? Name : []));
+  expect(open.sort()).toEqual(['depot', 'shop-2', 'shop-3']);
+  await fleet.apply(fewer, '-plan');
+});
