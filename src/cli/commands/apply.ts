@@ -18,8 +18,8 @@ import { type Change, type Command, CommandError, type Terminal, UsageError } fr
 import { confirm } from '../federation-change/session.ts';
 import { refuseHiddenObjects } from '../fleet/hidden.ts';
 import { type InvitationFile, planInvitations, writeInvitation } from '../fleet/invitations.ts';
-import { readLiveFleet } from '../fleet/live.ts';
-import { planFleet } from '../fleet/plan.ts';
+import { readLiveFleet, readOtherFiles } from '../fleet/live.ts';
+import { needsOtherFiles, planFleet } from '../fleet/plan.ts';
 import { describePlan, toPlanJson } from '../fleet/plan-text.ts';
 import { awaitSites, describeOutcomes, type SiteOutcome } from '../fleet/sites.ts';
 import { type FleetSource, parseFleetSource } from '../fleet/source.ts';
@@ -130,8 +130,10 @@ function printLines({ flags, terminal }: Session, lines: readonly string[]): voi
 }
 
 async function preparePlan({ world, flags }: Session, api: AgentApi, source: FleetSource) {
-  const live = await readLiveFleet(api, source);
-  await refuseHiddenObjects(api, source.fleet, live);
+  const own = await readLiveFleet(api, source);
+  await refuseHiddenObjects(api, source.fleet, own);
+  const hub = source.fleet.hub.text;
+  const live = needsOtherFiles(source, own) ? await readOtherFiles(api, hub, own) : own;
   const run = { api, fleet: source.fleet, live, plan: planFleet(source, live) };
   const directory = flags.string('invitations');
   const invitations = directory ? await planInvitations(run, world.disk, directory) : [];

@@ -2,11 +2,23 @@
 
 import { listNames } from '../../base/text/name-list.ts';
 import { suggestName } from '../../config/block-reader.ts';
-import { GROUPS_PREFIX, INVENTORY_KEY } from '../../model/fleet/keys.ts';
+import {
+  GROUPS_PREFIX,
+  INVENTORY_KEY,
+  type Inventory,
+  parseInventory,
+} from '../../model/fleet/keys.ts';
 import type { Access } from '../../model/intention/access.ts';
 import { type AgentApi, unlessMissing } from '../agent-api.ts';
 import { CommandError } from '../command.ts';
+import { look } from '../look.ts';
 import { type FleetSource, refuseMistakes } from './source.ts';
+
+interface KeyRow {
+  readonly Key: string;
+  readonly Value: string | null;
+  readonly ModifyIndex: number;
+}
 
 export interface StoredKey {
   readonly text: string;
@@ -44,6 +56,10 @@ export interface LiveFleet {
   readonly exports: StoredExports | undefined;
   /** The inventory and the lists of ports. */
   readonly keys: ReadonlyMap<string, StoredKey>;
+  /** The inventories of the other datacenters, by their names. `readOtherFiles` adds them. */
+  readonly otherFiles: ReadonlyMap<string, Inventory>;
+  /** The other datacenters of which it is not known whether they have a file, or what it owns. */
+  readonly unread: readonly string[];
   /** The names and patterns with which each prefix is shared. */
   readonly shares: ReadonlyMap<string, readonly string[]>;
   readonly datacenters: readonly string[];
@@ -92,6 +108,8 @@ export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise
     intentions: new Map(intentions.map((entry) => [entry.Name.toLowerCase(), entry])),
     exports: await readExports(api, dc),
     keys: new Map([...inventory, ...lists]),
+    otherFiles: new Map(),
+    unread: [],
     shares: new Map((Shared ?? []).map(({ Prefix, To }) => [Prefix, To ?? []])),
     datacenters,
     peers: peerings.flatMap(({ Name, Meta }) => (Meta?.['mobius-site'] === undefined ? Name : [])),
@@ -102,6 +120,31 @@ export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise
       peerings.map(({ Name, StreamStatus }) => [Name, StreamStatus?.ImportedServices ?? []]),
     ),
   };
+}
+
+/** A datacenter that does not answer ends nothing: a suspension must work while another hub is offline. */
+export async function readOtherFiles(
+  api: AgentApi,
+  hub: string,
+  live: LiveFleet,
+): Promise<LiveFleet> {
+  const otherFiles = new Map<string, Inventory>();
+  const unread: string[] = [];
+  const read = async (dc: string) => {
+    const seen = await look<readonly KeyRow[]>(api, `/v1/kv/${INVENTORY_KEY}`, { query: { dc } });
+    return { dc, seen };
+  };
+  const others = live.datacenters.filter((dc) => dc !== hub);
+  for (const { dc, seen } of await Promise.all(others.map(read))) {
+    const rows = 'found' in seen ? (seen.found ?? []) : undefined;
+    const text = rows?.[0] && decodeValue(rows[0]);
+    // A share of `fleet/` brings this hub's own inventory there.
+    if (rows?.length === 0 || (text && text === live.keys.get(INVENTORY_KEY)?.text)) continue;
+    const inventory = parseInventory(text ?? '');
+    if (inventory === undefined) unread.push(dc);
+    else otherFiles.set(dc, inventory);
+  }
+  return { ...live, otherFiles, unread };
 }
 
 export async function readExports(api: AgentApi, dc: string): Promise<StoredExports | undefined> {
@@ -115,13 +158,10 @@ export async function readKeys(
   which: { readonly dc: string; readonly key: string; readonly recurse?: true },
 ): Promise<ReadonlyMap<string, StoredKey>> {
   const body = await unlessMissing(() => api.send('GET /v1/kv/{key}', which));
-  const rows: readonly { Key: string; Value: string | null; ModifyIndex: number }[] = JSON.parse(
-    body?.toString('utf8') ?? '[]',
-  );
-  return new Map(
-    rows.map(({ Key, Value, ModifyIndex }) => [
-      Key,
-      { text: Buffer.from(Value ?? '', 'base64').toString('utf8'), index: ModifyIndex },
-    ]),
-  );
+  const rows: readonly KeyRow[] = JSON.parse(body?.toString('utf8') ?? '[]');
+  return new Map(rows.map((row) => [row.Key, { text: decodeValue(row), index: row.ModifyIndex }]));
+}
+
+function decodeValue({ Value }: KeyRow): string {
+  return Buffer.from(Value ?? '', 'base64').toString('utf8');
 }

@@ -68,12 +68,10 @@ export function listWantedItems(fleet: Fleet, access: Access): ReadonlyMap<strin
 /** `sites` are those of this file and of the one before. A share with any other place is not the file's. */
 export function listLiveItems(
   live: LiveFleet,
-  { kind, name }: FleetObject,
+  { kind, name }: FleetObject & { readonly kind: 'export' | 'share' | 'ports' },
   sites: ReadonlySet<string>,
 ): Items {
   switch (kind) {
-    case 'intentions':
-      return listRules(live.intentions.get(name));
     case 'export':
       return listConsumers(live.exports, name);
     case 'share':
@@ -93,7 +91,7 @@ export function expandTarget(target: string, sites: ReadonlySet<string>): Items 
   return sites.has(target) ? [target] : [...sites].filter((site) => matches(target, site));
 }
 
-export function listRules(entry: StoredIntentions | undefined): Items {
+export function listRules(entry: Pick<StoredIntentions, 'Sources' | 'JWT'> | undefined): Items {
   const rules = (entry?.Sources ?? []).map(({ Name, Peer = '', Action }) => {
     const caller = callerText({ Name, Peer });
     return Action === 'allow' ? caller : `${caller} (${Action || 'rules for requests'})`;

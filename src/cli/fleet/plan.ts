@@ -20,10 +20,11 @@ import {
   type Access,
   type AccessEffect,
   AccessIndex,
+  type AccessRule,
   compareAccess,
   describeRule,
 } from '../../model/intention/access.ts';
-import { parseCaller } from '../../model/intention/caller.ts';
+import { callerOf, callerText, parseCaller } from '../../model/intention/caller.ts';
 import type { LiveFleet } from './live.ts';
 import { checkLiveNames, listWarnings } from './live-checks.ts';
 import {
@@ -37,6 +38,16 @@ import {
   parseObjectKey,
   subtractItems,
 } from './objects.ts';
+import {
+  callersKey,
+  type Division,
+  divideIntentions,
+  listSparedItems,
+  mayConcernOtherFiles,
+  nameSource,
+  selectLocalCallers,
+  withoutCallers,
+} from './other-hubs.ts';
 import { type FleetSource, refuseMistakes } from './source.ts';
 
 const NO_INVENTORY: Inventory = { Sites: [], Groups: [], Objects: [], FormerReplicas: [] };
@@ -46,6 +57,8 @@ export interface ObjectChange extends FleetObject {
   readonly after: Items;
   readonly added: Items;
   readonly removed: Items;
+  /** For intentions: which of the stored rules are this file's. `before` has only those. */
+  readonly division?: Division;
 }
 
 export interface FleetPlan {
@@ -61,6 +74,12 @@ export interface FleetPlan {
   readonly final: Inventory;
   /** Whether nothing at all needs to be written. */
   readonly isApplied: boolean;
+}
+
+/** Whether the plan needs `readOtherFiles` first. */
+export function needsOtherFiles({ fleet }: FleetSource, live: LiveFleet): boolean {
+  const previous = parseInventory(live.keys.get(INVENTORY_KEY)?.text ?? '') ?? NO_INVENTORY;
+  return mayConcernOtherFiles(fleet, live, previous, listWantedItems(fleet, expandAccess(fleet)));
 }
 
 /** Throws a `CommandError` for the mistakes of the file that only the servers' state reveals. */
@@ -99,15 +118,21 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
         ? []
         : [`The key ${INVENTORY_KEY} cannot be read, so what earlier files have made would stay.`]),
       ...listHandChanges(
-        changes.filter((change) => !keepsDenials(change, live, previous, index)),
+        changes.filter((change) => !keepsDenials(change, previous, index)),
         previous,
       ),
       ...listOverriddenDenials(effect),
     ],
-    warnings: listWarnings(source, live, previous, index),
+    warnings: [
+      ...listWarnings(source, live, previous, index),
+      ...objects.flatMap(({ division }) => division?.warnings ?? []),
+    ],
     pending,
     final,
-    isApplied: changes.length === 0 && stored !== undefined && sameValue(readable, final),
+    isApplied:
+      changes.length === 0 &&
+      stored !== undefined &&
+      [final, withoutCallers(final)].some((one) => sameValue(readable, one)),
   };
 }
 
@@ -123,7 +148,14 @@ function compareObjects(
   return [...keys].sort().flatMap((key) => {
     const object = parseObjectKey(key);
     if (object === undefined) return [];
-    const before = listLiveItems(live, object, sites);
+    if (object.kind === 'intentions') {
+      const [service, after] = [object.name, wanted.get(key) ?? []];
+      const division = divideIntentions(fleet, live, previous, { service, allowed: after });
+      const before = listRules(division.own);
+      const removed = subtractItems(before, [...after, ...listSparedItems(division)]);
+      return { before, after, added: subtractItems(after, before), removed, division, ...object };
+    }
+    const before = listLiveItems(live, { ...object, kind: object.kind }, sites);
     // The sites of a deleted group must still get its empty list, also those that are offline now.
     const isList = object.kind === 'share' && object.name.startsWith(GROUPS_PREFIX);
     const after = wanted.get(key) ?? before.filter((site) => isList && fleet.sites.has(site));
@@ -137,12 +169,19 @@ function compareObjects(
   });
 }
 
-function overlayAccess(live: Access, declared: Access, objects: readonly FleetObject[]): Access {
+function overlayAccess(live: Access, declared: Access, objects: readonly ObjectChange[]): Access {
   const owned = new Set(objects.flatMap(({ kind, name }) => (kind === 'intentions' ? name : [])));
   const stays = (service: string) => !owned.has(service.toLowerCase());
+  const spared = new Map(
+    objects.flatMap(({ name, division }) =>
+      division ? [[name, new Set(division.spared.map(nameSource))] as const] : [],
+    ),
+  );
+  const isSpared = (rule: AccessRule) =>
+    spared.get(rule.DestinationName.toLowerCase())?.has(callerText(callerOf(rule)));
   return {
     Intentions: [
-      ...live.Intentions.filter((one) => stays(one.DestinationName)),
+      ...live.Intentions.filter((one) => stays(one.DestinationName) || isSpared(one)),
       ...declared.Intentions,
     ],
     Exports: [...live.Exports.filter((one) => stays(one.Service)), ...declared.Exports],
@@ -169,7 +208,9 @@ function buildInventories(
   const pending: Inventory = {
     Sites: [...sites].sort(),
     Groups: previous.Groups,
-    Objects: objects.map((one) => [objectKey(one), listPassedStates(one, previous)]),
+    Objects: objects.flatMap((one) =>
+      recordObject(one, listPassedStates(one, previous), listPendingCallers(one)),
+    ),
     FormerReplicas: listFormer(),
   };
   for (const { name, after } of shares)
@@ -182,10 +223,30 @@ function buildInventories(
         group.sites.map(({ text }) => text).sort(),
       ])
       .sort(),
-    Objects: owned.map((one) => [objectKey(one), [digestItems(one.after)]]),
+    Objects: owned.flatMap((one) =>
+      recordObject(one, [digestItems(one.after)], selectLocalCallers(one.after)),
+    ),
     FormerReplicas: listFormer(),
   };
   return { pending, final };
+}
+
+function recordObject(
+  object: FleetObject,
+  digests: string[],
+  callers: Items,
+): Inventory['Objects'] {
+  const own: Inventory['Objects'] = [[objectKey(object), digests]];
+  return object.kind === 'intentions' ? [...own, [callersKey(object.name), [...callers]]] : own;
+}
+
+/** The callers of the federation that a run has allowed before it, or allows after it. */
+function listPendingCallers({ division, after }: ObjectChange): Items {
+  return division ? unite(division.recorded, selectLocalCallers(after)) : [];
+}
+
+function unite(items: Items, others: Items): Items {
+  return [...new Set([...items, ...others])].sort();
 }
 
 /**
@@ -193,13 +254,16 @@ function buildInventories(
  * hand is not among them: `-overwrite` holds for one run, and the next may have another file.
  */
 function listPassedStates(change: ObjectChange, previous: Inventory): string[] {
-  const { kind, before, removed, after } = change;
+  const { kind, before, removed, after, division } = change;
   const known = findDigests(change, previous) ?? [];
   const isNarrowed = (kind === 'export' || kind === 'share') && removed.length > 0;
+  // A repetition also takes those rules of other files for its own whose callers the inventory then has.
+  const shared = division ? listSparedItems(division, listPendingCallers(change)) : [];
+  const staying = division ? subtractItems(before, removed) : [];
   return [
-    ...(isChangedByHand(change, previous) ? known : [digestItems(before)]),
+    ...(isChangedByHand(change, previous) ? known : [digestItems(unite(before, shared))]),
     ...(isNarrowed ? [digestItems(subtractItems(before, removed))] : []),
-    digestItems(after),
+    digestItems(unite(after, staying)),
   ];
 }
 
@@ -212,13 +276,8 @@ function isChangedByHand(change: ObjectChange, previous: Inventory): boolean {
 }
 
 /** Whether all that was done by hand is to deny allowed callers, which the file now shuts out too. */
-function keepsDenials(
-  change: ObjectChange,
-  live: LiveFleet,
-  previous: Inventory,
-  planned: AccessIndex,
-): boolean {
-  const entry = change.kind === 'intentions' ? live.intentions.get(change.name) : undefined;
+function keepsDenials(change: ObjectChange, previous: Inventory, planned: AccessIndex): boolean {
+  const entry = change.division?.own;
   if (entry === undefined) return false;
   const areShutOut = entry.Sources.filter(({ Action }) => Action === 'deny').every(
     ({ Name, Peer = '' }) =>

@@ -19,6 +19,7 @@ import type { AgentApi } from '../agent-api.ts';
 import { CommandError } from '../command.ts';
 import { type LiveFleet, readExports, readKeys, type StoredExports } from './live.ts';
 import { type Items, listConsumers, subtractItems } from './objects.ts';
+import { nameSource } from './other-hubs.ts';
 import type { FleetPlan, ObjectChange } from './plan.ts';
 
 const EXPORTS = { Kind: 'exported-services', Name: 'default' };
@@ -148,15 +149,25 @@ async function writeEntry({ api, fleet }: FleetRun, entry: Entry, cas: number): 
   if (isWritten !== true) throw changedMeanwhile(`${kind}/${name}`);
 }
 
-/** Descriptions and metadata decide on no call, and stay. */
-function buildIntentions(live: LiveFleet, { name, after }: ObjectChange): Entry {
+/** The rules of other hubs' files stay. So do descriptions and metadata, which decide on no call. */
+function buildIntentions(live: LiveFleet, { name, after, division }: ObjectChange): Entry {
   const stored = live.intentions.get(name);
   const descriptions = new Map(
     stored?.Sources.filter(({ Action }) => Action === 'allow').map(
       ({ Name, Peer = '', Description }) => [callerText({ Name, Peer }), Description],
     ),
   );
-  const Sources = after.map((caller) => {
+  const allowed = new Set(after);
+  const spared = (division?.spared ?? [])
+    .filter((source) => !allowed.has(nameSource(source)))
+    .map(({ Name, Peer, Action, Description, Permissions }) => ({
+      Name,
+      Peer,
+      Action,
+      Description,
+      Permissions,
+    }));
+  const own = after.map((caller) => {
     const { Name, Peer } = parseCaller(caller);
     return {
       Name,
@@ -168,7 +179,7 @@ function buildIntentions(live: LiveFleet, { name, after }: ObjectChange): Entry 
   return {
     Kind: 'service-intentions',
     Name: name,
-    Sources,
+    Sources: [...own, ...spared],
     ...(stored?.Meta && { Meta: stored.Meta }),
   };
 }

@@ -13,6 +13,8 @@ export const EMPTY_HUB: LiveFleet = {
   intentions: new Map(),
   exports: undefined,
   keys: new Map(),
+  otherFiles: new Map(),
+  unread: [],
   shares: new Map(),
   datacenters: ['hq', 'west'],
   peers: ['acme'],
