@@ -8,6 +8,7 @@ import { expulsionsIn } from '../../src/federation/members/records.ts';
 import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
+import { intentionsDefault } from '../../src/model/intention/default.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
@@ -58,6 +59,10 @@ export function membersParts(
     clock: world.clock,
     random: world.random,
     log: base.log.child('membership'),
+    intentionsDefault: intentionsDefault({
+      acls: endpoints.acls,
+      intentionPolicy: plan.connect.intentionPolicy,
+    }),
     lan: () => views.lan?.members ?? new Map(),
     gossipKeys: () => views.lanKeys,
     foreign: () => foreignDatacenters(views.wan).filter((name) => name !== datacenter),

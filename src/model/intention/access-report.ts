@@ -2,7 +2,7 @@
 
 import { describeUnchecked } from '../../base/look.ts';
 import type { WrittenEntry } from '../federation/declared-calls.ts';
-import { type Access, compareAccess } from './access.ts';
+import { type Access, compareAccess, type ServiceExport } from './access.ts';
 import { describeEffect } from './access-text.ts';
 
 export interface AccessReport extends Access {
@@ -10,6 +10,10 @@ export interface AccessReport extends Access {
   readonly Primary: string;
   /** Why the token may not see all that decides; empty if it does. */
   readonly Hidden: string;
+  /** What the other hubs export to their sites, on whose calls the same intentions decide. 1.0.0 lacks it. */
+  readonly Elsewhere?: readonly ServiceExport[];
+  /** Why that is not known for some hub; empty if it is. */
+  readonly Unchecked?: string;
 }
 
 export const EFFECT_QUESTION = 'who gains or loses a call';
@@ -27,5 +31,12 @@ export function describeWrite(
 ): readonly string[] {
   const hidden = before.Hidden || after.Hidden;
   if (hidden) return [describeUnchecked(EFFECT_QUESTION, hidden)];
-  return describeEffect(compareAccess(before, after), { datacenter });
+  // No write changes the exports of another hub, so either answer may supply them.
+  const elsewhere = [...(before.Elsewhere ?? []), ...(after.Elsewhere ?? [])];
+  const widen = (one: Access) => ({ ...one, Exports: [...one.Exports, ...elsewhere] });
+  const unchecked = before.Unchecked || after.Unchecked;
+  return [
+    ...describeEffect(compareAccess(widen(before), widen(after)), { datacenter }),
+    ...(unchecked ? [describeUnchecked(`${EFFECT_QUESTION} at other hubs`, unchecked)] : []),
+  ];
 }

@@ -3,7 +3,7 @@
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { listNames } from '../../base/text/name-list.ts';
 import { type AccessCall, type AccessEffect, describeRule, type JudgedAccess } from './access.ts';
-import { callerOf, callerText } from './caller.ts';
+import { type Caller, callerOf, callerText } from './caller.ts';
 
 /** Groups the same call of many sites into one line. An example of `who` is `till in 50 sites (…)`. */
 export function summarizeCalls(calls: readonly AccessCall[]) {
@@ -32,7 +32,8 @@ export function describeSites(sites: readonly string[]): string {
   return sites.length > 3 ? `${sites.length} sites (${listNames(sites)})` : listNames(sites);
 }
 
-function describeCalls(calls: readonly JudgedAccess[], verb: string): readonly string[] {
+/** Such as `till in shop loses db.` */
+export function describeCalls(calls: readonly JudgedAccess[], verb: string): readonly string[] {
   const partly = calls.filter(({ after }) => after.passes === 'some');
   const wholly = calls.filter(({ after }) => after.passes !== 'some');
   return [
@@ -77,25 +78,36 @@ function describeOpenConnections(losses: readonly JudgedAccess[]): readonly stri
   ];
 }
 
-function describeDenial(
-  { rule, stopsAnybody, passing }: AccessEffect['denials'][number],
-  datacenter: string | undefined,
-) {
-  const denial = `The denial ${describeRule(rule)}`;
-  const winners = [...new Set(passing.flatMap(({ after }) => after.rule ?? []))];
-  const [first] = winners;
-  if (first === undefined) {
-    return stopsAnybody ? [] : `${denial} stops nobody: no such call was allowed here.`;
-  }
+function adviseDenial(caller: Caller, service: string, datacenter: string | undefined): string {
   const flags = { datacenter, replace: true, deny: true };
-  const deny = mobius(
-    'intention create',
-    flags,
-    callerText(callerOf(first)),
-    first.DestinationName,
-  );
-  const win = winners.length === 1 ? 'is more exact, and wins' : 'are more exact, and win';
-  return `${denial} ${stopsAnybody ? 'does not stop everybody' : 'stops nobody'}: ${listNames(winners.map(describeRule))} ${win}. To deny such a call, run ${inSentence(deny)}.`;
+  const deny = mobius('intention create', flags, callerText(caller), service);
+  return `To deny such a call, run ${inSentence(deny)}.`;
+}
+
+function describeDenial(
+  { rule, stopsAnybody, passing, uncovered }: AccessEffect['denials'][number],
+  datacenter: string | undefined,
+): readonly string[] {
+  const denial = `The denial ${describeRule(rule)}`;
+  const lines: string[] = [];
+  const winners = [...new Set(passing.flatMap(({ after }) => after.rule ?? []))];
+  const [[winner], [outsider]] = [winners, uncovered];
+  if (winner !== undefined) {
+    const win = winners.length === 1 ? 'is more exact, and wins' : 'are more exact, and win';
+    const advice = adviseDenial(callerOf(winner), winner.DestinationName, datacenter);
+    lines.push(
+      `${denial} ${stopsAnybody ? 'does not stop everybody' : 'stops nobody'}: ${listNames(winners.map(describeRule))} ${win}. ${advice}`,
+    );
+  }
+  if (outsider !== undefined) {
+    const calls = summarizeCalls(uncovered).map(({ who, what }) => `${who} to ${what}`);
+    const advice = adviseDenial(outsider.caller, outsider.service, datacenter);
+    lines.push(
+      `${denial} does not cover sites and peers, so calls still pass from ${listNames(calls)}. ${advice}`,
+    );
+  }
+  if (lines.length > 0 || stopsAnybody) return lines;
+  return [`${denial} stops nobody: no such call was allowed here.`];
 }
 
 interface EffectWording {

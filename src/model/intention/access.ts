@@ -1,7 +1,7 @@
 /**
- * Finds the effect of a change of intentions or exports: which calls it allows or denies. The plan
- * of `mobius apply`, the commands and the web page all report what `compareAccess` returns. The page
- * loads this file, so it works on the JSON of the HTTP API.
+ * Finds the effect of a change of intentions, exports or instances: who gains or loses a call. The plans
+ * of `apply` and `federation expel`, the commands and the web page all report what `compareAccess`
+ * returns. The page loads this file, so it works on the JSON of the HTTP API.
  */
 
 import { type Caller, callerOf, callerText } from './caller.ts';
@@ -27,6 +27,8 @@ export interface Access {
   readonly Exports: readonly ServiceExport[];
   /** `allow` or `deny`, for a call that no intention matches. */
   readonly Default: string;
+  /** The services that have lost their last instance, so that no call reaches them. */
+  readonly Ended?: readonly string[];
 }
 
 /** A `*` on either side stands for all names that have no call of their own in the same list. */
@@ -58,6 +60,8 @@ export interface AccessEffect {
     readonly rule: AccessRule;
     readonly stopsAnybody: boolean;
     readonly passing: readonly JudgedAccess[];
+    /** For a denial of `*`: the calls from sites and peers that pass, since `*` does not cover them. */
+    readonly uncovered: readonly JudgedAccess[];
   }[];
 }
 
@@ -73,8 +77,10 @@ export class AccessIndex {
   readonly #rules = new Map<string, Map<string, AccessRule>>();
   readonly #exports = new Map<string, Set<string>>();
   readonly #default: string;
+  readonly #ended: ReadonlySet<string>;
 
-  constructor({ Intentions, Exports, Default }: Access) {
+  constructor({ Intentions, Exports, Default, Ended = [] }: Access) {
+    this.#ended = new Set(Ended.map((service) => service.toLowerCase()));
     this.#default = Default;
     for (const rule of Intentions) {
       const service = rule.DestinationName.toLowerCase();
@@ -108,7 +114,8 @@ export class AccessIndex {
     const isOffered =
       peer === '' ||
       [call.service.toLowerCase(), ANY].some((name) => this.#exports.get(name)?.has(peer));
-    const action = isOffered ? (rule?.Action ?? this.#default) : 'deny';
+    const isReached = isOffered && !this.#ended.has(call.service.toLowerCase());
+    const action = isReached ? (rule?.Action ?? this.#default) : 'deny';
     return {
       passes: action === 'allow' ? 'all' : action === '' ? 'some' : 'none',
       rule,
@@ -118,7 +125,11 @@ export class AccessIndex {
 
   /** One call for each set of calls that these indexes cannot tell apart. */
   static *listCalls(...indexes: readonly AccessIndex[]): Iterable<AccessCall> {
-    const services = indexes.flatMap((index) => [...index.#rules.keys(), ...index.#exports.keys()]);
+    const services = indexes.flatMap((index) => [
+      ...index.#rules.keys(),
+      ...index.#exports.keys(),
+      ...index.#ended,
+    ]);
     for (const service of new Set(services)) {
       const callers = indexes.flatMap((index) => index.listCallers(service));
       const distinct = new Map(callers.map((caller) => [callerKey(caller), caller]));
@@ -128,10 +139,12 @@ export class AccessIndex {
 
   /** The callers that a rule or an export names for this service, some of them repeatedly. */
   listCallers(called: string): readonly Caller[] {
-    return [called, ANY].flatMap((service) => [
+    const byDefault = this.#ended.has(called) ? [{ Name: ANY, Peer: '' }] : [];
+    const named = [called, ANY].flatMap((service) => [
       ...Array.from(this.#rules.get(service)?.values() ?? [], callerOf),
       ...Array.from(this.#exports.get(service) ?? [], (Peer) => ({ Name: ANY, Peer })),
     ]);
+    return [...named, ...byDefault];
   }
 }
 
@@ -147,7 +160,7 @@ export function compareAccess(earlier: Access, later: Access): AccessEffect {
   const denials = new Map(
     later.Intentions.filter(isNewDenial).map((rule) => [
       rule,
-      { rule, stopsAnybody: false, passing: [] as JudgedAccess[] },
+      { rule, stopsAnybody: false, passing: [] as JudgedAccess[], uncovered: [] as JudgedAccess[] },
     ]),
   );
   for (const call of AccessIndex.listCalls(before, after)) {
@@ -160,6 +173,9 @@ export function compareAccess(earlier: Access, later: Access): AccessEffect {
       if (judged.after.passes !== 'none') denial?.passing.push(judged);
       else if (denial && step < 0) denial.stopsAnybody = true;
     }
+    if (denials.size === 0 || call.caller.Peer === '' || judged.after.passes === 'none') continue;
+    const ofAnybody = after.listCoveringRules({ ...call, caller: { Name: ANY, Peer: '' } });
+    for (const rule of new Set(ofAnybody)) denials.get(rule)?.uncovered.push(judged);
   }
   return { gains, losses, cut, denials: [...denials.values()] };
 }

@@ -5,6 +5,7 @@
 
 import type { Role } from '../../federation/charter/role.ts';
 import type { Member } from '../../model/cluster/member.ts';
+import type { IntentionPolicy } from '../../model/intention/default.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import type { Consensus } from '../../state/consensus.ts';
 import type { StoreSource } from '../../state/store/store.ts';
@@ -24,6 +25,8 @@ export interface MembersDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  /** The decision on a call that matches no intention. */
+  readonly intentionsDefault: IntentionPolicy;
   /** The members of the LAN pool, by name. */
   readonly lan: () => ReadonlyMap<string, Member>;
   readonly gossipKeys: () => readonly Uint8Array[];

@@ -25,6 +25,7 @@ import { storedAuthority } from '../joining/records.ts';
 import { siteKeyLines } from '../sites/membership.ts';
 import { invitationsOf, isMadeFor, isTokenOfNode } from './clearing.ts';
 import type { MembersDeps } from './deps.ts';
+import { describeEndedServices } from './ended-services.ts';
 import { majorityRefusal, votersWithout } from './majority.ts';
 
 const ID_BYTES = 8;
@@ -71,6 +72,7 @@ export async function planExpulsion(
         ? []
         : [`${datacenter} can then lose no further server.`]),
       ...(cutOff === undefined ? [] : [cutOff]),
+      ...describeEndedServices(deps, view, name),
       ...consulWarnings(deps, expulsion),
     ],
     Secrets: secretsOf(view, expulsion),

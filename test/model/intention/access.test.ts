@@ -91,6 +91,13 @@ test.each([
   [[], ['allow till@shop db'], 'till in shop gains db.'],
   [[], [' web db'], 'web gains some requests to db.'],
   [['allow * db'], [], 'every other caller loses db. Connections to db that are open stay open.'],
+  [
+    ['allow till@shop db'],
+    ['allow till@shop db', 'deny * db'],
+    'The denial * => db does not cover sites and peers, so calls still pass from till in shop to db. To deny such a call, run "mobius intention create -replace -deny till@shop db".',
+  ],
+  [['allow till@shop db'], ['allow till@shop db', 'deny * *'], 'still pass from till in shop'],
+  [['allow till@shop db'], ['allow till@shop db', 'deny * mail'], 'no such call was allowed'],
   [[], ['deny web db'], 'The denial web => db stops nobody: no such call was allowed here.'],
   [
     ['allow till@shop db'],

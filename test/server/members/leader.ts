@@ -71,6 +71,7 @@ export class Leader extends Stored {
       nodeId: 'id-east-1',
       role: { isPrimary: true },
       consensus: consensus as unknown as MembersCaller['consensus'],
+      intentionsDefault: 'deny',
       lan: () => this.lan,
       gossipKeys: () => [Buffer.from('gossip')],
       others: () => [],
