@@ -235,6 +235,7 @@ const TABLE = {
     paths: `sites/ federation/sites/ server/sites/ simulation/sites/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
     names: `site federation-sites untrusted-sites lying-site fleet`,
     sample: 'simulation/sites/sites.',
+    also: 'simulation/everything/pairs.test.ts',
   },
   shares: {
     paths: `server/shares/ model/kv/key-share simulation/shares/`,

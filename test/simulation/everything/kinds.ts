@@ -98,6 +98,7 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   restoreTwice: NO_KEEPER,
   restoreWithoutKeeperServer: NO_KEEPER,
   rotate: outside((place) => ['federation rotate', '-yes', '-tokens', place]),
+  secondHub: { hub: NO_FLEET, spoke: NO_FLEET, peer: NO_FLEET },
   setAddress: {
     spoke: NO_ADDRESS,
     site: NO_ADDRESS,
@@ -109,6 +110,7 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
       line: (place) => ['kv share', 'refused/', place],
     },
   },
+  suspend: { hub: NO_FLEET, spoke: NO_FLEET, peer: NO_FLEET },
   theft: { hub: NO_SITE, spoke: NO_SITE, peer: NO_SITE },
   undo: {},
 };

@@ -11,7 +11,8 @@ import { bundleWorker, Player } from './simulated/player.ts';
 let player: Player;
 
 beforeAll(async () => {
-  const bundle = await bundleWorker(undefined);
+  // `npm run sim:mutants` names its bug in this variable.
+  const bundle = await bundleWorker(process.env['MOBIUS_BUG']);
   player = new Player(bundle);
   return () => {
     player.close();
@@ -24,7 +25,15 @@ const cases = seeds([1], others).map(
   (seed) => [seed, PAIRS.at((seed - 1) % PAIRS.length) as Pair] as const,
 );
 
-test.each(cases)('seed %i: %s', { timeout: 900_000 }, async (seed, pair) => {
+async function expectToPass(seed: number, pair: Pair): Promise<void> {
   const { violation, story } = await player.play({ seed, pair, withLogs: false });
   if (violation !== undefined) expect.fail([...story, '', violation].join('\n'));
-});
+}
+
+test.each(cases)('seed %i: %s', { timeout: 900_000 }, expectToPass);
+
+// Few ordinary seeds draw these, so they are played for every commit.
+test.each<[number, Pair]>([
+  [1, 'secondHub site'],
+  [2, 'suspend site'],
+])('seed %i of the fleets: %s', { timeout: 900_000 }, expectToPass);

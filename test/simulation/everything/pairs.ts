@@ -21,7 +21,7 @@ type Kind = Datacenter['kind'];
 export type Pair = 'refusals' | `${OperationName} ${Kind}`;
 
 /** The seed of a pair is its position, so pairs that are added go to the end. */
-const LAST: readonly Pair[] = ['applyFile site'];
+const LAST: readonly Pair[] = ['applyFile site', 'secondHub site', 'suspend site'];
 
 export const PAIRS: readonly Pair[] = [
   'refusals',

@@ -36,6 +36,14 @@ export interface Route {
   to: Node;
   /** A route is `closing` from the command that denies it until the federation has healed. */
   state: 'works' | 'changing' | 'closing' | 'denied';
+  /** The fleet's file of its hub allows it, so no command may change its intention. */
+  readonly isOfFile?: boolean;
+}
+
+/** What the fleet's file of a hub says. */
+export interface Fleet {
+  readonly grants: { readonly site: string; readonly caller: string; readonly service: string }[];
+  suspended: readonly string[];
 }
 
 /** What a command has reported, and what must therefore hold whenever the status is green. */
@@ -82,6 +90,8 @@ export class Scene {
   routes: readonly Route[] = [];
   /** The status shows their denied calls for five more minutes. */
   readonly endedRoutes: Route[] = [];
+  /** By the hub. */
+  readonly fleets = new Map<Datacenter, Fleet>();
   /** A later operation withdraws a claim by its key. */
   readonly claims = new Map<string, Claim>();
   readonly writes: Write[] = [];

@@ -6,9 +6,9 @@
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { type Scene, Violation } from '../scene.ts';
 import { NOTICE_MS, wrongCall } from './calls.ts';
+import { checkAfterRemedy, checkHealed } from './declarations.ts';
 import { followRemedy } from './remedies.ts';
 import { problemsNow, type Shown, textOfProblems } from './status.ts';
-import { checkWrites } from './writes.ts';
 
 const HEALING_MS = 4 * MINUTE_MS;
 const LOOK_MS = 7 * SECOND_MS;
@@ -36,7 +36,7 @@ export async function untilHealed(scene: Scene): Promise<void> {
     await stage.pause(LOOK_MS);
   }
   for (const route of scene.routes) if (route.state === 'closing') route.state = 'denied';
-  for (const datacenter of scene.datacenters) await checkWrites(scene, datacenter);
+  await checkHealed(scene);
   scene.isAsHealed = true;
   scene.say('All is well.');
 }
@@ -59,6 +59,6 @@ async function followOldest(scene: Scene, problems: readonly Shown[], since: Map
     const sinceMs = since.get(problem.Key) ?? nowMs;
     const isDue = nowMs - sinceMs >= REMEDY_AFTER_MS;
     since.set(problem.Key, isDue ? nowMs : sinceMs);
-    if (isDue && (await followRemedy(scene, problem))) return;
+    if (isDue && (await followRemedy(scene, problem))) return checkAfterRemedy(scene);
   }
 }

@@ -2,10 +2,12 @@
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
 import { answerOf, ask } from '../operator.ts';
-import { type Datacenter, type Scene, Violation, type Write } from '../scene.ts';
+import { type Datacenter, type Scene, serversOf, Violation, type Write } from '../scene.ts';
+import type { Answer } from '../stage.ts';
 
 const PAUSE_MS = SECOND_MS;
 const PREFIX = 'written/';
+const KEYS_PATH = `/v1/kv/${PREFIX}?keys&consistent`;
 
 /** Writes new keys through any node, to its own datacenter or to another one. */
 export async function keepWriting(scene: Scene): Promise<never> {
@@ -29,14 +31,32 @@ export async function keepWriting(scene: Scene): Promise<never> {
 }
 
 export async function checkWrites(scene: Scene, datacenter: Datacenter): Promise<void> {
+  const owed = listOwed(scene, datacenter);
+  requireAll(datacenter, owed, await answerOf(scene, datacenter, { path: KEYS_PATH }));
+}
+
+/** The same with a single try, which proves nothing if it fails. */
+export async function checkWritesIfReadable(scene: Scene, datacenter: Datacenter): Promise<void> {
+  const owed = listOwed(scene, datacenter);
+  const node = serversOf(datacenter).find(({ isReady }) => isReady);
+  const answer = node && (await ask(node, 'GET', KEYS_PATH));
+  if (answer && [200, 404].includes(answer.status)) requireAll(datacenter, owed, answer);
+}
+
+function listOwed(scene: Scene, datacenter: Datacenter): readonly Write[] {
   const isExcused = ({ beganMs, acknowledgedMs }: Write): boolean =>
     scene.losses.some(
       (loss) =>
         loss.datacenter === datacenter && acknowledgedMs >= loss.fromMs && beganMs <= loss.untilMs,
     );
-  const owed = scene.writes.filter((write) => write.datacenter === datacenter && !isExcused(write));
-  const path = `/v1/kv/${PREFIX}?keys&consistent`;
-  const { status, text } = await answerOf(scene, datacenter, { path });
+  return scene.writes.filter((write) => write.datacenter === datacenter && !isExcused(write));
+}
+
+function requireAll(
+  datacenter: Datacenter,
+  owed: readonly Write[],
+  { status, text }: Answer,
+): void {
   const present = new Set<string>(status === 200 ? JSON.parse(text) : []);
   const lost = owed
     .filter(({ key }) => !present.has(key))

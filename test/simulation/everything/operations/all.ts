@@ -22,8 +22,10 @@ import { restoreFromDirectory } from './restore-from-directory.ts';
 import { restoreTwice } from './restore-twice.ts';
 import { restoreWithoutKeeperServer } from './restore-without-keeper-server.ts';
 import { rotate } from './rotate.ts';
+import { secondHub } from './second-hub.ts';
 import { setAddress } from './set-address.ts';
 import { share } from './share.ts';
+import { suspend } from './suspend.ts';
 import { theft } from './theft.ts';
 import { undo } from './undo.ts';
 
@@ -50,8 +52,10 @@ const BY_NAME = {
   restart,
   restore,
   rotate,
+  secondHub,
   setAddress,
   share,
+  suspend,
   theft,
   undo,
 } satisfies Record<string, Operation>;

@@ -1,12 +1,13 @@
 /** A site follows a fleet's file, which opens a port there, suspends the site, and withdraws the port. */
 
+import { applyFleet, type Blocks, isInFile } from '../fleets.ts';
 import type { Operation } from '../operation.ts';
 import { ask, insist } from '../operator.ts';
 import { type Route, serversOf } from '../scene.ts';
 import { exposeEnd, reachEnd } from './expose.ts';
 
 export const applyFile: Operation = (scene, places) => {
-  const site = scene.pick(places.all);
+  const site = scene.pick(places.all.filter((one) => !isInFile(scene, one)));
   const hub = site?.partner;
   const from = site && scene.pick(serversOf(site));
   const to = hub && scene.pick(serversOf(hub));
@@ -21,20 +22,16 @@ export const applyFile: Operation = (scene, places) => {
     state: 'changing',
   };
   const { caller, service, port } = route;
-  const write = ({ host }: typeof from, name: string, content: object) =>
-    scene.until(`Writing ${name}`, () =>
-      host.files
-        .write(`${host.home}/${name}`, JSON.stringify(content))
+  const configure = async (blocks: object) => {
+    const settings = JSON.stringify({ ...scene.stage.settings, ...blocks });
+    await scene.until('Writing settings.json', () =>
+      from.host.files
+        .write(`${from.host.home}/settings.json`, settings)
         .then(() => undefined, String),
     );
-  const configure = async (blocks: object) => {
-    await write(from, 'settings.json', { ...scene.stage.settings, ...blocks });
     await insist(scene, from, ['reload']);
   };
-  const apply = async (blocks: object) => {
-    await write(to, 'fleet.json', { hub: hub.name, ...blocks });
-    await insist(scene, to, ['apply', '-yes', `${to.host.home}/fleet.json`]);
-  };
+  const apply = (blocks: Blocks) => applyFleet(scene, hub, blocks);
   const awaitAnswer = (wanted: string) =>
     scene.until(`The call of ${caller} as the file says`, async () => {
       const answer = await from.host.call(port);

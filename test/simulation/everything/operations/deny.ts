@@ -7,7 +7,9 @@ import { isForeign } from './expose.ts';
 
 export const deny: Operation = (scene, places) => {
   const route = scene.pick(
-    scene.routes.filter((one) => one.state === 'works' && places.all.includes(one.from.datacenter)),
+    scene.routes.filter(
+      (one) => one.state === 'works' && !one.isOfFile && places.all.includes(one.from.datacenter),
+    ),
   );
   if (route === undefined) return undefined;
   const { service, from, to } = route;

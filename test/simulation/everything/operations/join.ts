@@ -6,7 +6,7 @@ import { answerOf, ask, inviting, nodeAt, setUp } from '../operator.ts';
 import { type Datacenter, type Scene, serversOf } from '../scene.ts';
 
 /** Each node costs time. */
-const NODES_MAX = 9;
+export const NODES_MAX = 9;
 const NAMES = { hub: 'west', spoke: 'shop', site: 'kiosk' } as const;
 
 export const joinDatacenter: Operation = (scene, { kind }) => {

@@ -1,0 +1,59 @@
+/** The operator keeps one fleet's file for each hub. It stays in force through all later operations. */
+
+import type { Node } from './node.ts';
+import { insist, nodeAt } from './operator.ts';
+import { type Datacenter, type Fleet, type Scene, Violation } from './scene.ts';
+
+const BY_HAND = /would undo a change by hand/;
+
+/** Further blocks of a file, for one run. */
+export interface Blocks {
+  readonly group?: object;
+  readonly service?: object;
+}
+
+export function fleetOf(scene: Scene, hub: Datacenter): Fleet {
+  const fleet = scene.fleets.get(hub) ?? { grants: [], suspended: [] };
+  scene.fleets.set(hub, fleet);
+  return fleet;
+}
+
+export function isInFile({ fleets }: Scene, { name, partner }: Datacenter): boolean {
+  return partner !== undefined && !!fleets.get(partner)?.grants.some(({ site }) => site === name);
+}
+
+/** All files allow `reports`, and each has a caller of the federation that only it allows. */
+function textOfFile(hub: Datacenter, { grants, suspended }: Fleet, more: Blocks): string {
+  const sites = [...new Set(grants.map(({ site }) => site))];
+  const services = grants.map(({ service }) => {
+    const own = grants.filter((one) => one.service === service);
+    const ofSites = own.map(({ caller, site }) => `${caller}@${site}`);
+    return [service, { allow: [...ofSites, 'reports', `audit-${hub.name}`] }] as const;
+  });
+  return JSON.stringify({
+    hub: hub.name,
+    group: { ...(sites.length > 0 && { outlets: { sites, suspended } }), ...more.group },
+    service: { ...Object.fromEntries(services), ...more.service },
+  });
+}
+
+/** Puts the file of the node's datacenter on its host, and resolves with the path. */
+export async function writeFile(scene: Scene, { host, datacenter }: Node, more: Blocks = {}) {
+  const path = `${host.home}/fleet.json`;
+  await host.files.write(path, textOfFile(datacenter, fleetOf(scene, datacenter), more));
+  return path;
+}
+
+/** The operator changes nothing by hand that a file owns, so `apply` must never say so. */
+export async function applyFleet(scene: Scene, hub: Datacenter, more: Blocks = {}): Promise<void> {
+  const node = nodeAt(scene, hub);
+  let path = '';
+  await scene.until(`Writing the file of ${hub.name}`, () =>
+    writeFile(scene, node, more).then((written) => {
+      path = written;
+      return undefined;
+    }, String),
+  );
+  const { exit, stdout } = await insist(scene, node, ['apply', '-yes', path], BY_HAND);
+  if (exit !== 0) throw new Violation(`The file of ${hub.name} is refused:\n${stdout}`);
+}
