@@ -141,6 +141,14 @@ describe('a change', () => {
     expect(processes.filter((test) => !ofSubject.has(test))).toEqual([]);
   });
 
+  it.each([
+    ['docs/operate/fleet.md', ['test/interop/running/fleet.test.ts']],
+    ['docs/operate/rotate.md', ['test/interop/running/manual.test.ts']],
+    ['docs/internals/glossary.md', []],
+  ])('of the page %s chooses only the tests that read it', (page, readers) => {
+    expect([...chooseForChange([page], TESTS).tests.keys()]).toEqual(readers);
+  });
+
   it('of a new file without a subject is refused with the remedy', () => {
     const isThere = () => true;
     expect(() => chooseForChange(['src/new/file.ts'], TESTS, isThere)).toThrow(

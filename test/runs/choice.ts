@@ -86,16 +86,32 @@ export function chooseForSubjects(
 
 const isHelper = (file: string): boolean => /^test\/.*\.ts$/.test(file) && !isTest(file);
 
+const isPage = (file: string): boolean => file === 'README.md' || /^docs\/.*\.md$/.test(file);
+
+/** The tests that read one of these pages. They name it by its path from `docs`, or from the top. */
+function listReaders(pages: readonly string[]): readonly Reasoned[] {
+  if (pages.length === 0) return [];
+  const tests = sourcesIn('test').filter(({ path }) => isTest(path));
+  return pages.flatMap((page) => {
+    const names = [`'${page.replace(/^docs\//, '')}'`, `'${page}'`, `../${page}'`];
+    return tests
+      .filter(({ text }) => names.some((name) => text.includes(name)))
+      .map(({ path }): Reasoned => [path, `they read ${page}`]);
+  });
+}
+
 /**
- * A changed test is run itself, and a changed helper runs its users. Any other file runs the tests of
- * its subject. Short tests are not chosen, since all of them run for each change.
+ * A changed test is run itself, a changed helper runs its users, and a page of the manual the tests that
+ * read it. Any other file runs the tests of its subject. Short tests are not chosen, since all of them run for each change.
  */
 export function chooseForChange(
   changed: readonly string[],
   tests: readonly string[],
   isThere = (file: string): boolean => existsSync(ROOT + file),
 ): Choice {
-  const sources = changed.filter((file) => !isTest(file) && !isHelper(file));
+  const sources = changed.filter((file) => !isTest(file) && !isHelper(file) && !isPage(file));
+  const readers = listReaders(changed.filter(isPage));
+  const isOwn = (test: string) => changed.includes(test) || readers.some(([one]) => one === test);
   const subjects = [...new Set(sources.flatMap((file) => subjectOfChanged(file, isThere)))];
   const helpers = changed.filter(isHelper);
   const users = usersIn(helpers.length > 0 ? sourcesIn('test') : []);
@@ -107,6 +123,7 @@ export function chooseForChange(
     ...tests
       .filter((test) => changed.includes(test))
       .map((test): Reasoned => [test, 'they have changed']),
+    ...readers,
     ...subjects.flatMap((name) => testsOf(name, tests)),
     ...uses.filter(([user]) => isTest(user)),
     ...subjects.flatMap((name) => samplesFor(name, tests)),
@@ -115,7 +132,7 @@ export function chooseForChange(
   return choice(
     candidates.filter(([test]) => kindOf(test) !== 'short'),
     subjects.some(playsRaft) || uses.some(([user]) => user === RAFT_SIMULATION),
-    (test) => kindOf(test) === 'drill' || (isBeforeRelease(test) && !changed.includes(test)),
+    (test) => kindOf(test) === 'drill' || (isBeforeRelease(test) && !isOwn(test)),
   );
 }
 
