@@ -259,7 +259,7 @@ const TABLE = {
   },
   project: {
     paths: `
-      .ci/ .gitignore CONTRIBUTING.md LICENSE biome.json tsconfig.json vitest.config.ts
+      .ci/ .github .gitignore CONTRIBUTING.md LICENSE biome.json tsconfig.json vitest.config.ts
       docs/internals/ docs/reference/ docs/concepts/ bench/ house/ mutation/ runs/ support/
       long-files. places. subjects. on-shipped-node. simulation/mutants interop/peers/`,
   },
