@@ -105,6 +105,8 @@ export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeReques
   const shared = `${name} keeps the keys that it has got, and a new site of that name would get them too: ${prefixes.map(({ prefix }) => prefix).join(', ')}. If one of them holds a password or the like, change that. "mobius kv unshare" ends a share.`;
   // Only the hub has its exports and shares, and the plan must not depend on its answer.
   const atHub = `${name} keeps the keys that it has got: if one holds a password or the like, change that. Its shares, exports and intentions stay, and would apply to a new site of that name. In ${hub}, "mobius kv shares", "mobius services exported-services" and "mobius intention list" show them.`;
+  const promote = inSentence(mobius('federation promote', {}, hub));
+  const noReturn = `A new invitation would give ${name} the hub ${deps.datacenter}, which is the primary now, and not ${hub}. To bring it back to ${hub}, as with a new computer, you must first run ${promote}.`;
   const plan = ChangePlan.of({
     ...{ Primary: deps.datacenter, RunsIn: deps.datacenter, IsSite: true },
     Steps: [
@@ -112,9 +114,12 @@ export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeReques
       `${hub} forgets the services and the certificate authority of ${name}.`,
       `${hub} keeps the backups that it has of ${name}. To bring the site back with its data and new secrets, invite it again, and give "mobius start" both -join and -restore.`,
     ],
-    Warnings: [exported.length > 0 && stays, prefixes.length > 0 && shared, !isHub && atHub].filter(
-      (one) => one !== false,
-    ),
+    Warnings: [
+      exported.length > 0 && stays,
+      prefixes.length > 0 && shared,
+      !isHub && atHub,
+      !isHub && noReturn,
+    ].filter((one) => one !== false),
   });
   if (Plan) return plan;
   await deps.changeSecrets('set-site', { name, hub, key, removed: true });

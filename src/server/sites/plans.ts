@@ -35,5 +35,6 @@ export function stayingSitesWarnings(reader: StoreReader, hub: string, to: strin
   if (names === undefined) return [];
   return [
     `${hub} stays the hub of these untrusted sites, which reach no service of ${to} and have no link while ${hub} is down: ${names}. They move to ${to} only if ${hub} is removed.`,
+    `New sites get ${to} as their hub. So no site of ${hub} can be added, or get a new computer, until ${hub} is the primary again.`,
   ];
 }

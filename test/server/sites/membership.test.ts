@@ -168,6 +168,9 @@ describe('the removal of a site', () => {
     const primary = hubOfSites().exports({ web: 'far' }).shares(share('p/', '*'));
     expect((await removing(primary, { Name: 'far' })).plan.Warnings).toEqual([
       'far keeps the keys that it has got: if one holds a password or the like, change that. Its shares, exports and intentions stay, and would apply to a new site of that name. In west, "mobius kv shares", "mobius services exported-services" and "mobius intention list" show them.',
+      expect.stringMatching(
+        /would give far the hub hub.*first run "mobius federation promote west"/,
+      ),
     ]);
   });
 
