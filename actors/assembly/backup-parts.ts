@@ -61,6 +61,7 @@ export function backupParts(
     ...{ ...deps, inviting, status },
     isServerOf: (facts: TlsHandshake, name: string) => tls.isServerOf(facts, name),
     barrier: () => consensus.barrier(),
+    hasConfigFile: () => status.server().ConfigFiles.length > 0,
     untilReadable: () => readable(port, { AllowStale: true, RequireConsistent: false }),
   };
   const methods = [...backupEndpoints(served), restoreEndpoint(served)];

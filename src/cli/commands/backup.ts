@@ -249,13 +249,17 @@ async function dropKeeper(session: Session, keeper: string): Promise<Change> {
 }
 
 async function showRestore({ api, flags, terminal }: Session, keeper: string): Promise<void> {
-  const { Datacenter, RestoreFrom, Signer, DialsOut } = await backupStatus(api);
+  const { Datacenter, RestoreFrom, Signer, DialsOut, HasConfigFile } = await backupStatus(api);
+  const keepFile = HasConfigFile
+    ? `No backup contains the -config-file of ${Datacenter}, and its ports and settings return only with that file. Keep a copy with the recovery key.\n`
+    : '';
   const from = RestoreFrom.find((one) => one.startsWith(`${keeper}@`));
   if (from === undefined) {
     const fetch = printable(commandLine(mobius('backup fetch', {}, Datacenter)));
     terminal.out(
       `${keeper} has no open port, so a restore cannot fetch the copies by itself. If ${Datacenter} is lost, run this in ${keeper} and give its file to "mobius start -restore": ${fetch}\n` +
-        'That command needs a token with all rights, so keep a copy of management.token with the recovery key.\n',
+        'That command needs a token with all rights, so keep a copy of management.token with the recovery key.\n' +
+        keepFile,
     );
     return;
   }
@@ -264,11 +268,12 @@ async function showRestore({ api, flags, terminal }: Session, keeper: string): P
     datacenter: Datacenter,
     'recovery-key': flags.string('recovery-key'),
     signer: Signer,
+    'config-file': HasConfigFile && blank('FILE'),
     address: blank('IP'),
     ...(DialsOut ? { 'dial-out': true } : { 'wan-address': blank('HOST:8443') }),
   });
   terminal.out(
-    `If ${Datacenter} is lost, run beside the key: ${printable(commandLine(restore))}\n`,
+    `If ${Datacenter} is lost, run beside the key: ${printable(commandLine(restore))}\n${keepFile}`,
   );
 }
 

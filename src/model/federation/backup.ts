@@ -14,7 +14,7 @@ import {
   u64,
 } from '../../wire/msgpack/schema.ts';
 import { WriteRequest } from '../blocks.ts';
-import { field, record } from '../record.ts';
+import { field, optional, record } from '../record.ts';
 
 const NEVER_NULL = { neverNull: 'always' } as const;
 
@@ -68,6 +68,8 @@ export const BackupStatus = record('BackupStatus', {
   RestoreFrom: field(list(str), NEVER_NULL),
   /** Whether the datacenter's gateways only dial out, so that a restore needs `-dial-out`. */
   DialsOut: bool,
+  /** Set if the answering server has a `-config-file`, which no backup contains. */
+  HasConfigFile: optional(bool),
   /** The fingerprint of the key that signs its backups; empty before the first. */
   Signer: str,
   /** The number of recovery keys for which the servers have a proof key. */

@@ -71,6 +71,8 @@ export interface BackupEndpointDeps extends BackupDeps {
   readonly isServerOf: (tls: TlsHandshake, datacenter: string) => boolean;
   /** Resolves when this server leads and its store is current. */
   readonly barrier: () => Promise<void>;
+  /** Whether this server of `start` was given a `-config-file`. */
+  readonly hasConfigFile?: () => boolean;
 }
 
 export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod[] {
@@ -108,7 +110,12 @@ function servedIn(reader: StoreReader): number {
   return result === null || result instanceof Error ? 0 : result.served;
 }
 
-function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
+function statusOf({
+  store,
+  settings,
+  datacenter,
+  hasConfigFile,
+}: BackupEndpointDeps): BackupStatus {
   const view = store.view();
   const orders = ordersIn(view);
   const gatewaysOf = (name: string) => federationState(view, name).result?.MeshGateways ?? [];
@@ -122,6 +129,7 @@ function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
     Served: servedIn(view),
     Stores: settings.enabled ? storeStatuses(view, settings) : [],
     DialsOut: gatewaysOf(datacenter).some(({ Service }) => dialsOut(Service)),
+    HasConfigFile: hasConfigFile?.() === true,
     Signer: signerIn(view),
     ProofKeys: proofKeysIn(view, recipientsOf(settings, orders)).length,
     RestoreFrom: orders.keepers.flatMap(

@@ -287,7 +287,7 @@ export interface Schemas {
   AutopilotConfiguration: Readonly<{ CleanupDeadServers: boolean; LastContactThreshold: string; MaxTrailingLogs: number; MinQuorum: number; ServerStabilizationTime: string; RedundancyZoneTag: string; DisableUpgradeMigration: boolean; UpgradeVersionTag: string; CreateIndex: number; ModifyIndex: number }>;
   AutopilotConfigurationInput: Readonly<{ CleanupDeadServers?: boolean | null; LastContactThreshold?: string | number | null; MaxTrailingLogs?: number | null; MinQuorum?: number | null; ServerStabilizationTime?: string | number | null; RedundancyZoneTag?: string | null; DisableUpgradeMigration?: boolean | null; UpgradeVersionTag?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   BackupElsewhere: Readonly<{ Store: string; Time: string }>;
-  BackupStatus: Readonly<{ Datacenter: string; Enabled: boolean; RecoveryKeys: number; Ordered: number; Served: number; Stores: readonly (Schemas['StoreStatus'])[]; RestoreFrom: readonly (string)[]; DialsOut: boolean; Signer: string; ProofKeys: number }>;
+  BackupStatus: Readonly<{ Datacenter: string; Enabled: boolean; RecoveryKeys: number; Ordered: number; Served: number; Stores: readonly (Schemas['StoreStatus'])[]; RestoreFrom: readonly (string)[]; DialsOut: boolean; HasConfigFile?: boolean; Signer: string; ProofKeys: number }>;
   Barred: Readonly<{ Removed: readonly (string)[] | null; Expelled: readonly (Schemas['BarredKey'])[] | null }>;
   BarredKey: Readonly<{ Datacenter: string; Key: string; PublicKey: string; Authorities: readonly (string)[] | null; Servers: readonly (string)[] | null }>;
   BootstrapRequestInput: Readonly<{ BootstrapSecret?: string | null }>;

@@ -47,7 +47,7 @@ describe('the status', () => {
   test('of a datacenter without backups has no store', async () => {
     expect(await statusOf(east(['a'], { settings: { enabled: false } }))).toEqual({
       ...{ Datacenter: 'east', Enabled: false, RecoveryKeys: 0, Ordered: 0, Served: 0, Stores: [] },
-      ...{ DialsOut: false, Signer: '', ProofKeys: 0, RestoreFrom: [] },
+      ...{ DialsOut: false, HasConfigFile: false, Signer: '', ProofKeys: 0, RestoreFrom: [] },
     });
   });
 
@@ -71,7 +71,11 @@ describe('the status', () => {
     const stores = ['local', 'datacenter:west', 'datacenter:north'];
     expect(await statusOf(scene)).toEqual({
       ...{ Datacenter: 'east', Enabled: true, RecoveryKeys: 2, Ordered: 3, Served: 2 },
-      ...{ Stores: stores.map((Store) => StoreStatus.of({ Store })), DialsOut: true },
+      ...{
+        Stores: stores.map((Store) => StoreStatus.of({ Store })),
+        DialsOut: true,
+        HasConfigFile: false,
+      },
       ...{ Signer: signer, ProofKeys: 0, RestoreFrom: ['west@127.0.0.1:1', 'west@127.0.0.1:3'] },
     });
   });

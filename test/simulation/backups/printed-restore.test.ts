@@ -60,12 +60,17 @@ test('the printed restore keeps the ports of a lost host on a spare of another n
   const printed = await succeed(hub, `backup to -datacenter=shop -recovery-key=${KEY} hub`);
   const flags = /mobius start (-restore=.*)/.exec(printed)?.[1] ?? expect.fail(printed);
   expect(flags).not.toContain('-node');
+  expect(flags).toContain(' -config-file=FILE');
+  expect(printed).toContain('No backup contains the -config-file of shop');
 
   shop.cutPower();
   await until('the loss of the link', async () =>
     (await succeed(hub, 'federation sites')).includes('offline'),
   );
   await settle(spare.files.write(KEY, await read(hub, KEY)));
-  await start(spare, flags.replace('=IP', `=${spare.address}`));
+  await start(
+    spare,
+    flags.replace('=IP', `=${spare.address}`).replace('=FILE', '=/home/quiet.json'),
+  );
   await untilTillCalls(spare);
 });
