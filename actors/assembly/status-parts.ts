@@ -1,7 +1,7 @@
 /** The views of a server that its status, checks and metrics are read from. */
 
 import { isDiagnosisToken } from '../../src/acl/diagnosis.ts';
-import { joinHostPort } from '../../src/base/text/host-port.ts';
+import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { ChangeLog } from '../../src/federation/changes/log.ts';
 import { hasGateway } from '../../src/federation/joining/node-folder.ts';
@@ -11,6 +11,7 @@ import { RecentRefusals } from '../../src/federation/overview/refusals.ts';
 import { RepeatedFetches } from '../../src/federation/overview/repeated-fetches.ts';
 import { diskRetrial } from '../../src/federation/status/disk.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
+import { isLeftOut } from '../../src/federation/status/left-out.ts';
 import { type ProbedServer, probeServer } from '../../src/federation/status/server-probe.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { serverOfMember, type TaggedServer } from '../../src/model/cluster/consul-tags.ts';
@@ -18,7 +19,7 @@ import { type MembersView, serverMembers } from '../../src/model/cluster/member.
 import { RpcError } from '../../src/rpc/method.ts';
 import { sharedKeyCopies } from '../../src/server/shares/view.ts';
 import { nodeById } from '../../src/state/store/index.ts';
-import { isVoter, votersOf } from '../../src/wire/raft/servers.ts';
+import { isVoter, type RaftServer, votersOf } from '../../src/wire/raft/servers.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import { storeFault } from './quota-parts.ts';
@@ -43,18 +44,30 @@ function serversIn(view: MembersView | undefined): readonly TaggedServer[] {
 
 type RaftParts = Pick<ConsensusParts, 'store' | 'consensus'>;
 
-export function listVoters(
-  { views }: Foundation,
-  { store, consensus }: RaftParts,
-): readonly ProbedServer[] {
-  return votersOf(consensus.view().configuration).map(({ id, address }) => {
-    const inGossip = serversIn(views.lan).find((server) => server.id === id);
-    return {
-      node: inGossip?.shortName ?? nodeById(store.view(), id)?.Node ?? address,
-      id,
-      address,
-    };
-  });
+/**
+ * The name of a server of the raft group. After a power cut, the store is that of the last snapshot until
+ * a leader is elected, and may lack the server. Then only the file of the gossip pool has its name.
+ */
+function findServerName({ views }: Foundation, { store }: RaftParts, { id, address }: RaftServer) {
+  const inGossip = serversIn(views.lan).find((server) => server.id === id);
+  return inGossip?.shortName ?? nodeById(store.view(), id)?.Node ?? recallName(views.lan, address);
+}
+
+/** The name of the one missing member that was at this host before the restart. */
+function recallName(lan: MembersView | undefined, address: string): string | undefined {
+  const { host } = splitHostPort(address);
+  const names = [...(lan?.beforeRestart ?? [])].flatMap(([name, at]) =>
+    splitHostPort(at).host === host && !lan?.members.has(name) ? name : [],
+  );
+  return names.length === 1 ? names[0] : undefined;
+}
+
+export function listVoters(base: Foundation, raft: RaftParts): readonly ProbedServer[] {
+  return votersOf(raft.consensus.view().configuration).map((server) => ({
+    node: findServerName(base, raft, server) ?? server.address,
+    id: server.id,
+    address: server.address,
+  }));
 }
 
 /** By how much the clocks of the other voters are ahead. One that does not say is left out. */
@@ -124,6 +137,19 @@ export function statusSources(
     tls: () => tls.configured(),
     servers: (name) => serversIn(views[name]).filter(({ status }) => status !== 'left'),
     voters: () => listVoters(base, { store, consensus }),
+    isLeftOut: (name) =>
+      isLeftOut(
+        {
+          reader: store.view(),
+          lan: views.lan,
+          group: consensus
+            .view()
+            .configuration.servers.map((one) => findServerName(base, { store, consensus }, one)),
+          keepsFailedServers: managed !== undefined && router.view().leading,
+          startedMs: world.clock.now() - (world.clock.monotonic() - startedMs),
+        },
+        name,
+      ),
     probe: (server, limitMs) =>
       probeServer({ ...clusterWorld, tls, datacenter, pool }, server, limitMs),
     isExpelled: () => views.isExpelled,

@@ -109,7 +109,10 @@ export function createPoolActor(deps: PoolDeps): typeof poolMachine {
       deliverReplies: (_, params) => {
         for (const order of params.replies) deliverReply(order);
       },
-      publishMembers: (_, params) => deps.outputs.publish(params.view),
+      publishMembers: ({ context }, { view }) => {
+        const { alive } = context.input.snapshot;
+        deps.outputs.publish(alive.size === 0 ? view : { beforeRestart: alive, ...view });
+      },
       publishCoordinates: (_, params) => deps.outputs.publishCoordinates(params.view),
       deliverEvents: (_, params) => deps.outputs.deliverEvents(params.events),
       deliverQueries: (_, params) => deps.outputs.deliverQueries(params.queries),

@@ -138,10 +138,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.peer }} has no healthy instance of {{ $labels.service }} for {{ $labels.dc }}'
-      # Fires although nobody is calling. `calls.unchecked` means only that another datacenter has not answered.
+      # Fires although nobody is calling. `calls.unchecked` means only that another datacenter has not answered,
+      # and `calls.suspended` is what the fleet's file orders.
       - alert: CallBlocked
         expr: |
-          max without (problem) (consul_service_call_ready{problem!="calls.unchecked"}) == 0
+          max without (problem) (consul_service_call_ready{problem!~"calls.(unchecked|suspended)"}) == 0
           or ignoring (alertname, severity) mobius:alerts:held_for_leader{alertname="CallBlocked"}
         for: 2m
         labels: { severity: warning }

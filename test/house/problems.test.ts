@@ -1,14 +1,17 @@
 /**
  * Goal: each kind of problem is produced by a test, and where its remedy is a command that changes
  * something, a test runs that command. `support/problem-tests/table.ts` names these tests or gives a
- * reason, and `check.ts` beside it fails a test that does not do what the table says.
+ * reason, and `check.ts` beside it fails a test that does not do what the table says. No remedy undoes
+ * what an operator has decided.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { mobius, type ShellCommand } from '../../src/base/shell/command.ts';
+import { remedyText } from '../../src/base/shell/remedy.ts';
+import type { Decisions } from '../../src/federation/problems/decisions.ts';
 import type { AnyDeclaration, Fields } from '../../src/federation/problems/declaration.ts';
-import { worded } from '../../src/federation/problems/found.ts';
+import { heed, worded } from '../../src/federation/problems/found.ts';
 import { PROBLEMS } from '../../src/federation/problems/table.ts';
 import {
   CURED_IN,
@@ -81,4 +84,43 @@ it('each remedy that changes something has a test that runs it, or a reason', ()
   const changing = [...PROBLEMS].filter(([kind, declared]) => hasChangingCommand(kind, declared));
   expect(kindsIn(CURED_IN, NOT_CURED)).toEqual(changing.map(([kind]) => kind).sort());
   expect(Object.keys(CURED_IN).filter((file) => !existsSync(`test/${file}`))).toEqual([]);
+});
+
+const NOTHING_DECIDED: Decisions = {
+  suspends: () => false,
+  hasRemoved: () => false,
+  leavesOut: () => false,
+  hasRulesInFile: () => false,
+  hasSiteInFile: () => false,
+  findPortOwner: () => 'command',
+};
+
+const IN_FILE = { hasRulesInFile: () => true, hasSiteInFile: () => true };
+
+/** Each decision, the kinds that it can concern by a field, and the advice that would undo it. */
+const UNDOING: readonly (readonly [string, Partial<Decisions>, string, RegExp])[] = [
+  ['a file owns the rules', IN_FILE, 'service', /expose -allow|intention (create|delete)/],
+  ['a file owns the exports', IN_FILE, 'peer', /exported-services/],
+  ['a fleet owns the port', { findPortOwner: () => 'fleet-file' }, 'source', /reach -remove/],
+  ['a host owns the port', { findPortOwner: () => 'host-file' }, 'source', /reach -remove/],
+  ['a site is suspended', { suspends: () => true }, 'source', /expose -allow|intention create.*@/],
+  ['a server is left out', { leavesOut: () => true }, 'node', /(off|not), start it|Start it again/],
+];
+
+/** Only a client agent is ever stopped in this sense. */
+const NEVER_OF_SERVERS = ['node.stopped'];
+
+it.each(UNDOING)('no remedy undoes it if %s', (_, decisions, field, undoes) => {
+  const listUndoing = (decided: Decisions) =>
+    [...PROBLEMS].flatMap(([id, declared]) => {
+      if (!(field in declared.fields) || NEVER_OF_SERVERS.includes(id)) return [];
+      const found = variantsOf(declared).filter((fields) => fields[field]?.length);
+      const remedies = found.map((fields) => {
+        const { remedy } = heed({ id, fields }, decided) ?? worded(id, declared, fields);
+        return remedyText(remedy);
+      });
+      return remedies.some((text) => undoes.test(text)) ? id : [];
+    });
+  expect(listUndoing(NOTHING_DECIDED)).not.toEqual([]);
+  expect(listUndoing({ ...NOTHING_DECIDED, ...decisions })).toEqual([]);
 });

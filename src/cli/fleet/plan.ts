@@ -16,6 +16,7 @@ import {
   parseInventory,
   portListKey,
 } from '../../model/fleet/keys.ts';
+import { listSuspended, withSuspended } from '../../model/fleet/suspensions.ts';
 import {
   type Access,
   type AccessEffect,
@@ -228,7 +229,10 @@ function buildInventories(
     ),
     FormerReplicas: listFormer(),
   };
-  return { pending, final };
+  return {
+    pending: withSuspended(pending, [...listSuspended(previous), ...fleet.suspended]),
+    final: withSuspended(final, fleet.suspended),
+  };
 }
 
 function recordObject(

@@ -45,6 +45,8 @@ interface Case {
   readonly peer?: string | undefined;
   /** Whether another server than the one at `address` has a working gateway. */
   readonly hasSpareGateway?: boolean;
+  /** Whether the server of that gateway must stay off, because a recovery has left it out. */
+  readonly isLeftOut?: boolean;
 }
 
 const HOST_PORT = blank('HOST:PORT');
@@ -80,7 +82,7 @@ export function fittingRemedy(fault: Case, whole: Setup): Remedy | undefined {
 }
 
 function startRemedy(
-  { id, address, peer, hasSpareGateway }: Case,
+  { id, address, peer, hasSpareGateway, isLeftOut }: Case,
   setup: Setup,
 ): Remedy | undefined {
   const { datacenter, primary, gateways, server } = setup;
@@ -92,7 +94,10 @@ function startRemedy(
       onlyDialsOut(setup)
         ? tunnelRemedy(datacenter)
         : restart(setup, holder, { 'wan-address': wan ?? HOST_PORT }),
-    startGateway: () => (hasSpareGateway ? adviseOnHolder(holder) : downRemedy(setup, holder)),
+    startGateway() {
+      if (isLeftOut) return replaceHolder(setup, holder, hasSpareGateway === true);
+      return hasSpareGateway ? adviseOnHolder(holder) : downRemedy(setup, holder);
+    },
     addGateway: () => addGateway(setup),
     firstGateway: () =>
       server?.RunsGateway
@@ -119,6 +124,16 @@ function tunnelRemedy(datacenter: string): Remedy {
 
 function adviseOnHolder(holder: string | undefined): Remedy {
   return advice`If ${holder ?? 'its server'} is off, start it: the gateway starts with it. If it runs, check its network, and read its log.`;
+}
+
+function replaceHolder(setup: Setup, holder: string | undefined, hasSpare: boolean): Remedy {
+  const expel = mobius(
+    'federation expel',
+    { datacenter: setup.datacenter },
+    holder ?? blank('NODE'),
+  );
+  const first = hasSpare ? [] : advice` Give another server a gateway. ${addGateway(setup)}`;
+  return advice`Keep ${holder ?? 'its server'} off: it is no longer in the raft group.${first} Then run ${expel}.`;
 }
 
 /** A new gateway needs the restart of a second server, which only the loss of the last gateway is worth. */

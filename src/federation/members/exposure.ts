@@ -15,6 +15,8 @@ import { spkiIn } from './check.ts';
 import { digestOf } from './digest.ts';
 import { expulsionsIn } from './records.ts';
 
+const REPLACED = 'replaced:';
+
 /**
  * Digests of the public keys of those certificate authorities for agents whose private keys are in
  * the system metadata. The authority of the mesh is not among them.
@@ -42,6 +44,22 @@ export function knowsGossipKey({ GossipKeys }: Expulsion, ring: readonly Uint8Ar
 }
 
 /**
+ * The `GossipKeys` of a host that a new one has replaced: the secrets that its disk has, for a server with
+ * the key of the CA. That host is taken for lost, not stolen, so the mark keeps `knowsGossipKey` from
+ * restricting gossip. Earlier releases find no key that they know, and do nothing.
+ */
+export function listReplacedSecrets(
+  reader: StoreReader,
+  role: string,
+  gossipKeys: readonly Uint8Array[],
+): readonly string[] {
+  const authority = role === 'server' ? signingKeyIn(reader) : '';
+  return [...gossipKeys.map(digestOf), authority].flatMap((one) =>
+    one ? `${REPLACED}${one}` : [],
+  );
+}
+
+/**
  * Returns the expulsions from `datacenter` whose host still knows a gossip key or the CA key that
  * is in use, because no rotation has replaced it yet.
  */
@@ -53,13 +71,17 @@ export function exposures(
   const own = expulsionsIn(reader).filter(({ Datacenter }) => Datacenter === datacenter);
   if (own.length === 0) return own;
   const authority = signingKeyIn(reader);
+  const inUse = listReplacedSecrets(reader, 'server', gossipKeys);
   return own.filter(
     (one) =>
+      inUse.some((secret) => one.GossipKeys.includes(secret)) ||
       knowsGossipKey(one, gossipKeys) ||
       (one.Role === 'server' && one.Seal?.Authorities.includes(authority)),
   );
 }
 
-export function exposureWarning({ Node: node, Datacenter, Role: role, AtMs }: Expulsion): Warning {
-  return { ...warning('expelled.secrets', { datacenter: Datacenter, node, role }), sinceMs: AtMs };
+export function exposureWarning(expulsion: Expulsion): Warning {
+  const { Node: node, Datacenter: datacenter, Role: role, GossipKeys, AtMs } = expulsion;
+  const isReplaced = GossipKeys.some((one) => one.startsWith(REPLACED));
+  return { ...warning('expelled.secrets', { datacenter, node, role, isReplaced }), sinceMs: AtMs };
 }

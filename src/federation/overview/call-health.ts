@@ -22,6 +22,7 @@ import { peeringByName } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { LinksView } from '../links/view.ts';
+import type { Decisions } from '../problems/decisions.ts';
 import { fieldOf } from '../problems/declaration.ts';
 import { type Found, found } from '../problems/found.ts';
 import { failingKey } from '../problems/kinds/calls.ts';
@@ -35,11 +36,12 @@ import { type CallSources, denied, isDenied } from './calls.ts';
 import { addTo } from './checks.ts';
 import type { PortOfNode } from './closed-ports.ts';
 import { hasHealthy, type Presence, type Target } from './instances.ts';
-import { keyOf, namedProblem } from './problems.ts';
+import { heedProblem, keyOf, namedProblem } from './problems.ts';
 
 export interface HealthSources extends CallSources {
   readonly links: LinksView;
   readonly siteLinks: SiteLinksView;
+  readonly decided: Decisions;
   /** Whether the stream with this peering is known to be lost. */
   isLost(peeringId: string): boolean;
   readonly ports: readonly PortOfNode[];
@@ -53,6 +55,8 @@ export interface HealthSources extends CallSources {
 
 export interface JudgedCall extends Pick<CallHealth, 'Source' | 'Service' | 'Place'> {
   readonly PeerDecides?: boolean;
+  /** Set if this is the verdict on a call that ports of this datacenter make. */
+  readonly declared?: DeclaredCall;
   readonly problem: NamedProblem | undefined;
   /** Set if the problem is in the row of the site that has reported it. */
   readonly isClaimed?: boolean;
@@ -73,10 +77,17 @@ export function* judgedCalls(
     const ends = { Source: call.source, Service: call.service, Place: call.place, PeerDecides };
     const problem = problemOf(sources, call);
     const claim = problem === undefined && call.isPeer ? refusalOfSite(sources, call) : undefined;
-    all.push({ ...ends, problem: problem ?? claim, isClaimed: claim !== undefined });
+    all.push({
+      ...ends,
+      declared: call,
+      problem: problem ?? claim,
+      isClaimed: claim !== undefined,
+    });
     yield;
   }
-  return [...all, ...(yield* fromLinks(sources))];
+  return [...all, ...(yield* fromLinks(sources))].map((one) =>
+    one.problem ? { ...one, problem: heedProblem(one.problem, sources.decided) } : one,
+  );
 }
 
 function closedPort({ datacenter }: HealthSources, closed: PortOfNode): JudgedCall {
@@ -166,7 +177,7 @@ function destinationsOf(
   ];
 }
 
-function hasInstance(reader: StoreReader, service: string): boolean {
+export function hasInstance(reader: StoreReader, service: string): boolean {
   return hasHealthy(serviceInstances(reader, { service, connect: true }).result);
 }
 

@@ -33,6 +33,8 @@ import type { Onsets } from './onsets.ts';
 
 export interface CatalogSources extends NodeSources, NodePlace {
   readonly onsets: Onsets;
+  /** A server that a recovery has left out is no longer counted. */
+  isLeftOut?(node: string): boolean;
 }
 
 export interface CatalogHealth {
@@ -85,7 +87,9 @@ export function* catalogHealth(sources: CatalogSources): Steps<CatalogHealth> {
   for (const [key, node] of nodes) {
     yield;
     const checks = failing.ofNodes.get(key);
-    for (const tally of node.isServer ? [Servers, Nodes] : [Nodes]) {
+    const isLeftOut = node.isServer && node.state !== 'alive' && sources.isLeftOut?.(node.name);
+    const ofServer = isLeftOut ? [] : [Servers, Nodes];
+    for (const tally of node.isServer ? ofServer : [Nodes]) {
       tally.Total += 1;
       if (node.state === 'unseen') tally.Unknown += 1;
       else if (node.state !== 'alive' || (checks && tally === Nodes)) tally.Failing += 1;

@@ -27,6 +27,7 @@ import { causesOf, type Tried } from './causes.ts';
 import type { LastReports, OverviewViews, Reports } from './datacenter-report.ts';
 import { inOrder, keyOf, problemOf, worstOf } from './problems.ts';
 import { EARLIER_RELEASE, releaseProblems, releasesOf } from './releases.ts';
+import { withoutAcceptedOutages } from './unreachable.ts';
 
 export interface OverviewSources {
   readonly status: StatusSources;
@@ -61,7 +62,7 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
   const marked = acceptance(known, [Datacenter, Primary]);
   // An accepted warning is not shown, so it does not explain what is unknown.
   const shownBehind = behind.filter((one) => marked(one).AcceptedAt === '');
-  const all = [
+  const judged = [
     ...causesOf({
       status: federation,
       offline: new Map(
@@ -74,6 +75,7 @@ export function overviewOf(sources: OverviewSources, parts: Gathered<Reports>): 
     ...behind,
     ...answering.flatMap((one) => gapsOf(one, shownBehind)),
   ].map(marked);
+  const all = withoutAcceptedOutages(judged);
   const noticed = sources.noticed(all);
   const ordered = inOrder(all, ({ Key }) => noticed.get(Key) ?? '');
   const Problems = ordered.filter(({ AcceptedAt }) => AcceptedAt === '');
@@ -100,7 +102,7 @@ export function withOwnProblems(overview: Overview, own: readonly Problem[]): Ov
   const critical = overview.Problems.filter(({ Health }) => Health === 'critical');
   const Problems = [...critical, ...added, ...overview.Problems.slice(critical.length)];
   const Sites = overview.Sites.map((row) => ({ ...row, Health: healthOf(row, Problems) }));
-  const isAnswered = Sites.some(({ State }) => State === 'online');
+  const isAnswered = Sites.some(answers);
   const Summary = isAnswered ? summaryOf(Problems, Sites) : overview.Summary;
   return { ...overview, Health: worstOf(Problems), Summary, Problems, Sites };
 }
@@ -197,13 +199,14 @@ function datacenterRow({ status: sources }: OverviewSources, known: Known): Site
   const site = shown?.site;
   const isApart = status.Report === 'apart';
   const partial = now?.isEarlier ? 'partial' : 'current';
+  const present = status.Report === 'current' && status.Leader === '' ? 'leaderless' : 'online';
   const reportedMs = shown && last?.atMs;
   const seenMs = Math.max(reportedMs ?? 0, link?.lastSuccessMs ?? 0) || undefined;
   return Site.of({
     Name,
     Kind: 'datacenter',
     Primary: Name === sources.primaryDatacenter,
-    State: now ? 'online' : outage ? 'offline' : isApart ? 'apart' : 'unknown',
+    State: now ? present : outage ? 'offline' : isApart ? 'apart' : 'unknown',
     Since: outage?.Since ?? '',
     Report: now ? partial : shown ? 'old' : 'missing',
     LastSeen: now ? '' : optionalTime(seenMs),
@@ -237,11 +240,16 @@ function peerRowsOf({ now, last, outage }: Known): readonly Site[] {
   }));
 }
 
-function healthOf({ Name, PeerOf, State }: Site, problems: readonly Problem[]): string {
+function answers({ State }: Site): boolean {
+  return ['online', 'leaderless', 'suspended'].includes(State);
+}
+
+function healthOf(row: Site, problems: readonly Problem[]): string {
+  const { Name, PeerOf } = row;
   const own = problems.filter(
     ({ Site, Key }) => Site === Name && (PeerOf === '' || Key.split(':')[1] === PeerOf),
   );
-  return worstOf(State === 'online' ? own : [...own, { Health: 'unknown' }]);
+  return worstOf(answers(row) ? own : [...own, { Health: 'unknown' }]);
 }
 
 function summaryOf(problems: readonly Problem[], sites: readonly Site[]): string {
@@ -253,7 +261,8 @@ function summaryOf(problems: readonly Problem[], sites: readonly Site[]): string
     ...['peer', 'site'].flatMap((kind) => (count(kind) === 0 ? [] : [counted(count(kind), kind)])),
   ]);
   const unasked = apart === 0 ? '' : ` The shape keeps ${apart} more apart, which cannot be asked.`;
-  if (problems.length === 0) return `Everything is well in ${places}.${unasked}`;
+  const notes = `${unasked}${describeSuspensions(sites)}`;
+  if (problems.length === 0) return `Everything is well in ${places}.${notes}`;
   const entries = groupAlike(problems);
   const of = (health: string) => entries.filter(([{ Health }]) => Health === health).length;
   const parts = [
@@ -261,5 +270,12 @@ function summaryOf(problems: readonly Problem[], sites: readonly Site[]): string
     of('warning') > 0 && counted(of('warning'), 'warning'),
     of('unknown') > 0 && `${of('unknown')} unknown`,
   ];
-  return `${parts.filter(Boolean).join(', ')} in ${places}.${unasked}`;
+  return `${parts.filter(Boolean).join(', ')} in ${places}.${notes}`;
+}
+
+function describeSuspensions(sites: readonly Site[]): string {
+  const suspended = sites.filter(({ State }) => State === 'suspended');
+  const hub = suspended.find(({ Kind }) => Kind === 'hub');
+  if (hub !== undefined) return ` ${hub.Name} has suspended this site.`;
+  return suspended.length === 0 ? '' : ` Suspended: ${listed(suspended.map(({ Name }) => Name))}.`;
 }

@@ -28,9 +28,11 @@ import { ordersIn, resultOrDamageIn } from '../backups/records.ts';
 import { keeperOf, LOCAL } from '../backups/settings.ts';
 import type { ChangeLog } from '../changes/log.ts';
 import { timeText } from '../links/faults.ts';
-import { rankOf } from '../problems/consequences.ts';
+import { isOrdered, rankOf } from '../problems/consequences.ts';
 import { found as foundProblem } from '../problems/found.ts';
+import { hasTrait } from '../problems/table.ts';
 import type { SiteLinksView } from '../sites/view.ts';
+import { readDecisions } from '../status/decisions.ts';
 import type { GatheredPart } from '../status/gather.ts';
 import type { StatusSources } from '../status/server-report.ts';
 import { acceptedIn, withAcceptedKey } from './accepted.ts';
@@ -42,10 +44,11 @@ import type { Presence, RemoteInstances, Target } from './instances.ts';
 import type { NodeReports } from './node-reports.ts';
 import { onsetsIn } from './onsets.ts';
 import { type PeerStream, peerRows } from './peers.ts';
-import { namedProblem, worstOf } from './problems.ts';
+import { heedProblem, namedProblem, worstOf } from './problems.ts';
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
 import { listUnmetProblems } from './unmet-ports.ts';
+import { findUnreachable } from './unreachable.ts';
 import { unregisteredProblem } from './unregistered.ts';
 import { listUnsavedProblems } from './unsaved.ts';
 
@@ -155,6 +158,7 @@ export class DatacenterReporter {
     const sources: HealthSources = {
       ...this.#callSources(reader),
       ...{ links: status.links(), siteLinks: views.siteLinks(), ports: ports.all(), presence },
+      decided: readDecisions(status, views.siteLinks()),
       lacksPorts: ports.isIncomplete(),
       isLost: (id) => views.peerings().get(id)?.isConnected === false,
       likelyFirst: (targets) => targets.toSorted((a, b) => isLikely(b) - isLikely(a)),
@@ -170,7 +174,18 @@ export class DatacenterReporter {
     const warnings = status.leading() ? status.warnings.of('leader') : [];
     const [streams, links] = [views.peerings(), views.siteLinks()];
     const isFollower = !status.leading();
-    const peers = yield* peerRows({ datacenter, reader, isFollower, streams, warnings, links });
+    const decided = readDecisions(status, links);
+    const nowMs = status.clock.now();
+    const peers = yield* peerRows({
+      datacenter,
+      reader,
+      isFollower,
+      streams,
+      warnings,
+      links,
+      decided,
+      nowMs,
+    });
     const calls = callProblems(
       this.#callSources(reader),
       judged.flatMap(({ problem, isClaimed }) => (problem && !isClaimed ? problem : [])),
@@ -178,18 +193,21 @@ export class DatacenterReporter {
     );
     const Accepted = acceptedIn(reader);
     const accepted = new Set(Accepted.map(({ Key }) => Key));
+    const reach = { ...this.#callSources(reader), siteLinks: links, decided, accepted };
     const all = [
       ...peers.flatMap((peer) => peer.problems),
       ...problems,
-      ...calls.map((one) => withAcceptedKey(one, accepted)),
-      ...(status.leading() ? this.#ofAgents() : []),
-    ];
+      ...calls,
+      ...(status.leading()
+        ? [...(yield* findUnreachable(reach, judged)), ...this.#ofAgents()]
+        : []),
+    ].map((one) => withAcceptedKey(heedProblem(one, decided), accepted));
     const sites = new Set(peers.flatMap(({ row }) => (row.Kind === 'site' ? row.Name : [])));
     return {
       ...columns,
       Calls: status.leading() ? refusals.total() : null,
       Backup: backupElsewhere(reader),
-      Problems: limited(datacenter, markAlike(datacenter, sites, all), accepted),
+      Problems: limited(datacenter, markAlike(datacenter, sites, withoutOrdered(all)), accepted),
       Peers: peers.map(({ row }) => row),
       Accepted,
     };
@@ -225,12 +243,24 @@ export class DatacenterReporter {
       nowMs: clock.now(),
       keepsFetching: (node) => views.keepsFetching?.(node) === true,
       isManaged: status.renews === true,
+      isLeftOut: (node) => status.isLeftOut?.(node) === true,
       onsets: onsetsIn(changes, datacenter),
     });
     const found = { ...health, Releases: yield* releasesOf(lan?.members.values() ?? []) };
     this.#kept = { version, found };
     return found;
   }
+}
+
+/** Drops what the operator has ordered, with its consequences. The row of the site shows it as a state. */
+function withoutOrdered(problems: readonly NamedProblem[]): readonly NamedProblem[] {
+  const weigh = (one: NamedProblem) => {
+    const { Kind: kind, Health: health, Site: site, Fields } = one.Problem;
+    return { kind, health, site, fields: Fields ?? {}, isClaim: CLAIMED in (Fields ?? {}) };
+  };
+  const ordered = problems.filter(({ Problem }) => hasTrait(Problem.Kind, 'ordered')).map(weigh);
+  if (ordered.length === 0) return problems;
+  return problems.filter((one) => !isOrdered(weigh(one), ordered));
 }
 
 /** Keeps the worst and newest problems. Accepted ones do not take the place of others. */

@@ -1,24 +1,33 @@
 /** Makes the rows of the overview for the peers and untrusted sites of this datacenter, and finds their problems. */
 
+import { SECOND_MS } from '../../base/time.ts';
 import { HEALTH_CRITICAL } from '../../model/catalog/health-check.ts';
 import { type NamedProblem, Site, type Tally } from '../../model/federation/overview.ts';
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
+import type { LinkDetails } from '../../model/federation/site.ts';
 import { isLive, PEERING_STATE, type Peering } from '../../model/peering/peering.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { serviceDump } from '../../state/store/read/health.ts';
 import { peerings } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
-import { type Found, found } from '../problems/found.ts';
+import type { Decisions } from '../problems/decisions.ts';
+import { fieldOf } from '../problems/declaration.ts';
+import { type Found, found, heed } from '../problems/found.ts';
+import { hasTrait } from '../problems/table.ts';
 import { firstFew, listed } from '../problems/words.ts';
 import { claimedProblems } from '../sites/claims.ts';
 import { createPortsJudge, type PortsVerdict } from '../sites/fleet.ts';
 import { outsideKind } from '../sites/places.ts';
 import { isLinked, siteNamed } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
+import type { ReadDecisions } from '../status/decisions.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Warning } from '../status/warnings.ts';
 import { keyOf, namedProblem } from './problems.ts';
+
+/** A site that has just connected may report before its lists of ports arrive, and corrects that within this time. */
+const FIRST_LIST_MS = 90 * SECOND_MS;
 
 /** What the leader knows of the stream with a peer. Times are Unix milliseconds. */
 export interface PeerStream {
@@ -39,6 +48,8 @@ export interface PeerSources {
   readonly warnings: readonly Warning[];
   /** With what each site has reported; empty on a follower. */
   readonly links: SiteLinksView;
+  readonly decided: ReadDecisions;
+  readonly nowMs: number;
 }
 
 export interface PeerRow {
@@ -97,11 +108,22 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
       problem({ ...said, id: kind }, { since: optionalTime(sinceMs) }),
     );
   const told = sources.links.get(Name)?.told;
-  if (isSite && told) problems.push(...claimedProblems(datacenter, Name, told));
+  if (isSite && told) {
+    const isNew = sources.nowMs - stream.sinceMs < FIRST_LIST_MS;
+    const Details = told.Details && sift(told.Details, sources.decided, isNew ? ports.groups : []);
+    problems.push(...claimedProblems(datacenter, Name, { ...told, Details }));
+  }
   const isOld = ports.state === 'unsupported';
   if (isOld || (ports.state === 'different' && !ports.isExplained)) {
     problems.push(
-      problem(found('site.ports', { peer: Name, groups: listed(ports.groups), isOld })),
+      problem(
+        found('site.ports', {
+          peer: Name,
+          groups: listed(ports.groups),
+          isOld,
+          isFollowing: ports.isFollowing,
+        }),
+      ),
     );
   }
   const { problem: fault } = stream.facts;
@@ -112,7 +134,21 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
   }
   const { Backup = null, Releases = [] } = (isSite && told?.Details?.Summary) || {};
   const columns = { Services, Backup, Releases };
-  return { row: Site.of({ ...common, State: 'online', Report: 'current', ...columns }), problems };
+  const State = sources.decided.hasSuspension(Name) ? 'suspended' : 'online';
+  return { row: Site.of({ ...common, State, Report: 'current', ...columns }), problems };
+}
+
+/**
+ * Drops the claims of a site about which its hub knows better: the calls that a suspension has ended, and
+ * that it lacks the lists of the `awaited` groups, which are on their way.
+ */
+function sift(details: LinkDetails, decided: Decisions, awaited: readonly string[]): LinkDetails {
+  const Problems = details.Problems.filter(({ Kind: id, Fields }) => {
+    const claim = { id, fields: Fields ?? {} };
+    const isAwaited = awaited.some((group) => fieldOf(claim, 'what') === `follow ${group}`);
+    return !isAwaited && !hasTrait(heed(claim, decided)?.id ?? id, 'ordered');
+  });
+  return { ...details, Problems };
 }
 
 /** A site is expected to be off at times, so this is only a warning. */

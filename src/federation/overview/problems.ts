@@ -2,9 +2,11 @@
 
 import { sentRemedy } from '../../base/shell/remedy.ts';
 import type { NamedProblem, Problem } from '../../model/federation/overview.ts';
+import { CLAIMED } from '../../model/remedy.ts';
 import { rankOf } from '../problems/consequences.ts';
+import type { Decisions } from '../problems/decisions.ts';
 import { fieldOf } from '../problems/declaration.ts';
-import { type Found, valuesOf } from '../problems/found.ts';
+import { type Found, heed, valuesOf } from '../problems/found.ts';
 import { hasTrait, PROBLEMS } from '../problems/table.ts';
 
 const WORST_FIRST: readonly string[] = ['critical', 'warning', 'unknown'];
@@ -49,6 +51,16 @@ export function problemOf(one: Found, placed: Placed = {}): Problem {
 export function namedProblem(one: Found, placed: Placed = {}): NamedProblem {
   const [Nodes, Services] = [valuesOf(one, 'node'), valuesOf(one, 'service')];
   return { Problem: problemOf(one, placed), Nodes, Services };
+}
+
+/** The problem in the light of what the operator has decided. It keeps its row, its time and the rest of its key. */
+export function heedProblem(one: NamedProblem, decided: Decisions): NamedProblem {
+  const { Kind, Fields, Key, Site: site, Since: since, Health: health } = one.Problem;
+  // The hub words the claim of a site by other rules, and gives it no remedy of its own.
+  if (Fields === null || CLAIMED in Fields) return one;
+  const heeded = heed({ id: Kind, fields: Fields }, decided);
+  if (heeded === undefined) return one;
+  return namedProblem(heeded, { key: Key.replace(Kind, heeded.id), site, since, health });
 }
 
 export function worstOf(problems: readonly Pick<Problem, 'Health'>[]): string {

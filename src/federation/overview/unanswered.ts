@@ -10,7 +10,11 @@ export function unansweredOverview(
   reason: string,
   nowMs: number,
 ): Overview {
-  const problem = problemOf(found('agent.cut-off', { datacenter, node, error: reason }));
+  // The failure of a call arrives as text, in Go's words.
+  const isOutOfTime = reason.includes('has expired or is not yet valid');
+  const problem = problemOf(
+    found('agent.cut-off', { datacenter, node, error: reason, isOutOfTime }),
+  );
   return describeLoneProblem(
     problem,
     `No server of ${datacenter} answers, so nothing else is known.`,

@@ -148,6 +148,14 @@ export function withoutConsequences<One extends Weighed>(problems: readonly One[
   return ofFirstRank(problems.filter((one) => one.isClaim || stays(one)));
 }
 
+/** Whether a problem is one of those that an operator has `ordered`, or follows from one. */
+export function isOrdered(one: Weighed, ordered: readonly Weighed[]): boolean {
+  if (one.isClaim) return false;
+  const follows = ({ of, when }: Consequence) =>
+    ordered.some((cause) => hasTrait(cause.kind, of) && when(one, cause));
+  return hasTrait(one.kind, 'ordered') || (PROBLEMS.get(one.kind)?.follows ?? []).some(follows);
+}
+
 /** The rules of the table come first, since they know more about two faults than their ranks do. */
 function ofFirstRank<One extends Weighed>(causes: readonly One[]): readonly One[] {
   const first = RANKS.find((rank) => causes.some((one) => one.rank === rank));

@@ -5,6 +5,7 @@
 
 import type { CommandFlags } from '../../base/shell/command.ts';
 import type { Remedy } from '../../base/shell/remedy.ts';
+import type { Decisions, Replacement } from './decisions.ts';
 
 /** The steps of the path from one datacenter to another, in their order. */
 export const HOPS = [
@@ -82,6 +83,10 @@ export type Trait =
   | 'of-path'
   /** It describes how a datacenter was set up, and may be so on purpose. */
   | 'standing'
+  /** It is what an operator has ordered. It explains other problems, and `status` does not list it. */
+  | 'ordered'
+  /** An operator has taken a node or an instance out of use for a while. */
+  | 'in-maintenance'
   /** Only a trial of a link finds it before a call runs into it. */
   | 'latent'
   | 'breaks-links'
@@ -175,17 +180,33 @@ export interface Declaration<F extends FieldTypes> extends Declared {
   remedy(fields: Values<F>): Remedy;
 }
 
+/**
+ * How the decisions of an operator change a problem: it gets further fields, by which its remedy
+ * differs, or another kind takes its place.
+ */
+type Heeds<Given> =
+  | 'nothing'
+  | ((fields: Given, decided: Decisions) => Partial<Given> | Replacement | undefined);
+
+/** Decisions are about nodes, services and places. A kind with such a field must say what it heeds. */
+type Heeding<F> = keyof F & ('node' | 'service' | 'peer' | 'place') extends never
+  ? unknown
+  : { readonly heeds: Heeds<Values<F>> };
+
 type AnyValues = Readonly<Record<string, string | number | boolean | readonly string[]>>;
 
 /** A declaration of any kind. */
 export interface AnyDeclaration extends Declared {
   readonly fields: FieldTypes;
   readonly mutual?: readonly string[];
+  readonly heeds?: 'nothing' | ((fields: never, decided: Decisions) => object | undefined);
   cause(fields: AnyValues): string;
   remedy(fields: AnyValues): Remedy;
 }
 
-export function problem<const F extends FieldTypes>(declaration: Declaration<F>): Declaration<F> {
+export function problem<const F extends FieldTypes>(
+  declaration: Declaration<F> & NoInfer<Heeding<F>>,
+): Declaration<F> {
   return declaration;
 }
 

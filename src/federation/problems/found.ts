@@ -1,7 +1,9 @@
 /** Makes one problem from its kind and its fields, and words it as the table says. */
 
+import { sameValue } from '../../base/same-value.ts';
 import type { Remedy } from '../../base/shell/remedy.ts';
 import { reportedName, shortName } from '../../base/text/short-name.ts';
+import type { Decisions, Replacement } from './decisions.ts';
 import {
   type AnyDeclaration,
   type Fields,
@@ -32,8 +34,11 @@ export interface Fault extends Found {
 type Value = string | number | boolean | readonly string[];
 
 export function found<K extends Kind>(kind: K, given: GivenFor<K>): Found {
+  return makeProblem(kind, given);
+}
+
+function makeProblem(kind: string, values: Readonly<Record<string, unknown>>): Found {
   const declared = PROBLEMS.get(kind) as AnyDeclaration;
-  const values: Readonly<Record<string, unknown>> = given;
   const fields = Object.keys(declared.fields)
     .map((name) => [name, sent(values[name] as Value | undefined).map(reportedName)] as const)
     .filter(([, texts]) => texts.length > 0);
@@ -48,16 +53,37 @@ export function fault<K extends Kind>(kind: K, given: GivenFor<K>): Fault {
 
 /** `fields` may be anything that was received: what the kind does not declare is not looked at. */
 export function worded(id: string, declared: AnyDeclaration, fields: Fields): Found {
-  const values = (shown: (name: string) => string) =>
-    Object.fromEntries(
-      Object.entries(declared.fields).map(([name, type]) => {
-        const texts = fields[name] ?? [];
-        return [name, read(type, `${type}`.startsWith('text') ? texts : texts.map(shown))];
-      }),
-    );
   // A command needs the whole name.
-  const remedy = declared.remedy(values((name) => name));
-  return { id, fields, cause: declared.cause(values(shortName)), remedy };
+  const remedy = declared.remedy(readFields(declared, fields));
+  return { id, fields, cause: declared.cause(readFields(declared, fields, shortName)), remedy };
+}
+
+/** The problem as it is in the light of what an operator has decided; `undefined` if that changes nothing. */
+export function heed(
+  { id, fields }: Pick<Found, 'id' | 'fields'>,
+  decided: Decisions,
+): Found | undefined {
+  const declared = PROBLEMS.get(id);
+  if (typeof declared?.heeds !== 'function') return undefined;
+  const values = readFields(declared, fields);
+  const change = declared.heeds(values as never, decided);
+  if (change === undefined) return undefined;
+  if (isReplacement(change)) return makeProblem(change.becomes, change.fields);
+  const changed = { ...values, ...change };
+  return sameValue(changed, values) ? undefined : makeProblem(id, changed);
+}
+
+function isReplacement(change: object): change is Replacement {
+  return 'becomes' in change;
+}
+
+function readFields(declared: AnyDeclaration, fields: Fields, shown = (name: string) => name) {
+  return Object.fromEntries(
+    Object.entries(declared.fields).map(([name, type]) => {
+      const texts = fields[name] ?? [];
+      return [name, read(type, `${type}`.startsWith('text') ? texts : texts.map(shown))];
+    }),
+  );
 }
 
 function sent(value: Value | undefined): readonly string[] {

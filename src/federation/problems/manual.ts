@@ -1,7 +1,7 @@
 /** Writes the tables of docs/reference/problems.md. */
 
 import type { AnyDeclaration } from './declaration.ts';
-import { PROBLEM_GROUPS } from './table.ts';
+import { hasTrait, PROBLEM_GROUPS } from './table.ts';
 
 const TABLES = /(<!-- problems -->)[\s\S]*(<!-- \/problems -->)/;
 
@@ -13,7 +13,8 @@ export function withProblemTables(page: string): string {
       '| Kind | Health | Meaning |',
       '| --- | --- | --- |',
       ...Object.entries<AnyDeclaration>(group).map(
-        ([kind, { health, means }]) => `| \`${kind}\` | ${health} | ${means} |`,
+        ([kind, { health, means }]) =>
+          `| \`${kind}\` | ${hasTrait(kind, 'ordered') ? 'none' : health} | ${means} |`,
       ),
     ].join('\n'),
   );

@@ -16,8 +16,12 @@ import { compoundKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { LINK_CALLS_MAX } from './claims.ts';
+import { isSuspended } from './fleet.ts';
 import { hubIn } from './records.ts';
 import type { SiteLinksView } from './view.ts';
+
+/** The `Refusal` of a call from a site that the hub's file suspends. Release 1.0.0 reads it as `intention`. */
+export const SUSPENDED = 'suspended';
 
 /** By the links of a leader, so that the reports of all its sites share one pass over the catalog. */
 const DECLARED = new WeakMap<SiteLinksView, { index: number; calls: readonly LinkCall[] }>();
@@ -81,7 +85,10 @@ export function callsForSite(
       const Refusal = findClaimedRefusal(links, site.name, call);
       return Refusal ? { ...call, Service: qualifyService(call.Service, call.Peer), Refusal } : [];
     }
-    const Refusal = call.Peer === hub && refusalOf(reader, { ...call, Peer: site.name }, byDefault);
+    if (call.Peer !== hub) return [];
+    const Refusal = refusalOf(reader, { ...call, Peer: site.name }, byDefault);
+    const isShutOut = Refusal === 'intention' || !consumersOf(reader, call.Service).has(site.name);
+    if (isShutOut && isSuspended(reader, site.name)) return { ...call, Refusal: SUSPENDED };
     return Refusal ? { ...call, Refusal } : [];
   });
   return [

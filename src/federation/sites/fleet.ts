@@ -11,6 +11,7 @@ import {
   parsePortList,
   portListKey,
 } from '../../model/fleet/keys.ts';
+import { listSuspended } from '../../model/fleet/suspensions.ts';
 import { kvGet } from '../../state/store/read/kv.ts';
 import { compoundKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
@@ -33,6 +34,22 @@ export function readInventory(reader: StoreReader): Inventory | undefined {
   return text === undefined ? undefined : parseInventory(text);
 }
 
+export function isSuspended(reader: StoreReader, site: string): boolean {
+  const inventory = readInventory(reader);
+  return inventory !== undefined && listSuspended(inventory).includes(site);
+}
+
+/** At a hub: for each site of the file, the services of the hub to which its lists give it a port. */
+export function listCalledServices(reader: StoreReader, hub: string) {
+  const all = new Map<string, readonly string[]>();
+  for (const [group, sites] of readInventory(reader)?.Groups ?? []) {
+    const ports = parsePortList(readKeyText(reader, portListKey(group)) ?? '') ?? [];
+    const services = ports.flatMap(({ Service, Place }) => (Place === hub ? Service : []));
+    for (const site of sites) all.set(site, [...(all.get(site) ?? []), ...services]);
+  }
+  return all;
+}
+
 /** At a site: its ports that name a place, for the report to its hub. */
 export function listReportedPorts(reader: StoreReader): SiteSummary['Ports'] {
   const ports = new Map<string, SiteSummary['Ports'][number]>();
@@ -53,6 +70,8 @@ export interface PortsVerdict {
   readonly groups: readonly string[];
   /** Whether the site itself reports why its ports differ. */
   readonly isExplained?: boolean;
+  /** Whether it has ports from each group that gives it any, and so lacks no follow block. */
+  readonly isFollowing?: boolean;
 }
 
 /** The ports that a site has registered, but that another program took first, as after a reboot. */
@@ -96,6 +115,9 @@ export function createPortsJudge(reader: StoreReader) {
     return {
       state: missing.length > 0 || hasOthers || isTaken ? 'different' : 'current',
       groups,
+      isFollowing: own.every(
+        ({ name, ports }) => ports?.length === 0 || Ports.some(({ Group }) => Group === name),
+      ),
       isExplained: isTaken || details.Problems.some(({ Kind }) => Kind === 'node.ports'),
     };
   };

@@ -25,11 +25,13 @@ import { foldConflicts } from '../lineage/warnings.ts';
 import { sameNameFault } from '../links/faults.ts';
 import type { Link, LinksView } from '../links/view.ts';
 import type { PathsView } from '../paths/view.ts';
+import type { Decisions } from '../problems/decisions.ts';
 import type { Fault } from '../problems/found.ts';
 import { fault as faultOf } from '../problems/found.ts';
 import type { PrimaryConflict } from '../replication/conflict.ts';
 import type { CopyStatus as Copy } from '../replication/copies.ts';
 import { certificateStatus, configuredLifetimes, meshLifetimes } from './certificates.ts';
+import { type DecisionSources, heedFinding, readDecisions } from './decisions.ts';
 import { finding, optionalTime, PASSING } from './findings.ts';
 import { type GatewayDials, gatewayStatuses } from './gateways.ts';
 import type { Contact, ProbedServer } from './server-probe.ts';
@@ -43,7 +45,7 @@ const STARTING_MS = 10 * SECOND_MS;
 const LAG_CRITICAL_MS = MINUTE_MS;
 
 /** The views of a server that the status is read from. */
-export interface StatusSources extends SetupSources {
+export interface StatusSources extends SetupSources, DecisionSources {
   readonly node: string;
   /** Whether this server renews its certificate. */
   readonly renews?: boolean;
@@ -104,19 +106,22 @@ export function serverReport(sources: StatusSources): ServerReport {
     Leading ? sources.conflicts() : [],
     sources.warnings.of(Leading ? 'leader' : 'follower'),
   );
+  const decided = readDecisions(sources);
   return {
     Node: sources.node,
     Leading,
     ClockMs: Math.floor(sources.clock.now()),
-    Gateways: ownGateways(sources),
+    Gateways: ownGateways(sources, decided),
     Links: linkStatuses(sources),
     Copies: [...copyStatuses(sources), ...(sources.sharedKeys?.() ?? [])],
     Certificates: allCertificates(sources),
     Findings: [
       ...(Leading ? [...disagreements(sources, conflicts), ...storeFindings(sources)] : []),
       ...voteFindings(sources),
-    ].map((one) => withFittingRemedy(sources, one)),
-    Warnings: warnings.map((warning) => warningFinding(sources.datacenter, warning)),
+    ].map((one) => withFittingRemedy(sources, heedFinding(one, decided))),
+    Warnings: warnings.map((warning) =>
+      heedFinding(warningFinding(sources.datacenter, warning), decided),
+    ),
   };
 }
 
@@ -129,10 +134,10 @@ export function localGateways({ store }: StatusSources): readonly CheckServiceNo
   return serviceDumpByKind(store.view(), GATEWAY_KIND).result;
 }
 
-function ownGateways(sources: StatusSources): readonly GatewayStatus[] {
+function ownGateways(sources: StatusSources, decided: Decisions): readonly GatewayStatus[] {
   const refusals = sources.leading() ? sources.dials.refusals : undefined;
   return gatewayStatuses(sources.datacenter, localGateways(sources), refusals).map((gateway) =>
-    withFittingRemedy(sources, gateway),
+    withFittingRemedy(sources, heedFinding(gateway, decided)),
   );
 }
 

@@ -10,6 +10,7 @@ import { type Finding, ServerStatus } from '../../model/federation/federation-st
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { CLOCK_SLACK_MS } from '../joining/authority.ts';
 import { type Fault, fault } from '../problems/found.ts';
+import { heedFinding, readDecisions } from './decisions.ts';
 import { finding } from './findings.ts';
 import type { Contact, ProbedServer } from './server-probe.ts';
 import type { StatusSources } from './server-report.ts';
@@ -68,7 +69,9 @@ export function judgeServer(
   error: string | undefined,
 ): readonly Finding[] {
   const found = findServerFault(sources, server, error);
-  return found === undefined ? [] : [finding('warning', found)];
+  return found === undefined
+    ? []
+    : [heedFinding(finding('warning', found), readDecisions(sources))];
 }
 
 function findServerFault(
@@ -90,7 +93,13 @@ function findServerFault(
   if (Status === 'failed') return fault('server.lost', { datacenter, node, isManaged });
   // `node.unseen` and `spare.server` report a voter that has not come back after a restart.
   if (!isInGossip || error === undefined || isUnknownMethod(error)) return undefined;
-  return fault('server.lost', { datacenter, node, error, isManaged });
+  return fault('server.lost', {
+    datacenter,
+    node,
+    error,
+    isReached: Connection === 'works',
+    isManaged,
+  });
 }
 
 /** Says whose return would give a datacenter a leader again. Earlier releases report no votes. */

@@ -40,7 +40,8 @@ export function withFittingRemedy<Part extends Finding & { readonly Address?: st
 ): Part {
   const { Fault, Address: address } = part;
   if (Fault === null) return part;
-  const fault = { id: Fault.ID, ...(address && { address }) };
+  const isLeftOut = 'isLeftOut' in (Fault.Fields ?? {});
+  const fault = { id: Fault.ID, isLeftOut, ...(address && { address }) };
   const remedy = fittingRemedy(fault, setupOf(sources, Fault.Datacenter));
   return remedy === undefined ? part : { ...part, Fault: { ...Fault, ...sentRemedy(remedy) } };
 }

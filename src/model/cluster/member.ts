@@ -58,6 +58,8 @@ export interface MembersView {
   readonly changes: readonly MemberChange[];
   /** The latest few; absent if there has been none. */
   readonly duplicates?: readonly Duplicate[];
+  /** By name, `ip:port` of the members that were alive when this node last ran; absent if none was. */
+  readonly beforeRestart?: ReadonlyMap<string, string>;
   /** Absent in a small pool. */
   readonly digest?: PoolDigest;
 }

@@ -40,7 +40,7 @@ export const Expulsion = struct({
   /** Digest of the node's public key; empty if it was never recorded. */
   Key: str,
   AtMs: u64,
-  /** Digests of the gossip keys that the expelled node knows. */
+  /** Digests of the gossip keys that the expelled node knows; for a replaced one, see `listReplacedSecrets`. */
   GossipKeys: list(str),
   /**
    * The accessor IDs of the node's own tokens, and the IDs of its own policies. Both are deleted.

@@ -81,7 +81,10 @@ export const Site = record('Site', {
   Primary: bool,
   /** The worst of its problems that are not accepted. */
   Health: str,
-  /** `online`, `offline`, `apart` if the shape forbids asking it, or `unknown`. */
+  /**
+   * If it answers: `online`, `leaderless`, or `suspended` for a site that a fleet's file suspends, and at that
+   * site for its hub. Otherwise `offline`, `apart` if the shape forbids asking it, or `unknown`.
+   */
   State: str,
   /** Since when it has been offline. */
   Since: optional(str),

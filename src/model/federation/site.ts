@@ -62,7 +62,7 @@ export type PortsState = '' | 'current' | 'different' | 'unsupported' | 'unknown
  *
  * - from a site: its problems, and its calls, of which `Peer` is the place that they lead to
  * - from a hub: the calls that lead to the site from `Peer`, and those of the site's own calls that
- *   the hub or a partner would refuse, with `intention` or `protocol` as their `Refusal`
+ *   the hub or a partner would refuse, with `intention`, `protocol` or `suspended` as their `Refusal`
  */
 export const LinkDetails = struct(
   {

@@ -138,7 +138,10 @@ async function bind(host: Host, record: InvitationRecord, used: User, spki: Buff
   const why = obstacle(host, kind, name);
   if (why !== undefined) throw new JoinRefusal(why);
   if (record.used !== undefined) return;
-  if (isForNode(kind)) await endFormerHolder(deps, name, spki, belongingsOf(deps, name));
+  if (isForNode(kind)) {
+    const gossipKeys = () => [Buffer.from(host.gossipKey(), 'base64')];
+    await endFormerHolder({ ...deps, gossipKeys }, name, spki, belongingsOf(deps, name));
+  }
   if (kind !== 'site') await deleteFormerTokens(deps, record);
   if (kind === 'datacenter') await deleteFormerPermits(deps, name);
   await storeInvitation(deps.raftApply, { ...record, used });

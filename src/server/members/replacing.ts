@@ -1,15 +1,19 @@
 /**
  * Expels the former host of a node name when a new host takes that name. The former host is assumed
  * to be lost, not stolen. So only its own key is refused: nothing guards against certificates that
- * it could forge, and the operator is not asked to rotate secrets.
+ * it could forge. The status warns of the secrets on its disk until they are rotated.
  */
 
+import { listReplacedSecrets } from '../../federation/members/exposure.ts';
 import { isFull } from '../../federation/members/limits.ts';
 import { deleteMember, keyOf, memberIn, writeExpulsion } from '../../federation/members/records.ts';
 import { Expulsion } from '../../model/federation/membership.ts';
 import type { MembersDeps } from './deps.ts';
 
-type ReplacingDeps = Pick<MembersDeps, 'datacenter' | 'store' | 'raftApply' | 'clock' | 'log'>;
+type ReplacingDeps = Pick<
+  MembersDeps,
+  'datacenter' | 'store' | 'raftApply' | 'clock' | 'log' | 'gossipKeys'
+>;
 
 /** The node ID and tokens of the former host, which are removed with it. */
 type Belongings = Partial<Pick<Expulsion, 'NodeID' | 'Tokens'>>;
@@ -19,7 +23,7 @@ type Belongings = Partial<Pick<Expulsion, 'NodeID' | 'Tokens'>>;
  * actor `member-record` calls this before it records the new key. It can be repeated.
  */
 export async function endFormerHolder(
-  { datacenter, store, raftApply, clock, log }: ReplacingDeps,
+  { datacenter, store, raftApply, clock, log, gossipKeys }: ReplacingDeps,
   node: string,
   spki: Buffer,
   belongings: Belongings,
@@ -34,7 +38,8 @@ export async function endFormerHolder(
   } else {
     const Key = keyOf(former);
     const place = { Datacenter: datacenter, Node: node, Role: former.role };
-    const own = { ID: Key.slice(0, 16), Key, AtMs: Math.floor(clock.now()) };
+    const GossipKeys = listReplacedSecrets(store.view(), former.role, gossipKeys());
+    const own = { ID: Key.slice(0, 16), Key, GossipKeys, AtMs: Math.floor(clock.now()) };
     await writeExpulsion(raftApply, Expulsion.of({ ...place, ...own, ...belongings }));
     log.info('the former host of a node is refused from now on', { node });
   }

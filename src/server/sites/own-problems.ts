@@ -68,6 +68,8 @@ export class OwnProblems {
       // The rows of the hub and of other sites are about what the hub knows better.
       return (
         Kind === 'calls.refused' ||
+        // The hub gets the warnings that it sums up.
+        Kind === 'service.unreachable' ||
         Kind === 'lineage.went-back' ||
         hasTrait(Kind, 'dial-failed') ||
         isLinked(peeringByName(store.view(), Site))

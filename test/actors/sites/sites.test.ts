@@ -340,7 +340,7 @@ describe('the log', () => {
     await shop.clock.advance(10_000);
     const cause =
       'The hub of this site does not answer at any address (shop has no record of its hub).';
-    const remedy = expect.stringContaining('Let this host reach that address');
+    const remedy = expect.stringContaining('let this host reach that address');
     expect(shop.lines()).toEqual([['warn', 'a link does not work', { to: 'hub', cause, remedy }]]);
   });
 

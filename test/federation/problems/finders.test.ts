@@ -33,6 +33,7 @@ import { certificateStatus } from '../../../src/federation/status/certificates.t
 import { RefusedClaims } from '../../../src/federation/status/claims.ts';
 import { clockFindings } from '../../../src/federation/status/clocks.ts';
 import { datacenterStatus, federationStatus } from '../../../src/federation/status/compose.ts';
+import { readDecisions } from '../../../src/federation/status/decisions.ts';
 import { faultStatus } from '../../../src/federation/status/findings.ts';
 import { ProcessLosses } from '../../../src/federation/status/processes.ts';
 import {
@@ -85,7 +86,7 @@ it.each([
   [
     'tcp.unreachable',
     connectFault('unreachable', DIALED),
-    'A server of east has no route to 10.0.0.9:8443',
+    'A server of east cannot reach 10.0.0.9:8443',
   ],
   [
     'proxy.closes',
@@ -308,7 +309,8 @@ it('a link and a peer of which the leader knows nothing', async () => {
   const shop = new Leader('shop');
   await shop.peering('hub', 'mark');
   await shop.peering('bank');
-  const none = { streams: new Map(), warnings: [], links: new Map() };
+  const decided = readDecisions({ datacenter: 'shop', store: new Store() });
+  const none = { streams: new Map(), warnings: [], links: new Map(), decided, nowMs: 0 };
   const rows = atOnce(peerRows({ datacenter: 'shop', reader: shop.view, ...none }));
   expect(rows.flatMap(({ problems }) => problems.map(({ Problem }) => Problem.Key)).sort()).toEqual(
     [...['peering.unseen:shop:bank', 'site.link-down:shop:hub']],
@@ -322,6 +324,7 @@ it('a declared call of which another datacenter says nothing', () => {
     ...{ datacenter: 'east', datacenters: new Set(['east']), reader: new Store().view(), nowMs: 0 },
     ...{ byDefault: 'allow', siteLinks: new Map(), ports: [], isLost: () => false },
     links: new Map([['west', { state: 'up' } as Link]]),
+    decided: readDecisions({ datacenter: 'east', store: new Store() }),
     likelyFirst: (all) => all,
     presence: () => ({ error: 'west has not answered yet' }),
   } satisfies HealthSources;

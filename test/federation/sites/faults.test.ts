@@ -23,7 +23,7 @@ import { NOON_MS } from '../../server/shares/datacenter.ts';
 import { endOf, Leader } from '../../server/sites/leader.ts';
 
 const INVITE =
-  'run "mobius federation invite -untrusted shop" there, after "mobius federation remove shop" if it still lists this site. To keep the data of this site, run "mobius backup now" here. Then stop the site, move its data directory away, and run "mobius start -join=INVITATION -restore=DIRECTORY -node=NODE", with the directory backups in the old one and the same node name. Its tokens end with that, and its backups need a new recovery key to be copied again.';
+  'run "mobius federation invite -untrusted shop" there, after "mobius federation remove shop" if it still lists this site. To keep the data of this site, run "mobius backup now" here. Then stop the site, move its data directory away, and run "mobius start -join=INVITATION -restore=DIRECTORY -node=NODE", with the directory backups in the old one, the same node name, and its -config-file if it has any. Its tokens end with that, and its backups need a new recovery key to be copied again.';
 const refused = (why: Parameters<typeof refusalFault>[2]) => refusalFault('shop', 'hub', why);
 const dialed = (error: unknown) => dialFault('shop', 'hub', '10.0.0.1:8443', error);
 const OFFLINE = offlineFault('shop');
@@ -77,7 +77,7 @@ test.each<[string, LinkFault, string, string]>([
     'site.hub-unreachable',
     dialed(new Error(`\n${'x'.repeat(300)}`)),
     `The hub hub does not answer at 10.0.0.1:8443 (\\u000a${'x'.repeat(299)}).`,
-    'Let this host reach that address, or set HTTPS_PROXY. If hub has moved, run "mobius federation set-address hub HOST:PORT" here.',
+    'Check that hub runs. If so, let this host reach that address, or set HTTPS_PROXY. If hub has moved, run "mobius federation set-address hub HOST:PORT" here.',
   ],
 ])('%s names its cause and its remedy (%#)', (id, fault, cause, remedy) => {
   expect([fault.id, fault.cause, remedyText(fault.remedy)]).toEqual([id, cause, remedy]);

@@ -5,8 +5,14 @@ import { remedyText } from '../../../src/base/shell/remedy.ts';
 import type { StatusSources } from '../../../src/federation/status/server-report.ts';
 import { explainMissingLeader, judgeServer } from '../../../src/federation/status/servers.ts';
 import { ServerStatus } from '../../../src/model/federation/federation-status.ts';
+import { Store, type StoreSource } from '../../../src/state/store/store.ts';
 
-const SOURCES = { datacenter: 'east', node: 'e1', renews: true } as StatusSources;
+const SOURCES = {
+  datacenter: 'east',
+  node: 'e1',
+  renews: true,
+  store: new Store() as StoreSource,
+} as StatusSources;
 
 function combineFacts(Node: string): readonly ServerStatus[] {
   return ['alive', 'failed', 'unseen'].flatMap((Status) =>

@@ -57,8 +57,10 @@ async function playWithPage(page: FirstScreen, row: StatusRow) {
   const isGreen = async () => expect(await page.read()).toEqual({ health: 'passing', cause: '' });
   const isNamed = async () => {
     const { health, cause } = await page.read();
-    expect(cause, `the first screen is ${health}`).toMatch(row.cause);
-    expect(health).toBe(row.health);
+    expect(cause, `the first screen is ${health}`).toMatch(
+      row.outage ? /^None of the callers/ : row.cause,
+    );
+    expect(health).toBe(row.outage ? 'critical' : row.health);
   };
   const played = await playStatusRow(lab, {
     ...row,

@@ -1,6 +1,7 @@
 /** Who is recorded as a member with a certificate that it has already, and who may renew one. */
 
 import { describe, expect, test } from 'vitest';
+import { listReplacedSecrets } from '../../../src/federation/members/exposure.ts';
 import type { Enrolment } from '../../../src/model/federation/membership.ts';
 import { enrol } from '../../../src/server/members/enrolling.ts';
 import { renewalRefusal } from '../../../src/server/members/renewal.ts';
@@ -124,11 +125,20 @@ describe('the former host of a name', () => {
   const replacing = (east: Leader) =>
     endFormerHolder(east.members(), 'web', key('web').spki, { NodeID: 'id', Tokens: ['a'] });
 
-  test('is expelled as lost, with no seal and no gossip key to rotate', async () => {
+  test('is expelled as lost, with no seal, and with the secrets that are to be rotated', async () => {
     const east = new Leader().member('web', 'server', 'former');
     await replacing(east);
     const Key = key('former').digest;
-    const fields = { ID: Key.slice(0, 16), Key, Role: 'server', NodeID: 'id', Tokens: ['a'] };
+    const GossipKeys = listReplacedSecrets(east.view, 'server', east.members().gossipKeys());
+    expect(GossipKeys).not.toEqual([]);
+    const fields = {
+      ID: Key.slice(0, 16),
+      Key,
+      GossipKeys,
+      Role: 'server',
+      NodeID: 'id',
+      Tokens: ['a'],
+    };
     expect([east.expulsions, east.records('members-node-')]).toEqual([
       [expulsion('web', fields)],
       {},

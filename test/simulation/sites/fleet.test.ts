@@ -139,7 +139,8 @@ test(
     await scene.simulation.run(5 * SECOND_MS);
     await awaitPrice('1');
     const { text: status } = await scene.run(hub, 'status -datacenter=shop-1');
-    expect(status).toMatch(/suggests, for its own hosts: .*mobius expose -allow=till@shop-1/);
+    expect(status).toContain('suggests, for its own hosts: ');
+    expect(status).not.toContain('mobius expose -allow');
     expect(status).not.toContain('earlier release');
 
     await fleet.apply(FILE);

@@ -21,19 +21,21 @@ useSynchronousZlib();
 
 const LONG = { timeout: 900_000 };
 const STANDING = /^(spare\.|backup\.no-copy)/;
+/** The failing call of these tests is the only one to `stock`. */
+const OUTAGE = 'service.unreachable:hub:stock';
 
 async function problems(scene: SiteScene): Promise<readonly Problem[]> {
   const { Problems }: Overview = await scene.json(scene.hub, 'GET', '/v1/overview');
   return Problems.filter(({ Kind }) => !STANDING.test(Kind));
 }
 
-/** Waits until the status at the hub has exactly these keys, and returns its first problem. */
+/** Waits until the status at the hub has exactly these keys, and returns its last problem. */
 async function shows(scene: SiteScene, ...keys: readonly string[]): Promise<Problem | undefined> {
   const untilMs = scene.simulation.nowMs + 50 * SECOND_MS;
   for (;;) {
     const all = await problems(scene);
     const isRight = all.map(({ Key }) => Key).join() === keys.join();
-    if (isRight) return all[0];
+    if (isRight) return all.at(-1);
     if (scene.simulation.nowMs > untilMs) expect(all).toEqual(keys);
     await scene.simulation.run(3 * SECOND_MS);
   }
@@ -84,7 +86,7 @@ test('calls between a hub and a site', LONG, async () => {
   expect((await scene.run(hub, 'intention delete till@shop stock')).text).toMatch(
     /Warning: .*till@shop/,
   );
-  await shows(scene, 'calls.failing:till@shop:stock');
+  await shows(scene, OUTAGE, 'calls.failing:till@shop:stock');
   expect(await scraped(scene)).toEqual([
     '{dc="hub",source="till@shop",destination="stock",place="hub",problem="calls.failing"} 0',
     '{dc="hub",source="office",destination="printer",place="shop",problem=""} 1',
@@ -108,7 +110,7 @@ test('calls between a hub and a site', LONG, async () => {
   expect(await write('http')).toMatch(
     /Warning: All calls from shop to stock in hub fail: it has the protocol http/,
   );
-  await shows(scene, 'calls.protocol:hub:stock');
+  await shows(scene, OUTAGE, 'calls.protocol:hub:stock');
   await scene.simulation.run(35 * SECOND_MS);
   const { Problems: there }: Overview = await scene.own(shop, 'GET', '/v1/overview');
   expect(there.map(({ Kind }) => Kind)).toContain('calls.refused');
@@ -164,7 +166,7 @@ test('calls within a federation', LONG, async () => {
   await shows(scene);
 
   await scene.run(west, 'expose -remove stock');
-  const gone = await shows(scene, 'calls.no-instance:till:stock@hub');
+  const gone = await shows(scene, OUTAGE, 'calls.no-instance:till:stock@hub');
   expect((await scene.run(hub, 'reach')).text).toContain(gone?.Cause);
   expect((await scene.run(hub, 'troubleshoot call')).text).toContain(
     `In the status: ${gone?.Cause}`,
@@ -235,7 +237,7 @@ test('calls within a federation', LONG, async () => {
   const other = await scene.serve(hub, 15_432);
   await hub.start();
   await simulation.run(MINUTE_MS);
-  await shows(scene, 'calls.port:hub:hub-1:127.0.0.1:15432');
+  await shows(scene, OUTAGE, 'calls.port:hub:hub-1:127.0.0.1:15432');
   await simulation.settle(other.close());
   await shows(scene);
   await scene.reaches(hub, 15_432, west);

@@ -17,6 +17,8 @@ export interface StatusRow {
   readonly key: string | RegExp;
   readonly health: 'critical' | 'warning' | 'unknown';
   readonly cause: RegExp;
+  /** The key of the critical problem that stands before it, because the fault has ended all calls to a service. */
+  readonly outage?: string;
   /** Other problems that the fault truly causes, by their keys. */
   readonly also?: readonly RegExp[];
   /** It needs a build of an earlier release. */
@@ -119,6 +121,7 @@ const CALLS: readonly StatusRow[] = [
   {
     name: 'an intention is deleted while nothing calls',
     key: 'calls.denied:orders:stock',
+    outage: 'service.unreachable:hub:stock',
     health: 'warning',
     cause: /^orders may not call stock: no intention allows it\.$/,
     make: (lab) => lab.must('hub-1', 'DELETE', INTENTION),
@@ -127,6 +130,7 @@ const CALLS: readonly StatusRow[] = [
   {
     name: 'an intention denies calls that go on',
     key: 'calls.denied:orders:stock',
+    outage: 'service.unreachable:hub:stock',
     health: 'warning',
     cause: /^orders may not call stock: the intention orders => stock denies it\.$/,
     make: (lab) => lab.must('hub-1', 'PUT', INTENTION, { Action: 'deny' }),
@@ -137,6 +141,7 @@ const CALLS: readonly StatusRow[] = [
   {
     name: 'calls go to a service that runs nowhere',
     key: 'calls.no-instance:orders:ledger@hub',
+    outage: 'service.unreachable:hub:ledger',
     health: 'warning',
     cause: /^orders in hub cannot call ledger: it has no healthy instance /,
     async make(lab) {
@@ -419,7 +424,7 @@ export async function playStatusRow(lab: StartedLab, row: StatusRow): Promise<Pl
       await row.meanwhile?.(lab);
       const overview = await lab.overview(at);
       if (overview.Health !== 'passing') leftGreenMs ??= lab.now() - madeMs;
-      const [first, ...others] = overview.Problems;
+      const [first, ...others] = overview.Problems.slice(row.outage ? 1 : 0);
       const all = overview.Problems.map(({ Key, Cause }) => `${Key}: ${Cause}`).join('\n');
       const Key = typeof row.key === 'string' ? row.key : expect.stringMatching(row.key);
       expect(first, all).toMatchObject({
@@ -433,7 +438,8 @@ export async function playStatusRow(lab: StartedLab, row: StatusRow): Promise<Pl
         others.filter((one) => !row.also?.some((key) => key.test(one.Key))),
         all,
       ).toEqual([]);
-      expect(overview.Health).toBe(row.health);
+      expect(overview.Problems[0]?.Key, all).toBe(row.outage ?? first?.Key);
+      expect(overview.Health).toBe(row.outage ? 'critical' : row.health);
       row.shows?.(overview);
     }, 90_000);
   } finally {

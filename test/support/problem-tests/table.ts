@@ -68,6 +68,8 @@ export const PRODUCED_IN: KindsBy = {
     copy.stopped copy.stopped.consent copy.stopped.identity primary.other-cluster
     primary.rolled-back`,
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
+  'simulation/diagnosis/hosts-off.test.ts': 'server.left-out',
+  'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable',
   'simulation/diagnosis/running-hosts.test.ts': 'node.expelled node.isolated',
   'simulation/diagnosis/status-table.test.ts': `
     agent.cut-off datacenter.cut-off disk.low disk.unwritable leader.none node.degraded node.failing
@@ -97,6 +99,7 @@ export const NOT_PRODUCED: KindsBy = {
 
 /** By file: the kinds whose remedy it runs as printed, with `cure` of `simulation/sites/remedies.ts`. */
 export const CURED_IN: KindsBy = {
+  'simulation/diagnosis/hosts-off.test.ts': 'server.left-out',
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/sites/callers.test.ts': 'calls.misnamed',
   'simulation/sites/printed-remedies.test.ts': `
@@ -108,6 +111,8 @@ export const CURED_IN: KindsBy = {
 
 /** By reason: the kinds whose remedy has a command that changes something, and that `cure` does not run. */
 export const NOT_CURED: KindsBy = {
+  "The remedy edits the fleet's file and applies it, as `simulation/sites/decisions.test.ts` does to end a suspension.":
+    'calls.suspended peering.export-failed site.ports',
   'The remedy is `services deregister`, as that of `gateway.down`, for a registration that the operator does not know.':
     'gateway.address-refused gateway.stray',
   '`interop/federation/fault-table.test.ts` runs the printed command with real processes, and waits until the federation is healthy.': `

@@ -191,7 +191,7 @@ export const AGREEMENT_PROBLEMS = {
       advice`${explainRemedy(ends)} Remove a server that is gone with ${wanLeave(ends.to)}.`,
     // A server of `start` that has only left the WAN pool keeps its vote and its certificate.
     underStart: ({ datacenter }) =>
-      advice`If one is off, start it; if it runs, check its network. If it is gone for good, run ${mobius('federation expel', { datacenter }, blank('NODE'))}.`,
+      advice`If one is off, start it, unless a recovery with peers.json has left it out; if it runs, check its network. If it is gone for good, run ${mobius('federation expel', { datacenter }, blank('NODE'))}.`,
   }),
   'gossip.no-servers': problem({
     ...OF_GOSSIP,
@@ -238,6 +238,7 @@ export const AGREEMENT_PROBLEMS = {
     health: 'warning',
     subject: 'node',
     fields: { datacenter: 'name', node: 'node', isManaged: 'flag' },
+    heeds: 'nothing',
     cause: ({ datacenter, node }) =>
       `The token of the agent ${node} in ${datacenter} no longer works, so it cannot update the catalog.`,
     remedy({ datacenter, node, isManaged }) {
@@ -252,6 +253,7 @@ export const AGREEMENT_PROBLEMS = {
     health: 'warning',
     subject: 'node',
     fields: { datacenter: 'name', node: 'node' },
+    heeds: 'nothing',
     cause: ({ datacenter, node }) =>
       `The token of the gateway on ${node} in ${datacenter} no longer works: its routes are frozen, and it will not listen after a restart.`,
     remedy: newGatewayToken,

@@ -63,6 +63,7 @@ export const BACKUP_PROBLEMS = {
     /** The keeper's server that lacks a copy names itself and the `owner` of the backup. */
     fields: { ...STORE, store: 'name?', node: 'node?', owner: 'name?', error: 'text' },
     follows: [afterOffline('keeper', 'owner'), ...AFTER_LOSS],
+    heeds: 'nothing',
     cause: (one) =>
       one.node === ''
         ? `The newest backup of ${one.datacenter} ${placeOf(one)} reached too few servers: ${one.error}.`

@@ -1,8 +1,15 @@
 /** The problems of calls between services. */
 
 import { blank, mobius, runAt } from '../../../base/shell/command.ts';
-import { advice } from '../../../base/shell/remedy.ts';
+import { advice, type Remedy } from '../../../base/shell/remedy.ts';
 import { callerText } from '../../../model/intention/caller.ts';
+import {
+  type DecidedCall,
+  type Decisions,
+  PORT_OWNERS,
+  type PortOwner,
+  type Replacement,
+} from '../decisions.ts';
 import {
   type Candidate,
   type Consequence,
@@ -73,12 +80,119 @@ function asFailing(call: Pick<Candidate, 'fields'>): string {
   return failingKey(fieldOf(call, 'source'), fieldOf(call, 'service'));
 }
 
+function asSuspended(call: DecidedCall, decided: Decisions): Replacement | undefined {
+  const { datacenter, source, service, place } = call;
+  const fields = { datacenter, source, service, place, isPeer: true };
+  return decided.suspends(call) ? { becomes: 'calls.suspended', fields } : undefined;
+}
+
+const APPLY = mobius('apply', {}, blank('FILE'));
+
+/** The end of a sentence that lets `caller` call a service whose rules a fleet's file owns. */
+function allowInFile(caller: string, service: string): Remedy {
+  return advice`add ${caller} to the allow list of ${service} in the fleet's file, and run ${APPLY}.`;
+}
+
+const DENIED_BY_HAND =
+  'If the file allows it already, somebody has changed the rule by hand, perhaps on purpose: apply shows that change before it undoes it.';
+
+/** The end of a sentence that closes a port of `reach`. A command cannot close one that a file keeps open. */
+function closePort(call: DecidedCall & { readonly portOwner: PortOwner }): Remedy {
+  const { datacenter, source, service, place, portOwner } = call;
+  // The name alone would also close the ports that lead to its namesakes in other places.
+  const port = place === '' ? blank('REACH_PORT') : `${service}.${place}`;
+  return {
+    command: advice`run ${mobius('reach', { remove: true }, port)} on the host of ${source}.`,
+    'host-file': advice`delete its reach block from the configuration of the host of ${source}, and run ${runAt({ datacenter }, mobius('reload'))} there.`,
+    'fleet-file': advice`delete its reach block from the fleet's file, and run ${APPLY} at the hub.`,
+  }[portOwner];
+}
+
+/** `offline`: the callers are in sites that have no link. `unlinked`: the hub of this site is not reached. */
+const OBSTACLES = ['blocked', 'no-instance', 'offline', 'unlinked'] as const;
+
+export type CallObstacle = (typeof OBSTACLES)[number];
+
+/** A warning does not stand in for a critical problem, unless an operator has ordered what it reports. */
+const AFTER_GRAVE_OUTAGE: readonly Consequence[] = [
+  { of: 'in-maintenance', when: lacksSameService },
+  ...[
+    { of: 'service-out', when: lacksSameService } as const,
+    { of: 'breaks-calls', when: (call: Candidate) => fieldOf(call, 'why') !== 'blocked' } as const,
+    ...AFTER_OUTAGE,
+  ].map(
+    ({ of, when }): Consequence => ({
+      of,
+      when: (call, cause) => cause.health === 'critical' && when(call, cause),
+    }),
+  ),
+];
+
+function lacksSameService(call: Candidate, cause: Candidate): boolean {
+  return (
+    fieldOf(call, 'why') === 'no-instance' &&
+    AFTER_SERVICE.when(call, cause) &&
+    isAtTarget(call, cause)
+  );
+}
+
 export const CALL_PROBLEMS = {
+  'service.unreachable': problem({
+    ...OF_CALL,
+    means:
+      '[none of the callers](status.md#a-service-that-no-caller-reaches) of a service can reach it',
+    health: 'critical',
+    /**
+     * `place` is the datacenter, site or peer of the service, and empty for the nearest datacenter. `denied`
+     * has the callers if each has `calls.denied`, whose acceptance another datacenter may keep.
+     */
+    fields: {
+      datacenter: 'name',
+      service: 'service',
+      place: 'name?',
+      why: OBSTACLES,
+      denied: 'services?',
+    },
+    follows: AFTER_GRAVE_OUTAGE,
+    heeds: 'nothing',
+    cause({ datacenter, service, place, why }) {
+      const none = ['', datacenter].includes(place)
+        ? `None of the callers that ${datacenter} knows can reach ${service}`
+        : `No caller in ${datacenter} can reach ${service} in ${place}`;
+      return {
+        blocked: `${none}.`,
+        'no-instance': `${none}: no healthy instance with a sidecar is offered to them.`,
+        offline: `${none}: all sites that call it are offline.`,
+        unlinked: `${none}: the link that leads there is down.`,
+      }[why];
+    },
+    remedy({ datacenter, service, why }) {
+      const accept = 'If that is intended, accept those warnings, which also ends this problem.';
+      return {
+        blocked: advice`The warnings about calls to ${service} have the causes and their remedies. ${accept}`,
+        'no-instance': advice`Start ${service} and its sidecar. If its host is gone, expose it on another one. If it runs, the warnings about calls to ${service} say what is missing. ${accept}`,
+        offline: advice`Check that ${datacenter} can be reached from outside: its address, its name in DNS, and the port of its gateway. ${mobius('status')} on a host of a site says why that site cannot dial. If the sites are off on purpose, accept their warnings, which also ends this problem.`,
+        unlinked: advice`The warning about that link has the cause and its remedy.`,
+      }[why];
+    },
+  }),
+  'calls.suspended': problem({
+    ...DECLARED,
+    means:
+      'a port of `reach` leads from a [suspended site](../operate/fleet.md#suspend-a-shop) to its hub. `status` shows that as the state of the site; `reach` and `troubleshoot call` name it.',
+    traits: [...DECLARED.traits, 'ordered'],
+    follows: [],
+    heeds: 'nothing',
+    cause: (one) => `${callOf(one)}: the fleet's file of ${one.place} suspends ${one.datacenter}.`,
+    remedy: ({ datacenter, place }) =>
+      advice`Nothing needs to be mended. To end the suspension, take ${datacenter} off the list of suspended sites in that file, and run ${APPLY} in ${place}.`,
+  }),
   'calls.port': problem({
     ...DECLARED,
     means: 'a port of `reach` does not listen: another program has it, or it has no certificate',
     fields: { ...DECLARED.fields, node: 'node', port: 'name', lacks: ['certificate', 'port'] },
     follows: [{ of: 'node-out', when: onSameNode }],
+    heeds: 'nothing',
     cause: (one) =>
       one.lacks === 'port'
         ? `${callOf(one)}: on ${one.node}, ${one.port} is in use by another program, which gets the calls.`
@@ -91,7 +205,17 @@ export const CALL_PROBLEMS = {
   'calls.no-instance': problem({
     ...DECLARED,
     means: 'a port of `reach` leads to a service that has no healthy instance with a sidecar',
-    fields: { ...DECLARED.fields, unreached: 'texts?' },
+    fields: {
+      ...DECLARED.fields,
+      unreached: 'texts?',
+      hasRulesInFile: 'flag',
+      portOwner: PORT_OWNERS,
+    },
+    heeds: (call, decided) =>
+      asSuspended(call, decided) ?? {
+        hasRulesInFile: decided.hasRulesInFile(call.service, call.place),
+        portOwner: decided.findPortOwner(call),
+      },
     formerKey: asFailing,
     follows: [
       {
@@ -104,30 +228,43 @@ export const CALL_PROBLEMS = {
       one.isPeer
         ? `${callOf(one)}: ${one.place} exports no healthy instance of it to ${one.datacenter}.`
         : `${callOf(one)}: it has no healthy instance with a sidecar${whereSought(one)}.`,
-    remedy({ datacenter, source, service, place, isPeer, unreached }) {
+    remedy(one) {
+      const { datacenter, source, service, place, isPeer, unreached, hasRulesInFile } = one;
       const allow = isPeer ? `${source}@${datacenter}` : source;
-      // The name alone would also close the ports that lead to its namesakes in other places.
-      const port = place === '' ? blank('REACH_PORT') : `${service}.${place}`;
       const back = unreached.length > 0 ? `If ${service} runs there, restore the link first. ` : '';
-      return advice`${back}If ${source} should call it, start ${service}, or run ${mobius('expose', { allow }, service, blank('PORT'))} on its host. If nobody needs the call any more, run ${mobius('reach', { remove: true }, port)} on the host of ${source}.`;
+      const offer = hasRulesInFile
+        ? advice`If ${source} should call it, start ${service} and its sidecar${place && ` in ${place}`}. If they run, and ${datacenter} is not suspended, ${allowInFile(allow, service)}`
+        : advice`If ${source} should call it, start ${service}, or run ${mobius('expose', { allow }, service, blank('PORT'))} on its host.`;
+      return advice`${back}${offer} If nobody needs the call any more, ${closePort(one)}`;
     },
   }),
   'calls.no-way': problem({
     ...DECLARED,
     means:
       'a port of `reach` leads to a datacenter, site or peer that is offline, is kept apart or does not exist',
-    fields: { ...DECLARED.fields, why: ['offline', 'apart', 'unknown', 'expected'] },
+    fields: {
+      ...DECLARED.fields,
+      why: ['offline', 'apart', 'unknown', 'expected'],
+      isRemoved: 'flag',
+      portOwner: PORT_OWNERS,
+    },
+    heeds: (call, decided) => ({
+      isRemoved: call.why === 'unknown' && decided.hasRemoved(call.place),
+      portOwner: decided.findPortOwner(call),
+    }),
     formerKey: asFailing,
     follows: AFTER_OUTAGE,
     cause: (one) =>
       ({
         offline: `${callOf(one)}: ${one.place} is not reached.`,
         apart: `${callOf(one)}: the shape of the federation keeps the two apart.`,
-        unknown: `${callOf(one)}: ${one.datacenter} knows no place of that name.`,
+        unknown: `${callOf(one)}: ${one.isRemoved ? `${one.place} was removed` : `${one.datacenter} knows no place of that name`}.`,
         expected: `${callOf(one)}: the site ${one.place} has not joined yet.`,
       })[one.why],
-    remedy({ datacenter, source, service, place, why }) {
-      const remove = advice`run ${mobius('reach', { remove: true }, `${service}.${place}`)} on the host of ${source}.`;
+    remedy(one) {
+      const { datacenter, place, why, isRemoved } = one;
+      const remove = closePort(one);
+      if (isRemoved) return advice`Unless a new ${place} is to join, ${remove}`;
       if (why === 'expected')
         return advice`Start ${place} with its invitation. The calls then begin by themselves.`;
       if (why === 'offline') return advice`Bring ${place} back. If it is gone for good, ${remove}`;
@@ -147,6 +284,7 @@ export const CALL_PROBLEMS = {
       { of: 'breaks-calls', when: () => true },
       { of: 'reports-dropped', when: inSamePlace },
     ],
+    heeds: 'nothing',
     cause: ({ datacenter, source, service, error }) =>
       sentence(`It is not known whether ${source} in ${datacenter} can call ${service}: ${error}`),
     remedy: () =>
@@ -157,6 +295,7 @@ export const CALL_PROBLEMS = {
     means:
       'at a site: its hub or another site says that it would refuse a call that a port of `reach` is for',
     fields: { ...DECLARED.fields, why: ['intention', 'protocol'] },
+    heeds: asSuspended,
     formerKey: asFailing,
     follows: [],
     cause: (one) =>
@@ -176,6 +315,7 @@ export const CALL_PROBLEMS = {
       total: 'count',
     },
     follows: [],
+    heeds: 'nothing',
     cause: ({ datacenter, service, protocol, places, total }) =>
       `All calls from ${listed(places, total)} to ${service} in ${datacenter} fail: it has the protocol ${protocol}, and the link of a site carries only tcp.`,
     remedy: ({ service }) =>
@@ -186,13 +326,22 @@ export const CALL_PROBLEMS = {
     means:
       'intentions deny a call that a port of `reach` is for, or that was tried in the last five minutes',
     /** `by` has the source and the destination of the intention that denies it, if there is one. */
-    fields: { source: 'service', service: 'service', by: 'texts?', isPerRequest: 'flag' },
+    fields: {
+      source: 'service',
+      service: 'service',
+      by: 'texts?',
+      isPerRequest: 'flag',
+      hasRulesInFile: 'flag',
+    },
+    heeds: ({ service }, decided) => ({ hasRulesInFile: decided.hasRulesInFile(service) }),
     follows: [],
     cause: ({ source, service, by, isPerRequest }) =>
       isPerRequest
         ? `${source} cannot call ${service} through a built-in sidecar: the intention ${by.join(' => ')} decides on single requests, which only an Envoy can do.`
         : `${source} may not call ${service}: ${by.length > 0 ? `the intention ${by.join(' => ')} denies it` : 'no intention allows it'}.`,
-    remedy({ source, service, by, isPerRequest }) {
+    remedy({ source, service, by, isPerRequest, hasRulesInFile }) {
+      if (hasRulesInFile)
+        return advice`If it should, ${allowInFile(source, service)} ${DENIED_BY_HAND}`;
       const replace = by[0] === source && by[1] === service;
       const create = mobius('intention create', { replace }, source, service);
       return isPerRequest
@@ -204,14 +353,24 @@ export const CALL_PROBLEMS = {
     ...OF_CALL,
     means:
       'an intention is stored for a local service that is named like `till@shop`, and so has no effect on that caller in the site or peer. Earlier releases have written such intentions.',
-    fields: { caller: 'name', peer: 'name', service: 'service', isDeny: 'flag' },
+    fields: {
+      caller: 'name',
+      peer: 'name',
+      service: 'service',
+      isDeny: 'flag',
+      hasRulesInFile: 'flag',
+    },
+    heeds: ({ service }, decided) => ({ hasRulesInFile: decided.hasRulesInFile(service) }),
     follows: [],
     cause({ caller, peer, service, isDeny }) {
       const meant = callerText({ Name: caller, Peer: peer });
       return `The intention that ${isDeny ? 'denies' : 'allows'} ${meant} => ${service} has no effect: it is stored for a local service of that name, and not for the caller in ${peer}.`;
     },
-    remedy({ caller, peer, service, isDeny }) {
+    remedy({ caller, peer, service, isDeny, hasRulesInFile }) {
       const meant = callerText({ Name: caller, Peer: peer });
+      if (hasRulesInFile) {
+        return advice`The fleet's file says who may call ${service}. If this rule should hold, ${isDeny ? 'take' : 'put'} ${meant} ${isDeny ? 'out of' : 'into'} the allow list of ${service} there. Then run ${APPLY}, which shows that it would remove this intention.`;
+      }
       const create = mobius('intention create', { replace: true, deny: isDeny }, meant, service);
       const remove = mobius('intention delete', {}, callerText({ Name: meant, Peer: '' }), service);
       return advice`If it should hold, run ${create}. Then run ${remove}.`;
@@ -230,6 +389,12 @@ export const CALL_PROBLEMS = {
       service: 'service',
       reason: 'text',
       isDenied: 'flag',
+      hasRulesInFile: 'flag',
+    },
+    heeds({ datacenter, caller, peer, service, isDenied }, decided) {
+      if (!isDenied) return undefined;
+      const call = { datacenter: peer, source: caller, service, place: datacenter };
+      return asSuspended(call, decided) ?? { hasRulesInFile: decided.hasRulesInFile(service) };
     },
     follows: [
       AFTER_SERVICE,
@@ -243,12 +408,15 @@ export const CALL_PROBLEMS = {
         `Calls ${from && `from ${from} `}to ${service} fail in ${datacenter}: ${reason}`,
       );
     },
-    remedy({ source, caller, peer, service, isDenied }) {
+    remedy({ source, caller, peer, service, isDenied, hasRulesInFile }) {
       if (source !== '') {
         return advice`Run ${mobius('troubleshoot call', { as: source }, service)} on the host of ${source}: it names the hop that fails.`;
       }
       if (peer === '') {
         return advice`Compare the clocks of the hosts of ${service} and of its callers, and check that those hosts reach their servers. The caller may also be a stranger.`;
+      }
+      if (isDenied && hasRulesInFile) {
+        return advice`If it should call, ${allowInFile(callerText({ Name: caller, Peer: peer }), service)} ${DENIED_BY_HAND}`;
       }
       return isDenied
         ? advice`If it should call, run ${mobius('intention create', { replace: true }, callerText({ Name: caller, Peer: peer }), service)} with the management token, where ${service} runs.`

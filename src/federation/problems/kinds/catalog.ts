@@ -4,7 +4,7 @@ import { mobius, runAt } from '../../../base/shell/command.ts';
 import { advice } from '../../../base/shell/remedy.ts';
 import { type Consequence, onSameNode, problem, type Values } from '../declaration.ts';
 import { listed, sentence } from '../words.ts';
-import { AFTER_DISK, AFTER_LEADER } from './servers.ts';
+import { AFTER_DISK, AFTER_LEADER, asLeftOut } from './servers.ts';
 
 /** `services` has the first few of the `total` that the catalog has on the node. */
 const NODE = {
@@ -90,6 +90,7 @@ export const CATALOG_PROBLEMS = {
       'a node has failed or has not come back after a restart, or a server of `start` has left',
     health: 'critical',
     follows: AFTER_ABSENCE,
+    heeds: asLeftOut,
     cause: (one) => `${nameOf(one)} is off or unreachable.${runs(one)}`,
     remedy: (one) =>
       advice`If it is off, start it; if it runs, check its network. ${removeIfGone(one)}`,
@@ -98,6 +99,7 @@ export const CATALOG_PROBLEMS = {
     ...NODE_DOWN,
     means: 'a client agent of `start` keeps asking for its secrets, but gossip has lost it',
     health: 'critical',
+    heeds: 'nothing',
     cause: (one) =>
       `${nameOf(one)} runs and keeps asking for its secrets, but gossip does not reach it.${takenOut(one)}`,
     remedy: ({ node }) =>
@@ -108,6 +110,7 @@ export const CATALOG_PROBLEMS = {
     means:
       'a client agent of `start` was shut down, and has not been [expelled](../operate/remove-a-host.md)',
     health: 'warning',
+    heeds: 'nothing',
     cause: (one) => `${nameOf(one)} was stopped.`,
     remedy: (one) => advice`Start it again. ${removeIfGone(one)}`,
   }),
@@ -116,6 +119,7 @@ export const CATALOG_PROBLEMS = {
     means: 'a node has not been seen since the restart of its servers',
     health: 'unknown',
     follows: AFTER_ABSENCE,
+    heeds: asLeftOut,
     cause: (one) =>
       `${nameOf(one)} has not been seen since the restart of its servers.${runs(one)}`,
     remedy: () => advice`If it runs, it finds its servers within a minute. If not, start it.`,
@@ -128,6 +132,7 @@ export const CATALOG_PROBLEMS = {
     subject: 'node',
     fields: { datacenter: 'name', node: 'node', what: 'text', error: 'text' },
     follows: [AFTER_DISK],
+    heeds: 'nothing',
     cause: ({ datacenter, node, what, error }) =>
       sentence(`The node ${node} in ${datacenter} has not saved its ${what}: ${error}`),
     remedy: () =>
@@ -146,6 +151,7 @@ export const CATALOG_PROBLEMS = {
       error: 'text',
     },
     follows: [],
+    heeds: 'nothing',
     cause: ({ datacenter, node, what, error }) =>
       sentence(`The node ${node} in ${datacenter} cannot ${what}: ${error}`),
     remedy: () =>
@@ -155,6 +161,7 @@ export const CATALOG_PROBLEMS = {
     ...OF_NODE,
     means: 'a check of the node itself fails',
     health: 'critical',
+    heeds: 'nothing',
     cause: (one) =>
       `A check of the node ${one.node} of ${one.datacenter} fails. ${sentence(one.trouble)}${takenOut(one)}`,
     remedy: mendCheck,
@@ -164,6 +171,7 @@ export const CATALOG_PROBLEMS = {
     means: 'a check of the node itself warns',
     health: 'warning',
     traits: ['of-workloads'],
+    heeds: 'nothing',
     cause: (one) =>
       `A check of the node ${one.node} of ${one.datacenter} warns. ${sentence(one.trouble)}`,
     remedy: mendCheck,
@@ -171,7 +179,9 @@ export const CATALOG_PROBLEMS = {
   'node.maintenance': problem({
     ...NODE_DOWN,
     means: '`mobius maint` has taken a node out of use',
+    traits: [...NODE_DOWN.traits, 'in-maintenance'],
     health: 'warning',
+    heeds: 'nothing',
     cause: (one) => `The node ${one.node} of ${one.datacenter} is in maintenance.${takenOut(one)}`,
     remedy: ({ datacenter, node }) =>
       advice`When the work is done, run ${runAt({ datacenter, node }, mobius('maint', { disable: true }))} on ${node}.`,
@@ -180,6 +190,7 @@ export const CATALOG_PROBLEMS = {
     ...OF_SERVICE,
     means: 'a check fails, and the service has no healthy instance in that datacenter',
     health: 'critical',
+    heeds: 'nothing',
     cause: (one) => `The service ${one.service} fails ${where(one)}. ${sentence(one.trouble)}`,
     remedy: mendService,
   }),
@@ -187,6 +198,7 @@ export const CATALOG_PROBLEMS = {
     ...OF_SERVICE,
     means: 'an instance fails while others work, or a check warns',
     health: 'warning',
+    heeds: 'nothing',
     cause: (one) =>
       one.isCritical
         ? `The service ${one.service} fails ${where(one)}. ${sentence(one.trouble)} Other instances take its calls.`
@@ -207,6 +219,7 @@ export const CATALOG_PROBLEMS = {
       why: ABSENCES,
       error: 'text',
     },
+    heeds: 'nothing',
     cause({ datacenter, node, service, id, isCheck, why, error }) {
       const part = `The ${isCheck ? 'check' : 'instance'} ${id}${service && ` of the service ${service}`}`;
       const what = !isCheck && id === service ? `The service ${service}` : part;
@@ -234,7 +247,9 @@ export const CATALOG_PROBLEMS = {
   'service.maintenance': problem({
     ...OF_SERVICE,
     means: '`mobius maint` has taken an instance out of use',
+    traits: [...OF_SERVICE.traits, 'in-maintenance'],
     health: 'warning',
+    heeds: 'nothing',
     cause: (one) => `The service ${one.service} is in maintenance ${where(one)}.`,
     remedy: ({ datacenter, nodes: [node = ''], id }) =>
       advice`When the work is done, run ${runAt({ datacenter, node }, mobius('maint', { disable: true, service: id }))} on ${node}.`,

@@ -93,12 +93,14 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_LIFETIME,
     means: 'a certificate ends within 30 days; critical within 7',
     traits: [],
+    heeds: 'nothing',
     cause: (one) => `${nameOf(one)} expires at ${one.time}.`,
     remedy: replacement,
   }),
   'certificate.expired': problem({
     ...OF_LIFETIME,
     means: 'a certificate has ended',
+    heeds: 'nothing',
     cause: (one) => `${nameOf(one)} expired at ${one.time}.`,
     remedy: replacement,
   }),
@@ -107,6 +109,7 @@ export const CERTIFICATE_PROBLEMS = {
     means: 'a certificate is dated in the future',
     fields: { ...LIFETIME, judge: 'text' },
     mutual: ['datacenter', 'node', 'of', 'time'],
+    heeds: 'nothing',
     cause: (one) => `${nameOf(one)} is valid from ${one.time}.`,
     remedy({ judge, of }) {
       const clocks = advice`Correct the clock of ${judge}, or of the host that made the certificate.`;
@@ -133,6 +136,7 @@ export const CERTIFICATE_PROBLEMS = {
     fields: { datacenter: 'name', asker: 'name', node: 'node', there: 'text', here: 'text' },
     mutual: ['datacenter', 'asker'],
     follows: [],
+    heeds: 'nothing',
     cause: ({ datacenter, asker, node, there, here }) =>
       `The clock of a server in ${datacenter} says ${there}, and that of ${node} in ${asker} says ${here}. They may refuse each other's certificates.`,
     remedy: () => advice`Correct the clock that is wrong, and keep it synchronized with NTP.`,
@@ -141,6 +145,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'a server does not trust the CA of another datacenter',
     fields: { ...HANDSHAKE, ownIssuer: 'text?', issuer: 'text?' },
+    heeds: 'nothing',
     cause: ({ from, to, error, ownIssuer, issuer }) =>
       ownIssuer === ''
         ? `${from} does not trust the CA of the certificate of ${to} (${error}).`
@@ -156,6 +161,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'another datacenter refuses the certificate of a server',
     fields: { ...HANDSHAKE, caller: 'node?', ownIssuer: 'text?' },
+    heeds: 'nothing',
     cause: ({ from, to, error, caller, ownIssuer }) =>
       caller === ''
         ? `${to} refuses the certificate of ${from} (${error}).`
@@ -167,6 +173,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'a handshake fails because the certificate of a server has ended',
     fields: { ...HANDSHAKE, time: 'text?' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, error, time }) =>
       time === ''
         ? `A server of ${datacenter} has no valid certificate (${error}).`
@@ -185,6 +192,7 @@ export const CERTIFICATE_PROBLEMS = {
     means: 'a handshake fails because the certificate of a server is dated in the future',
     hop: 'certificate',
     fields: { ...HANDSHAKE, time: 'text', judge: 'node', now: 'text' },
+    heeds: 'nothing',
     cause: ({ datacenter, from, node, time, judge, now }) =>
       `The certificate of ${node || 'NODE'} in ${datacenter} is valid from ${time}, and the clock of ${judge} in ${from} says ${now}.`,
     remedy: (one) =>
@@ -195,6 +203,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'the server that has answered has a certificate for another name',
     fields: { ...HANDSHAKE, via: 'name?', names: 'texts?' },
+    heeds: 'nothing',
     cause: ({ to, error, via, names, node, domain }) =>
       via === ''
         ? `The certificate in ${to} has another name (${error}).`
@@ -211,6 +220,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'a program that does not speak TLS has the address of a gateway',
     fields: HANDSHAKE,
+    heeds: 'nothing',
     cause: ({ to, error }) =>
       `The address of the gateway of ${to} belongs to another program (${error}).`,
     remedy: () => advice`Correct -wan-address of that gateway, or primary_gateways.`,
@@ -220,6 +230,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'two datacenters share no version or cipher of TLS',
     fields: HANDSHAKE,
+    heeds: 'nothing',
     cause: ({ from, to, error }) => `${from} and ${to} share no TLS version or cipher (${error}).`,
     remedy: () => advice`Use the same tls_min_version and tls_cipher_suites in all datacenters.`,
   }),
@@ -227,6 +238,7 @@ export const CERTIFICATE_PROBLEMS = {
     ...OF_TLS,
     means: 'a handshake fails for another reason',
     fields: HANDSHAKE,
+    heeds: 'nothing',
     cause: ({ from, to, error }) => `TLS from ${from} to ${to} fails (${error}).`,
     remedy: explainRemedy,
   }),

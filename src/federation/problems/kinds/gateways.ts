@@ -75,7 +75,9 @@ export const GATEWAY_PROBLEMS = {
       result: RESULT,
       error: 'text?',
       isOnly: 'flag',
+      isLeftOut: 'flag',
     },
+    heeds: ({ node }, decided) => ({ isLeftOut: node !== '' && decided.leavesOut(node) }),
     follows: [{ of: 'node-out', when: onSameNode }],
     cause: ({ datacenter, seen, node, id, address, published, to, result, error, isOnly }) =>
       ({
@@ -83,9 +85,11 @@ export const GATEWAY_PROBLEMS = {
         dialed: `The gateway of ${datacenter} at ${address} ${PREDICATES[result]}, so no call to ${to} passes through it.`,
         remote: `${isOnly ? 'The only gateway' : 'Every gateway'} of ${datacenter}, at ${published.join(' and ')}, is down: its own agent reports it as critical.`,
       })[seen],
-    remedy: ({ datacenter, seen, node, id, address }) =>
+    remedy: ({ datacenter, seen, node, id, address, isLeftOut }) =>
       ({
-        watched: gatewayRemedy(datacenter, { ID: id, Node: node }),
+        watched: isLeftOut
+          ? advice`Keep ${node} off: it is no longer in the raft group. ${startGatewayRemedy(datacenter)}`
+          : gatewayRemedy(datacenter, { ID: id, Node: node }),
         dialed: advice`Start that gateway. If it runs, allow TCP from the servers of ${datacenter} to ${address}.`,
         remote: advice`Start the gateway of ${datacenter}.`,
       })[seen],
@@ -148,6 +152,7 @@ export const GATEWAY_PROBLEMS = {
       'the address of [a registered gateway](../operate/troubleshooting.md#a-gateway-is-registered-and-is-not-used) may not be dialed',
     health: 'warning',
     fields: { ...REGISTERED, violation: 'text' },
+    heeds: 'nothing',
     cause: (one) =>
       `${publishes(one)}, which ${one.violation}. ${one.datacenter} does not dial it.`,
     remedy: (one) => registrationRemedy(one),
@@ -157,6 +162,7 @@ export const GATEWAY_PROBLEMS = {
     means: 'a gateway publishes an address in a datacenter that only dials out',
     health: 'warning',
     fields: REGISTERED,
+    heeds: 'nothing',
     cause: (one) =>
       `${publishes(one)}, although ${one.owner} only dials out. Gateways that have a tunnel to ${one.owner} prefer that.`,
     remedy: registrationRemedy,

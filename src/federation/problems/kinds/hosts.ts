@@ -15,6 +15,7 @@ export const HOST_PROBLEMS = {
     subject: 'node',
     fields: { datacenter: 'name', node: 'node' },
     follows: [],
+    heeds: 'nothing',
     cause: ({ datacenter, node }) =>
       `A server of ${datacenter} says that this node, ${node}, was expelled.`,
     remedy: ({ datacenter }) =>
@@ -35,6 +36,7 @@ export const HOST_PROBLEMS = {
       isManaged: 'flag',
     },
     follows: [],
+    heeds: 'nothing',
     cause({ datacenter, node, address, successors, why, error }) {
       const now = successors.length === 0 ? '' : `, and now has ${successors.join(' and ')}`;
       const because = {

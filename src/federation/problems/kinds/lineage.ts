@@ -69,7 +69,7 @@ function adviseOnGap({ place, sign, isRefused, stopped: [secondary] }: Values<ty
   }
   if (sign === 'former-ca') {
     const restore = mobius('start', { restore: blank('BACKUP') });
-    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Only if ${place} was really reverted, restore a backup of it from after the rotation: the certificate proves nothing. The image knows only the tokens of its time. If you have none of them, stop it, and run ${restore} on an empty data directory. ${adviseOnReplicas(place)} No consent makes a replaced authority valid again.`;
+    return advice`If a copy of ${place} or an expelled host runs, stop it, and start the original. Only if ${place} was really reverted, restore a backup of it from after the rotation: the certificate proves nothing. The image knows only the tokens of its time. If you have none of them, stop it, and run ${restore} on an empty data directory, with its -config-file if it has any. ${adviseOnReplicas(place)} No consent makes a replaced authority valid again.`;
   }
   const accept = mobius('federation accept-revert', {}, place);
   const consent = isRefused
@@ -90,6 +90,7 @@ export const LINEAGE_PROBLEMS = {
     fields: GAP,
     event: ['place', 'until', 'sign'],
     follows: [],
+    heeds: 'nothing',
     cause: describeGap,
     remedy: adviseOnGap,
   }),

@@ -34,6 +34,8 @@ export const RESULT = [
   'unresolved',
 ] as const;
 
+const CHECK_HOST = 'Check that the host runs, and is connected to its network.';
+
 type Dial = Readonly<Record<'from' | 'to' | 'address' | 'by', string>>;
 
 function dialer({ from, by }: Dial): string {
@@ -152,15 +154,17 @@ export const PATH_PROBLEMS = {
   }),
   'tcp.unreachable': problem({
     ...OF_TCP,
-    means: 'there is no route to the gateway of another datacenter',
+    means: 'the host of the gateway of another datacenter is off, or there is no route to it',
     fields: DIAL,
-    cause: (dial) => `${dialer(dial)} has no route to ${dialed(dial)}.`,
+    // A host that is off answers no ARP, which the system reports as "no route to host".
+    cause: (dial) =>
+      `${dialer(dial)} cannot reach ${dialed(dial)}: the host is off, or there is no route to it.`,
     remedy: ({ from, to }) =>
-      advice`Restart the gateway of ${to} with a -wan-address that ${from} can reach, or add a route.${ifMoved(to, from)}`,
+      advice`${CHECK_HOST} If so, add a route, or restart the gateway of ${to} with a -wan-address that ${from} can reach.${ifMoved(to, from)}`,
     underStart: (start) =>
       start.onlyDialsOut
         ? start.publish()
-        : advice`Add a route, or publish an address that the others can reach. ${start.publish()}${ifMoved(start.datacenter, start.peer)}`,
+        : advice`${CHECK_HOST}${ifMoved(start.datacenter, start.peer)} Only if it runs and the address has never worked: add a route, or publish an address that the others can reach. ${start.publish()}`,
   }),
   'packet.lost': problem({
     ...ON_PATH,

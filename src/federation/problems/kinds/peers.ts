@@ -23,6 +23,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'a [peer](../mesh/peering.md) cannot be dialed',
     fields: STREAM,
+    heeds: 'nothing',
     cause: ({ peer, address, error }) =>
       `The peer ${peer} at ${address} cannot be reached (${error}).`,
     remedy: ({ peer }) =>
@@ -32,6 +33,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'the certificate of a peer is not trusted',
     fields: STREAM,
+    heeds: 'nothing',
     cause: ({ peer, address, error }) =>
       `The peer ${peer} at ${address} has a certificate that is not trusted (${error}).`,
     remedy: ({ peer }) =>
@@ -41,6 +43,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'only followers of a peer answer',
     fields: STREAM,
+    heeds: 'nothing',
     cause: ({ peer, address }) => `The peer ${peer} at ${address} does not lead its datacenter.`,
     remedy: () => advice`If this lasts, the peer has no leader: ask its operators.`,
   }),
@@ -48,6 +51,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'a peer no longer accepts the peering',
     fields: STREAM,
+    heeds: 'nothing',
     cause: ({ peer, address, error }) =>
       `The peer ${peer} at ${address} no longer accepts this peering (${error}).`,
     remedy: ({ peer }) =>
@@ -57,6 +61,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'the stream with a peer has ended with an error',
     fields: STREAM,
+    heeds: 'nothing',
     cause: ({ peer, address, error }) =>
       `The stream with the peer ${peer} at ${address} has ended (${error}).`,
     remedy: () =>
@@ -66,6 +71,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'a peer has stopped sending on an open stream',
     fields: STREAM,
+    heeds: 'nothing',
     cause: ({ peer, address }) =>
       `The peer ${peer} at ${address} has stopped sending heartbeats, or anything else.`,
     remedy: () =>
@@ -75,6 +81,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'a peer that has connected before opens no stream',
     fields: { peer: 'name' },
+    heeds: 'nothing',
     cause: ({ peer }) =>
       `The peer ${peer} does not connect, so its services are as it last sent them.`,
     remedy: ({ peer }) =>
@@ -84,6 +91,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'the link of an untrusted site carries no stream; only `peering read` shows this',
     fields: { peer: 'name' },
+    heeds: 'nothing',
     cause: ({ peer }) => `The link that leads to ${peer} carries no stream now.`,
     remedy: () => advice`Run ${mobius('federation sites')} at the hub.`,
   }),
@@ -91,6 +99,7 @@ export const PEER_PROBLEMS = {
     ...LOST,
     means: 'the imports of an ended peering cannot be removed',
     fields: { peer: 'name', error: 'text' },
+    heeds: 'nothing',
     cause: ({ peer, error }) =>
       `The imports of the ended peering ${peer} cannot be removed (${error}).`,
     remedy: () => advice`It is tried again by itself. Check that the servers can write.`,
@@ -100,6 +109,7 @@ export const PEER_PROBLEMS = {
     means: 'a peer has ended the peering',
     health: 'warning',
     fields: { datacenter: 'name', peer: 'name' },
+    heeds: 'nothing',
     cause: ({ datacenter, peer }) => `The peer ${peer} has ended its peering with ${datacenter}.`,
     remedy: ({ datacenter, peer }) =>
       advice`Run ${runAt({ datacenter }, mobius('peering delete', { name: peer }))} in ${datacenter}, or peer with it again.`,
@@ -110,6 +120,7 @@ export const PEER_PROBLEMS = {
     health: 'unknown',
     fields: { datacenter: 'name', peer: 'name' },
     follows: [{ of: 'leaderless', when: (one, { site }) => fieldOf(one, 'datacenter') === site }],
+    heeds: 'nothing',
     cause: ({ datacenter, peer }) =>
       `It is not known whether the peer ${peer} is online: it has not connected to the present leader of ${datacenter}.`,
     remedy: ({ datacenter, peer }) =>
@@ -119,6 +130,7 @@ export const PEER_PROBLEMS = {
     ...OF_PEER,
     means: '`federation explain` finds a peering that has not connected yet, or has ended',
     fields: { peer: 'name' },
+    heeds: 'nothing',
     cause: ({ peer }) => `The peering ${peer} has not connected yet, or has ended.`,
     remedy: () =>
       advice`Have one side generate a token, and the other establish the peering with it.`,
@@ -128,6 +140,7 @@ export const PEER_PROBLEMS = {
     means: 'a service that a peer or a site exports has no healthy instance',
     traits: ['of-workloads', 'service-out'],
     fields: { peer: 'name', services: 'services', total: 'count', isSite: 'flag' },
+    heeds: 'nothing',
     cause: ({ peer, services, total, isSite }) =>
       `The ${isSite ? 'site' : 'peer'} ${peer} has no healthy instance of ${printable(listed(services, total))}.`,
     remedy: ({ peer, isSite }) =>
@@ -144,6 +157,7 @@ export const PEER_PROBLEMS = {
       error: 'text',
       lacks: ['nothing', 'trust', 'memory'],
     },
+    heeds: 'nothing',
     cause: ({ peer, resource, error }) =>
       `What the peer ${peer} sends for ${resource} is refused: ${error}.`,
     remedy: ({ lacks }) =>
@@ -156,15 +170,19 @@ export const PEER_PROBLEMS = {
   'peering.export-failed': problem({
     ...OF_PEER,
     means: 'an exported service cannot be sent to a peer',
-    fields: { peer: 'name', resource: 'text', error: 'text' },
+    fields: { peer: 'name', resource: 'text', error: 'text', isInFile: 'flag' },
+    heeds: ({ peer }, decided) => ({ isInFile: decided.hasSiteInFile(peer) }),
     cause: ({ peer, resource, error }) => `The peer ${peer} does not get ${resource}: ${error}.`,
-    remedy: () =>
-      advice`Correct that, or take the service out of the entry that ${mobius('config read', { kind: 'exported-services', name: 'default' })} shows.`,
+    remedy: ({ peer, isInFile }) =>
+      isInFile
+        ? advice`Correct that, or take the callers in ${peer} out of the allow list of that service in the fleet's file, and run ${mobius('apply', {}, blank('FILE'))}.`
+        : advice`Correct that, or take the service out of the entry that ${mobius('config read', { kind: 'exported-services', name: 'default' })} shows.`,
   }),
   'peering.address-closed': problem({
     ...OF_PEER,
     means: 'the local gateways may not dial the address of a peer',
     fields: { peer: 'name', error: 'text' },
+    heeds: 'nothing',
     cause: ({ peer, error }) =>
       `The mesh gateways here refuse calls to the peer ${peer}: ${error}.`,
     remedy: () =>
@@ -174,6 +192,7 @@ export const PEER_PROBLEMS = {
     ...OF_PEER,
     means: 'beside servers of Consul, a server has no gRPC port for peers',
     fields: { node: 'node' },
+    heeds: 'nothing',
     cause: ({ node }) =>
       `${node} has no gRPC port for peers, so a leader of Consul may not have told them of it.`,
     remedy: ({ node }) =>
@@ -183,6 +202,7 @@ export const PEER_PROBLEMS = {
     ...OF_PEER,
     means: 'an intention names a peer, and some agents would take that caller for a local one',
     fields: { service: 'service', violation: 'text' },
+    heeds: 'nothing',
     cause: ({ service, violation }) =>
       `The intentions of ${JSON.stringify(service)} name a peer, and ${violation}.`,
     remedy: () =>

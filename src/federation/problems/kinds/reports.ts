@@ -58,12 +58,15 @@ export const REPORT_PROBLEMS = {
     means: 'no server answers the asked agent',
     health: 'critical',
     subject: 'node',
-    fields: { datacenter: 'name', node: 'node', error: 'text' },
+    fields: { datacenter: 'name', node: 'node', error: 'text', isOutOfTime: 'flag' },
     follows: [],
+    heeds: 'nothing',
     cause: ({ datacenter, node, error }) =>
       sentence(`No server of ${datacenter} answers ${node}: ${error}`),
-    remedy: ({ datacenter, node }) =>
-      advice`Check that the servers of ${datacenter} run, and that ${node} reaches their ports. ${mobius('troubleshoot ports', { host: blank('SERVER') })} on ${node} tries them.`,
+    remedy: ({ datacenter, node, isOutOfTime }) =>
+      isOutOfTime
+        ? advice`A server answers, but its certificate is not valid at the time that the clock of ${node} shows. Correct that clock, and keep it synchronized with NTP. If it is right, run ${mobius('status')} on a server of ${datacenter}.`
+        : advice`Check that the servers of ${datacenter} run, and that ${node} reaches their ports. ${mobius('troubleshoot ports', { host: blank('SERVER') })} on ${node} tries them. If they are open, compare the clocks: TLS fails if one is far off.`,
   }),
   'release.behind': problem({
     means:

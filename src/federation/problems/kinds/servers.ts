@@ -6,6 +6,7 @@ import { counted } from '../../../base/text/counted.ts';
 import { printable } from '../../../base/text/printable.ts';
 import type { Obstacle } from '../../../state/consensus.ts';
 import { OBSTACLES } from '../../../state/obstacles.ts';
+import type { Decisions, Replacement } from '../decisions.ts';
 import {
   type Consequence,
   fieldOf,
@@ -41,6 +42,25 @@ export const AFTER_LOSS: readonly Consequence[] = (['spare-used', 'node-out'] as
   }),
 );
 
+/** To start such a server with its data can give the datacenter two leaders. */
+export function asLeftOut(
+  one: { readonly datacenter: string; readonly node: string; readonly isManaged: boolean },
+  decided: Decisions,
+): Replacement | undefined {
+  const { datacenter, node, isManaged } = one;
+  const fields = { datacenter, node, isManaged, isServer: true };
+  return decided.leavesOut(node) ? { becomes: 'server.left-out', fields } : undefined;
+}
+
+/** A server of `start` that has only left would come back with its certificate. */
+function removeServer(one: Values<typeof SERVER> & { readonly isManaged: boolean }): Remedy {
+  const { datacenter, node, isManaged } = one;
+  const remove = isManaged
+    ? mobius('federation expel', {}, node)
+    : mobius('force-leave', { prune: true }, node);
+  return advice`remove it with ${runAt({ datacenter }, remove)} in ${datacenter}`;
+}
+
 const LOST_MAJORITY =
   'Servers that run behind a broken network may still have a leader, so look at their hosts first. Only if no majority can return: stop the remaining servers, name just those in raft/peers.json of their data directories, and start them. The file raft/peers.info there explains that.';
 
@@ -69,6 +89,7 @@ function cannotVote(obstacle: Obstacle) {
     traits: ['of-path', 'spare-used'],
     fields: SERVER,
     follows: isOfDisk ? [AFTER_DISK] : [],
+    heeds: 'nothing',
     cause: ({ datacenter, node }) => `The server ${node} of ${datacenter} cannot vote: ${cause}.`,
     remedy: () => [remedy],
   });
@@ -80,6 +101,7 @@ function unwritten(what: string, follows: readonly Consequence[], orElse = '') {
     means: `${what.toLowerCase()} of a server cannot be written`,
     fields: { node: 'node', error: 'text' },
     follows,
+    heeds: 'nothing',
     cause: ({ node, error }) => `${what} of ${node} cannot be written: ${error}.`,
     remedy: () =>
       advice`Free space on that disk, or repair it${orElse}. The agent tries again by itself.`,
@@ -118,7 +140,7 @@ function adviseOnMissingLeader({
   hasMajority,
 }: Values<typeof LEADERLESS>): Remedy {
   if (hasMajority) {
-    return advice`A majority of its voters seems to run, and an election takes some seconds. If this lasts, mend the other problems of its servers, and allow TCP between them to the server port (8300 by default).`;
+    return advice`A majority of its voters seems to run, and an election takes some seconds. If this lasts, mend the other problems of its servers, and compare their clocks. Then allow TCP between them to the server port (8300 by default).`;
   }
   const join = runAt({ datacenter }, mobius('join', {}, blank('ADDRESS')));
   const ifRunning = advice`If one runs at a new address, run ${join} on another server; at its old address, check the network between the servers.`;
@@ -155,6 +177,7 @@ export const SERVER_PROBLEMS = {
     means:
       'the clocks of two servers of one datacenter differ by over an hour, or so much that TLS fails',
     fields: { ...SERVER, asker: 'node', seconds: 'count', failsTls: 'flag' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, asker, seconds, failsTls }) =>
       `The server ${node} of ${datacenter} runs, but its clock is ${roughDuration(Math.abs(seconds))} ${seconds > 0 ? 'ahead of' : 'behind'} that of ${asker}. ${failsTls ? 'TLS between them fails' : "They may refuse each other's certificates"}.`,
     remedy: () => advice`Correct the clock that is wrong, and keep it synchronized with NTP.`,
@@ -163,6 +186,7 @@ export const SERVER_PROBLEMS = {
     ...OF_RUNNING_SERVER,
     means: 'a server runs, but completes no TLS with another one of its datacenter',
     fields: { ...SERVER, asker: 'node', error: 'text?' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, asker, error }) =>
       sentence(
         `The server ${node} of ${datacenter} runs, but TLS between it and ${asker} fails${error && `: ${error}`}`,
@@ -177,6 +201,7 @@ export const SERVER_PROBLEMS = {
     health: 'critical',
     traits: [...OF_RUNNING_SERVER.traits, 'node-out'],
     fields: { ...SERVER, asker: 'node' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, asker }) =>
       `The server ${node} of ${datacenter} runs and answers ${asker}, but gossip does not reach it.`,
     remedy: ({ node }) =>
@@ -187,22 +212,42 @@ export const SERVER_PROBLEMS = {
     means: 'a server has failed, or does not report',
     hop: 'leader',
     traits: ['of-path', 'spare-used'],
-    fields: { ...SERVER, error: 'text?', isManaged: 'flag' },
-    follows: [{ of: 'node-out', when: onSameNode }, AFTER_LEADER],
+    /** `isReached`: its server port answers, so the network is not the cause of `error`. */
+    fields: { ...SERVER, error: 'text?', isReached: 'flag', isManaged: 'flag' },
+    follows: [
+      { of: 'node-out', when: onSameNode },
+      AFTER_LEADER,
+      // Without a leader, a server that has restarted cannot check the token of the request.
+      {
+        of: 'leaderless',
+        when: (one, cause) => inSamePlace(one, cause) && 'isReached' in one.fields,
+      },
+    ],
+    heeds: asLeftOut,
     cause: ({ datacenter, node, error }) =>
       sentence(
         `The server ${node} of ${datacenter} ${error === '' ? 'is off or unreachable' : `does not report: ${error}`}`,
       ),
-    remedy({ datacenter, node, error, isManaged }) {
-      if (error !== '') {
-        return advice`Gossip still finds it alive. If this lasts, read its log, and allow TCP from the other servers to its server port (8300 by default).`;
+    remedy(one) {
+      if (one.isReached) {
+        return advice`It runs, and its server port answers. After a restart it must first catch up with the leader. If this lasts, read its log.`;
       }
-      // A server of `start` that has only left would come back with its certificate.
-      const remove = isManaged
-        ? mobius('federation expel', {}, node)
-        : mobius('force-leave', { prune: true }, node);
-      return advice`If it is off, start it; if it runs, check its network. If it is gone for good, remove it with ${runAt({ datacenter }, remove)} in ${datacenter}.`;
+      return one.error === ''
+        ? advice`If it is off, start it; if it runs, check its network. If it is gone for good, ${removeServer(one)}.`
+        : advice`Gossip still finds it alive, but takes some seconds to notice a host that is off. If this lasts, read its log, and allow TCP from the other servers to its server port (8300 by default).`;
     },
+  }),
+  'server.left-out': problem({
+    ...OF_SERVER,
+    means:
+      'a server is silent and no longer in the raft group, as after a [recovery](../operate/replace-a-host.md#a-majority-of-the-servers), but has not been expelled',
+    traits: ['of-workloads', 'node-out', 'weakens-links'],
+    fields: { ...SERVER, isServer: 'flag', isManaged: 'flag' },
+    heeds: 'nothing',
+    cause: ({ datacenter, node }) =>
+      `The server ${node} is no longer in the raft group of ${datacenter}, as after a recovery with peers.json, but could still come back.`,
+    remedy: (one) =>
+      advice`Keep it off: servers that a recovery has left out can elect a second leader, and writes are then lost. Instead, ${removeServer(one)}. Its host can then join as a new server, with an empty data directory.`,
   }),
   'server.down': problem({
     ...ON_PATH,
@@ -244,6 +289,7 @@ export const SERVER_PROBLEMS = {
     means: 'one server reaches no local gateway, while another does',
     hop: 'tcp',
     fields: { ...SERVER, to: 'name', connected: 'node', gateways: 'names' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, to, connected }) =>
       `The server ${node} cannot connect to any gateway of ${datacenter}. Its calls to ${to} fail, while ${connected} still reaches ${to}.`,
     remedy: ({ node, gateways }) => advice`Allow TCP from ${node} to ${gateways.join(' and ')}.`,
@@ -261,6 +307,7 @@ export const SERVER_PROBLEMS = {
     hop: 'leader',
     traits: ['of-path', 'spare-used', 'node-runs'],
     fields: { ...SERVER, isManaged: 'flag' },
+    heeds: 'nothing',
     cause: ({ datacenter, node }) =>
       `The server ${node} of ${datacenter} takes no writes, because other servers were recovered without it, with peers.json. It may have writes that they lack.`,
     remedy({ datacenter, node, isManaged }) {
@@ -280,6 +327,7 @@ export const SERVER_PROBLEMS = {
     /** Either `node` is set, or `spoke`, whose second host `datacenter` refuses. */
     fields: { datacenter: 'name', node: 'node?', spoke: 'name?', first: 'text', second: 'text' },
     mutual: ['spoke'],
+    heeds: 'nothing',
     cause: ({ datacenter, node, spoke, first, second }) =>
       spoke === ''
         ? `Two hosts run as the server ${node} of ${datacenter}, with its node ID: ${first} and ${second}.`
@@ -324,6 +372,7 @@ export const SERVER_PROBLEMS = {
     means: 'only one node has a working gateway; on the only server, `spare.server` covers it',
     traits: ['standing'],
     fields: { ...SERVER, down: 'texts?' },
+    heeds: ({ down }, decided) => ({ down: down.filter((node) => !decided.leavesOut(node)) }),
     follows: AFTER_LOSS,
     cause: ({ datacenter, node }) =>
       `${datacenter} is cut off if ${node} fails: no other node has a working gateway.`,
@@ -339,6 +388,7 @@ export const SERVER_PROBLEMS = {
     means:
       'a server has less than a tenth of its disk and less than 1 GiB left, or nearly no inodes',
     fields: { ...SERVER, path: 'text', lacks: ['bytes', 'inodes'] },
+    heeds: 'nothing',
     cause: ({ datacenter, node, lacks }) =>
       `The disk of ${node} in ${datacenter} ${lacks === 'bytes' ? 'is nearly full' : 'has nearly no inodes left'}.`,
     remedy: ({ datacenter, node, path, lacks }) =>
@@ -351,6 +401,7 @@ export const SERVER_PROBLEMS = {
     health: 'critical',
     traits: ['unwritable'],
     fields: { ...SERVER, path: 'text', error: 'text' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, path, error }) =>
       `${node} in ${datacenter} cannot write to ${path}: ${error}.`,
     remedy: () =>
@@ -362,6 +413,7 @@ export const SERVER_PROBLEMS = {
       'a server [holds other data](../operate/compare-servers.md) than the others at the same raft index',
     health: 'critical',
     fields: { ...SERVER, reference: 'node', tables: 'texts' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, reference, tables }) =>
       `The data of ${node} in ${datacenter} differ from those of ${reference}, in ${tables.join(', ')}. Clients get different answers from the two.`,
     remedy: ({ datacenter }) =>
@@ -371,6 +423,7 @@ export const SERVER_PROBLEMS = {
     ...OF_SERVER,
     means: "the data take 70% of a server's [quota](../operate/store-quota.md)",
     fields: QUOTA,
+    heeds: 'nothing',
     cause: ({ datacenter, node, limit, isOfHeap, largest }) =>
       `The data of ${datacenter} take most of ${quotaText(limit, node, isOfHeap)}. At that limit, writes that add data are refused. The largest part are ${largest}.`,
     remedy: quotaRemedy,
@@ -381,6 +434,7 @@ export const SERVER_PROBLEMS = {
     health: 'critical',
     hop: 'leader',
     fields: QUOTA,
+    heeds: 'nothing',
     cause: ({ datacenter, node, limit, isOfHeap, largest }) =>
       `${datacenter} refuses writes that add data, because its data have reached ${quotaText(limit, node, isOfHeap)}. The largest part are ${largest}.`,
     remedy: quotaRemedy,
@@ -396,6 +450,7 @@ export const SERVER_PROBLEMS = {
     means:
       "the [child process](../internals/child-processes.md) for a server's gateway, sidecars or programs has failed three times in ten minutes",
     fields: { ...SERVER, process: 'name', times: 'count', minutes: 'count', how: 'text' },
+    heeds: 'nothing',
     cause: ({ datacenter, node, process, times, minutes, how }) =>
       `The process mobius-${process} of ${node} in ${datacenter} has failed at least ${times} times in ${minutes} minutes. The last one ${how}.`,
     remedy: ({ node }) =>
@@ -404,10 +459,14 @@ export const SERVER_PROBLEMS = {
   'expelled.secrets': problem({
     ...OF_SERVER,
     means:
-      'the gossip key or certificate authority that an [expelled host](../operate/remove-a-host.md) knows is still in use',
-    fields: { ...SERVER, role: 'name' },
-    cause: ({ datacenter, node }) =>
-      `${node} was expelled from ${datacenter}, and its host knows secrets that are still in use.`,
-    remedy: ({ datacenter, role }) => advice`Run ${runAt({ datacenter }, rotationAfter(role))}.`,
+      'the gossip key or certificate authority that an [expelled](../operate/remove-a-host.md) or replaced host knows is still in use',
+    fields: { ...SERVER, role: 'name', isReplaced: 'flag' },
+    heeds: 'nothing',
+    cause: ({ datacenter, node, isReplaced }) =>
+      isReplaced
+        ? `A new host has replaced ${node} in ${datacenter}, and the former host knows secrets that are still in use.`
+        : `${node} was expelled from ${datacenter}, and its host knows secrets that are still in use.`,
+    remedy: ({ datacenter, role, isReplaced }) =>
+      advice`${isReplaced ? 'Unless you have erased its disk, run' : 'Run'} ${runAt({ datacenter }, rotationAfter(role))}.`,
   }),
 };

@@ -17,7 +17,7 @@ function inviteAgain(site: string): Remedy {
     restore: blank('DIRECTORY'),
     node: blank('NODE'),
   });
-  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', {}, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one and the same node name. Its tokens end with that, and its backups need a new recovery key to be copied again.`;
+  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', {}, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one, the same node name, and its -config-file if it has any. Its tokens end with that, and its backups need a new recovery key to be copied again.`;
 }
 
 export const SITE_PROBLEMS = {
@@ -25,6 +25,7 @@ export const SITE_PROBLEMS = {
     ...UNLINKED,
     means: 'an [untrusted site](../operate/untrusted-sites.md) has no link to its hub',
     fields: { peer: 'name' },
+    heeds: 'nothing',
     cause: ({ peer }) => `The site ${peer} is offline.`,
     remedy: ({ peer }) =>
       advice`If it should run, ${mobius('federation sites')} on one of its servers says why it cannot dial. If it is lost or stolen, run ${mobius('federation remove', {}, peer)}.`,
@@ -34,6 +35,7 @@ export const SITE_PROBLEMS = {
     means: 'two hosts dial with the key of one site',
     /** Only the site that is refused gives its own name. */
     fields: { datacenter: 'name?', peer: 'name' },
+    heeds: 'nothing',
     cause: ({ datacenter, peer }) =>
       datacenter === ''
         ? `Two hosts dial with the key of the site ${peer}. The second one is refused while the first answers.`
@@ -47,6 +49,7 @@ export const SITE_PROBLEMS = {
     ...OF_SITE,
     means: 'a site has not reported within 45 s of its return',
     fields: { peer: 'name' },
+    heeds: 'nothing',
     cause: ({ peer }) => `The site ${peer} is online, but has not reported how it is.`,
     remedy: ({ peer }) => advice`Run ${mobius('status')} on a host of ${peer}.`,
   }),
@@ -56,6 +59,7 @@ export const SITE_PROBLEMS = {
       'a site reports a critical problem; this cannot be accepted. Its warnings have their own kinds.',
     /** `federation status` has no `account`, which may name what its reader may not see. */
     fields: { peer: 'name', account: 'text?' },
+    heeds: 'nothing',
     cause: ({ peer, account }) =>
       account === ''
         ? `The site ${peer} reports a critical problem, which "mobius status" names.`
@@ -66,15 +70,18 @@ export const SITE_PROBLEMS = {
   'site.ports': problem({
     ...OF_SITE,
     means: "a site does not have the ports that [the fleet's file](fleet.md) gives it",
-    fields: { peer: 'name', groups: 'text', isOld: 'flag' },
+    fields: { peer: 'name', groups: 'text', isOld: 'flag', isFollowing: 'flag' },
+    heeds: 'nothing',
     cause: ({ peer, groups, isOld }) =>
       isOld
         ? `The site ${peer} runs an earlier release, which cannot open the ports of ${groups}.`
         : `The site ${peer} does not have the ports of ${groups} as the fleet's file says.`,
-    remedy: ({ isOld }) =>
-      isOld
-        ? advice`Upgrade it first, and then add a follow block to its configuration.`
-        : advice`A server of the site needs a follow block for each group in its configuration. If it has one and cannot open a port, the reason appears here within a minute.`,
+    remedy({ peer, isOld, isFollowing }) {
+      if (isOld) return advice`Upgrade it first, and then add a follow block to its configuration.`;
+      return isFollowing
+        ? advice`It follows these groups, but has another list of their ports than the hub. A new list arrives within a minute. If the hub was restored or reverted, run ${mobius('apply', {}, blank('FILE'))} with the newest file. ${mobius('kv shares', { datacenter: peer })} says why a list does not arrive.`
+        : advice`A server of the site needs a follow block for each group in its configuration. If it has one and cannot open a port, the reason appears here within a minute.`;
+    },
   }),
   'site.link-down': problem({
     ...UNLINKED,
@@ -82,6 +89,7 @@ export const SITE_PROBLEMS = {
     fields: { peer: 'name' },
     // A site that cannot dial its hub says why, which explains the loss of all behind the link.
     follows: [{ of: 'dial-failed', when: () => true }],
+    heeds: 'nothing',
     cause: ({ peer }) => `The link that leads to ${peer} is down.`,
     remedy: () => advice`Run ${mobius('federation sites')} here, and at the hub.`,
   }),
@@ -89,6 +97,7 @@ export const SITE_PROBLEMS = {
     ...DIAL_FAILED,
     means: 'at a site: its hub has removed it',
     fields: AT_SITE,
+    heeds: 'nothing',
     cause: ({ peer }) => `${peer} has removed this site.`,
     remedy: ({ datacenter }) => advice`To join again, ${inviteAgain(datacenter)}`,
   }),
@@ -96,6 +105,7 @@ export const SITE_PROBLEMS = {
     ...DIAL_FAILED,
     means: 'at a site: its hub does not know its key',
     fields: AT_SITE,
+    heeds: 'nothing',
     cause: ({ datacenter, peer }) =>
       `${peer} does not know the key of this site. It runs on an earlier image or backup, or has invited another ${datacenter}.`,
     remedy: ({ datacenter, peer }) =>
@@ -106,6 +116,7 @@ export const SITE_PROBLEMS = {
     means: 'at a site: its hub answers, but takes no link now',
     /** With `hasOtherHub`, `peer` has answered that another datacenter is the hub of this site. */
     fields: { ...AT_SITE, hasOtherHub: 'flag' },
+    heeds: 'nothing',
     cause: ({ peer }) => `${peer} answers, but takes no link of this site now.`,
     remedy({ datacenter, peer, hasOtherHub }) {
       const look = advice`If that lasts, run ${mobius('federation status')} in ${peer}.`;
@@ -118,6 +129,7 @@ export const SITE_PROBLEMS = {
     ...DIAL_FAILED,
     means: 'at a site: the server at the address of its hub has no certificate of that hub',
     fields: { ...AT_SITE, address: 'text', error: 'text' },
+    heeds: 'nothing',
     cause: ({ peer, address, error }) =>
       `The server at ${address} has no certificate of the hub ${peer} (${error}).`,
     remedy: ({ datacenter, peer }) =>
@@ -127,15 +139,17 @@ export const SITE_PROBLEMS = {
     ...DIAL_FAILED,
     means: 'at a site: its hub does not answer',
     fields: { ...AT_SITE, address: 'text', error: 'text' },
+    heeds: 'nothing',
     cause: ({ peer, address, error }) =>
       `The hub ${peer} does not answer at ${address} (${error}).`,
     remedy: ({ peer }) =>
-      advice`Let this host reach that address, or set HTTPS_PROXY. If ${peer} has moved, run ${mobius('federation set-address', {}, peer, blank('HOST:PORT'))} here.`,
+      advice`Check that ${peer} runs. If so, let this host reach that address, or set HTTPS_PROXY. If ${peer} has moved, run ${mobius('federation set-address', {}, peer, blank('HOST:PORT'))} here.`,
   }),
   'site.link': problem({
     ...OF_SITE,
     means: '`federation explain` finds that a site has no link to its hub',
     fields: { peer: 'name', hub: 'name' },
+    heeds: 'nothing',
     cause: ({ peer, hub }) => `${peer} has no link to ${hub} at this moment.`,
     remedy: () => advice`Run this command again in half a minute.`,
   }),
@@ -143,6 +157,7 @@ export const SITE_PROBLEMS = {
     ...OF_SITE,
     means: '`federation explain` was asked for a site and a datacenter that is not its hub',
     fields: { peer: 'name', hub: 'name' },
+    heeds: 'nothing',
     cause: ({ peer, hub }) => `${peer} is an untrusted site, whose link leads only to ${hub}.`,
     remedy: ({ peer, hub }) => advice`Ask for the path between ${peer} and ${hub}.`,
   }),

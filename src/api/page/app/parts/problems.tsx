@@ -144,6 +144,8 @@ export function Problems({ label = 'Problems', problems, otherwise }: ProblemsPr
 export function SiteState({ site }: { readonly site: Site }) {
   const { State, Since, LastSeen, ReportedAt } = site;
   if (State === 'online') return <>Online</>;
+  if (State === 'leaderless') return <>No leader</>;
+  if (State === 'suspended') return <span class="muted">Suspended</span>;
   if (State === 'apart') return <span class="muted">Kept apart</span>;
   const time = LastSeen ? (
     <>

@@ -1,0 +1,19 @@
+/**
+ * Records in the inventory of a fleet which sites its file suspends. Release 1.0.0 refuses an inventory
+ * with a further field, but skips an object of a kind that it does not know. So the list is stored as one.
+ */
+
+import type { Inventory } from './keys.ts';
+
+const SUSPENDED_KEY = 'suspended sites';
+
+export function listSuspended({ Objects }: Inventory): readonly string[] {
+  return Objects.find(([key]) => key === SUSPENDED_KEY)?.[1] ?? [];
+}
+
+/** `inventory` must not have the list yet. */
+export function withSuspended(inventory: Inventory, sites: Iterable<string>): Inventory {
+  const names = [...new Set(sites)].sort();
+  if (names.length === 0) return inventory;
+  return { ...inventory, Objects: [...inventory.Objects, [SUSPENDED_KEY, names]] };
+}
