@@ -69,8 +69,8 @@ test('a site is idle, and is then reverted twice', { timeout: 600_000 }, async (
   expect((await scene.run(shop, 'federation accept-revert hub')).text).toContain(
     'on a host of hub',
   );
-  // The first command of the remedy belongs to a restore, and the second is the consent.
-  await cure(scene, first, { commands: [1], confirms: true });
+  // The first two commands of the remedy belong to a restore, and the third is the consent.
+  await cure(scene, first, { commands: [2], confirms: true });
   expect((await scene.run(hub, 'federation accept-revert shop')).text).toContain(
     'No neighbour has',
   );
