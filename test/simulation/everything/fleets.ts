@@ -2,7 +2,14 @@
 
 import type { Node } from './node.ts';
 import { insist, nodeAt } from './operator.ts';
-import { type Datacenter, type Fleet, type Scene, Violation } from './scene.ts';
+import {
+  type Datacenter,
+  type Fleet,
+  isAbout,
+  type Route,
+  type Scene,
+  Violation,
+} from './scene.ts';
 
 const BY_HAND = /would undo a change by hand/;
 
@@ -20,6 +27,19 @@ export function fleetOf(scene: Scene, hub: Datacenter): Fleet {
 
 export function isInFile({ fleets }: Scene, { name, partner }: Datacenter): boolean {
   return partner !== undefined && !!fleets.get(partner)?.grants.some(({ site }) => site === name);
+}
+
+/** The status shows each call from such a place to its hub that is refused as a part of the suspension. */
+export function isSuspended(scene: Scene, place: Datacenter): boolean {
+  const fleet = place.partner && scene.fleets.get(place.partner);
+  return scene.datacenters.includes(place) && fleet?.suspended.includes(place.name) === true;
+}
+
+/** The route of a suspended site that a problem is about. */
+export function findSuspendedRoute(scene: Scene, key: string): Route | undefined {
+  return scene.routes.find(
+    (route) => route.isOfFile && isSuspended(scene, route.from.datacenter) && isAbout(key, route),
+  );
 }
 
 /** All files allow `reports`, and each has a caller of the federation that only it allows. */

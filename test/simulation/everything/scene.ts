@@ -179,3 +179,9 @@ export function storyTime(nowMs: number): string {
 export function serversOf({ nodes }: Datacenter): readonly Node[] {
   return nodes.filter(({ role }) => role === 'server');
 }
+
+/** Whether the problem with this key is about the route. */
+export function isAbout(key: string, { caller, service }: Route): boolean {
+  // A caller in a site or a peer is named with its place, as in `till@shop`, and so may a service be.
+  return key.replace(/@[^:]*/g, '').endsWith(`:${caller}:${service}`);
+}

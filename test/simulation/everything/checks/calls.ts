@@ -4,6 +4,7 @@
  */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
+import { isSuspended } from '../fleets.ts';
 import { type Route, type Scene, Violation } from '../scene.ts';
 import { problemsNow } from './status.ts';
 
@@ -52,7 +53,9 @@ export class Callers {
       await scene.stage.pause(PAUSE_MS * random.between(0.5, 1.5));
       const looks = scene.routes.map(async (route) => {
         const text = await wrongCall(route, this.#suspects.has(route) ? CLOSER_TRIES : 1);
-        return text === undefined ? [] : [{ route, text }];
+        // A green status promises no call of a suspended site. It must still work once all has healed.
+        const isExcused = route.state === 'works' && isSuspended(scene, route.from.datacenter);
+        return text === undefined || isExcused ? [] : [{ route, text }];
       });
       const wrong = (await Promise.all(looks)).flat();
       const isGreen = wrong.length > 0 && (await problemsNow(scene, random)).length === 0;

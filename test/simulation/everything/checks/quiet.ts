@@ -4,6 +4,7 @@
  */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
+import { isSuspended } from '../fleets.ts';
 import type { Node } from '../node.ts';
 import { exposeEnd, isForeign, reachEnd } from '../operations/expose.ts';
 import { insist } from '../operator.ts';
@@ -47,12 +48,13 @@ const changeProtocol: Damage = async (scene, { to, service }) => {
 
 export async function breakQuietRoutes(scene: Scene): Promise<void> {
   const site = scene.datacenters.find(({ kind }) => kind === 'site');
+  const caller = site && !isSuspended(scene, site) ? site : undefined;
   const [one, other] = [scene.pick(scene.members), scene.pick(scene.members)];
   const plans: readonly (readonly [Damage, Datacenter | undefined, Datacenter | undefined])[] = [
     [removeService, one, other],
-    [deleteIntention, site, site?.partner],
+    [deleteIntention, caller, site?.partner],
     [deleteIntention, site?.partner, site],
-    [changeProtocol, site, site?.partner],
+    [changeProtocol, caller, site?.partner],
     [takePort, one, other],
   ];
   const routes: [Damage, Route][] = [];

@@ -1,7 +1,9 @@
 /** Follows the remedies that the status prints, as an operator would. */
 
+import { findSuspendedRoute } from '../fleets.ts';
+import { exposedPortOf } from '../operations/expose.ts';
 import { attempt, nodeAt } from '../operator.ts';
-import type { Scene } from '../scene.ts';
+import type { Route, Scene } from '../scene.ts';
 import { problemsAt, type Shown, textOfProblems } from './status.ts';
 
 /**
@@ -26,6 +28,8 @@ export async function followRemedy(scene: Scene, problem: Shown): Promise<boolea
       if (isMeant && (await followRemedy(scene, own))) return true;
     }
   }
+  const suspended = findSuspendedRoute(scene, problem.Key);
+  if (suspended !== undefined) return mendCall(scene, problem, suspended);
   let hasCommand = false;
   for (const { Args, Blanks, Datacenter } of problem.RemedyParts ?? []) {
     const command = Args?.slice(0, 2).join(' ') ?? '';
@@ -39,6 +43,20 @@ export async function followRemedy(scene: Scene, problem: Shown): Promise<boolea
     hasCommand = true;
   }
   return hasCommand;
+}
+
+/** A colleague who does not know of the suspension runs the command that is said to mend the call. */
+async function mendCall(scene: Scene, problem: Shown, route: Route): Promise<boolean> {
+  const part = problem.RemedyParts?.find(({ Args }) =>
+    /^(expose|intention)$/.test(Args?.[0] ?? ''),
+  );
+  if (part === undefined) return false;
+  const port = `${exposedPortOf(route)}`;
+  const words = (part.Args ?? []).map((word, at) => (part.Blanks?.includes(at) ? port : word));
+  const length = words[0] === 'expose' ? 1 : 2;
+  scene.say(textOfProblems([problem]));
+  await attempt(scene, route.to, [words.slice(0, length).join(' '), ...words.slice(length)]);
+  return true;
 }
 
 /** This remedy overwrites keys, so the operator follows it only where a removal explains them. */

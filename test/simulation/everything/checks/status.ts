@@ -2,9 +2,10 @@
 
 import type { Problem } from '../../../../src/model/federation/overview.ts';
 import type { SeededRandom } from '../../../../src/world/simulated/random.ts';
+import { findSuspendedRoute } from '../fleets.ts';
 import type { Node } from '../node.ts';
 import { nodeAt, run } from '../operator.ts';
-import type { Scene } from '../scene.ts';
+import { isAbout, type Scene } from '../scene.ts';
 
 /** A datacenter may have one server, one gateway and no keeper on purpose. */
 const INTENDED = /^(spare\.(server|gateway)|backup\.no-copy)$/;
@@ -35,13 +36,13 @@ export async function problemsAt(scene: Scene, at: Node): Promise<readonly Shown
   return (problems.length > 0 ? problems : [unknown]).map((problem) => ({ ...problem, at }));
 }
 
-function isIntended({ routes, endedRoutes }: Scene, { Kind, Key }: Problem): boolean {
-  // A caller in a site or a peer is named with its place, as in `till@shop`, and so may a service be.
-  const withoutPlace = Key.replace(/@[^:]*/g, '');
-  const isOfDenied = [...routes, ...endedRoutes].some(
-    ({ state, caller, service }) =>
-      (state === 'closing' || state === 'denied') && withoutPlace.endsWith(`:${caller}:${service}`),
-  );
+/** A suspension is declared in a file, so the status must know it without being told again. */
+function isIntended(scene: Scene, { Kind, Key }: Problem): boolean {
+  const isOfDenied =
+    findSuspendedRoute(scene, Key) === undefined &&
+    [...scene.routes, ...scene.endedRoutes].some(
+      (route) => (route.state === 'closing' || route.state === 'denied') && isAbout(Key, route),
+    );
   return INTENDED.test(Kind) || (Kind.startsWith('calls.') && isOfDenied);
 }
 

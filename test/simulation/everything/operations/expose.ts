@@ -46,15 +46,19 @@ export async function connect(scene: Scene, from: Node, to: Node, state: 'works'
 
 /** `allowed` is the caller that gets an intention. */
 export async function exposeEnd(scene: Scene, route: Route, allowed?: string): Promise<void> {
-  const { from, to, service, port } = route;
+  const { from, to, service } = route;
   const at = isForeign(route) ? `@${from.datacenter.name}` : '';
   const allow = allowed === undefined ? [] : [`-allow=${allowed}${at}`];
   serve(route);
-  await insist(scene, to, ['expose', ...allow, service, `${port - REACH_ABOVE}`]);
+  await insist(scene, to, ['expose', ...allow, service, `${exposedPortOf(route)}`]);
 }
 
-export function serve({ to, port }: Route): void {
-  to.host.serve(port - REACH_ABOVE);
+export function exposedPortOf({ port }: Route): number {
+  return port - REACH_ABOVE;
+}
+
+export function serve(route: Route): void {
+  route.to.host.serve(exposedPortOf(route));
 }
 
 export async function reachEnd(scene: Scene, route: Route): Promise<void> {
