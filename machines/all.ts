@@ -45,6 +45,7 @@ import { ownGatewayMachine } from './gateway/own-gateway.ts';
 import { pathMachine } from './gateway/path.ts';
 import { pathsMachine } from './gateway/paths.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
+import { memberMachine } from './gossip/member.ts';
 import { poolMachine } from './gossip/pool.ts';
 import { autopilotMachine } from './leader/autopilot.ts';
 import { backupMachine } from './leader/backup.ts';
@@ -120,6 +121,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   membershipMachine,
   ownExpulsionMachine,
   poolMachine,
+  memberMachine,
   raftMachine,
   fsmMachine,
   autopilotMachine,

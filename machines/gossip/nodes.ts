@@ -15,6 +15,7 @@ import {
 import { decodeTags, META_BYTES_MAX } from '../../src/wire/gossip/serf.ts';
 import { refusalOf, strangerRefusal } from './admission.ts';
 import { noteDuplicate, noteIfOwnId } from './duplicates.ts';
+import { type MemberNews, memberStateAfter } from './member.ts';
 import { isFormerSelf, isMovedSelf, lostMembers, replaces } from './replacement.ts';
 import {
   broadcastLeave,
@@ -158,8 +159,14 @@ function drop(work: Work, { name }: Node): void {
 /** Also a node that has failed before, whose name no other address could otherwise take for a while. */
 export function markLeft(work: Work, name: string): void {
   const known = work.nodes.get(name);
-  if (known?.state === 'dead') work.nodes.set(name, { ...known, state: 'left' });
-  else deadNode(work, { Incarnation: known?.incarnation ?? 0, Node: name, From: name }, 0);
+  if (known?.state === 'dead') {
+    // The pool knows already that it is gone.
+    const state = memberStateAfter(known.state, 'it was replaced') ?? known.state;
+    work.nodes.set(name, { ...known, state });
+    return;
+  }
+  const dead = { Incarnation: known?.incarnation ?? 0, Node: name, From: name };
+  markGone(work, dead, 0, 'it was replaced');
 }
 
 /** Whether an alive message has nothing new, like most of them. It is then dropped unchecked. */
@@ -229,7 +236,8 @@ function takeClaim(
   const wasGone = known.state === 'dead' || known.state === 'left';
   const metaChanged = Buffer.compare(claim.meta, known.meta) !== 0;
   const changedMs = known.state === 'alive' ? known.changedMs : work.now;
-  const node: Node = { ...claim, state: 'alive', changedMs };
+  const state = memberStateAfter(known.state, 'alive in a newer incarnation') ?? known.state;
+  const node: Node = { ...claim, state, changedMs };
   work.nodes.set(node.name, node);
   broadcastAlive(work, node, 0);
   if (wasGone) memberJoined(work, node);
@@ -277,7 +285,8 @@ export function suspectNode(work: Work, suspect: Suspect): void {
     }
     return;
   }
-  if (known.state !== 'alive') return;
+  const state = memberStateAfter(known.state, 'a probe failed, here or at a peer');
+  if (state === undefined) return;
   if (known.name === work.config.name) {
     refute(work, known, suspect.Incarnation);
     work.log('warn', `Refuting a suspect message (from: ${suspect.From})`);
@@ -287,7 +296,7 @@ export function suspectNode(work: Work, suspect: Suspect): void {
   work.nodes.set(known.name, {
     ...known,
     incarnation: suspect.Incarnation,
-    state: 'suspect',
+    state,
     changedMs: work.now,
   });
   work.suspicions.set(known.name, beginSuspicion(work, suspect.From));
@@ -344,23 +353,33 @@ export function expireSuspicions(work: Work): void {
       'info',
       `Marking ${name} as failed, suspect timeout reached (${peers} peer confirmations)`,
     );
-    deadNode(work, { Incarnation: node.incarnation, Node: name, From: work.config.name }, 0);
+    const dead = { Incarnation: node.incarnation, Node: name, From: work.config.name };
+    markGone(work, dead, 0, 'suspicion timed out');
   }
 }
 
 /** Marks a node as dead, or as left when the message comes from that node itself. */
 export function deadNode(work: Work, dead: Dead, wait: number): void {
+  markGone(
+    work,
+    dead,
+    wait,
+    dead.From === dead.Node ? 'it said goodbye' : 'a peer declared it dead',
+  );
+}
+
+function markGone(work: Work, dead: Dead, wait: number, news: MemberNews): void {
   const known = work.nodes.get(dead.Node);
   if (known === undefined || dead.Incarnation < known.incarnation) return;
   work.suspicions.delete(known.name);
-  if (known.state === 'dead' || known.state === 'left') return;
+  const state = memberStateAfter(known.state, news);
+  if (state !== 'dead' && state !== 'left') return;
   if (known.name === work.config.name && work.values.leave !== 'departed') {
     refute(work, known, dead.Incarnation);
     work.log('warn', `Refuting a dead message (from: ${dead.From})`);
     return;
   }
   work.broadcast('queue', encodeDead(dead), known.name, wait);
-  const state = dead.From === dead.Node ? 'left' : 'dead';
   work.nodes.set(known.name, {
     ...known,
     incarnation: dead.Incarnation,

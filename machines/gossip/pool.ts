@@ -28,6 +28,7 @@ import {
   type SealKey,
 } from './effects.ts';
 import { figuresOf } from './figures.ts';
+import { countMembers } from './member.ts';
 import type { ReceivedQuery } from './serf-requests.ts';
 import { initialState, type PoolInput } from './start.ts';
 import type { PoolState } from './state.ts';
@@ -256,6 +257,13 @@ export const poolMachine = s.createMachine({
   id: 'gossip-pool',
   description:
     'Learns by gossip which members of a pool are alive, and spreads events and queries among them.',
+  meta: {
+    crowd: {
+      machine: 'gossip-member',
+      title: 'Its members',
+      count: ({ pool }: PoolContext) => countMembers(pool),
+    },
+  },
   context: ({ input }) => ({
     pool: initialState(input),
     input,

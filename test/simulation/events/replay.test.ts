@@ -29,6 +29,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   lane: 'only the real world reports an overloaded core; simulation/tunnels/lanes.test.ts plays that',
   'auto-config': 'needs agents that are set up with signed tokens instead of invitations',
   demo: 'starts real processes',
+  'gossip-member': 'it is never an actor: a pool looks up its arrows for the rows of its table',
   'rolling-restart': 'needs a service manager that starts the agents again',
 };
 
