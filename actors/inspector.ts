@@ -10,7 +10,7 @@ import { ROUTES } from '../machines/routes.ts';
 import { chartOf } from '../src/api/inspector/chart.ts';
 import { loadPageFiles, type PageFiles } from '../src/api/inspector/page.ts';
 import { Recorder } from '../src/api/inspector/recorder.ts';
-import { listenConsole } from '../src/api/inspector/server.ts';
+import { type DemoSwitch, listenConsole } from '../src/api/inspector/server.ts';
 import { MOBIUS_VERSION } from '../src/base/version.ts';
 import type { Log } from '../src/world/log/log.ts';
 import type { Endpoint, World } from '../src/world/world.ts';
@@ -27,6 +27,8 @@ export interface InspectorDeps {
   readonly at: Endpoint;
   /** The inspectors of other processes, which the page shows beside this one. */
   readonly neighbours?: readonly { readonly name: string; readonly url: string }[];
+  /** Lets the page stop and start the processes of the demo. */
+  readonly demo?: DemoSwitch;
   /** Continues the history of an earlier inspector of this process, such as that of a restore. */
   readonly recorder?: Recorder | undefined;
   /** Replaces the built page, for tests. */
@@ -63,9 +65,11 @@ export async function startInspector(deps: InspectorDeps): Promise<Inspector> {
       version: MOBIUS_VERSION,
       pid: deps.pid,
       neighbours: deps.neighbours ?? [],
+      ...(deps.demo && { switchable: deps.demo.processes }),
       routes: ROUTES,
       charts: ALL_MACHINES.map(chartOf),
     },
+    demo: deps.demo,
     deadLetters: () => bus.deadLetters.count,
   });
   const endObserving = bus.observe(recorder.observe);

@@ -59,7 +59,7 @@ const contexts: Readonly<Record<string, readonly string[]>> = {
   'proxy-stream': ['proxy'],
   'proxy-streams': ['problem'],
   'proxy-watch': ['problem'],
-  raft: under('node', RAFT),
+  raft: [...under('node', RAFT), 'roleCause'],
   'raft-bootstrap': ['attempts'],
   replicator: ['lastIndex', 'remoteIndex', ...RETRIES],
   'retry-join': ['attempt', 'joinedOnce', 'pathBroken', 'error'],

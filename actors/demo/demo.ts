@@ -26,7 +26,7 @@ export interface DemoReporter {
   check(check: Check, outcome: CheckOutcome): void;
   milestone(milestone: Milestone): void;
   verified(pids: ReadonlyMap<string, number>): void;
-  gateway(id: string, state: 'stopped' | 'started'): void;
+  switched(id: string, state: 'stopped' | 'started'): void;
 }
 
 export interface DemoDeps {
@@ -45,8 +45,9 @@ export interface RunningDemo {
   /** Resolves when all processes have stopped and the cleanup is done. */
   readonly ended: Promise<DemoEnding>;
   interrupt(): void;
-  /** Stops a gateway, or starts it again. Has no effect before the federation stands. */
-  switchGateway(id: string): void;
+  /** Stops a server or a gateway, or starts it again. Returns false unless the federation stands. */
+  switchProcess(order: 'stop' | 'start', id: string): boolean;
+  isStopped(id: string): boolean;
   /** Kills the child processes at once; for use when this process exits. */
   kill(): void;
 }
@@ -70,7 +71,7 @@ export function startDemo(deps: DemoDeps): RunningDemo {
     asked: (check, outcome) => deps.reporter.check(check, outcome),
     filled: (dc) => deps.plan.sidecars.filter((one) => one.dc === dc).forEach(start),
   });
-  const gateways = gatewaySwitch(deps, children, start);
+  const switches = processSwitch(deps, children, start);
   const actor: ActorRefFrom<typeof demoMachine> = createActor(
     demoMachine.provide({
       actions: {
@@ -94,8 +95,8 @@ export function startDemo(deps: DemoDeps): RunningDemo {
           announce(milestonesOf(checks));
           deps.reporter.verified(children.pids());
         },
-        stopGateway: (_, { id }) => gateways.stop(id),
-        startGateway: (_, { id }) => gateways.start(id),
+        stopProcess: (_, { id }) => switches.stop(id),
+        startProcess: (_, { id }) => switches.start(id),
         stopProcesses: () => {
           void cleanUp(deps, children, [services, logs]).then(() =>
             actor.send({ type: 'stopped' }),
@@ -125,31 +126,37 @@ export function startDemo(deps: DemoDeps): RunningDemo {
   return {
     ended,
     interrupt: () => actor.send({ type: 'interrupted' }),
-    switchGateway: (id) => actor.send({ type: 'gateway.switched', id }),
+    switchProcess: (order, id) => {
+      const isStanding = actor.getSnapshot().matches('standing');
+      if (isStanding) actor.send({ type: `process.${order}`, id });
+      return isStanding;
+    },
+    isStopped: (id) => actor.getSnapshot().context.stopped.includes(id),
     kill: () => children.kill(),
   };
 }
 
-/** Stops and starts gateways in the order of the calls, because a new one needs the old ports. */
-function gatewaySwitch(
+/** Stops and starts processes in the order of the calls, because a new one needs the old ports. */
+function processSwitch(
   { plan, reporter }: DemoDeps,
   children: Children,
   start: (process: DemoProcess) => void,
 ) {
-  // Killed as in a crash, it stays registered. An Envoy would outlive its killed parent.
-  const signal = plan.settings.envoy === undefined ? 'SIGKILL' : 'SIGTERM';
+  const isEnvoy = (id: string): boolean =>
+    plan.settings.envoy !== undefined && plan.gateways.some((one) => one.id === id);
   let last = Promise.resolve();
   return {
     stop(id: string): void {
       last = last.then(async () => {
-        await children.stopOne(id, signal);
-        reporter.gateway(id, 'stopped');
+        // Killed as in a crash, it stays registered. An Envoy would outlive its killed parent.
+        await children.stopOne(id, isEnvoy(id) ? 'SIGTERM' : 'SIGKILL');
+        reporter.switched(id, 'stopped');
       });
     },
     start(id: string): void {
       last = last.then(() => {
-        plan.gateways.filter((one) => one.id === id).forEach(start);
-        reporter.gateway(id, 'started');
+        [...plan.servers, ...plan.gateways].filter((one) => one.id === id).forEach(start);
+        reporter.switched(id, 'started');
       });
     },
   };

@@ -74,6 +74,11 @@ export function createRaft(
       'report.unreadable': (_, { error }) => {
         throw error;
       },
+      'report.unspecified': (_, { to, cause = 'none' }) =>
+        deps.log.error("raft's chart lacks this change of role; please report this bug", {
+          to,
+          cause,
+        }),
       turnAway: (scope, { replies }) => bindingOf(scope).turnAway(replies),
       carryOut: (scope, { effects }) => {
         bindingOf(scope).carryOut(effects);

@@ -1,7 +1,7 @@
 /**
  * The steps of the demo: prepare the files, start the processes, wait until every check passes,
  * then keep running (or, with `once`, stop and report it). While it runs, the user may stop and
- * start gateways. A crashed process, a timeout or Ctrl-C
+ * start servers and gateways. A crashed process, a timeout or Ctrl-C
  * leads to an orderly stop; the reason of the stop decides the exit code.
  */
 
@@ -23,7 +23,7 @@ export type DemoEvent =
   | { readonly type: 'failed'; readonly text: string }
   | { readonly type: 'child.exited'; readonly id: string; readonly text: string }
   | { readonly type: 'check.asked'; readonly id: string; readonly outcome: CheckOutcome }
-  | { readonly type: 'gateway.switched'; readonly id: string }
+  | { readonly type: 'process.stop' | 'process.start'; readonly id: string }
   | { readonly type: 'interrupted' }
   | { readonly type: 'stopped' };
 
@@ -37,8 +37,8 @@ export interface DemoContext extends DemoInput {
   /** Checks that do not pass yet, with the latest reason of each. */
   readonly pending: ReadonlyMap<string, string>;
   readonly reached: readonly Milestone[];
-  /** Gateways that the user has stopped. */
-  readonly stoppedGateways: readonly string[];
+  /** Servers and gateways that the user has stopped. */
+  readonly stopped: readonly string[];
   readonly ending: DemoEnding;
 }
 
@@ -47,7 +47,7 @@ function start(input: DemoInput): DemoContext {
     ...input,
     pending: new Map(input.checks.map((check) => [check.id, 'not asked yet'])),
     reached: [],
-    stoppedGateways: [],
+    stopped: [],
     ending: { kind: 'interrupted' },
   };
 }
@@ -103,13 +103,13 @@ const demoSetup = setup({
     beginChecking: () => {},
     stopChecking: () => {},
     announceVerified: () => {},
-    stopGateway: (_, _params: { readonly id: string }) => {},
-    startGateway: (_, _params: { readonly id: string }) => {},
+    stopProcess: (_, _params: { readonly id: string }) => {},
+    startProcess: (_, _params: { readonly id: string }) => {},
     stopProcesses: () => {},
   },
   guards: {
-    gatewayIsStopped: ({ context, event }) =>
-      event.type === 'gateway.switched' && context.stoppedGateways.includes(event.id),
+    isStopped: ({ context, event }) => 'id' in event && context.stopped.includes(event.id),
+    isRunning: ({ context, event }) => 'id' in event && !context.stopped.includes(event.id),
     allHold: ({ context, event }) => completes(context, event),
     allHoldOnce: ({ context, event }) => context.mode === 'once' && completes(context, event),
   },
@@ -123,11 +123,9 @@ const noteVerified = demoSetup.assign(({ context, event }) => ({
   ...(event.type === 'check.asked' ? withOutcome(context, event) : {}),
   ending: { kind: 'verified' } as const,
 }));
-const noteSwitch = demoSetup.assign(({ context: { stoppedGateways }, event }) => {
-  if (event.type !== 'gateway.switched') return {};
-  const others = stoppedGateways.filter((id) => id !== event.id);
-  const wasStopped = others.length < stoppedGateways.length;
-  return { stoppedGateways: wasStopped ? others : [...others, event.id] };
+const noteSwitch = demoSetup.assign(({ context: { stopped }, event }) => {
+  if (event.type === 'process.stop') return { stopped: [...stopped, event.id] };
+  return event.type === 'process.start' ? { stopped: stopped.filter((id) => id !== event.id) } : {};
 });
 const noteFailure = demoSetup.assign(({ event }) => ({
   ending: { kind: 'failed', text: failureText(event) } as const,
@@ -184,15 +182,17 @@ export const demoMachine = demoSetup.createMachine({
       },
     },
     standing: {
-      description: 'The federation works, and the user may stop and start its gateways.',
+      description:
+        'The federation works, and the user may stop and start its servers and gateways.',
       on: {
-        'gateway.switched': [
-          {
-            guard: 'gatewayIsStopped',
-            actions: [noteSwitch, { type: 'startGateway', params: ({ event }) => event }],
-          },
-          { actions: [noteSwitch, { type: 'stopGateway', params: ({ event }) => event }] },
-        ],
+        'process.stop': {
+          guard: 'isRunning',
+          actions: [noteSwitch, { type: 'stopProcess', params: ({ event }) => event }],
+        },
+        'process.start': {
+          guard: 'isStopped',
+          actions: [noteSwitch, { type: 'startProcess', params: ({ event }) => event }],
+        },
         'child.exited': { target: 'stopping', actions: noteFailure },
         interrupted: 'stopping',
       },

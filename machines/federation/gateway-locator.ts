@@ -126,7 +126,8 @@ const s = setup({
   guards: {
     heardOfLeader: ({ event }) => event.type === 'raft.changed' && heardOfLeader(event.view),
     leading: ({ context }) => context.leading,
-    isLastStraw: ({ context }) => context.leading && context.failures + 1 >= FAILURES_UNTIL_DIRECT,
+    isThirdFailure: ({ context }) =>
+      context.leading && context.failures + 1 >= FAILURES_UNTIL_DIRECT,
   },
 });
 
@@ -218,7 +219,7 @@ export const gatewayLocatorMachine = s.createMachine({
             'The primary datacenter is reached through the gateways of the local datacenter.',
           on: {
             'replication.failed': [
-              { guard: 'isLastStraw', target: 'direct', actions: switchTo('direct', oneMore) },
+              { guard: 'isThirdFailure', target: 'direct', actions: switchTo('direct', oneMore) },
               { guard: 'leading', actions: switchTo('local', oneMore) },
             ],
             'replication.succeeded': { guard: 'leading', actions: switchTo('local', none) },

@@ -2,7 +2,7 @@
  * WAN gossip between datacenters that cannot reach each other's addresses. Wraps the plain
  * transport of the WAN pool: packets for the local datacenter use sockets as always; packets for a
  * remote one go through mesh gateways, by name, since the address of a remote server is not
- * routable here.
+ * routable here. This chart only sorts; the states are in its links (`packet-link.ts`).
  */
 
 import { fromCallback, sendTo, setup } from 'xstate';
@@ -123,6 +123,7 @@ export const wanfedTransportMachine = s.createMachine({
   id: 'wanfed-transport',
   description:
     'Sends WAN gossip directly to servers of the local datacenter, and through mesh gateways to all others.',
+  meta: { crowd: { machine: 'packet-link', title: 'Its links, one for each remote server' } },
   options: { maxIterations: 1000 },
   context: ({ input }) => ({
     datacenter: input.datacenter,
@@ -139,10 +140,12 @@ export const wanfedTransportMachine = s.createMachine({
     'stream.open': [
       {
         guard: { type: 'streamGoes', params: { way: 'plain' } },
+        meta: { condition: 'if local' },
         actions: { type: 'openPlain', params: ({ event }) => event },
       },
       {
         guard: { type: 'streamGoes', params: { way: 'gateway' } },
+        meta: { condition: 'if remote' },
         actions: sendTo('links', ({ context, event }) => ({
           type: 'remote-stream.open',
           id: event.id,

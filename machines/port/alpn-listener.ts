@@ -44,6 +44,7 @@ export const alpnListenerMachine = s.createMachine({
   id: 'alpn-listener',
   description:
     'Keeps the server port open, on which other agents make calls and servers speak raft.',
+  meta: { crowd: { machine: 'connection', title: 'Its connections' } },
   options: { maxIterations: 1000 },
   context: { port: 0 },
   invoke: { src: 'connections', id: 'connections' },

@@ -185,11 +185,22 @@ const because = (text: string) =>
 
 const idOf = ({ context }: { readonly context: ConnectionContext }) => ({ id: context.id });
 
-const says = (judge: Judge, verdict: Verdict['do']) =>
-  ({ type: 'says', params: { judge, verdict } }) as const;
+/** The verdicts in the words that the inspector prints on the arrows. */
+const CONDITIONS = {
+  'native tls': 'if it begins TLS',
+  'inner tls': 'if it announces TLS',
+  'insecure tls': 'if it has no certificate',
+  'hand over': 'if allowed',
+} as const;
+
+const when = (judge: Judge, verdict: keyof typeof CONDITIONS) =>
+  ({
+    guard: { type: 'says', params: { judge, verdict } },
+    meta: { condition: CONDITIONS[verdict] },
+  }) as const;
 
 const byHello = [
-  { guard: says('alpn', 'hand over'), target: '#connection.handedOver', actions: judged('alpn') },
+  { ...when('alpn', 'hand over'), target: '#connection.handedOver', actions: judged('alpn') },
   { target: '#connection.refused', actions: judged('alpn') },
 ] as const;
 
@@ -207,11 +218,11 @@ export const connectionMachine = s.createMachine({
       entry: { type: 'sniff', params: idOf },
       on: {
         'byte.seen': [
-          { guard: says('first byte', 'native tls'), target: 'securing.natively' },
-          { guard: says('first byte', 'inner tls'), target: 'securing.byTypeByte' },
-          { guard: says('first byte', 'insecure tls'), target: 'securing.insecurely' },
+          { ...when('first byte', 'native tls'), target: 'securing.natively' },
+          { ...when('first byte', 'inner tls'), target: 'securing.byTypeByte' },
+          { ...when('first byte', 'insecure tls'), target: 'securing.insecurely' },
           {
-            guard: says('first byte', 'hand over'),
+            ...when('first byte', 'hand over'),
             target: 'handedOver',
             actions: judged('first byte'),
           },
@@ -258,7 +269,7 @@ export const connectionMachine = s.createMachine({
           on: {
             'tls.established': [
               {
-                guard: says('insecure', 'hand over'),
+                ...when('insecure', 'hand over'),
                 target: '#connection.handedOver',
                 actions: judged('insecure'),
               },
@@ -274,7 +285,7 @@ export const connectionMachine = s.createMachine({
       on: {
         'byte.seen': [
           {
-            guard: says('inner byte', 'hand over'),
+            ...when('inner byte', 'hand over'),
             target: 'handedOver',
             actions: judged('inner byte'),
           },

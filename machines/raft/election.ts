@@ -9,6 +9,7 @@ import type {
 } from '../../src/wire/raft/messages.ts';
 import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { Election, PeerAnswer, PeerMessage, RaftNode } from './node.ts';
+import type { RoleCause } from './role-changes.ts';
 import { becomeFollower, becomeLeader } from './roles.ts';
 import {
   headerOf,
@@ -17,6 +18,7 @@ import {
   noteLeaderContact,
   othersOf,
   randomSpanMs,
+  reportRole,
   type Step,
   saveHardState,
   voterIds,
@@ -29,6 +31,11 @@ import {
  */
 function canvass(step: Step): void {
   const { node } = step;
+  reportRole(
+    step,
+    'preCandidate',
+    node.leaderGone ? "leader's process is gone" : 'election timeout',
+  );
   beginCandidacy(step, 'canvass');
   node.electionAtMs = node.nowMs + randomSpanMs(step, node.settings.electionTimeoutMs);
   note(step, 'info', 'asking who would vote for us', { term: node.term + 1 });
@@ -40,9 +47,11 @@ function canvass(step: Step): void {
   sendVoters(step, message, node.hardStateIssued);
 }
 
-/** Stands for election in the next term. `transfer`: at the request of the leader. */
-function stand(step: Step, reason: 'timeout' | 'transfer'): void {
+/** Stands for election in the next term. */
+function stand(step: Step, cause: RoleCause): void {
   const { node } = step;
+  const reason = cause === 'leader hands over' ? 'transfer' : 'timeout';
+  reportRole(step, 'candidate', cause);
   node.term += 1;
   node.votedFor = node.self.address;
   saveHardState(step);
@@ -93,7 +102,7 @@ export function timeoutNowReceived(step: Step, { Term, Addr }: TimeoutNowRequest
   const said = Term !== undefined || Addr !== undefined;
   const byLeader = Term === undefined ? Addr === node.leader?.address : Term === node.term;
   if (said && !byLeader) return false;
-  if (node.role === 'follower' && ableToStand(node)) stand(step, 'transfer');
+  if (node.role === 'follower' && ableToStand(node)) stand(step, 'leader hands over');
   return true;
 }
 
@@ -115,7 +124,7 @@ export function electionDue(step: Step): void {
       term: node.term,
     });
   }
-  if (node.settings.preVote === false) stand(step, 'timeout');
+  if (node.settings.preVote === false) stand(step, 'election timeout, pre-vote off');
   else canvass(step);
 }
 
@@ -179,7 +188,7 @@ export function voteAnswered(
 ): void {
   const { node } = step;
   if (answer.response.Term > node.term) {
-    becomeFollower(step, answer.response.Term);
+    becomeFollower(step, answer.response.Term, 'saw a higher term');
     return;
   }
   if (answer.term !== node.term) return;
@@ -199,7 +208,7 @@ export function preVoteAnswered(
   const { node } = step;
   const { response } = answer;
   if (response !== undefined && response.Term > answer.term && response.Term > node.term) {
-    becomeFollower(step, response.Term);
+    becomeFollower(step, response.Term, 'saw a higher term');
     return;
   }
   if (node.election?.stage !== 'canvass' || answer.term !== node.term + 1) return;
@@ -214,7 +223,7 @@ export function countVotes(step: Step): void {
   const { node } = step;
   if (node.hang !== undefined) return;
   if (node.election?.stage === 'canvass' && !isElected(node) && hasMajority(node, 'willing')) {
-    stand(step, 'timeout');
+    stand(step, 'majority of pre-votes');
   }
   if (isElected(node)) becomeLeader(step);
 }
@@ -253,7 +262,7 @@ export function voteRequested(step: Step, body: RequestVoteRequest): RequestVote
   if (stranger && !newer) return refuse();
   if (!body.LeadershipTransfer && ledByOther(node, candidate)) return refuse();
   if (body.Term < node.term) return refuse();
-  if (body.Term > node.term) becomeFollower(step, body.Term);
+  if (body.Term > node.term) becomeFollower(step, body.Term, 'saw a higher term');
   if (node.votedFor !== '') {
     return node.votedFor === candidate ? { ...refuse(), Granted: true } : refuse();
   }

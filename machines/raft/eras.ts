@@ -58,7 +58,7 @@ export function meetTerm(step: Step, term: number): boolean {
   if (term <= node.term || findEra(term) === findEra(node.term)) return false;
   // A server without a log has nothing that could differ, and joins the recovered group.
   if (node.log.lastIndex === 0) return false;
-  becomeFollower(step, node.term);
+  becomeFollower(step, node.term, 'superseded');
   node.leader = undefined;
   node.supersededBy = term;
   saveHardState(step);

@@ -97,7 +97,8 @@ function followLeader(
     });
     return false;
   }
-  if (body.Term > node.term || node.role !== 'follower') becomeFollower(step, body.Term);
+  if (body.Term > node.term) becomeFollower(step, body.Term, 'saw a higher term');
+  else if (node.role !== 'follower') becomeFollower(step, body.Term, 'heard from the leader');
   const address = body.Addr || body.Leader;
   if (address !== '' && node.leader?.address !== address) {
     const server = latestConfiguration(node).servers.find((one) => one.address === address);

@@ -74,7 +74,7 @@ export function handOverIfHung(step: Step): void {
   if (node.commitIndex < hang.lastIndex || node.commitIndex <= node.persistIndex) return;
   if (hang.hasOffered) {
     note(step, 'warn', 'the disk hangs and no server has taken over, stepping down');
-    becomeFollower(step, node.term);
+    becomeFollower(step, node.term, 'disk hangs');
     return;
   }
   const heir = bestFollower(node, leadership)?.server.id;

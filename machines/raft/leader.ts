@@ -118,7 +118,7 @@ export function checkLease(step: Step): void {
   const { node } = step;
   if (node.role !== 'leader' || node.nowMs < leaseEndsAtMs(node)) return;
   note(step, 'warn', 'failed to contact quorum of nodes, stepping down', { term: node.term });
-  becomeFollower(step, node.term);
+  becomeFollower(step, node.term, 'lost the majority');
 }
 
 /**

@@ -185,7 +185,7 @@ export function peerAnswered(step: Step, from: string, answer: FollowerAnswer): 
   const peer = node.leadership?.progress.get(from);
   if (answer.kind !== 'failed' && answer.response.Term > node.term) {
     note(step, 'info', 'a follower has a newer term', { from, term: answer.response.Term });
-    becomeFollower(step, answer.response.Term);
+    becomeFollower(step, answer.response.Term, 'saw a higher term');
     return;
   }
   if (peer === undefined || answer.term !== node.term) return;

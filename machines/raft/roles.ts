@@ -5,11 +5,13 @@ import { ENTRY_TYPE, type LogEntry } from '../../src/wire/raft/log-entry.ts';
 import { votersOf } from '../../src/wire/raft/servers.ts';
 import type { AnyReply, Leadership, RaftNode } from './node.ts';
 import { followProgress } from './progress.ts';
+import type { RoleCause } from './role-changes.ts';
 import {
   appendEntries,
   latestConfiguration,
   note,
   noteLeaderContact,
+  reportRole,
   type Step,
   saveHardState,
 } from './step-base.ts';
@@ -18,13 +20,16 @@ import {
  * Becomes a follower in `term`. A newer term must be durable before any message is sent in it.
  * After stepping down, the election timeout starts again, so that this node does not stand at once.
  */
-export function becomeFollower(step: Step, term: number): void {
+export function becomeFollower(step: Step, term: number, cause: RoleCause): void {
   const { node } = step;
   if (node.role === 'leader') endLeadership(step);
   const wasFollower = node.role === 'follower';
   node.role = 'follower';
   node.election = undefined;
-  if (!wasFollower) noteLeaderContact(step);
+  if (!wasFollower) {
+    reportRole(step, 'follower', cause);
+    noteLeaderContact(step);
+  }
   if (term > node.term) {
     node.term = term;
     node.votedFor = '';
@@ -40,6 +45,7 @@ export function becomeFollower(step: Step, term: number): void {
 export function becomeLeader(step: Step): void {
   const { node } = step;
   node.role = 'leader';
+  reportRole(step, 'leader', 'majority of votes');
   node.election = undefined;
   node.leader = { id: node.self.id, address: node.self.address };
   node.leadership = {
@@ -86,7 +92,7 @@ export function storageFailed(step: Step, error: Error): void {
   const isAlone = votersOf(latestConfiguration(node)).every(({ id }) => id === node.self.id);
   // A leader without other voters continues to answer reads. Pending writes fail.
   if (node.role === 'leader' && isAlone) step.effects.push({ type: 'abandon', error: 'storage' });
-  else if (node.role !== 'follower') becomeFollower(step, node.term);
+  else if (node.role !== 'follower') becomeFollower(step, node.term, 'disk failed');
 }
 
 export function refuse(

@@ -8,16 +8,27 @@ import { drawOf, nextState } from '../../src/world/mulberry32.ts';
 import { copyOf } from './copy.ts';
 import type { LogPoint } from './log-view.ts';
 import type { Effect, PlacedConfiguration, RaftNode } from './node.ts';
+import type { Role, RoleCause, RoleChange } from './role-changes.ts';
 
 /** One step in progress. */
 export interface Step {
   readonly node: RaftNode;
   readonly effects: Effect[];
+  /** In their order. One input can cause several, as when a lone voter elects itself. */
+  roleChanges: readonly RoleChange[];
 }
+
+/** Shared by all steps that change no role, so that they allocate no list for it. */
+export const NO_ROLE_CHANGES: readonly RoleChange[] = [];
 
 /** Begins a step on a copy of the node. The given node is not changed. */
 export function beginStep(node: RaftNode): Step {
-  return { node: copyOf(node), effects: [] };
+  return { node: copyOf(node), effects: [], roleChanges: NO_ROLE_CHANGES };
+}
+
+/** Reports a change of role to the chart, which must have an arrow for it. */
+export function reportRole(step: Step, to: Role, cause: RoleCause): void {
+  step.roleChanges = [...step.roleChanges, { to, cause }];
 }
 
 /** The configuration in use: the newest in the log, committed or not. */

@@ -57,6 +57,7 @@ import {
   snapshotNotAdopted,
   snapshotWritten,
 } from './restoring.ts';
+import type { RoleChange } from './role-changes.ts';
 import { becomeFollower, storageFailed } from './roles.ts';
 import { snapshotTaken, takeSnapshot } from './snapshotting.ts';
 import { missedTime } from './stall.ts';
@@ -76,6 +77,7 @@ import {
 export interface Stepped {
   readonly node: RaftNode;
   readonly effects: readonly Effect[];
+  readonly roleChanges: readonly RoleChange[];
 }
 
 export interface NodeOptions {
@@ -401,11 +403,7 @@ function stepDownIfRemoved(step: Step): void {
   if (node.role !== 'leader' || node.configurations.length > 1 || node.appliedIndex < index) return;
   if (isVoter(latestConfiguration(node), node.self.id)) return;
   note(step, 'info', 'removed ourself, transitioning to follower', { term: node.term });
-  becomeFollower(step, node.term);
-}
-
-function isMember(node: RaftNode): boolean {
-  return latestConfiguration(node).servers.some((server) => server.id === node.self.id);
+  becomeFollower(step, node.term, 'no longer a voter');
 }
 
 /** Arms the only timer for the next time at which something is due. */
@@ -431,37 +429,4 @@ function viewDiffers(before: RaftNode, after: RaftNode): boolean {
     (before.contactAtMs === undefined) !== (after.contactAtMs === undefined) ||
     latestPlaced(before) !== latestPlaced(after)
   );
-}
-
-/** The phase of a node, named like the states of the statechart. */
-export type Phase =
-  | 'unconfigured'
-  | 'outsider'
-  | 'follower'
-  | 'installing'
-  | 'canvassing'
-  | 'candidate'
-  | 'establishing'
-  | 'leading'
-  | 'transferring'
-  | 'leading-hung'
-  | 'hung'
-  | 'stalled'
-  | 'superseded';
-
-export function phaseOf(node: RaftNode): Phase {
-  if (node.supersededBy !== undefined) return 'superseded';
-  if (node.storage === 'failed') return 'stalled';
-  if (node.leadership !== undefined) {
-    if (node.leadership.transfer !== undefined) return 'transferring';
-    if (node.hang !== undefined) return 'leading-hung';
-    return node.commitIndex >= node.leadership.firstIndex ? 'leading' : 'establishing';
-  }
-  if (node.hang !== undefined) return 'hung';
-  if (node.election !== undefined) {
-    return node.election.stage === 'canvass' ? 'canvassing' : 'candidate';
-  }
-  if (node.installing !== undefined) return 'installing';
-  if (latestConfiguration(node).servers.length === 0) return 'unconfigured';
-  return isMember(node) ? 'follower' : 'outsider';
 }

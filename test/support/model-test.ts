@@ -83,6 +83,12 @@ export function walk(machine: AnyStateMachine, options: ModelTestOptions): Cover
   const stepper = createStepper(machine);
 
   const arrive = (step: Step, path: readonly string[]): void => {
+    const bug = step.taken.find(isBug);
+    if (bug !== undefined) {
+      throw new Error(
+        `${bug.source.id} lacks an arrow for a change on the path ${path.join(' → ')}`,
+      );
+    }
     for (const transition of step.taken) taken.add(transition);
     for (const node of step.snapshot._nodes) reached.add(node);
     for (const transition of step.taken) markPassed(transition, reached);
@@ -118,6 +124,11 @@ export function walk(machine: AnyStateMachine, options: ModelTestOptions): Cover
       ...[...chart.transitions].filter(([t]) => !taken.has(t)).map(([, text]) => text),
     ],
   };
+}
+
+/** A transition with `meta.isBug` only keeps a running process alive. No test may take it. */
+function isBug({ meta }: TransitionTaken): boolean {
+  return meta?.isBug === true;
 }
 
 function stepOrExplain(
@@ -158,6 +169,7 @@ function readChart(machine: AnyStateMachine): Chart {
     if (node.type !== 'history') nodes.push(node);
     const own = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
     own.forEach((transition, place) => {
+      if (isBug(transition)) return;
       const targets = transition.target?.map((target) => target.id).join(', ') ?? '(stays)';
       const label = transition.eventType === '' ? 'always' : transition.eventType;
       transitions.set(transition, `${node.id} --${label}--> ${targets} (#${place})`);

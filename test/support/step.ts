@@ -19,6 +19,7 @@ export interface Effect {
 export interface TransitionTaken {
   readonly eventType: string;
   readonly source: { readonly id: string };
+  readonly meta?: { readonly isBug?: boolean };
 }
 
 export interface Step {

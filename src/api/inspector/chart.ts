@@ -8,11 +8,38 @@ import { conditionWords, durationWords, eventWords, wordsOf } from './words.ts';
 export function chartOf(machine: AnyStateMachine): Chart {
   const transitions: ChartTransition[] = [];
   const root = stateOf(machine.root, transitions);
-  return { id: machine.id, root, transitions };
+  const crowd = crowdOf(machine);
+  const focus: string | undefined = machine.root.meta?.focus;
+  return {
+    id: machine.id,
+    root,
+    transitions,
+    ...(focus !== undefined && { focus: `${machine.id}.${focus}` }),
+    ...(crowd && {
+      crowd: { machine: crowd.machine, title: crowd.title, isTable: crowd.count !== undefined },
+    }),
+  };
+}
+
+/** What a machine says in `meta.crowd` about the many things that each follow another chart. */
+interface Crowd {
+  readonly machine: string;
+  readonly title: string;
+  /** For things that are rows in the context, not actors: their number in each state, by its key. */
+  readonly count?: (context: unknown) => Readonly<Record<string, number>>;
+}
+
+export function crowdOf(machine: AnyStateMachine | null): Crowd | undefined {
+  return machine?.root.meta?.crowd;
+}
+
+/** The cause that the chart names in `meta.cause`. It labels the arrow in place of event and guard. */
+export function namedCause({ meta }: AnyTransitionDefinition): string | undefined {
+  return meta?.cause;
 }
 
 /** A state may have an ID of its own, but snapshots name it by its path. */
-function pathOf(node: AnyStateNode): string {
+export function pathOf(node: AnyStateNode): string {
   return [node.machine.id, ...node.path].join('.');
 }
 
@@ -45,11 +72,13 @@ function transitionsOf(
   node: AnyStateNode,
   transition: AnyTransitionDefinition,
 ): readonly ChartTransition[] {
+  const cause = namedCause(transition);
   const line = {
     source: pathOf(node),
-    event: transition.eventType,
-    trigger: triggerOf(node, transition),
-    guard: conditionOf(transition),
+    event: cause ?? transition.eventType,
+    trigger: cause ?? triggerOf(node, transition),
+    guard: cause === undefined ? conditionOf(transition) : null,
+    ...(transition.meta?.isBug === true && { isBug: true as const }),
     description: transition.description ?? '',
     actions: transition.actions.map(nameOf).filter((name) => name !== ''),
   };

@@ -2,7 +2,7 @@
 
 import type { AnyStateMachine } from 'xstate';
 import { boundedFields, boundedJson, CONTEXT_BOUNDS, EVENT_BOUNDS } from './bounded-json.ts';
-import { configJson } from './chart.ts';
+import { configJson, crowdOf, pathOf } from './chart.ts';
 import {
   type ActorLike,
   type ActorRecord,
@@ -14,6 +14,7 @@ import {
   type ActorAppeared,
   type ActorEnded,
   type ActorSnapshot,
+  type Census,
   type EventReceived,
   type ForPage,
   type Json,
@@ -65,6 +66,8 @@ export class Reader {
     for (const record of [...fresh, ...known.slice(0, BATCH_ACTORS_MAX)]) {
       const supervision = supervisionOf(record);
       if (supervision) news.push(supervision);
+      const census = censusOf(record);
+      if (census) news.push(census);
       this.#seen.set(record, record.changed);
     }
     this.#recorder.sweep();
@@ -225,6 +228,9 @@ function stateEntered(entry: Entry): StateEntered | undefined {
     name: actor.systemId ?? actor.id,
     state: entered,
     cause: event?.type ?? '',
+    taken: entry.taken.flatMap(({ source, target = [] }) =>
+      target.map((state) => [pathOf(source), pathOf(state)] as const),
+    ),
     ...(entry.isRoutine && { routine: true }),
   };
 }
@@ -233,6 +239,15 @@ function eventJson(event: { readonly type: string }): MessageSent['event'] {
   const { type, ...rest } = event;
   if ('reply' in rest) rest.reply = 'awaited';
   return { ...boundedFields(rest, EVENT_BOUNDS), type };
+}
+
+function censusOf({ actor, machine, ended = {} }: ActorRecord): Census | undefined {
+  const crowd = crowdOf(machine);
+  const context = actor.getSnapshot()?.context;
+  if (crowd === undefined || context === undefined) return undefined;
+  const rows = Object.entries(crowd.count?.(context) ?? {});
+  const counts = Object.fromEntries(rows.map(([key, n]) => [`${crowd.machine}.${key}`, n]));
+  return { type: '@mobius.census', sessionId: actor.sessionId, counts: { ...counts, ...ended } };
 }
 
 interface SupervisorContextLike {

@@ -7,10 +7,12 @@
 import {
   type AnyStateMachine,
   type AnyStateNode,
+  type AnyTransitionDefinition,
   type InspectionEvent,
   StateMachine,
 } from 'xstate';
 import { enteredStates, isFailure, Loop, type Routine } from '../../agent/recording/routine.ts';
+import { crowdOf, namedCause, pathOf } from './chart.ts';
 import type { RouteLine } from './stream.ts';
 
 /**
@@ -23,6 +25,8 @@ export const EVENTS_MAX = 1000;
 export const ACTORS_MAX = 5000;
 /** While the table is full, ended actors are looked for once in this many new ones. */
 const SWEEP_EVERY = 100;
+
+const NONE_TAKEN: readonly AnyTransitionDefinition[] = [];
 
 /** A message on the bus. */
 export interface Letter {
@@ -66,6 +70,10 @@ export interface ActorRecord {
   /** Its active states at its latest change. */
   nodes: readonly AnyStateNode[] | undefined;
   readonly loop: Loop;
+  /** The changes of state of the event that it is handling. */
+  taken: readonly AnyTransitionDefinition[];
+  /** By the ID of a final state, how many children of its crowd have ended there. */
+  ended?: Record<string, number>;
 }
 
 /** A recorded event or message. Entries are reused, so they must be read immediately. */
@@ -82,6 +90,7 @@ export interface Entry {
   event: { readonly type: string } | null;
   /** For a change of state: the states that `actor` has entered because of `event`. */
   entered: string | null;
+  taken: readonly AnyTransitionDefinition[];
   isRoutine: boolean;
 }
 
@@ -149,6 +158,9 @@ export class Recorder {
           happened.event,
         );
         break;
+      case '@xstate.microstep':
+        this.#noteTaken(happened.actorRef.sessionId, happened._transitions);
+        break;
       case '@xstate.snapshot':
         this.#change(happened.actorRef.sessionId, happened.event.type);
         this.#noteStates(happened.actorRef.sessionId, happened.snapshot, happened.event);
@@ -207,6 +219,7 @@ export class Recorder {
       lastEvent: '',
       nodes: undefined,
       loop: new Loop(),
+      taken: NONE_TAKEN,
     };
     this.actors.set(actor.sessionId, record);
   }
@@ -233,20 +246,57 @@ export class Recorder {
     record.lastEvent = eventType;
   }
 
+  #noteTaken(sessionId: string, transitions: readonly AnyTransitionDefinition[]): void {
+    const record = this.actors.get(sessionId);
+    if (record === undefined) return;
+    for (const one of transitions) if (one.target) record.taken = [...record.taken, one];
+  }
+
   /** Viewers get snapshots only at intervals, and would miss the states in between. */
   #noteStates(sessionId: string, snapshot: ActorSnapshotLike, event: Letter['message']): void {
     const record = this.actors.get(sessionId);
+    if (record === undefined) return;
     const { _nodes: nodes } = snapshot;
-    if (record === undefined || nodes === undefined || nodes === record.nodes) return;
-    const before = record.nodes;
+    const { nodes: before, taken } = record;
     record.nodes = nodes;
-    if (before === undefined) return;
+    record.taken = NONE_TAKEN;
+    if (nodes === undefined || nodes === before || before === undefined) return;
+    if (snapshot.status === 'done') this.#countEnded(record, nodes);
+    if (taken.length > 0 && taken.every((one) => namedCause(one) !== undefined)) {
+      this.#noteCauses(record, taken);
+      return;
+    }
     const text = enteredStates(before, nodes);
     if (text === '') return;
     const repeats =
       record.loop.repeats(text, event.type) || this.#routine.machines.has(record.machine?.id ?? '');
     const ring = repeats && !isFailure(event.type) ? this.#routineRing : this.#stateRing;
-    this.#add(ring, record.actor, event).entered = text;
+    const entry = this.#add(ring, record.actor, event);
+    entry.entered = text;
+    entry.taken = taken;
+  }
+
+  /** Each arrow that names its cause gets an entry, also if one event leads along several. */
+  #noteCauses({ actor }: ActorRecord, taken: readonly AnyTransitionDefinition[]): void {
+    for (const one of taken) {
+      const entry = this.#add(this.#stateRing, actor, { type: namedCause(one) ?? '' });
+      entry.entered = one.target?.[0]?.path.join('.') ?? '';
+      entry.taken = [one];
+    }
+  }
+
+  /** A connection is sorted within milliseconds, so only the totals say something about them. */
+  #countEnded({ actor, machine }: ActorRecord, nodes: readonly AnyStateNode[]): void {
+    for (let above = actor._parent; above !== undefined; above = above._parent) {
+      const owner = this.actors.get(above.sessionId);
+      if (owner === undefined || crowdOf(owner.machine)?.machine !== machine?.id) continue;
+      owner.ended ??= {};
+      for (const id of nodes.filter(({ type }) => type === 'final').map(pathOf)) {
+        owner.ended[id] = (owner.ended[id] ?? 0) + 1;
+      }
+      this.#change(above.sessionId, owner.lastEvent);
+      return;
+    }
   }
 
   #count(letter: Letter): void {
@@ -285,6 +335,7 @@ function unusedEntry(): Entry {
     source: null,
     event: null,
     entered: null,
+    taken: NONE_TAKEN,
     isRoutine: false,
   };
 }

@@ -3,7 +3,7 @@
  *
  * `/stream` serves our page: one message every 100 ms, an array of changes. `/` serves Stately's
  * inspector: the same changes in its protocol, one object per message. Without viewers, nothing is
- * converted to text.
+ * converted to text. Only the demo's inspector also takes orders, to stop and start its processes.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -17,7 +17,7 @@ import type { Clock, Endpoint } from '../../world/world.ts';
 import type { PageFiles } from './page.ts';
 import { forStately, Reader } from './reader.ts';
 import type { Recorder } from './recorder.ts';
-import type { ForPage, Hello, Totals } from './stream.ts';
+import type { ForPage, Hello, Switchable, Totals } from './stream.ts';
 
 /** Maximum number of viewers; further ones are rejected with 503. */
 export const VIEWERS_MAX = 8;
@@ -36,6 +36,14 @@ export interface ConsoleServerOptions {
   readonly files: PageFiles;
   readonly hello: Hello;
   deadLetters(): number;
+  /** Only the demo has it. Without it, the inspector changes nothing. */
+  readonly demo?: DemoSwitch | undefined;
+}
+
+export interface DemoSwitch {
+  readonly processes: readonly Switchable[];
+  /** Returns false if the demo takes no orders now, because it is starting or ending. */
+  switchProcess(order: 'stop' | 'start', name: string): boolean;
 }
 
 export interface ConsoleServer {
@@ -54,7 +62,14 @@ export class NotLoopbackError extends Error {
 /** Rejects if the address is not loopback or cannot be used (`EADDRINUSE`). */
 export async function listenConsole(options: ConsoleServerOptions): Promise<ConsoleServer> {
   if (!isLoopback(options.at.address)) throw new NotLoopbackError(options.at.address);
-  const server = createServer((request, response) => answer(request, response, options.files));
+  const server = createServer((request, response) => {
+    if (options.demo === undefined || request.method !== 'POST') {
+      answer(request, response, options.files);
+      return;
+    }
+    const [status, text] = obey(request, options.demo);
+    response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' }).end(text);
+  });
   const sockets = new WebSocketServer({ noServer: true, maxPayload: INCOMING_BYTES_MAX });
   const viewers = new Viewers(options);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
@@ -118,6 +133,25 @@ function refusalOf(request: IncomingMessage, viewers: number): string | null {
   if (origin !== undefined && !isLocal(hostOf(origin))) return '403 Forbidden';
   if (viewers >= VIEWERS_MAX) return '503 Service Unavailable';
   return null;
+}
+
+/**
+ * Carries out `POST /demo/stop/NAME` or `/demo/start/NAME`. Any page can make a browser send such a
+ * request, also a page on another port of this machine, so only the demo's own origin is obeyed.
+ */
+function obey(
+  { url = '', headers, socket }: IncomingMessage,
+  demo: DemoSwitch,
+): readonly [number, string] {
+  const isOwnPage = isLocal(headers.host) && headers.origin === `http://${headers.host}`;
+  if (!isOwnPage || !isLoopback(socket.remoteAddress ?? '')) {
+    return [403, "Only the demo's own page, on its own machine, may stop and start its processes."];
+  }
+  const [, order, name] = /^\/demo\/(stop|start)\/([\w-]+)$/.exec(url) ?? [];
+  const known = demo.processes.find((one) => one.name === name);
+  if (known === undefined) return [404, 'The demo has no such server or gateway.'];
+  if (demo.switchProcess(order === 'stop' ? 'stop' : 'start', known.name)) return [202, ''];
+  return [409, 'The demo is starting or ending. Try again when its federation stands.'];
 }
 
 function hostOf(origin: string): string | undefined {

@@ -84,10 +84,30 @@ export interface StateEntered {
   readonly name: string;
   /** Paths, joined by ` | `: `health.critical`. */
   readonly state: string;
-  /** Type of the event that caused it. */
+  /** Type of the event that caused it, or the cause that the chart names on the arrow. */
   readonly cause: string;
+  /** The transitions that it took. A recording does not have them. */
+  readonly taken?: readonly TakenTransition[];
   /** Present if the actor only goes round a loop that it has shown before. */
   readonly routine?: true;
+}
+
+/** The IDs of a transition's source and target. */
+export type TakenTransition = readonly [source: string, target: string];
+
+/** Numbers for the chart of an actor's crowd, which the page cannot count from the running actors. */
+export interface Census {
+  readonly type: '@mobius.census';
+  readonly sessionId: string;
+  /** By the ID of a state: the rows of a table in it, or the children that have ended in it. */
+  readonly counts: { readonly [state: string]: number };
+}
+
+/** A process that the demo can stop and start again. */
+export interface Switchable {
+  readonly name: string;
+  readonly datacenter: string;
+  readonly kind: 'server' | 'gateway';
 }
 
 export interface RouteLine {
@@ -105,6 +125,8 @@ export interface Hello {
   readonly pid: number;
   /** The inspectors of other processes, which the page also connects to. */
   readonly neighbours: readonly { readonly name: string; readonly url: string }[];
+  /** Only the demo has these. */
+  readonly switchable?: readonly Switchable[];
   readonly routes: readonly RouteLine[];
   readonly charts: readonly Chart[];
 }
@@ -161,6 +183,7 @@ export type ForPage =
   | StateEntered
   | Hello
   | Supervision
+  | Census
   | ActorEnded
   | Traffic
   | Totals;
@@ -171,6 +194,10 @@ export interface Chart {
   readonly root: ChartState;
   /** The transitions of all states, in document order. */
   readonly transitions: readonly ChartTransition[];
+  /** The ID of a state that is drawn alone, while it is active and all details are not asked for. */
+  readonly focus?: string;
+  /** The chart that many children of this actor, or the rows of its table, each follow. */
+  readonly crowd?: { readonly machine: string; readonly title: string; readonly isTable: boolean };
 }
 
 export interface ChartState {
@@ -202,4 +229,6 @@ export interface ChartTransition {
   readonly guard: string | null;
   readonly description: string;
   readonly actions: readonly string[];
+  /** Present if only a bug can cause it. It is listed with its state, and not drawn. */
+  readonly isBug?: true;
 }

@@ -8,7 +8,8 @@ export function wordsOf(name: string): string {
     .split(/[^\p{L}\d]+/u)
     .filter((word) => word !== '')
     .map((word) => (/^[A-Z\d]{2,}$/.test(word) ? word : word.toLowerCase()))
-    .join(' ');
+    .join(' ')
+    .replace(/\bpre /g, 'pre-');
 }
 
 /** `serving.leader | inTime` → `serving › leader, in time`. */
@@ -17,22 +18,35 @@ export function stateWords(text: string): string {
   return paths.join(', ');
 }
 
-/** A state value in short: of parallel regions, it names only the innermost states. */
+/** A state value, with the name of each parallel region: `serving › role: follower, disk: ready`. */
 export function valueWords(value: unknown): string {
-  const leaves = (part: unknown): string[] =>
-    Object.entries(part ?? {}).flatMap(([key, inner]) => {
-      const below = typeof inner === 'string' ? [inner] : leaves(inner);
-      return below.length === 0 ? [key] : below;
-    });
-  if (typeof value === 'string') return wordsOf(value);
-  const [only, ...others] = Object.entries(value ?? {});
-  if (only === undefined || others.length > 0) return leaves(value).map(wordsOf).join(', ');
-  return [wordsOf(only[0]), valueWords(only[1])].filter((part) => part !== '').join(' › ');
+  const { path, regions } = valueParts(value);
+  const named = regions.map(([name, inner]) => {
+    if (inner === '') return name;
+    return inner.includes(', ') ? `${name}: (${inner})` : `${name}: ${inner}`;
+  });
+  return [...path, named.join(', ')].filter((part) => part !== '').join(' › ');
+}
+
+/** The states of a value down to its first parallel regions, and the name and state of each region. */
+export function valueParts(value: unknown): {
+  readonly path: readonly string[];
+  readonly regions: readonly (readonly [name: string, state: string])[];
+} {
+  if (typeof value === 'string') return { path: [wordsOf(value)], regions: [] };
+  const entries = Object.entries(value ?? {});
+  const [only] = entries;
+  if (only === undefined || entries.length > 1) {
+    return { path: [], regions: entries.map(([key, inner]) => [wordsOf(key), valueWords(inner)]) };
+  }
+  const { path, regions } = valueParts(only[1]);
+  return { path: [wordsOf(only[0]), ...path], regions };
 }
 
 /** What has happened, from the type of an event. */
 export function eventWords(type: string): string {
   if (type === '*') return 'any other event';
+  if (type.includes(' ')) return type;
   const [maker, kind, name = ''] = type.split('.');
   if (maker !== 'xstate') return wordsOf(type) + (type.endsWith('.*') ? ' (any)' : '');
   switch (kind) {

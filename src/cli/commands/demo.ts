@@ -1,7 +1,7 @@
 /** `demo`: starts a federation on this machine and shows a first request across datacenters. */
 
 import { createBus } from '../../../actors/bus.ts';
-import { startDemo } from '../../../actors/demo/demo.ts';
+import { type RunningDemo, startDemo } from '../../../actors/demo/demo.ts';
 import { type Inspector, startInspector } from '../../../actors/inspector.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
@@ -54,7 +54,8 @@ Each datacenter gets a server, a gateway and a few services, one of which
 calls the next datacenter through the mesh. Open the web page that is printed.
 
 Type the number of a datacenter and Enter to stop its gateway, or to start it
-again. Ctrl-C stops all processes and removes their files.`,
+again. With -inspect, the inspector has buttons that stop a gateway or a leader.
+Ctrl-C stops all processes and removes their files.`,
     examples: ['', '-datacenters=3 -servers=3 -once'],
     parameters: '',
     flags: [
@@ -92,7 +93,7 @@ again. Ctrl-C stops all processes and removes their files.`,
     ],
     json: jsonForm('The progress, one object a line. Further fields depend on the event.', {
       ms: 'Milliseconds since the start.',
-      event: 'page, inspector, phase, gateway, check, milestone, verified or ended.',
+      event: 'page, inspector, phase, gateway, server, check, milestone, verified or ended.',
     }),
     run: (flags, terminal) => run(flags, surroundings, terminal),
   };
@@ -133,12 +134,15 @@ async function run(
   const out = (text: string): void => terminal.out(text);
   const sink = { out, elapsedMs: () => world.clock.monotonic() - beganMs };
   const reporter = wantsJson(flags)
-    ? jsonReport(sink)
+    ? jsonReport(plan, sink)
     : textReport(plan, mode, surroundings.program, sink);
   reporter.page(demoPageUrl(plan));
-  const inspector = flags.bool('inspect') ? await openInspector(plan, world) : undefined;
+  let demo: RunningDemo | undefined;
+  const inspector = flags.bool('inspect')
+    ? await openInspector(plan, world, () => demo)
+    : undefined;
   if (inspector !== undefined) reporter.inspector(inspector.url);
-  const demo = startDemo({
+  demo = startDemo({
     world,
     plan,
     files: createDemoFiles(world, folder, flags.bool('keep') ? 'keep' : 'remove'),
@@ -154,7 +158,8 @@ async function run(
   if (mode === 'stay') {
     surroundings.onLine((line) => {
       const gateway = plan.gateways[Number(line.trim().replace(/^dc/, '')) - 1];
-      if (gateway !== undefined) demo.switchGateway(gateway.id);
+      if (gateway !== undefined)
+        demo.switchProcess(demo.isStopped(gateway.id) ? 'start' : 'stop', gateway.id);
       else if (line.trim() !== '') terminal.err(`Type a number from 1 to ${datacenters}.\n`);
     });
   }
@@ -166,7 +171,16 @@ async function run(
 }
 
 /** Opens the demo's own inspector page. Its bus is empty, since the demo is a single machine. */
-async function openInspector(plan: DemoPlan, world: World): Promise<Inspector> {
+async function openInspector(
+  plan: DemoPlan,
+  world: World,
+  demo: () => RunningDemo | undefined,
+): Promise<Inspector> {
+  const processes = [...plan.servers, ...plan.gateways].map(({ id, dc, kind }) => ({
+    name: id,
+    datacenter: dc,
+    kind,
+  }));
   try {
     return await startInspector({
       world,
@@ -176,6 +190,7 @@ async function openInspector(plan: DemoPlan, world: World): Promise<Inspector> {
       pid: process.pid,
       at: demoInspectorAt(plan),
       neighbours: inspectors(plan),
+      demo: { processes, switchProcess: (order, id) => demo()?.switchProcess(order, id) ?? false },
     });
   } catch (error) {
     const why = textOf(error);

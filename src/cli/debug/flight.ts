@@ -4,6 +4,7 @@ import type { Entry } from '../../agent/recording/format.ts';
 import type { ArchivedNode } from '../../agent/recording/manifest.ts';
 import { onOneClock } from '../../api/inspector/recorded/clocks.ts';
 import type { Flight, FlightNode } from '../../api/inspector/recorded/flight.ts';
+import { withPresentStates } from '../../api/inspector/recorded/former-states.ts';
 import { thinned } from '../../api/inspector/recorded/thinned.ts';
 import { MOBIUS_COMMIT, MOBIUS_VERSION } from '../../base/version.ts';
 import type { Opened, StoredFile } from './opened.ts';
@@ -118,7 +119,7 @@ function flightNode(source: Source): FlightNode {
     name: source.name,
     datacenter,
     clock,
-    entries: onOneClock(entries, clock?.aheadMs ?? 0),
+    entries: onOneClock(withPresentStates(entries), clock?.aheadMs ?? 0),
   };
 }
 

@@ -20,7 +20,8 @@ export interface ReportSink {
 export interface Report {
   /** The address of the web page. */
   page(url: string): void;
-  gateway(id: string, state: 'stopped' | 'started'): void;
+  /** The user has stopped a server or a gateway, or started it again. */
+  switched(id: string, state: 'stopped' | 'started'): void;
   phase(text: string): void;
   check(check: Check, outcome: CheckOutcome): void;
   milestone(milestone: Milestone): void;
@@ -47,9 +48,11 @@ export function textReport(
       if (plan.settings.network !== ONE_ADDRESS) return;
       say(`all processes share ${ONE_ADDRESS}, so nothing blocks the direct way between servers`);
     },
-    gateway: (id, state) => {
+    switched: (id, state) => {
       const number = plan.gateways.findIndex((one) => one.id === id) + 1;
-      say(`${id} ${state}${state === 'stopped' ? `; ${number} and Enter starts it again` : ''}`);
+      say(
+        `${id} ${state}${state === 'stopped' && number > 0 ? `; ${number} and Enter starts it again` : ''}`,
+      );
     },
     phase: say,
     check: (check, outcome) => {
@@ -106,13 +109,16 @@ Watch it break and heal: a number and Enter stops or starts a gateway (${choices
 }
 
 /** Output for programs: one JSON object per line. */
-export function jsonReport(sink: ReportSink): Report {
+export function jsonReport(plan: DemoPlan, sink: ReportSink): Report {
   const say = (fields: Readonly<Record<string, unknown>>): void => {
     sink.out(`${JSON.stringify({ ms: Math.round(sink.elapsedMs()), ...fields })}\n`);
   };
   return {
     page: (url) => say({ event: 'page', url }),
-    gateway: (id, state) => say({ event: 'gateway', id, state }),
+    switched: (id, state) => {
+      const isServer = plan.servers.some((server) => server.id === id);
+      say({ event: isServer ? 'server' : 'gateway', id, state });
+    },
     phase: (text) => say({ event: 'phase', text }),
     check: (check, outcome) => {
       if (outcome.holds) say({ event: 'check', id: check.id, detail: outcome.detail });

@@ -33,7 +33,7 @@ it.each(ALL_MACHINES.map((machine) => [machine.id, machine] as const))(
     for (const transition of chart.transitions) {
       const label = labelOf(transition, chart);
       expect(label).not.toMatch(/xstate|undefined|[a-z][A-Z]|[a-z]\.[a-z]/);
-      if (transition.target !== null)
+      if (transition.target !== null && !transition.isBug)
         expect(texts.join(' ')).toContain(arrowLabelOf(transition, chart));
     }
   },
@@ -105,7 +105,7 @@ it('marks the states of a value, including nested and parallel ones', () => {
 it('names only the innermost states of parallel regions', () => {
   expect(valueWords({ serving: { leader: 'inTime' } })).toBe('serving › leader › in time');
   expect(valueWords({ up: { a: 'resting', b: { c: 'fine' }, d: {} } })).toBe(
-    'up › resting, fine, d',
+    'up › a: resting, b: c › fine, d',
   );
 });
 

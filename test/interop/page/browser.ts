@@ -116,7 +116,7 @@ export async function flawsOf(page: Page, name: string): Promise<readonly string
   return flaws;
 }
 
-async function takePicture(page: Page, name: string): Promise<void> {
+export async function takePicture(page: Page, name: string): Promise<void> {
   if (PICTURES === undefined) return;
   mkdirSync(PICTURES, { recursive: true });
   await page.screenshot({ path: join(PICTURES, `${name}.png`), caret: 'initial' });

@@ -1,7 +1,7 @@
 /**
  * `npm run pictures -- FOLDER [MACHINE…]`: runs the demo, and saves pictures of the inspector at
- * 1440 × 900: its first views, and the chart of each machine. It prints the size of the smallest
- * text in each, and the labels that are cut off or overlap.
+ * 1440 × 900: its first views, and the chart of each machine, in both themes. It prints the size
+ * of the smallest text in each, and the labels that are cut off or overlap.
  */
 
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { legibilityOf, openInspector, show, showChart, startInspectedDemo } from
 const SERVER = 'dc2-server1';
 /** By the name of its picture: the place of a view, and an element that only this view has. */
 const VIEWS = {
+  concerns: ['concerns', '[data-drawn="story routes"]'],
   'all-processes': ['actors', '.card.process'],
   server: [`process=${SERVER}`, '.card:not(.process)'],
   actor: [`process=${SERVER}&actor=links/link.dc1`, '[data-drawn]'],
@@ -22,12 +23,15 @@ const VIEWS = {
 
 const [folder = 'dist/pictures', ...named] = process.argv.slice(2);
 const browser = await startBrowser();
-const demo = await startInspectedDemo();
+const demo = await startInspectedDemo(3);
 try {
   const { page, faults } = await openInspector(browser, demo.url);
   const save = async (name: string): Promise<void> => {
     const { flaws, smallestPx } = await legibilityOf(page);
-    await page.screenshot({ path: join(folder, `${name}.png`) });
+    for (const ending of ['.png', '-dark.png']) {
+      await page.screenshot({ path: join(folder, name + ending) });
+      await page.keyboard.press('d');
+    }
     process.stdout.write(`${name}: ${[`${smallestPx.toFixed(1)} px`, ...flaws].join('\n  ')}\n`);
     if (flaws.length > 0) process.exitCode = 1;
   };

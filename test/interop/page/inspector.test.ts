@@ -3,6 +3,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ALL_MACHINES } from '../../../machines/all.ts';
+import { CONCERNS } from '../../../src/api/inspector/concerns.ts';
 import { skipLoudly } from '../program.ts';
 import { CHROMIUM, startBrowser, WAIT } from './browser.ts';
 import {
@@ -39,14 +40,40 @@ describe.skipIf(CHROMIUM === undefined)('the inspector of the demo', () => {
     await Promise.all([browser?.close(), demo?.stop()]);
   });
 
-  it('opens on all processes, and loads no layout library for that', async () => {
+  it('opens on the concerns of each server, with the names of their regions', async () => {
+    await page.locator('[data-drawn="story routes"]').waitFor();
+    for (const { actor } of CONCERNS) {
+      await page.locator(`[data-concern="${SERVER} ${actor}"] a`).waitFor();
+    }
+    const cell = (actor: string) => () => texts(`[data-concern="${SERVER} ${actor}"] a > span`);
+    await expect
+      .poll(cell('raft'), WAIT)
+      .toEqual(['role: leader › leading', 'disk: ready', 'log: appending', 'membership: member']);
+    await expect.poll(cell('gossip.wan'), WAIT).toEqual(['present › together', '2 alive']);
+    expect(await flaws()).toEqual([]);
+  });
+
+  it.each([
+    ['wanfed-transport', 'packet-link.open.flowing', /^1 now$/],
+    ['alpn-listener', 'connection.handedOver', /^[1-9]\d* so far$/],
+    ['gossip.wan', 'gossip-member.alive', /^2 now$/],
+  ])(
+    'draws under %s the chart of its crowd, with the number in %s',
+    async (actor, state, count) => {
+      await show(page, `process=${SERVER}&actor=${actor}`, `rect[data-box="${state}"]`);
+      const shown = () => page.locator(`g[data-box="${state}"] .count`).textContent();
+      await expect.poll(shown, WAIT).toMatch(count);
+    },
+  );
+
+  it('lists all processes', async () => {
+    await show(page, 'actors', '.card.process');
     await expect.poll(() => page.locator('.card .pill.live').count(), WAIT).toBe(7);
     expect(await texts('.card-head .name')).toEqual([
       'demo',
       ...['server1', 'gateway', 'sidecar'].flatMap((kind) => [`dc1-${kind}`, `dc2-${kind}`]),
     ]);
     expect(await flaws()).toEqual([]);
-    expect(page.workers()).toEqual([]);
   });
 
   it('shows of a process only the actors that run in it, by supervisor', async () => {
@@ -65,8 +92,10 @@ describe.skipIf(CHROMIUM === undefined)('the inspector of the demo', () => {
     await page.locator('rect.active[data-box$=".leading"]').waitFor();
     const raft = ALL_MACHINES.find(({ id }) => id === 'raft');
     expect(await texts('.purpose')).toEqual([raft?.root.description ?? '']);
-    await page.locator('g[data-box="raft.closing"] .title').click();
-    await page.locator('.chosen-state', { hasText: 'storage closed' }).waitFor();
+    await page.locator('g[data-box="raft.serving.role.candidate"] .title').click();
+    await page.locator('.chosen-state', { hasText: 'majority of votes' }).waitFor();
+    await page.getByLabel('all details').check();
+    await page.locator('g[data-box="raft.closing"] .title').waitFor();
     await page.getByRole('link', { name: 'Its routes' }).click();
     await page.locator('[data-drawn^="routes raft"]').waitFor();
     expect(await texts('svg .title')).toContain('fsm');

@@ -23,9 +23,12 @@ export interface InspectedDemo {
 }
 
 /** Starts two datacenters with inspectors, and waits until they are federated. */
-export async function startInspectedDemo(): Promise<InspectedDemo> {
+export async function startInspectedDemo(servers = 1): Promise<InspectedDemo> {
   const folder = temporaryFolder();
-  const program = startProgram(['demo', '-inspect', `-network=${NETWORK}`], folder.path);
+  const program = startProgram(
+    ['demo', '-inspect', `-servers=${servers}`, `-network=${NETWORK}`],
+    folder.path,
+  );
   const stop = async (): Promise<void> => {
     // Only a demo that is asked to end stops its processes.
     program.child.kill('SIGTERM');
@@ -47,7 +50,7 @@ export async function startInspectedDemo(): Promise<InspectedDemo> {
 export async function openInspector(browser: Browser, url: string): Promise<Tab> {
   const tab = await openTab(browser, `${url}/`);
   await tab.page.setViewportSize(WINDOW);
-  await tab.page.locator('.actor').first().waitFor();
+  await tab.page.locator('.actor, a.concern').first().waitFor();
   return tab;
 }
 

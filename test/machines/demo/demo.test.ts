@@ -22,7 +22,8 @@ const EVENTS: readonly DemoEvent[] = [
   holds('a up'),
   holds('a leads'),
   { type: 'check.asked', id: 'a up', outcome: { holds: false, why: 'no' } },
-  { type: 'gateway.switched', id: 'dc1-gateway' },
+  { type: 'process.stop', id: 'dc1-gateway' },
+  { type: 'process.start', id: 'dc1-gateway' },
   { type: 'interrupted' },
   { type: 'stopped' },
 ];
@@ -38,8 +39,8 @@ test('the model reaches every state and transition of the demo', () => {
       pending: ReadonlyMap<string, string>;
       ending: { kind: string };
       mode: string;
-      stoppedGateways: readonly string[];
-    }) => [[...context.pending.keys()], context.ending.kind, context.mode, context.stoppedGateways],
+      stopped: readonly string[];
+    }) => [[...context.pending.keys()], context.ending.kind, context.mode, context.stopped],
   });
 });
 

@@ -2,7 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { consulSettings } from '../../../machines/raft/limits.ts';
-import { phaseOf, stepNode } from '../../../machines/raft/step.ts';
+import { diskState, leaderPhase, roleOf } from '../../../machines/raft/standing.ts';
+import { stepNode } from '../../../machines/raft/step.ts';
 import { viewOf } from '../../../machines/raft/view.ts';
 import { ModelCluster } from '../../support/raft/model-cluster.ts';
 import { leaderOf, othersOf } from '../../support/raft/scenes.ts';
@@ -42,7 +43,8 @@ function writesWithin(made: ModelCluster, limitMs: number): boolean {
   return made.run(limitMs, () => made.acknowledged.length > before);
 }
 
-const phase = ({ node }: Server) => node && phaseOf(node);
+const phase = ({ node }: Pick<Server, 'node'>) =>
+  node && `${leaderPhase(node) ?? roleOf(node)}, disk ${diskState(node)}`;
 const terms = (made: ModelCluster) => made.servers.map(({ node }) => node?.term);
 
 describe.each([1, 2, 3, 4])('seed %i', (seed) => {
@@ -54,11 +56,11 @@ describe.each([1, 2, 3, 4])('seed %i', (seed) => {
     const heir = leaderOf(made);
     expect(heir).not.toBe(old);
     const after = terms(made);
-    expect(made.run(HANGS_MS - 7_000, () => phase(old) !== 'hung')).toBe(false);
+    expect(made.run(HANGS_MS - 7_000, () => phase(old) !== 'follower, disk hung')).toBe(false);
     expect(old.node && viewOf(old.node, made.nowMs).obstacle).toBe('disk-stalled');
     const written = made.acknowledged.length;
     expect(made.run(20_000, () => old.state.length >= written)).toBe(true);
-    expect([phase(old), made.leader(), terms(made)]).toEqual(['follower', heir, after]);
+    expect([phase(old), made.leader(), terms(made)]).toEqual(['follower, disk ready', heir, after]);
   });
 
   it('a hung leader passes over a follower that hangs too', () => {
@@ -71,7 +73,7 @@ describe.each([1, 2, 3, 4])('seed %i', (seed) => {
     const made = busy(seed, 5);
     const old = leaderOf(made);
     hang(made, old);
-    made.run(6_000, () => phase(old) === 'transferring');
+    made.run(6_000, () => phase(old) === 'transferring, disk hung');
     made.crash(made.server(old.node?.leadership?.transfer?.to ?? ''));
     expect(writesWithin(made, 25_000)).toBe(true);
   });
@@ -82,7 +84,7 @@ describe.each([1, 2, 3, 4])('seed %i', (seed) => {
     made.crash(down);
     hang(made, old);
     made.run(20_000);
-    expect(phase(old)).toBe('leading-hung');
+    expect(phase(old)).toBe('leading, disk hung');
     made.start(down);
     expect(writesWithin(made, 5_000)).toBe(true);
   });
@@ -109,7 +111,7 @@ describe.each([1, 2, 3, 4])('seed %i', (seed) => {
       made.at(50, slowly);
     };
     slowly();
-    expect(made.run(30_000, () => phase(leader) !== 'leading')).toBe(false);
+    expect(made.run(30_000, () => phase(leader) !== 'leading, disk ready')).toBe(false);
     expect(terms(made)).toEqual(before);
     expect(writesWithin(made, 4_100)).toBe(true);
   });
@@ -131,9 +133,9 @@ it('a lone server that was idle reports its hung disk, leads on, and finishes th
   made.run(3_000);
   hang(made, lone);
   made.propose(lone, 'one');
-  expect(made.run(6_000, () => phase(lone) === 'leading-hung')).toBe(true);
+  expect(made.run(6_000, () => phase(lone) === 'leading, disk hung')).toBe(true);
   expect(writesWithin(made, HANGS_MS)).toBe(true);
-  expect(phase(lone)).toBe('leading');
+  expect(phase(lone)).toBe('leading, disk ready');
 });
 
 it('time in which the process did not run does not count against its disk', () => {
@@ -144,5 +146,7 @@ it('time in which the process did not run does not count against its disk', () =
   if (lone.node === undefined) throw new Error('it has ended');
   const nowMs = made.nowMs + 60_000;
   const { node } = stepNode(lone.node, { type: 'time.missed', nowMs, missedMs: 59_000 });
-  expect(phaseOf(stepNode(node, { type: 'clock.reached', nowMs, wallMs: 0 }).node)).toBe('leading');
+  expect(phase(stepNode(node, { type: 'clock.reached', nowMs, wallMs: 0 }))).toBe(
+    'leading, disk ready',
+  );
 });

@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { answer as answerWith } from '../../../actors/replies.ts';
 import { holdsLease } from '../../../machines/raft/leader.ts';
 import type { RaftNode } from '../../../machines/raft/node.ts';
-import { phaseOf, stepNode } from '../../../machines/raft/step.ts';
+import { roleOf } from '../../../machines/raft/standing.ts';
+import { stepNode } from '../../../machines/raft/step.ts';
 import { TimeoutNowRequest } from '../../../src/wire/raft/messages.ts';
 import type { ModelCluster } from '../../support/raft/model-cluster.ts';
 import {
@@ -61,7 +62,7 @@ describe('9.6 preventing disruptions when a server rejoins the cluster', () => {
       nowMs: before.electionAtMs,
       wallMs: 0,
     });
-    expect(phaseOf(asking)).toBe('canvassing');
+    expect(roleOf(asking)).toBe('preCandidate');
     expect(asking).toMatchObject({ term: 4, votedFor: '' });
     expect(effects.map(({ type }) => type)).not.toContain('persist');
     const asked = effects.flatMap((effect) =>
@@ -99,21 +100,21 @@ describe('9.6 preventing disruptions when a server rejoins the cluster', () => {
   it('starts the election as soon as a majority has granted the pre-vote', () => {
     const asking = electionDue(node([1, 4], 4));
     const standing = answered(asking, 'c', preVoteAnswer(5, true, 5));
-    expect(phaseOf(standing)).toBe('candidate');
+    expect(roleOf(standing)).toBe('candidate');
     expect(standing).toMatchObject({ term: 5, votedFor: 'a:8300' });
   });
 
   it('counts a peer that does not support pre-vote as granted', () => {
     const asking = electionDue(node([1, 4], 4));
     const unknown = { kind: 'pre-vote', term: 5, response: undefined };
-    expect(phaseOf(answered(asking, 'b', unknown))).toBe('candidate');
+    expect(roleOf(answered(asking, 'b', unknown))).toBe('candidate');
   });
 
   it('does not count a peer that cannot be reached', () => {
     const asking = electionDue(node([1, 4], 4));
     const failed = { kind: 'failed', of: 'pre-vote', epoch: 0, error: new Error('refused') };
     const alone = answered(answered(asking, 'b', failed), 'c', failed);
-    expect(phaseOf(alone)).toBe('canvassing');
+    expect(roleOf(alone)).toBe('preCandidate');
     const again = electionDue(alone);
     expect(again).toMatchObject({ term: 4, role: 'candidate' });
   });
@@ -133,14 +134,14 @@ describe('9.6 preventing disruptions when a server rejoins the cluster', () => {
   it('ignores a late answer to an earlier pre-vote', () => {
     const asking = electionDue(node([1, 4], 4));
     const newer = electionDue(answered(asking, 'b', preVoteAnswer(9, false, 5)));
-    expect(phaseOf(answered(newer, 'c', preVoteAnswer(5, true, 5)))).toBe('canvassing');
+    expect(roleOf(answered(newer, 'c', preVoteAnswer(5, true, 5)))).toBe('preCandidate');
   });
 
   it('remains a follower when the leader sends an append during the pre-vote', () => {
     const asking = electionDue(led());
     const { node: after } = ask(asking, append({ Term: 4, PrevLogEntry: 2, PrevLogTerm: 4 }));
     expect(after).toMatchObject({ role: 'follower', term: 4 });
-    expect(phaseOf(answered(after, 'c', preVoteAnswer(5, true, 5)))).toBe('follower');
+    expect(roleOf(answered(after, 'c', preVoteAnswer(5, true, 5)))).toBe('follower');
   });
 
   it('3.10 the target of a leadership transfer skips the pre-vote', () => {
@@ -148,7 +149,7 @@ describe('9.6 preventing disruptions when a server rejoins the cluster', () => {
       rpc: 'timeout-now',
       body: TimeoutNowRequest.of({ ProtocolVersion: 3, ID: 'b', Addr: 'b:8300' }),
     });
-    expect(phaseOf(standing)).toBe('candidate');
+    expect(roleOf(standing)).toBe('candidate');
     expect(standing.term).toBe(5);
   });
 
@@ -169,7 +170,7 @@ describe('9.6 preventing disruptions when a server rejoins the cluster', () => {
 
   it('3.10 a TimeoutNow from a library that does not send its ID is accepted', () => {
     const body = TimeoutNowRequest.of({ ProtocolVersion: 3 });
-    expect(phaseOf(ask(led(), { rpc: 'timeout-now', body }).node)).toBe('candidate');
+    expect(roleOf(ask(led(), { rpc: 'timeout-now', body }).node)).toBe('candidate');
   });
 });
 
@@ -189,7 +190,7 @@ describe('a leader whose process has ended', () => {
     expect(ask(within, preVote(other)).response).toMatchObject({ Granted: false });
     const beyond = { ...after, nowMs: contactMs + leaderLeaseTimeoutMs };
     expect(ask(beyond, preVote(other)).response).toMatchObject({ Granted: true });
-    expect(phaseOf(electionDue(after))).toBe('canvassing');
+    expect(roleOf(electionDue(after))).toBe('preCandidate');
   });
 
   it('gives each follower an election timeout of its own', () => {

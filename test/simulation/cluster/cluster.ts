@@ -101,6 +101,7 @@ export class Cluster {
           if (lurker(server, before, after)) this.#lurkers.delete(lurker);
         }
       },
+      strayed: (server, change) => this.#guarded(() => this.invariants.strayed(server, change)),
       refused: (server, damage) =>
         this.#guarded(() => this.invariants.refused(server, damage.message)),
       joined: (server) => server.gossip(this.#members()),

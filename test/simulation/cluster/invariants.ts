@@ -1,10 +1,11 @@
 /**
  * Invariants that hold at every step of every server, under all faults (Raft paper, figure 3; I1 to
- * I14 are explained in ../mutants/README.md).
+ * I15 are explained in ../mutants/README.md).
  */
 
 import type { LogView } from '../../../machines/raft/log-view.ts';
 import type { RaftNode } from '../../../machines/raft/node.ts';
+import type { RoleChange } from '../../../machines/raft/role-changes.ts';
 import { ENTRY_TYPE, type LogEntry } from '../../../src/wire/raft/log-entry.ts';
 import { Quorums } from './quorums.ts';
 import type { SimulatedServer } from './server.ts';
@@ -129,6 +130,11 @@ export class Invariants {
    */
   refused({ id }: SimulatedServer, reason: string): void {
     throw new SafetyViolation(`${id} refuses to start: ${reason}`);
+  }
+
+  /** I15: each change of role is an arrow of raft's chart. */
+  strayed({ id }: SimulatedServer, { to, cause }: RoleChange): void {
+    throw new SafetyViolation(`I15: ${id} became ${to} (${cause ?? 'no cause'}) along no arrow`);
   }
 
   /** I2 and I6. */

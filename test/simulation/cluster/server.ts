@@ -19,6 +19,7 @@ import { createSupervisorActor, type Root, startRoot } from '../../../actors/sup
 import type { TombstoneGcInput } from '../../../machines/leader/tombstone-gc.ts';
 import type { RaftSettings } from '../../../machines/raft/limits.ts';
 import type { RaftNode } from '../../../machines/raft/node.ts';
+import type { RoleChange } from '../../../machines/raft/role-changes.ts';
 import type { ChildSpec } from '../../../machines/supervisor.types.ts';
 import type { MembersView } from '../../../src/model/cluster/member.ts';
 import type { RpcMethod, ServedMethod } from '../../../src/rpc/method.ts';
@@ -50,6 +51,8 @@ export const TOMBSTONE_TIMES: TombstoneGcInput = { ttlMs: 12_000, stepMs: 4_000 
 export interface ServerObserver {
   /** After each step of the raft node; `before` is absent for the first step after a start. */
   stepped(server: SimulatedServer, before: RaftNode | undefined, after: RaftNode): void;
+  /** Its raft node has made a change of role for which the chart has no arrow. */
+  strayed(server: SimulatedServer, change: RoleChange): void;
   /** It does not start, because it reports a damaged disk, though no fault has damaged it. */
   refused(server: SimulatedServer, damage: DamageError): void;
   /** It has started, and needs the states of the others. */
@@ -360,6 +363,7 @@ export class SimulatedServer implements Callee {
     if (typeof carryOut !== 'function') throw new Error('raft effects are not carried out');
     return logic.provide({
       actions: {
+        'report.unspecified': (_, change) => this.#observer.strayed(this, change),
         carryOut: (scope, params) => {
           const at = life();
           const after = scope.context.node;

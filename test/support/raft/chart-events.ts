@@ -47,6 +47,13 @@ function append(node: RaftNode, without: 'us' | 'nobody'): object {
   return request(node, { rpc: 'append-entries', body });
 }
 
+/** The other server has won the election of this term. */
+function heartbeatOfOther(node: RaftNode): object {
+  const empty = { PrevLogEntry: 0, PrevLogTerm: 0, Entries: [], LeaderCommitIndex: 0 };
+  const body = { ...header, ...empty, Term: node.term, Leader: header.Addr };
+  return request(node, { rpc: 'append-entries', body });
+}
+
 function request(node: RaftNode, what: object): object {
   const requests = [{ ticket: 7, request: what }];
   return { type: 'requests.received', nowMs: node.nowMs, requests };
@@ -80,6 +87,7 @@ function inputs(node: RaftNode): readonly object[] {
     nowMs,
     answers: [{ from: '2', answer: { term: node.term, ...answer } }],
   });
+  const transfer = node.leadership?.transfer;
   const hungAtMs = hangsAtMs(node);
   const heartbeat = { kind: 'heartbeat', round: 0, sentAtMs: nowMs, response: appended };
   return [
@@ -95,7 +103,28 @@ function inputs(node: RaftNode): readonly object[] {
     { type: 'storage.failed', nowMs, error: new Error('no space') },
     { type: 'storage.recovered', nowMs },
     { type: 'leadership.transfer', to: null, reply },
-    ...(node.term === 1 ? [{ type: 'term.learned', term: ERA_TERMS }] : []),
+    ...(node.term <= 2 ? [{ type: 'term.learned', term: ERA_TERMS }] : []),
+    { type: 'leader.gone', nowMs, address: header.Addr },
+    request(node, { rpc: 'timeout-now', body: { ...header, Term: node.term } }),
+    heartbeatOfOther(node),
+    ...(transfer === undefined
+      ? []
+      : [
+          // The other server goes on answering, but does not take over.
+          nowMs < transfer.deadlineMs
+            ? { ...answers(heartbeat), nowMs: transfer.deadlineMs }
+            : { type: 'clock.reached', nowMs, wallMs: 0 },
+        ]),
+    ...(node.role === 'leader' && node.configurations.length === 1
+      ? [
+          {
+            type: 'configuration.change',
+            change: { kind: 'remove-server', id: '1' },
+            prevIndex: 0,
+            reply,
+          },
+        ]
+      : []),
     append(node, 'us'),
     append(node, 'nobody'),
     install(node),

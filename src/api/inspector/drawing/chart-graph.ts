@@ -28,6 +28,8 @@ const FAN_MIN = 3;
 /** The most arrows between two columns. Each is named at both ends, which is harder to follow. */
 const CUT_MAX = 4;
 
+const COUNT_LINE: TextLine = { text: '999k so far', kind: 'title', isCount: true };
+
 /** How much a drawing says. */
 export interface Detail {
   readonly hasDescriptions: boolean;
@@ -37,6 +39,8 @@ export interface Detail {
   readonly foldedAt: number;
   /** Whether a long sequence continues in a second column. ELK's own wrapping loses arrows. */
   readonly isSplit?: boolean;
+  /** Whether each innermost box has a line for the number of actors in its state. */
+  readonly hasCounts?: boolean;
 }
 
 export interface Arrangement {
@@ -60,7 +64,7 @@ export class ChartGraph {
   readonly #boxes: readonly BoxContent[];
 
   constructor(chart: Chart, detail: Detail, tools: DrawingTools) {
-    this.#chart = chart;
+    this.#chart = { ...chart, transitions: chart.transitions.filter(({ isBug }) => !isBug) };
     this.#detail = detail;
     this.#tools = tools;
     this.#root = this.#shown(chart.root, 0);
@@ -133,18 +137,23 @@ export class ChartGraph {
   }
 
   #findArrows(): readonly ArrowContent[] {
-    const pairs = new Map<string, { from: string; to: string; labels: Set<string> }>();
+    const pairs = new Map<
+      string,
+      { from: string; to: string; labels: Set<string>; transitions: string[] }
+    >();
     for (const transition of this.#chart.transitions) {
       if (transition.target === null) continue;
       const [from, to] = this.#endsOf(transition.source, transition.target);
       if (from === to) continue;
-      const pair = pairs.get(`${from} → ${to}`) ?? { from, to, labels: new Set() };
+      const pair = pairs.get(`${from} → ${to}`) ?? { from, to, labels: new Set(), transitions: [] };
       pairs.set(`${from} → ${to}`, pair);
+      pair.transitions.push(`${transition.source} → ${transition.target}`);
       pair.labels.add(arrowLabelOf(transition, this.#chart));
     }
     const order = flowOrder(this.#root, [...pairs.values()]);
-    return [...pairs].map(([id, { from, to, labels }]) => ({
+    return [...pairs].map(([id, { from, to, labels, transitions }]) => ({
       id,
+      transitions,
       from,
       to,
       lines: this.#listed([...labels], labels.size > 1 ? '• ' : '', LABEL_WIDTH),
@@ -156,7 +165,7 @@ export class ChartGraph {
   /**
    * A procedure may resume in any of its phases. An arrow to each would hide those that show the
    * order of the phases. Where room is short, the same is done for a state that only passes on to
-   * the states that lead back to it, as in raft, so that those states need not be folded away.
+   * the states that lead back to it, so that those states need not be folded away.
    */
   #isFanned(arrow: ArrowContent, all: readonly ArrowContent[]): boolean {
     const isCrowded = this.#detail.names === 'shortcuts and failures';
@@ -209,6 +218,7 @@ export class ChartGraph {
     const noteWidth = isGroup || isFolded ? WIDE_NOTE_WIDTH : NOTE_WIDTH;
     const lines: TextLine[] = [
       { text: wordsOf(state.key), kind: 'title' },
+      ...(this.#detail.hasCounts && !isGroup ? [COUNT_LINE] : []),
       ...(isDescribed ? wrapped(state.description, 'note', noteWidth, this.#tools) : []),
       ...this.#listed(isFolded ? [this.#innerNames(state).join('\u00a0· ')] : [], '▸ ', noteWidth),
       ...this.#listed(this.#loopsOf(state), '↻ ', noteWidth),

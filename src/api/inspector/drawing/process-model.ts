@@ -3,6 +3,7 @@
 import type {
   ActorAppeared,
   ActorSnapshot,
+  Census,
   Chart,
   EventReceived,
   ForPage,
@@ -13,6 +14,7 @@ import type {
   StateEntered,
   SupervisedChild,
   Supervision,
+  TakenTransition,
   Totals,
 } from '../stream.ts';
 import { eventWords, stateWords, wordsOf } from '../words.ts';
@@ -22,6 +24,10 @@ import { troubleIn } from './states.ts';
 export const SHOWN_EVENTS_MAX = 1000;
 /** Of a larger pool, the children in trouble and those that changed last are listed, the others counted. */
 const LISTED_CHILDREN_MAX = 12;
+
+/** A change of state belongs to an actor's trail until it makes another this much later. */
+const TRAIL_MS = 10_000;
+const TRAIL_MAX = 8;
 
 export interface KnownActor {
   readonly sessionId: string;
@@ -34,6 +40,8 @@ export interface KnownActor {
   readonly lastEvent: string;
   /** Number of its latest change of state; 0 if the page has seen none. */
   readonly movedAt: number;
+  /** The transitions of its latest run of changes, oldest first: the way to its present state. */
+  readonly trail: readonly { readonly at: number; readonly taken: TakenTransition }[];
 }
 
 export interface SeenEvent {
@@ -71,6 +79,7 @@ export class ProcessModel {
   totals: Totals | null = null;
   readonly actors = new Map<string, KnownActor>();
   readonly supervisions = new Map<string, Supervision>();
+  readonly censuses = new Map<string, Census['counts']>();
   traffic: RouteTraffic[] = [];
   /** Oldest first. */
   messages: SeenEvent[] = [];
@@ -159,7 +168,11 @@ export class ProcessModel {
       case '@mobius.supervision':
         this.supervisions.set(one.sessionId, one);
         break;
+      case '@mobius.census':
+        this.censuses.set(one.sessionId, one.counts);
+        break;
       case '@mobius.ended':
+        this.censuses.delete(one.sessionId);
         this.actors.delete(one.sessionId);
         this.supervisions.delete(one.sessionId);
         break;
@@ -178,6 +191,7 @@ export class ProcessModel {
     this.hello = hello;
     this.actors.clear();
     this.supervisions.clear();
+    this.censuses.clear();
     this.messages = [];
     this.states = [];
     this.routine = [];
@@ -196,7 +210,16 @@ export class ProcessModel {
 
   #enter(one: StateEntered): void {
     const actor = this.actors.get(one.sessionId);
-    if (actor) this.actors.set(one.sessionId, { ...actor, movedAt: numberOf(one.id) });
+    if (actor) {
+      const at = Number(one.createdAt);
+      const { taken: news = [] } = one;
+      const again = new Set(news.map(String));
+      const trail = [
+        ...actor.trail.filter((step) => at - step.at < TRAIL_MS && !again.has(String(step.taken))),
+        ...news.map((taken) => ({ at, taken })),
+      ].slice(-TRAIL_MAX);
+      this.actors.set(one.sessionId, { ...actor, movedAt: numberOf(one.id), trail });
+    }
     (one.routine ? this.routine : this.states).push(seenState(one, this.says(one.cause)));
   }
 
@@ -220,6 +243,7 @@ function knownActor(one: ActorAppeared): KnownActor {
     snapshot,
     lastEvent: '',
     movedAt: 0,
+    trail: [],
   };
 }
 

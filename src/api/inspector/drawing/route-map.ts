@@ -1,4 +1,4 @@
-/** Draws the routes of one actor: its senders on the left, and its receivers on the right. */
+/** Draws routes: those of one actor, between its senders and its receivers, or those of a few actors. */
 
 import type { RouteLine } from '../stream.ts';
 import { wordsOf } from '../words.ts';
@@ -65,6 +65,22 @@ export function drawRoutes(
   const edges = arrows.map((arrow) => edgeOf(arrow, tools));
   const layoutOptions = { ...flowing('RIGHT'), 'elk.spacing.nodeNode': '10' };
   return sceneOf({ id: '/', layoutOptions, children, edges }, { boxes, arrows }, tools);
+}
+
+/** Each actor has one box, with its name as the ID. */
+export function drawRouteMap(routes: readonly RouteLine[], tools: DrawingTools): Promise<Scene> {
+  const names = [...new Set(routes.flatMap(({ from, to }) => [from, to]))];
+  const boxes = names.map((name) => boxOf(name, name));
+  const arrows = routePairs(routes).map(
+    ({ id, from, to, routes: places }): ArrowContent => ({
+      ...{ id, from, to, isFailure: false, isBack: false },
+      lines: places.map((at) => ({ text: wordsOf(routes[at]?.type ?? ''), kind: 'label' })),
+    }),
+  );
+  const children = boxes.map((box) => ({ id: box.id, ...boxSize(box, tools), height: 44 }));
+  const edges = arrows.map((arrow) => edgeOf(arrow, tools));
+  const graph = { id: '/', layoutOptions: flowing('RIGHT'), children, edges };
+  return sceneOf(graph, { boxes, arrows }, tools);
 }
 
 function countOf(boxes: readonly BoxContent[], side: string): number {

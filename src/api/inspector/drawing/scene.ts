@@ -4,6 +4,7 @@
  */
 
 import type { ElkExtendedEdge, ElkLabel, ElkNode, ElkPoint } from 'elkjs/lib/elk-api.js';
+import type { TakenTransition } from '../stream.ts';
 
 /** The size of each kind of text, and the height of one of its lines, in px. */
 export const TEXTS = {
@@ -32,6 +33,8 @@ export interface TextLine {
   readonly kind: TextKind;
   /** Whether it continues the line before, and so is indented. */
   readonly hangs?: boolean;
+  /** Whether its text only keeps room for a number that changes while the drawing stays. */
+  readonly isCount?: boolean;
 }
 
 export interface BoxContent {
@@ -49,6 +52,8 @@ export interface ArrowContent {
   readonly isFailure: boolean;
   /** Whether the layout got it reversed, so that all arrows of the graph point forward. */
   readonly isBack: boolean;
+  /** In a chart, the transitions that it shows, each as `source → target`. */
+  readonly transitions?: readonly string[];
 }
 
 export interface Arrow extends ArrowContent {
@@ -164,7 +169,27 @@ function areaOf({ x = 0, y = 0, width = 0, height = 0 }: Partial<Area>): Area {
   return { x, y, width, height };
 }
 
+/** The arrow that shows a transition; `undefined` if the drawing has none for it. */
+export function arrowFor(scene: Scene, [source, target]: TakenTransition): Arrow | undefined {
+  return scene.arrows.find(({ transitions }) => transitions?.includes(`${source} → ${target}`));
+}
+
 /** The scale at which a drawing just fits into `room`. */
 export function scaleIn(room: Size, drawing: Size): number {
   return Math.min(room.width / drawing.width, room.height / drawing.height);
+}
+
+/** The same drawing at another place, to make one drawing of several. */
+export function moved(scene: Scene, dx: number, dy: number): Scene {
+  const move = <Placed extends ElkPoint>(one: Placed): Placed => ({
+    ...one,
+    x: one.x + dx,
+    y: one.y + dy,
+  });
+  const arrows = scene.arrows.map((arrow) => ({
+    ...arrow,
+    points: arrow.points.map(move),
+    label: arrow.label && move(arrow.label),
+  }));
+  return { ...scene, boxes: scene.boxes.map(move), arrows };
 }

@@ -19,19 +19,21 @@ const ARRANGEMENTS: readonly Arrangement[] = [
   { outer: 'RIGHT', inner: 'DOWN' },
 ];
 
-/** `everything` draws each state with its description, however small the text then is. */
-export async function drawChart(
-  chart: Chart,
-  wish: { readonly room: Size; readonly show: 'legible' | 'everything' },
-  tools: DrawingTools,
-): Promise<Scene> {
-  const { room } = wish;
+export interface Wish {
+  readonly room: Size;
+  /** `names` draws each state, and `everything` also its description, however small the text then is. */
+  readonly show: 'legible' | 'names' | 'everything';
+  readonly hasCounts?: boolean;
+}
+
+export async function drawChart(chart: Chart, wish: Wish, tools: DrawingTools): Promise<Scene> {
+  const { room, hasCounts = false } = wish;
   const depth = depthOf(chart.root);
   const details: readonly Detail[] =
     wish.show === 'legible'
       ? detailsFor(depth)
-      : [{ hasDescriptions: true, names: 'nothing', foldedAt: depth }];
-  const graphs = details.map((detail) => new ChartGraph(chart, detail, tools));
+      : [{ hasDescriptions: wish.show === 'everything', names: 'nothing', foldedAt: depth }];
+  const graphs = details.map((detail) => new ChartGraph(chart, { ...detail, hasCounts }, tools));
   // Each layout takes time, so those that are equal to another or cannot fit are not tried.
   const distinct = graphs.filter(
     (graph, at) => graphs.findIndex((one) => one.equals(graph)) === at,

@@ -1,8 +1,12 @@
 /** The view of one actor, or of one machine: a drawing on the left, and its texts on the right. */
 
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { actorGroups, keyOf } from '../drawing/actor-groups.ts';
-import type { KnownActor } from '../drawing/process-model.ts';
+import { countCrowd, countWords, crowdChart, drawWithCrowd } from '../drawing/crowd.ts';
+import { drawFocus } from '../drawing/focus.ts';
+import type { KnownActor, ProcessModel } from '../drawing/process-model.ts';
+import type { Scene, Size } from '../drawing/scene.ts';
 import { drawChart } from '../drawing/statechart.ts';
 import { activeStates, isWithin, statesBelow, troubleIn } from '../drawing/states.ts';
 import type { Chart } from '../stream.ts';
@@ -25,7 +29,8 @@ export function ActorPage({
   process,
   place,
   player,
-}: PageProps & { readonly player: Player | undefined }) {
+  controls,
+}: PageProps & { readonly player: Player | undefined; readonly controls: ComponentChildren }) {
   const { model } = process;
   const [chosen, setChosen] = useState('');
   const charts = model.hello?.charts ?? [];
@@ -42,7 +47,8 @@ export function ActorPage({
   );
   const name = actor?.name ?? place.actor;
   const showsRoutes = place.view === 'routes' || (!isMachine && chart === undefined);
-  const state = chart && statesBelow(chart.root).find(({ id }) => id === chosen);
+  const chosenIn = [chart, crowdChart(model, chart)].find((one) => one && isWithin(chosen, one.id));
+  const state = chosenIn && statesBelow(chosenIn.root).find(({ id }) => id === chosen);
   return (
     <>
       <main>
@@ -69,18 +75,26 @@ export function ActorPage({
               as {name} runs it
             </a>
           )}
+          <span class="gap" />
+          {controls}
         </div>
         <p class="purpose">{chart?.root.description}</p>
         {showsRoutes && <RouteDrawing process={process} actor={name} />}
         {!showsRoutes && chart && (
-          <ChartDrawing chart={chart} actor={actor} chosen={chosen} onChoose={setChosen} />
+          <ChartDrawing
+            model={model}
+            chart={chart}
+            actor={actor}
+            chosen={chosen}
+            onChoose={setChosen}
+          />
         )}
         {isMachine && !chart && <p class="empty">There is no machine named {machine}.</p>}
       </main>
       <aside>
         <section class="scrolls details" aria-label="Details">
-          {chart && state && (
-            <StateDetails chart={chart} state={state} onClose={() => setChosen('')} />
+          {chosenIn && state && (
+            <StateDetails chart={chosenIn} state={state} onClose={() => setChosen('')} />
           )}
           {actor === undefined && (
             <p class="muted">
@@ -101,32 +115,53 @@ export function ActorPage({
 }
 
 function ChartDrawing(props: {
+  readonly model: ProcessModel;
   readonly chart: Chart;
   readonly actor: KnownActor | undefined;
   readonly chosen: string;
   onChoose(id: string): void;
 }) {
-  const { chart, actor, chosen, onChoose } = props;
+  const { model, chart, actor, chosen, onChoose } = props;
   const [isWhole, setWhole] = useState(false);
   const show = isWhole ? 'everything' : 'legible';
-  const active = actor ? activeStates(chart.id, actor.snapshot.value) : new Set<string>();
+  const own = actor ? [...activeStates(chart.id, actor.snapshot.value)] : [];
   // A bad state may be folded into its parent, so the states around it are marked too.
   const bad = troubleIn(chart, actor?.snapshot.value);
-  const trouble = new Set([...active].filter((id) => bad.some((one) => isWithin(one.id, id))));
+  const crowd = crowdChart(model, chart);
+  const counts = actor ? countCrowd(model, actor) : new Map<string, number>();
+  const occupied = (crowd ? statesBelow(crowd.root) : []).filter(
+    ({ id, kind }) => kind !== 'final' && (counts.get(id) ?? 0) > 0,
+  );
+  const marks = {
+    active: new Set([...own, ...occupied.map(({ id }) => id)]),
+    trouble: new Set([
+      ...own.filter((id) => bad.some((one) => isWithin(one.id, id))),
+      ...occupied.filter(({ isTrouble }) => isTrouble).map(({ id }) => id),
+    ]),
+    chosen,
+    trail: actor?.trail.map(({ taken }) => taken) ?? [],
+    ...(crowd && { counts: countWords(crowd, counts) }),
+  };
+  const isOutOfFocus = chart.focus !== undefined && own.length > 0 && !own.includes(chart.focus);
+  const draw = (room: Size): Promise<Scene> => {
+    if (crowd) return drawWithCrowd({ own: chart, crowd }, { room, show }, TOOLS);
+    if (isWhole || isOutOfFocus) return drawChart(chart, { room, show }, TOOLS);
+    return drawFocus(chart, room, TOOLS);
+  };
   return (
     <Canvas
       title={`The statechart ${chart.id}`}
-      subject={`${chart.id} ${show}`}
-      draw={(room) => drawChart(chart, { room, show }, TOOLS)}
-      marks={{ active, trouble, chosen }}
+      subject={`${chart.id} ${show}${isOutOfFocus ? ', whole' : ''}`}
+      draw={draw}
+      marks={marks}
       onChoose={(id) => onChoose(id.replace(/\.\*$/, ''))}
     >
       <label>
-        <input type="checkbox" checked={isWhole} onChange={() => setWhole(!isWhole)} /> all details,
-        however small
+        <input type="checkbox" checked={isWhole} onChange={() => setWhole(!isWhole)} /> all details
       </label>
       <span class="muted">
-        ● initial · thick border: final · ↻ enters it again · ▸ inner states · → leads to
+        ● initial · thick border: final · ↻ enters it again · ▸ inner states · → leads to · blue:
+        the way here
       </span>
     </Canvas>
   );

@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { shortCount } from '../drawing/process-model.ts';
 import { ActorPage } from './actor-page.tsx';
 import { useKeys } from './canvas.tsx';
+import { DemoControls } from './demo-controls.tsx';
 import { History } from './history.tsx';
 import { AllProcesses, Overview, STATUS_WORDS } from './overview.tsx';
 import { goTo, linkTo, type Place, placeOf } from './place.ts';
@@ -11,20 +12,33 @@ import { usePlayer } from './player.ts';
 import { RouteTable } from './routes.tsx';
 import type { Process, Source } from './source.ts';
 import { StepList } from './step-list.tsx';
+import { hasConcerns, isPartOfStory, Story } from './story.tsx';
 import { TimeLine } from './time-line.tsx';
 
 /** However fast the data change, the page is painted at most this often. */
 const PAINT_MS = 200;
-const VIEWS = { actors: 'Actors', charts: 'Charts', routes: 'Routes' } as const;
+const VIEWS = {
+  concerns: 'Concerns',
+  actors: 'Actors',
+  charts: 'Charts',
+  routes: 'Routes',
+} as const;
 
 export function App({ source }: { readonly source: Source }) {
-  const place = usePlace();
   useChangesOf(source);
   const processes = source.processes();
+  const isDemo = processes[0].model.hello?.switchable !== undefined;
+  // A recording begins with its incidents, and a gateway or a sidecar has none of the concerns.
+  const isAgent = source.replay === undefined && processes.some(hasConcerns);
+  const place = usePlace(isDemo || isAgent ? 'concerns' : 'actors');
   const named = processes.find(({ name }) => name === place.process);
   const process = named ?? processes[0];
   const isOfOne = place.view === 'charts' || place.actor !== '';
-  const showsAll = processes.length > 1 && !named && place.view === 'actors' && !isOfOne;
+  const isStory = place.view === 'concerns';
+  const showsAll =
+    processes.length > 1 && !named && (isStory || place.view === 'actors') && !isOfOne;
+  const shown = showsAll ? processes : [process];
+  const controls = isDemo && <DemoControls source={source} only={showsAll ? '' : process.name} />;
   const player = usePlayer(source.replay, {
     process: showsAll ? '' : process.name,
     actor: place.actor,
@@ -45,11 +59,13 @@ export function App({ source }: { readonly source: Source }) {
           process={process}
           place={place}
           player={player}
+          controls={controls}
         />
       ) : (
         <>
           <main>
-            {showsAll && <AllProcesses processes={processes} />}
+            {isStory && <Story processes={shown} controls={controls} />}
+            {showsAll && !isStory && <AllProcesses processes={processes} />}
             {!showsAll && place.view === 'actors' && <Overview process={process} />}
             {place.view === 'routes' && <RouteTable process={process} />}
           </main>
@@ -59,8 +75,9 @@ export function App({ source }: { readonly source: Source }) {
             ) : (
               <History
                 key={showsAll ? '' : process.name}
-                processes={showsAll ? processes : [process]}
+                processes={shown}
                 actor=""
+                {...(isStory && { only: isPartOfStory })}
               />
             )}
           </aside>
@@ -101,7 +118,11 @@ function Header(props: {
           aria-label="Process"
           value={process?.name ?? ''}
           onChange={({ currentTarget: { value } }) =>
-            goTo(value === '' ? {} : { ...place, process: value })
+            goTo(
+              value === ''
+                ? { view: place.view === 'concerns' ? place.view : 'actors' }
+                : { ...place, process: value },
+            )
           }
         >
           <option value="">All processes</option>
@@ -117,7 +138,7 @@ function Header(props: {
         {(Object.keys(VIEWS) as Place['view'][]).map((view) => (
           <a
             key={view}
-            href={linkTo({ view, process: place.process })}
+            href={linkTo({ view, process: view === 'concerns' ? '' : place.process })}
             aria-current={view === (place.actor === '' ? place.view : 'actors')}
           >
             {VIEWS[view]}
@@ -151,14 +172,14 @@ function Header(props: {
   );
 }
 
-function usePlace(): Place {
+function usePlace(first: Place['view']): Place {
   const [hash, setHash] = useState(location.hash);
   useLayoutEffect(() => {
     const listen = (): void => setHash(location.hash);
     addEventListener('hashchange', listen);
     return () => removeEventListener('hashchange', listen);
   }, []);
-  return placeOf(hash);
+  return placeOf(hash, first);
 }
 
 function useChangesOf(source: Source): void {

@@ -20,9 +20,11 @@ type Recorded = Pick<Process['model'], 'messages' | 'states' | 'routine' | 'inne
 export function History({
   processes,
   actor,
+  only = () => true,
 }: {
   readonly processes: readonly Process[];
   readonly actor: string;
+  readonly only?: (event: SeenEvent) => boolean;
 }) {
   const [filter, setFilter] = useState('');
   const [hasRoutine, setRoutine] = useState(false);
@@ -41,6 +43,7 @@ export function History({
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
   const isWanted = (event: SeenEvent): boolean =>
     (actor === '' || event.from === actor || (event.kind !== 'state' && event.to === actor)) &&
+    only(event) &&
     eventMatches(event, words);
   const rows = (held ?? current)
     .flatMap(({ name, messages, states, routine, innerEvents }) => {

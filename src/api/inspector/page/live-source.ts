@@ -23,6 +23,10 @@ export function liveSource(host: string): Source {
   });
   return {
     processes: () => [own, ...others.values()],
+    switchProcess: async (order, name) => {
+      const response = await fetch(`/demo/${order}/${name}`, { method: 'POST' });
+      if (!response.ok) throw new Error(await response.text());
+    },
     watch: (watcher) => {
       watchers.add(watcher);
       return () => watchers.delete(watcher);

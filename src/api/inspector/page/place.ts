@@ -6,7 +6,7 @@ import { useEffect } from 'preact/hooks';
 const ADDRESS_PAUSE_MS = 300;
 
 export interface Place {
-  readonly view: 'actors' | 'charts' | 'routes';
+  readonly view: 'concerns' | 'actors' | 'charts' | 'routes';
   /** Empty for the first process, or for all of them where a view can show all. */
   readonly process: string;
   /** An actor is known by its name, which stays the same when it restarts. */
@@ -14,11 +14,13 @@ export interface Place {
   readonly machine: string;
 }
 
-export function placeOf(hash: string): Place {
+/** `first` is the view of an address that names nothing. */
+export function placeOf(hash: string, first: Place['view']): Place {
   const fields = new URLSearchParams(hash.slice(1));
   const isRoutes = fields.has('routes') || fields.has('messages');
+  const named = (['charts', 'concerns'] as const).find((view) => fields.has(view));
   return {
-    view: isRoutes ? 'routes' : fields.has('charts') ? 'charts' : 'actors',
+    view: isRoutes ? 'routes' : (named ?? (hash.length > 1 ? 'actors' : first)),
     process: fields.get('process') ?? '',
     actor: fields.get('actor') ?? '',
     machine: fields.get('charts') ?? '',

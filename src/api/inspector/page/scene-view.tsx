@@ -3,6 +3,7 @@
 import {
   type Area,
   type Arrow,
+  arrowFor,
   BOX_PADDING,
   DOT_ROOM,
   LABEL_PADDING,
@@ -10,6 +11,7 @@ import {
   TEXTS,
   type TextLine,
 } from '../drawing/scene.ts';
+import type { TakenTransition } from '../stream.ts';
 
 const CORNER = 7;
 
@@ -19,11 +21,20 @@ export interface Marks {
   /** The active boxes that are red. */
   readonly trouble?: ReadonlySet<string>;
   readonly chosen: string;
+  /** The transitions that have led to the active states. */
+  readonly trail?: readonly TakenTransition[];
+  /** The text for the line of each box that counts. */
+  readonly counts?: ReadonlyMap<string, string>;
 }
 
 export function SceneView({ scene, marks }: { readonly scene: Scene; readonly marks: Marks }) {
+  const trail = new Set(marks.trail?.map((taken) => arrowFor(scene, taken)?.id));
   const toneOf = ({ id, from, to, isFailure }: Arrow): string => {
-    if (marks.active.has(id) || from === marks.chosen || to === marks.chosen) return 'marked';
+    const isMarked =
+      marks.chosen === ''
+        ? marks.active.has(id) || trail.has(id)
+        : from === marks.chosen || to === marks.chosen;
+    if (isMarked) return 'marked';
     return isFailure ? 'failure' : 'usual';
   };
   const classOf = (id: string): string =>
@@ -67,6 +78,7 @@ export function SceneView({ scene, marks }: { readonly scene: Scene; readonly ma
       {scene.arrows.map((arrow) => (
         <path
           key={arrow.id}
+          data-arrow={arrow.id}
           class={`arrow ${toneOf(arrow)}`}
           d={pathOf(arrow)}
           marker-end={`url(#tip-${toneOf(arrow)})`}
@@ -85,7 +97,9 @@ export function SceneView({ scene, marks }: { readonly scene: Scene; readonly ma
         <g key={box.id} data-box={box.id} class={`box-text ${box.shape} ${classOf(box.id)}`}>
           {box.isInitial && <circle cx={box.x + BOX_PADDING.x + 4} cy={box.y + 16} r="4" />}
           <Lines
-            lines={box.lines}
+            lines={box.lines.map((line) =>
+              line.isCount ? { ...line, text: marks.counts?.get(box.id) ?? '' } : line,
+            )}
             area={box}
             padding={BOX_PADDING}
             indent={box.isInitial ? DOT_ROOM : 0}
@@ -105,7 +119,7 @@ function Lines(props: {
 }) {
   const { lines, area, padding, indent } = props;
   let top = area.y + padding.y;
-  return lines.map(({ text, kind, hangs }, at) => {
+  return lines.map(({ text, kind, hangs, isCount }, at) => {
     const { size, weight, line } = TEXTS[kind];
     top += line;
     return (
@@ -115,7 +129,7 @@ function Lines(props: {
         y={top - line / 2 + size * 0.35}
         font-size={size}
         font-weight={weight}
-        class={kind}
+        class={isCount ? 'count' : kind}
       >
         {text}
       </text>

@@ -16,6 +16,8 @@ export interface Source {
   processes(): readonly [Process, ...Process[]];
   /** Calls `changed` after each change of a process, until the returned function is called. */
   watch(changed: () => void): () => void;
+  /** Asks the demo to stop or start one of its processes. Rejects with the reason of a refusal. */
+  switchProcess?(order: 'stop' | 'start', name: string): Promise<void>;
   /** Present for a recording. The processes are as they stood at its position. */
   readonly replay?: Replay;
 }

@@ -1,0 +1,95 @@
+// Goal: on the demo's page, a visitor stops a leader or a gateway, and sees the others react.
+// MOBIUS_PAGE_PICTURES=FOLDER saves pictures; `election.png` is the one of the README.
+
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { skipLoudly } from '../program.ts';
+import { CHROMIUM, startBrowser, takePicture, WAIT } from './browser.ts';
+import {
+  type InspectedDemo,
+  legibilityOf,
+  openInspector,
+  show,
+  startInspectedDemo,
+} from './inspector.ts';
+
+const ROLE = 'raft.serving.role';
+
+if (CHROMIUM === undefined) skipLoudly('the buttons of the demo', 'chromium is not on the PATH');
+
+describe.skipIf(CHROMIUM === undefined)('a demo with three servers in each datacenter', () => {
+  let browser: Browser;
+  let demo: InspectedDemo;
+  let page: Page;
+  let faults: readonly string[];
+  const press = (datacenter: string, name: string) =>
+    page.getByRole('group', { name: datacenter }).getByRole('button', { name }).click();
+  const showConcerns = () => show(page, 'concerns', '[data-drawn="story routes"]');
+  const lit = (arrow: string) => page.locator(`path.marked[data-arrow="${arrow}"]`);
+  const ATTACHED = { state: 'attached' } as const;
+
+  /** The servers of dc2 whose cell of raft has this text. */
+  const serversIn = async (text: string): Promise<readonly string[]> => {
+    const cells = await page.locator('[data-concern^="dc2-"][data-concern$=" raft"]').all();
+    const found = await Promise.all(
+      cells.map(async (cell) =>
+        (await cell.textContent())?.includes(text) ? cell.getAttribute('data-concern') : null,
+      ),
+    );
+    return found.flatMap((name) => name?.replace(' raft', '') ?? []);
+  };
+
+  beforeAll(async () => {
+    browser = await startBrowser();
+    demo = await startInspectedDemo(3);
+    ({ page, faults } = await openInspector(browser, demo.url));
+  }, 240_000);
+
+  afterEach(() => expect(faults).toEqual([]));
+
+  afterAll(async () => {
+    await Promise.all([browser?.close(), demo?.stop()]);
+  });
+
+  it('shows a gateway that stops and returns as messages along the routes', async () => {
+    await showConcerns();
+    await press('dc1', 'Stop the gateway');
+    await lit('wanfed-transport → gossip.wan').waitFor(ATTACHED);
+    await page.locator('.event', { hasText: 'gateways changed' }).first().waitFor();
+    await page.locator('.event', { hasText: 'replication failed' }).first().waitFor();
+    await takePicture(page, 'gateway-stopped');
+    await press('dc1', 'Start dc1-gateway');
+    await lit('gateway-locator → wanfed-transport').waitFor(ATTACHED);
+    await lit('links → wanfed-transport').waitFor(ATTACHED);
+  }, 150_000);
+
+  it('shows another server go from follower to leader along drawn arrows', async () => {
+    await showConcerns();
+    await expect.poll(() => serversIn('role: follower'), WAIT).toHaveLength(2);
+    const followers = await serversIn('role: follower');
+    const [leader = ''] = await serversIn('role: leader');
+    await press('dc2', 'Stop the leader');
+    await expect.poll(() => serversIn('not connected'), WAIT).toEqual([leader]);
+    await expect.poll(() => serversIn('leader › leading'), WAIT).toHaveLength(1);
+    const [heir = ''] = await serversIn('leader › leading');
+    expect(followers).toContain(heir);
+    await lit('raft → leader-duties').waitFor(ATTACHED);
+    await takePicture(page, 'leader-stopped');
+
+    await page.locator(`[data-concern="${heir} raft"] a`).click();
+    await page.locator(`rect.active[data-box="${ROLE}.leader.leading"]`).waitFor();
+    const way = ['follower', 'preCandidate', 'candidate', 'leader'];
+    for (const [at, role] of way.slice(1).entries()) {
+      await lit(`${ROLE}.${way[at]} → ${ROLE}.${role}`).waitFor(ATTACHED);
+    }
+    await page.locator('.event', { hasText: 'majority of pre-votes' }).first().waitFor();
+    const { flaws, smallestPx } = await legibilityOf(page);
+    expect(flaws).toEqual([]);
+    expect(smallestPx).toBeGreaterThanOrEqual(10);
+    await takePicture(page, 'election');
+
+    await press('dc2', `Start ${leader}`);
+    await showConcerns();
+    await expect.poll(() => serversIn('role: follower'), WAIT).toContain(leader);
+  }, 150_000);
+});
