@@ -89,8 +89,10 @@ import { rpcRouterMachine } from './rpc/router.ts';
 import { backupMirrorMachine } from './server/backup-mirror.ts';
 import { bootstrapMachine } from './server/bootstrap.ts';
 import { coordinateBatcherMachine } from './server/coordinate-batcher.ts';
+import { copiesMachine } from './server/copies.ts';
 import { dataComparisonMachine } from './server/data-comparison.ts';
 import { historyCopierMachine } from './server/history-copier.ts';
+import { linkTrialsMachine } from './server/link-trials.ts';
 import { recordOwnerMachine } from './server/record-owner.ts';
 import { restoreMachine } from './server/restore.ts';
 import { serverCertificateMachine } from './server/server-certificate.ts';
@@ -123,6 +125,8 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   poolMachine,
   memberMachine,
   raftMachine,
+  copiesMachine,
+  linkTrialsMachine,
   fsmMachine,
   autopilotMachine,
   betterLeaderMachine,

@@ -90,9 +90,10 @@ export const STATE_REPORTS: ReadonlySet<string> = new Set([
 /**
  * Types of the messages that a child process may have sent before it learned that their receiver in
  * the agent has ended. Nothing is lost with them: the receiver cancels all requests at its end, and
- * asks for the states again if it is restarted.
+ * asks for the states again if it is restarted. A replicator reports its own end when a server stops.
  */
 export const MAY_CROSS_STOP: ReadonlySet<string> = new Set([
+  'copy.reported',
   'gateway.cancel',
   'gateway.failed',
   'gateway.listens',

@@ -3,8 +3,8 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { createViews } from '../../src/base/views.ts';
 import type { PrimaryEpoch } from '../../src/federation/charter/role.ts';
-import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
-import type { Copies } from '../../src/federation/replication/copies.ts';
+import { aclReplicationStatus } from '../../src/federation/replication/acl-status.ts';
+import type { CopyStatus } from '../../src/federation/replication/copies.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
 import { type CaOwnerDeps, caChanges } from '../../src/server/ca/owner.ts';
 import { vaultWarnings } from '../../src/server/ca/vault/token.ts';
@@ -16,6 +16,7 @@ import { configBootstrapDuty } from '../leader/config-bootstrap.ts';
 import { type ConnectCaDeps, connectCaDuty } from '../leader/connect-ca.ts';
 import { federationDuties } from '../leader/leader-duties.ts';
 import { vaultTokenDuty } from '../leader/vault-token.ts';
+import { copyReporter, createCopiesActor } from '../server/copies.ts';
 import { changeRequester, recordOwnerSpec } from '../server/record-owner.ts';
 import { caWorld } from './ca-world.ts';
 import { child } from './child.ts';
@@ -39,7 +40,7 @@ interface Lasting {
   readonly raft: ConsensusParts;
   readonly rpc: ServerRpcParts;
   readonly primary: PrimaryParts;
-  readonly copies: Copies;
+  readonly copies: () => readonly CopyStatus[];
 }
 
 export function federationParts(
@@ -47,7 +48,7 @@ export function federationParts(
   raft: ConsensusParts,
   rpc: ServerRpcParts,
   primary: PrimaryParts,
-  copies: Copies,
+  copies: () => readonly CopyStatus[],
 ): FederationParts {
   const { plan, bus, log } = base;
   const { datacenter, primaryDatacenter } = plan;
@@ -63,11 +64,17 @@ export function federationParts(
     post: bus.postFor('flood-joiner'),
     log: log.child('flood-joiner'),
   });
+  const copyStates = createCopiesActor({
+    post: bus.postFor('copies'),
+    published: () => base.views.copies,
+    publish: base.own('copies'),
+  });
   const wan = plan.ports.serfWan !== null;
   return {
     replication: () => current().replication,
     duties: () => current().duties(),
     children: [
+      child('copies', copyStates),
       caOwnerSpec(lasting, current),
       child('federation-support', support, { input: { datacenter, primaryDatacenter } }),
       ...(wan
@@ -93,7 +100,7 @@ function partsOfEpoch({ base, rpc, primary, copies, ...lasting }: Lasting, epoch
   const lanMembers = () => base.views.lan?.members.values() ?? [];
   const hasEntries = entries.length > 0 && isPrimary && role.configured === datacenter;
   const duties = (): readonly ChildSpec[] => [
-    ...(plan.connect.enabled ? authorityDuties(base, raft, { rpc: checked, copies, epoch }) : []),
+    ...(plan.connect.enabled ? authorityDuties(base, raft, { rpc: checked, epoch }) : []),
     ...(hasEntries ? [configBootstrapDuty({ ...raft, log, entries, datacenter, lanMembers })] : []),
     ...federationDuties(bus, {
       copies,
@@ -111,7 +118,7 @@ function partsOfEpoch({ base, rpc, primary, copies, ...lasting }: Lasting, epoch
       verifyLeader: () => raft.consensus.verifyLeader(),
       knownDatacenters: () => rpc.router.view().datacenters.map(({ name }) => name),
       token: () => replicationToken(base),
-      acls: acls && { state: acls.state, tokens: role.replicatesTokens },
+      acls: acls && { tokens: role.replicatesTokens },
       publishLosses,
       lanMembers,
     }),
@@ -144,11 +151,12 @@ function caOwnerSpec({ base, raft, rpc }: Lasting, copying: CaOwnerDeps['copying
 function authorityDuties(
   { plan, world, log, bus, warnings }: Foundation,
   raft: ConsensusParts,
-  given: Pick<ConnectCaDeps, 'rpc' | 'copies' | 'epoch'>,
+  given: Pick<ConnectCaDeps, 'rpc' | 'epoch'>,
 ): readonly ChildSpec[] {
   const deps = {
     ...given,
     ...given.epoch,
+    reportCopy: copyReporter(bus, world.clock, 'connect-ca'),
     changeCa: changeRequester(bus, 'connect-ca', 'ca-record'),
     log: log.child('leader-duties').child('connect-ca'),
     clock: world.clock,
@@ -167,10 +175,13 @@ function replicatedAcls(
   base: Foundation,
   { primaryDatacenter }: PrimaryEpoch,
 ): ReplicatedAcls | undefined {
-  const { plan, role, world } = base;
+  const { plan, role, views } = base;
   if (!plan.acls.enabled) return undefined;
-  const state = new AclReplicationState(world.clock);
-  state.started(primaryDatacenter, role.replicatesTokens ? 'tokens' : 'policies');
+  const status = () =>
+    aclReplicationStatus(views.copies, {
+      SourceDatacenter: primaryDatacenter,
+      ReplicationType: role.replicatesTokens ? 'tokens' : 'policies',
+    });
   const localTokens = (): boolean => role.replicatesTokens && replicationToken(base) !== '';
-  return { state, localTokens };
+  return { status, localTokens };
 }

@@ -15,7 +15,7 @@ import {
   identityConflict,
   type PrimaryConflict,
 } from '../../src/federation/replication/conflict.ts';
-import type { Copies } from '../../src/federation/replication/copies.ts';
+import type { CopyStatus } from '../../src/federation/replication/copies.ts';
 import { lineageIn } from '../../src/federation/replication/identity.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import type { PrimaryStamp } from '../../src/model/federation/primary-stamp.ts';
@@ -77,7 +77,7 @@ export function primaryParts(
   base: Foundation,
   raft: ConsensusParts,
   rpc: ServerRpcParts,
-  copies: Pick<Copies, 'view'>,
+  copies: () => readonly CopyStatus[],
 ): PrimaryParts {
   const { plan, role, views } = base;
   const { store, consensus } = raft;
@@ -92,7 +92,7 @@ export function primaryParts(
     throughGateways,
     changeCa: changeRequester(base.bus, 'charter-record', 'ca-record'),
   });
-  const charter = charterParts(base, rpc, { ...common, copies: () => copies.view() });
+  const charter = charterParts(base, rpc, { ...common, copies });
   const authorities = foreignAuthoritiesDuty({
     ...common,
     silent: () => silentDatacenters(views.wan, role.datacenter),

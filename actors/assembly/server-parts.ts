@@ -14,7 +14,7 @@ import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { claimName } from '../../src/federation/name-claim.ts';
 import { apartRefusal } from '../../src/federation/paths/stored.ts';
-import { Copies } from '../../src/federation/replication/copies.ts';
+import { listCopies } from '../../src/federation/replication/copies.ts';
 import { findNeighbourKind } from '../../src/federation/sites/places.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
@@ -50,6 +50,7 @@ import { createFederationPusherActor } from '../leader/federation-pusher.ts';
 import { createAlpnListenerActor, DRAIN_LIMIT_MS } from '../port/alpn-listener.ts';
 import { createPortCounts, type PortConnectionsOptions } from '../port/connections.ts';
 import { changeLogSpec } from '../server/change-log.ts';
+import { linkTrialsSpec } from '../server/link-trials.ts';
 import { precautionsSpec } from '../server/precautions.ts';
 import {
   addServerMetrics,
@@ -128,7 +129,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   );
   const rpc: ServerRpcParts = serverRpcParts(base, { dialer, raft, acls: stored, wrap }, refusalOf);
   const acls: ServerAcls | null = stored && serverAcls(base, raft, stored, rpc.router.forwarder);
-  const copies = new Copies(base.world.clock);
+  const copies = () => listCopies(base.views.copies, base.world.clock.monotonic());
   const primary = primaryParts(base, raft, rpc, copies);
   const snapshots = createSnapshots({
     dialer: rpc.dialer,
@@ -147,7 +148,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   });
   const federation = federationParts(base, raft, rpc, primary, copies);
   const { conflicts } = primary;
-  const status = statusSources(base, raft, rpc, { copies: () => copies.view(), conflicts });
+  const status = statusSources(base, raft, rpc, { copies, conflicts });
   const autopilot = autopilotDuty(base, raft, rpc);
   const deps = endpointDeps({
     status,
@@ -215,6 +216,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         status,
         addServerMetrics(base.metrics, status, () => base.views.autopilot),
       ),
+      linkTrialsSpec(base, status, rpc.router.forwarder),
       precautionsSpec(base, status, rpc.router.forwarder),
       ...peering.children,
       ...backups.children,

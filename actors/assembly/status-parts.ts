@@ -20,6 +20,7 @@ import { RpcError } from '../../src/rpc/method.ts';
 import { sharedKeyCopies } from '../../src/server/shares/view.ts';
 import { nodeById } from '../../src/state/store/index.ts';
 import { isVoter, type RaftServer, votersOf } from '../../src/wire/raft/servers.ts';
+import { trialAccess } from '../server/link-trials.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import { storeFault } from './quota-parts.ts';
@@ -175,7 +176,7 @@ export function statusSources(
 }
 
 /** What `mobius status` reads on a server, besides the sources of the federation's status. */
-export function overviewDeps({ views, world: { clock } }: Foundation, changes: ChangeLog) {
+export function overviewDeps({ views, bus, world: { clock } }: Foundation, changes: ChangeLog) {
   const fetches = new RepeatedFetches(clock);
   const overview: OverviewViews = {
     keepsFetching: (node) => fetches.isRepeating(node),
@@ -186,5 +187,11 @@ export function overviewDeps({ views, world: { clock } }: Foundation, changes: C
     siteLinks: () => views.siteLinks,
     startedMs: clock.monotonic(),
   };
-  return { overview, fetches, refusals: new RecentRefusals(clock, () => leadingSinceMs(changes)) };
+  const trials = trialAccess({ bus, views });
+  return {
+    overview,
+    fetches,
+    trials,
+    refusals: new RecentRefusals(clock, () => leadingSinceMs(changes)),
+  };
 }

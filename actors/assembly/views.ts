@@ -11,10 +11,12 @@ import type { KeptReports } from '../../src/federation/overview/kept-reports.ts'
 import { NO_PATHS, type PathsView } from '../../src/federation/paths/view.ts';
 import type { Fault } from '../../src/federation/problems/found.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
+import { type Copies, NO_COPIES } from '../../src/federation/replication/copies.ts';
 import type { SiteLinksView } from '../../src/federation/sites/view.ts';
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/cluster/member.ts';
 import type { AutopilotState } from '../../src/model/cluster/operator.ts';
+import type { Problem } from '../../src/model/federation/overview.ts';
 import type { ServerOutcome } from '../../src/server/comparison/verdict.ts';
 import type { PeeringsView } from '../../src/server/peering/view.ts';
 import { NO_QUOTA, type QuotaView, type ServerLimit } from '../../src/server/quota/limit.ts';
@@ -48,6 +50,10 @@ export interface AgentViews {
   readonly dnsToken: string;
   /** `links`: the links to other datacenters. */
   readonly links: LinksView;
+  /** `link-trials`: the fault that the last trial of a link has found, by the link's datacenter. */
+  readonly triedFaults: ReadonlyMap<string, Problem>;
+  /** `copies`: how far the primary's records are copied; empty unless it leads a secondary. */
+  readonly copies: Copies;
   /** `path-watch`: how the local gateways reach them. */
   readonly paths: PathsView;
   /** `precautions`: the reports of other datacenters, for the time after one is cut off. */
@@ -102,6 +108,8 @@ export const INITIAL_VIEWS: AgentViews = {
   lostAddress: null,
   dnsToken: '',
   links: new Map(),
+  triedFaults: new Map(),
+  copies: NO_COPIES,
   paths: NO_PATHS,
   keptReports: new Map(),
   nameRefusal: null,

@@ -4,6 +4,7 @@
  */
 
 import type { replicatorMachine } from '../../machines/leader/replicator.ts';
+import type { CopyReporter } from '../../machines/routes/replication.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import {
   type AclKind,
@@ -18,6 +19,8 @@ import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { child } from '../assembly/child.ts';
+import type { Bus } from '../bus.ts';
+import { copyReporter } from '../server/copies.ts';
 import {
   type AclReplication,
   createReplicatorActor,
@@ -36,30 +39,30 @@ export interface AclReplicatorDeps extends ReplicatorDeps {
 }
 
 /** Duties of the leader of a secondary datacenter. */
-export function aclReplicators(deps: AclReplicatorDeps): readonly ChildSpec[] {
+export function aclReplicators(
+  bus: Pick<Bus, 'postFor'>,
+  deps: Omit<AclReplicatorDeps, 'reportCopy'>,
+): readonly ChildSpec[] {
+  const replicator = <Listed extends Version, Row extends Version>(
+    name: CopyReporter,
+    kind: AclKind<Listed, Row>,
+  ): ChildSpec => {
+    const reportCopy = copyReporter(bus, deps.clock, name);
+    return child(name, createAclReplicatorActor({ ...deps, reportCopy }, kind), { input: PAUSES });
+  };
   return [
-    replicator(deps, REPLICATED_POLICIES),
-    replicator(deps, REPLICATED_ROLES),
-    ...(deps.acls.tokens ? [replicator(deps, REPLICATED_TOKENS)] : []),
+    replicator('acl-policy-replicator', REPLICATED_POLICIES),
+    replicator('acl-role-replicator', REPLICATED_ROLES),
+    ...(deps.acls.tokens ? [replicator('acl-token-replicator', REPLICATED_TOKENS)] : []),
   ];
 }
 
 type Version = { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
 
-function replicator<Listed extends Version, Row extends Version>(
-  deps: AclReplicatorDeps,
-  kind: AclKind<Listed, Row>,
-): ChildSpec {
-  return child(`acl-${kind.one}-replicator`, createAclReplicatorActor(deps, kind), {
-    input: PAUSES,
-  });
-}
-
 function createAclReplicatorActor<Listed extends Version, Row extends Version>(
   deps: AclReplicatorDeps,
   kind: AclKind<Listed, Row>,
 ): typeof replicatorMachine {
-  const { state } = deps.acls;
   return createReplicatorActor<Listed>(deps, {
     kind: kind.many,
     permitted: (signal) => whenReplaceable(deps, signal),
@@ -68,9 +71,6 @@ function createAclReplicatorActor<Listed extends Version, Row extends Version>(
         kind.list(primaryOf(deps), minIndex, signal),
       ),
     apply: (rows, lastIndex, signal) => apply(deps, kind, { rows, lastIndex, signal }),
-    started: () => state.begun(kind.many),
-    succeeded: (index) => state.replicated(kind.many, index),
-    failed: (error) => state.failed(error, kind.many),
   });
 }
 

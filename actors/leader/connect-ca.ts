@@ -6,7 +6,6 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { PERMISSION_DENIED } from '../../src/acl/errors.ts';
 import type { PrimaryEpoch } from '../../src/federation/charter/role.ts';
 import { EpochTracker, NO_AUTHORITY } from '../../src/federation/replication/checked-calls.ts';
-import type { Copies } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import type { IndexedCARoots } from '../../src/model/ca/connect-ca.ts';
@@ -22,6 +21,7 @@ import type { Log } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
+import type { ReportCopy } from '../server/copies.ts';
 import { publishedCopy } from './replicator.ts';
 
 /**
@@ -42,7 +42,7 @@ export interface ConnectCaDeps extends ChangesCa {
   readonly epoch: PrimaryEpoch;
   readonly log: Log;
   readonly rpc: RpcCaller;
-  readonly copies: Copies;
+  readonly reportCopy: ReportCopy;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   /** Whether it is a fault if the primary has no mesh, or refuses to sign for this datacenter. */
@@ -50,14 +50,14 @@ export interface ConnectCaDeps extends ChangesCa {
 }
 
 function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
-  const { log, copies, changeCa, epoch } = deps;
+  const { log, reportCopy, changeCa, epoch } = deps;
   const isPrimary = deps.datacenter === deps.primaryDatacenter;
   const what = isPrimary ? 'CA initialization failed' : 'cannot follow the CA of the primary';
   const failures = new FailureLog(deps, `${what} (will retry if still leader)`);
   const epochs = new EpochTracker(deps);
   return connectCaMachine.provide({
     actors: {
-      ...(!isPrimary && { published: publishedCopy(copies, 'CA roots') }),
+      ...(!isPrimary && { published: publishedCopy(reportCopy, 'CA roots') }),
       rootMoved: fromPromise(({ signal }) => whenRootMoved(deps, signal)),
       clockSetBack: fromPromise(({ signal }) => whenClockSet(deps, ['back'], signal)),
       clockSet: fromPromise(({ signal }) => whenClockSet(deps, ['back', 'ahead'], signal)),
@@ -87,17 +87,16 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
         if (change === 'replaced') log.warn(ROOT_REPLACED);
       },
       reportAdopted: (_, { index }) => {
-        // The copy is not listed while the primary has no mesh for this datacenter.
-        copies.begun('CA roots');
-        copies.succeeded('CA roots', index);
+        // This lists the copy again if the primary had no mesh for this datacenter before.
+        reportCopy({ what: 'succeeded', kind: 'CA roots', index });
         failures.succeeded();
       },
       announceRetry: (_, { error }) => {
         // Without a mesh that was asked for, there is nothing that should have been copied.
         const isOff = !deps.required && error.includes(NO_AUTHORITY);
         const isUnwanted = !deps.required && error.includes(PERMISSION_DENIED);
-        if (isOff || isUnwanted) copies.ended('CA roots');
-        else copies.failed('CA roots', error);
+        if (isOff || isUnwanted) reportCopy({ what: 'ended', kind: 'CA roots' });
+        else reportCopy({ what: 'failed', kind: 'CA roots', error });
         if (isOff) failures.succeeded();
         else failures.failed(error, isUnwanted ? { remedy: NO_RIGHT } : {});
       },

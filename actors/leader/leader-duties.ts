@@ -2,6 +2,7 @@
 
 import { fromPromise } from 'xstate';
 import { leaderDutiesMachine } from '../../machines/leader/leader-duties.ts';
+import type { CopyReporter } from '../../machines/routes/replication.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec, SupervisorInput } from '../../machines/supervisor.types.ts';
 import type { Session } from '../../src/model/kv/session.ts';
@@ -11,6 +12,7 @@ import { NEW_LEADER_EVENT } from '../../src/wire/gossip/consul-event.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import type { Bus } from '../bus.ts';
+import { copyReporter } from '../server/copies.ts';
 import { withInput } from '../supervised.ts';
 import { createSupervisorActor } from '../supervisor.ts';
 import { aclReplicators } from './acl-replicators.ts';
@@ -25,7 +27,7 @@ import {
   type FederationReplicatorDeps,
 } from './federation-replicator.ts';
 import { createPrimaryJoinActor, type PrimaryJoinDeps } from './primary-join.ts';
-import { replicationCheckDuty } from './replication-check.ts';
+import { type ReplicationCheckDeps, replicationCheckDuty } from './replication-check.ts';
 import { REPLICATION_PAUSES } from './replicator.ts';
 
 const FIRE_TIMEOUT_MS = 5000;
@@ -98,11 +100,13 @@ export function createLeaderDutiesActor(deps: LeaderDutiesDeps) {
 /** The duties of the federation, in order of start. */
 export function federationDuties(
   bus: Pick<Bus, 'postFor'>,
-  deps: Omit<FederationReplicatorDeps, 'post'> &
+  deps: Omit<
+    FederationReplicatorDeps & ConfigReplicatorDeps & PrimaryJoinDeps,
+    'post' | 'reportCopy'
+  > &
     FederationAntiEntropyDeps &
     FederationPrunerDeps &
-    ConfigReplicatorDeps &
-    Omit<PrimaryJoinDeps, 'post'> & { readonly node: string },
+    ReplicationCheckDeps,
 ): readonly ChildSpec[] {
   const { acls } = deps;
   const primary = deps.datacenter === deps.primaryDatacenter;
@@ -111,17 +115,22 @@ export function federationDuties(
   const antiEntropy = duty('federation-anti-entropy', createFederationAntiEntropyActor(deps));
   if (primary) return [antiEntropy, duty('federation-pruner', createFederationPrunerActor(deps))];
   const post = bus.postFor('federation-replicator');
+  const as = (name: CopyReporter) => ({ ...deps, reportCopy: copyReporter(bus, deps.clock, name) });
   return [
     duty(
       'federation-replicator',
-      createFederationReplicatorActor({ ...deps, post }),
+      createFederationReplicatorActor({ ...as('federation-replicator'), post }),
       REPLICATION_PAUSES,
     ),
-    duty('primary-join', createPrimaryJoinActor({ ...deps, post: bus.postFor('primary-join') })),
-    duty('config-replicator', createConfigReplicatorActor(deps), REPLICATION_PAUSES),
+    duty('primary-join', createPrimaryJoinActor(as('primary-join'))),
+    duty(
+      'config-replicator',
+      createConfigReplicatorActor(as('config-replicator')),
+      REPLICATION_PAUSES,
+    ),
     ...(acls === undefined
       ? []
-      : [...aclReplicators({ ...deps, acls }), replicationCheckDuty(deps)]),
+      : [...aclReplicators(bus, { ...deps, acls }), replicationCheckDuty(deps)]),
     antiEntropy,
   ];
 }

@@ -2,7 +2,6 @@
 
 import { fromPromise } from 'xstate';
 import { primaryJoinMachine } from '../../machines/leader/primary-join.ts';
-import { type Post, receiversOf } from '../../machines/routes.ts';
 import type { Look } from '../../src/base/look.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { storedCharter } from '../../src/federation/charter/charter.ts';
@@ -56,7 +55,6 @@ import { type ReplicatorDeps, requireToken } from './replicator.ts';
 
 /** Time between questions to a primary that is refused. */
 const PROBE_PAUSE_MS = 3000;
-const HELD = receiversOf('primary-join', 'replication.released');
 
 /** The losses that a message names; the command lists all of them. */
 const LOSSES_NAMED_MAX = 10;
@@ -68,22 +66,15 @@ export interface PrimaryJoinDeps extends ReplicatorDeps {
   /** Does not. Its answers are only shown to operators. */
   readonly unchecked: RpcCaller;
   readonly raftApply: RaftApply;
-  readonly post: Post<'primary-join'>;
   readonly publishLosses: Publish<Look<readonly Loss[]>>;
 }
 
 export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoinMachine {
-  const { log, primaryDatacenter: primary, publishLosses, copies } = deps;
+  const { log, primaryDatacenter: primary, publishLosses, reportCopy } = deps;
   const text = 'failed to compare with the primary datacenter (will retry if still leader)';
   const failures = new FailureLog(deps, text);
   const conflicts = new ConflictLog(log);
   const isRefused = (reader: StoreReader): boolean => identityConflict(reader, deps) !== null;
-  const state = deps.acls?.state;
-  const release = (reason: 'identity' | 'consent'): void => {
-    state?.goesOn(reason);
-    if (!copies.released(reason)) return;
-    for (const to of HELD) deps.post.send(to, { type: 'replication.released' });
-  };
   return primaryJoinMachine.provide({
     actors: {
       compare: fromPromise(async ({ signal }) => {
@@ -112,15 +103,14 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
         conflicts.report(conflict === null ? [] : [conflict]);
         const refusal = refusalOfPrimary(deps.store.view(), deps);
         if (refusal === null) {
-          release('identity');
+          reportCopy({ what: 'released', reason: 'identity' });
           return;
         }
         const stop = {
           reason: 'identity',
           fault: fault('copy.stopped.identity', refusal),
         } as const;
-        state?.held('identity', stopText(stop));
-        copies.stopped(stop);
+        reportCopy({ what: 'stopped', stop });
       },
       announceLosses: (_, { losses: own }) => {
         const named = own.slice(0, LOSSES_NAMED_MAX).map(({ kind, name }) => `${kind} ${name}`);
@@ -131,24 +121,18 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
           total: own.length,
         };
         const stop = { reason: 'consent', fault: fault('copy.stopped.consent', fields) } as const;
-        const text = stopText(stop);
         publishLosses({ found: own });
-        state?.held('consent', text);
-        copies.stopped(stop);
-        log.warn(text);
+        reportCopy({ what: 'stopped', stop });
+        log.warn(stopText(stop));
       },
       announceJoined: () => {
         publishLosses(NOT_COMPARED);
-        release('consent');
+        reportCopy({ what: 'released', reason: 'consent' });
         failures.succeeded();
       },
       announceRetry: (_, { error }) => {
         publishLosses({ unknown: error });
-        state?.failed(error);
-        for (const { kind, state: now } of copies.view()) {
-          const waitsForJoin = kind !== 'federation states' && kind !== 'CA roots';
-          if (waitsForJoin && now !== 'current') copies.failed(kind, error);
-        }
+        reportCopy({ what: 'join failed', error });
         failures.failed(error);
       },
     },

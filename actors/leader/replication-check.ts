@@ -7,7 +7,7 @@ import {
   replicationCheckChanges,
   replicationHealth,
 } from '../../src/federation/replication/check.ts';
-import type { Copies } from '../../src/federation/replication/copies.ts';
+import type { CopyStatus } from '../../src/federation/replication/copies.ts';
 import {
   CONSUL_SERVICE,
   DeregisterRequest,
@@ -32,7 +32,7 @@ export interface ReplicationCheckDeps {
   readonly node: string;
   readonly primaryDatacenter: string;
   readonly clock: Clock;
-  readonly copies: Pick<Copies, 'view'>;
+  readonly copies: () => readonly CopyStatus[];
 }
 
 export function replicationCheckDuty(deps: ReplicationCheckDeps): ChildSpec {
@@ -50,7 +50,7 @@ async function update(deps: ReplicationCheckDeps): Promise<void> {
   const { store, copies, clock } = deps;
   // The check is no copy, and the history of all datacenters leaves copies out.
   const raftApply = writingAs('server', deps.raftApply);
-  const health = replicationHealth(copies.view(), deps.primaryDatacenter, clock.now());
+  const health = replicationHealth(copies(), deps.primaryDatacenter, clock.now());
   const servers = checkServiceNodes(store.view(), { service: CONSUL_SERVICE }).result;
   for (const { kind, request } of replicationCheckChanges(health, servers, deps)) {
     if (kind === 'register') await raftApply(COMMAND_TYPES.Register, RegisterRequest, request);

@@ -9,15 +9,15 @@ import {
   replicatorMachine,
 } from '../../machines/leader/replicator.ts';
 import { fault } from '../../src/federation/problems/found.ts';
-import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import { EpochTracker } from '../../src/federation/replication/checked-calls.ts';
-import { type Copies, type CopyKind, stopText } from '../../src/federation/replication/copies.ts';
+import type { CopyKind } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { hasJoined, whenRecorded } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Clock, Random } from '../../src/world/world.ts';
+import type { ReportCopy } from '../server/copies.ts';
 
 /** Pauses after failures, unless a kind of record has its own. */
 export const REPLICATION_PAUSES: ReplicatorInput = { pauseFirstMs: 1000, pauseMostMs: 120_000 };
@@ -31,7 +31,7 @@ export interface ReplicatorDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly store: StoreSource;
-  readonly copies: Copies;
+  readonly reportCopy: ReportCopy;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   /** Replication token; empty without ACLs. */
@@ -41,7 +41,6 @@ export interface ReplicatorDeps {
 }
 
 export interface AclReplication {
-  readonly state: AclReplicationState;
   /** `acl.enable_token_replication` */
   readonly tokens: boolean;
 }
@@ -60,14 +59,9 @@ export interface Replicated<Row> {
   readonly apply: (rows: readonly Row[], lastIndex: number, signal: AbortSignal) => Promise<void>;
   /** Resolves when another attempt may succeed before the pause after a failure is over. */
   readonly retryEarlier?: (signal: AbortSignal) => Promise<void>;
-  readonly started?: () => void;
   /** The primary answered a poll. */
   readonly reached?: (index: number) => void;
   readonly unreachable?: (error: string) => void;
-  /** All rows up to this index of the primary are written here. */
-  readonly succeeded?: (index: number) => void;
-  /** The primary did not answer, or its rows could not be written. */
-  readonly failed?: (error: string) => void;
 }
 
 export function createReplicatorActor<Row>(
@@ -75,12 +69,12 @@ export function createReplicatorActor<Row>(
   replicated: Replicated<Row>,
 ): typeof replicatorMachine {
   const { kind, permitted, fetch, apply, retryEarlier } = replicated;
-  const { log, clock, random, copies } = deps;
+  const { log, clock, random, reportCopy } = deps;
   const failures = new FailureLog(deps, 'replication error (will retry if still leader)');
   const epochs = new EpochTracker(deps);
   return replicatorMachine.provide({
     actors: {
-      published: publishedCopy(copies, kind),
+      published: publishedCopy(reportCopy, kind),
       permitted: fromPromise(({ signal }) => permitted(signal)),
       fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(async ({ input, signal }) => {
         const found = await epochs.fetch(input.minIndex, (minIndex) => fetch(minIndex, signal));
@@ -92,20 +86,17 @@ export function createReplicatorActor<Row>(
       ...(retryEarlier && { retryEarlier: fromPromise(({ signal }) => retryEarlier(signal)) }),
     },
     actions: {
-      reportStart: () => replicated.started?.(),
       reportReached: (_, { index }) => replicated.reached?.(index),
       reportUnreachable: (_, { error }) => replicated.unreachable?.(error),
       announceFullSync: () =>
         log.warn('replication remote index moved backwards, forcing a full sync', { kind }),
       reportSuccess: (_, { index }) => {
-        copies.succeeded(kind, index);
+        reportCopy({ what: 'succeeded', kind, index });
         failures.succeeded({ kind });
-        replicated.succeeded?.(index);
       },
       announceRetry: (_, { error }) => {
-        copies.failed(kind, error);
+        reportCopy({ what: 'failed', kind, error });
         failures.failed(error, { kind });
-        replicated.failed?.(error);
       },
     },
     delays: {
@@ -115,10 +106,10 @@ export function createReplicatorActor<Row>(
 }
 
 /** An actor that lists a kind among the copies of this server for as long as it runs. */
-export function publishedCopy(copies: Copies, kind: CopyKind) {
+export function publishedCopy(reportCopy: ReportCopy, kind: CopyKind) {
   return fromCallback(() => {
-    copies.begun(kind);
-    return () => copies.ended(kind);
+    reportCopy({ what: 'begun', kind });
+    return () => reportCopy({ what: 'ended', kind });
   });
 }
 
@@ -151,16 +142,15 @@ export function untilRestarted(): Promise<never> {
  * without a token with an empty list, and all records here would be deleted.
  */
 export async function requireToken(deps: ReplicatorDeps): Promise<void> {
-  const { acls, token, copies, datacenter, primaryDatacenter: source } = deps;
+  const { acls, token, reportCopy, datacenter, primaryDatacenter: source } = deps;
   if (acls === undefined) return;
   if (token() === '') {
     const stop = {
       reason: 'token',
       fault: fault('copy.stopped.token', { datacenter, source }),
     } as const;
-    acls.state.failed(stopText(stop));
-    copies.stopped(stop);
+    reportCopy({ what: 'stopped', stop });
     await untilRestarted();
   }
-  copies.released('token');
+  reportCopy({ what: 'released', reason: 'token' });
 }

@@ -70,8 +70,6 @@ const s = setup({
     retryEarlier: fromPromise<void>(() => new Promise(() => {})),
   },
   actions: {
-    /** The copy may be outdated until the first success. */
-    reportStart: () => {},
     /** The primary answered a poll, whether or not its rows can be written here. */
     reportReached: (_, _params: { readonly index: number }) => {},
     reportUnreachable: (_, _params: { readonly error: string }) => {},
@@ -134,7 +132,6 @@ export const replicatorMachine = s.createMachine({
   id: 'replicator',
   description:
     'Copies one kind of record, such as tokens or config entries, from the primary datacenter into this secondary.',
-  entry: 'reportStart',
   options: { maxIterations: 1000 },
   context: ({ input }) => ({
     pauses: input,

@@ -1,9 +1,11 @@
 /**
- * Messages that end the pause of the leader's duties that depend on the primary datacenter. These
- * actors run only on a leader, and most only in a secondary; elsewhere the messages are dropped.
+ * Messages that end the pause of the leader's duties that depend on the primary datacenter, and the
+ * reports of those duties. They run only on a leader, and most only in a secondary; elsewhere the
+ * messages to them are dropped.
  */
 
-import { type RouteShape, toEach } from './shape.ts';
+import type { CopyReport, ReportTime } from '../../src/federation/replication/copies.ts';
+import { fromEach, type RouteShape, toEach } from './shape.ts';
 
 export interface ReplicationMessages {
   /** The link to the present primary answers again. */
@@ -14,6 +16,8 @@ export interface ReplicationMessages {
   'certificates.reloaded': object;
   /** An operator has agreed to the join, or the known primary answers again. */
   'replication.released': object;
+  /** How the copying of a kind of record goes. */
+  'copy.reported': { readonly report: CopyReport } & ReportTime;
   /** From now on all servers support federation states. */
   'federation-states.supported': object;
 }
@@ -28,8 +32,16 @@ const HELD_BY_JOIN = [
   'connect-ca',
 ] as const;
 const ALL = [...HELD_BY_JOIN, 'primary-join'] as const;
+const REPORTERS = ALL.filter((name) => name !== 'federation-anti-entropy');
+
+export type CopyReporter = (typeof REPORTERS)[number];
 
 export const REPLICATION_ROUTES = [
+  ...fromEach(REPORTERS, {
+    type: 'copy.reported',
+    to: 'copies',
+    why: 'one owner keeps the state of all copies, for the status and the checks',
+  }),
   ...toEach(ALL, {
     from: 'links',
     type: 'primary.recovered',
@@ -46,7 +58,7 @@ export const REPLICATION_ROUTES = [
     why: 'the primary may accept a new certificate: try at once',
   }),
   ...toEach(HELD_BY_JOIN, {
-    from: 'primary-join',
+    from: 'copies',
     type: 'replication.released',
     why: 'the answers of the primary are no longer refused: try at once',
   }),

@@ -1,6 +1,7 @@
 /** Routes for the bootstrap of a raft cluster, the leader's duties, coordinates and comparisons. */
 
 import type { Concealed } from '../../src/base/concealed.ts';
+import type { LinksLook } from '../../src/federation/overview/trials.ts';
 import type { Coordinate } from '../../src/model/catalog/coordinate.ts';
 import type {
   DataComparison,
@@ -29,11 +30,27 @@ export interface ServerMessages {
     readonly order: Concealed<RepairRequest>;
     readonly reply: Reply<Concealed<DataRepair>>;
   };
+  /** The status is being read, so the trials of links that are due may run. */
+  'trials.wanted': { readonly look: LinksLook };
+  /** The same, and answered when no trial runs. */
+  'trials.await': { readonly look: LinksLook; readonly reply: Reply<null> };
   /** Exchange the state for that of another server, at the same index. */
   'state.adopt': { readonly replacement: Handle<Replacement>; readonly reply: Reply<null> };
 }
 
 export const SERVER_ROUTES = [
+  {
+    from: 'rpc-endpoints',
+    type: 'trials.await',
+    to: 'link-trials',
+    why: 'a new question for the status waits briefly for the trials of links',
+  },
+  {
+    from: 'rpc-endpoints',
+    type: 'trials.wanted',
+    to: 'link-trials',
+    why: 'links are tried again while a client waits for a change of the status',
+  },
   {
     from: 'gossip.lan',
     type: 'lan-members.changed',

@@ -20,3 +20,15 @@ export function toEach<const To extends string, const Route extends Omit<RouteSh
 ): readonly Lines<To, Route>[] {
   return receivers.map((to) => ({ ...route, to }));
 }
+
+type SenderLines<From extends string, Route> = {
+  [Name in From]: Route & { readonly from: Name };
+}[From];
+
+/** One line for each sender. */
+export function fromEach<const From extends string, const Route extends Omit<RouteShape, 'from'>>(
+  senders: readonly From[],
+  route: Route,
+): readonly SenderLines<From, Route>[] {
+  return senders.map((from) => ({ ...route, from }));
+}

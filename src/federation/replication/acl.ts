@@ -33,7 +33,7 @@ import type { Codec } from '../../wire/msgpack/codec.ts';
 import type { GoTime } from '../../wire/msgpack/time.ts';
 import { type Difference, difference } from './difference.ts';
 
-export type AclKindName = 'policies' | 'roles' | 'tokens';
+type AclKindName = 'policies' | 'roles' | 'tokens';
 
 /** How the primary datacenter is called. */
 export interface PrimaryAcls {

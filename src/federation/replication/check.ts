@@ -18,11 +18,10 @@ import {
   HEALTH_WARNING,
   HealthCheck,
 } from '../../model/catalog/health-check.ts';
-import type { CopyKind, CopyStatus } from './copies.ts';
+import { ACL_KINDS, type CopyStatus } from './copies.ts';
 
 export const ACL_REPLICATION_CHECK_ID = 'acl-replication';
 
-const ACL_KINDS: readonly CopyKind[] = ['policies', 'roles', 'tokens'];
 /** A copy that is outdated for longer counts as failing. Five rounds have failed by then. */
 const FAILING_AFTER_MS = 30_000;
 

@@ -7,10 +7,10 @@ import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
 import type { DownPolicy } from '../../acl/token-cache.ts';
 import type { Look } from '../../base/look.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
-import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
 import type { CheckedCalls } from '../../federation/replication/checked-calls.ts';
 import type { StatusSources } from '../../federation/status/server-report.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
+import type { ACLReplicationStatus } from '../../model/acl/rpc.ts';
 import type {
   AutoConfigRequest,
   AutoConfigResponse,
@@ -151,7 +151,7 @@ export interface ServerAcls extends Guard {
 }
 
 export interface ReplicatedAcls {
-  readonly state: AclReplicationState;
+  status(): ACLReplicationStatus;
   /** Whether the datacenter may have local tokens: only if global ones are replicated. */
   localTokens(): boolean;
 }

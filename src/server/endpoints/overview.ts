@@ -28,7 +28,11 @@ import { RemoteInstances } from '../../federation/overview/instances.ts';
 import { NodeReports } from '../../federation/overview/node-reports.ts';
 import { packDatacenterReport } from '../../federation/overview/packing.ts';
 import type { RecentRefusals } from '../../federation/overview/refusals.ts';
-import { LinkTrials } from '../../federation/overview/trials.ts';
+import {
+  listTriedProblems,
+  lookAtLinks,
+  type TrialAccess,
+} from '../../federation/overview/trials.ts';
 import { UNMET_REPORTS } from '../../federation/overview/unmet-ports.ts';
 import { ABSENCE_REPORTS } from '../../federation/overview/unregistered.ts';
 import { UNSAVED_REPORTS } from '../../federation/overview/unsaved.ts';
@@ -55,7 +59,6 @@ import { OPERATOR_DATACENTER_STATUS } from '../../rpc/methods/federation-status.
 import * as method from '../../rpc/methods/overview.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { pauseUnless } from '../../world/pause.ts';
-import { within } from '../../world/within.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
 
@@ -75,11 +78,12 @@ interface OverviewDeps extends WriteDeps, Needs<'status' | 'rpc' | 'acls' | 'int
   readonly overview?: OverviewViews;
   readonly refusals?: RecentRefusals;
   readonly changes?: ChangeLog;
+  readonly trials?: TrialAccess;
 }
 
 export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
-  const { status, overview: views, refusals, changes } = deps;
-  if (!status || !views || !refusals || !changes) return [];
+  const { status, overview: views, refusals, changes, trials } = deps;
+  if (!status || !views || !refusals || !changes || !trials) return [];
   const byDefault = intentionsDefault(deps);
   const unregistered = new NodeReports(deps.clock, ABSENCE_REPORTS);
   const unsaved = new NodeReports(deps.clock, UNSAVED_REPORTS);
@@ -108,7 +112,6 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
   };
   const ofDatacenter = gathered(askingServers(deps, status, { UseCache: false }));
   const ofColumns = gathered(askingServers(deps, status, { UseCache: true }));
-  const trials = new LinkTrials(status, deps.rpc);
   const ofAll = gathered(askingDatacenters(deps, status, views, trials));
   return [
     serve(method.OPERATOR_SITE_REPORT, async (asked, { signal }) => ({
@@ -139,8 +142,8 @@ export function overviewEndpoints(deps: OverviewDeps): readonly ServedMethod[] {
       };
     }),
     serve(method.OPERATOR_OVERVIEW, async (asked, origin) => {
-      const running = trials.run();
-      if (running) await within(deps.clock, TRIAL_WAIT_MS, () => running).catch(() => {});
+      const look = lookAtLinks(status);
+      if (look) await trials.await(look, TRIAL_WAIT_MS);
       return ofAll(asked, origin);
     }),
     serve(method.OPERATOR_ACCEPT_WARNING, async (request, origin) => {
@@ -227,7 +230,7 @@ function askingDatacenters(
   deps: OverviewDeps,
   sources: StatusSources,
   views: OverviewViews,
-  trials: LinkTrials,
+  trials: TrialAccess,
 ) {
   const { rpc, clock, datacenter } = deps;
   const earlierTokens = (token: string) => tokensForEarlier(deps, token);
@@ -241,8 +244,9 @@ function askingDatacenters(
   };
   const tried = () => {
     // A client may wait for longer than the pause between two trials.
-    void trials.run();
-    return trials.problems();
+    const look = lookAtLinks(sources);
+    if (look) trials.want(look);
+    return listTriedProblems(sources, trials.faults());
   };
   return (Token: string): Gathering<Reports, Overview> => {
     for (const name of last.keys()) if (!sources.links().has(name)) last.delete(name);

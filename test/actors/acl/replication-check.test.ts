@@ -7,7 +7,6 @@ import {
   ACL_REPLICATION_CHECK_ID,
   replicationHealth,
 } from '../../../src/federation/replication/check.ts';
-import { Copies } from '../../../src/federation/replication/copies.ts';
 import { NodeService, RegisterRequest } from '../../../src/model/catalog/catalog.ts';
 import { GETTING_CLIENT, LEAD_THREAD, RpcError } from '../../../src/rpc/errors.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
@@ -17,6 +16,7 @@ import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { answerOf } from '../../support/acl/acl-agent.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../../support/acl/acl-datacenters.ts';
 import { startSimulatedAgent } from '../../support/agents/simulated-agent.ts';
+import { reportedCopies } from '../../support/federation/copies.ts';
 
 const ENDS = { datacenter: 'dc2', source: 'dc1' };
 
@@ -106,22 +106,28 @@ describe('the check of ACL replication', () => {
 it('sums up the copies of ACL objects, and no others', async () => {
   const simulation = createSimulation({ seed: 1 });
   const { clock } = simulation.host({ name: 'one', addresses: ['10.0.0.1'] }).world;
-  const copies = new Copies(clock);
+  const copies = reportedCopies(clock);
   const text = () => replicationHealth(copies.view(), 'dc1', clock.now())?.text;
-  copies.begun('config entries');
-  copies.begun('policies');
+  copies.report({ what: 'begun', kind: 'config entries' });
+  copies.report({ what: 'begun', kind: 'policies' });
   expect(text()).toBeUndefined();
-  copies.succeeded('policies', 7);
+  copies.report({ what: 'succeeded', kind: 'policies', index: 7 });
   await simulation.run(60_000);
   expect(text()).toBe('Up to date with dc1: policies');
 
-  copies.stopped({ reason: 'token', fault: fault('copy.stopped.token', ENDS) });
+  copies.report({
+    what: 'stopped',
+    stop: { reason: 'token', fault: fault('copy.stopped.token', ENDS) },
+  });
   expect(text()).toBeUndefined();
   await simulation.run(30_000);
   expect(text()).toMatch(
     /^Behind dc1 since \S+: policies\. Last error: acl\.tokens\.replication is not set\. Set it /,
   );
-  copies.stopped({ reason: 'identity', fault: fault('copy.stopped.identity', ENDS) });
+  copies.report({
+    what: 'stopped',
+    stop: { reason: 'identity', fault: fault('copy.stopped.identity', ENDS) },
+  });
   expect(text()).toMatch(
     /^Stopped: dc1 has no cluster ID, .*"mobius operator join-primary dc1" there\. .*"mobius kv export PREFIX" there, and in each site that has one$/,
   );

@@ -229,13 +229,13 @@ describe('a datacenter that had ACLs and settings of its own', () => {
       'policy own-policy',
       expect.stringMatching(/^token [0-9a-f-]{36} \(Master Token\)$/),
     ]);
-    expect(secondary.state.status).toMatchObject({ Enabled: true, Running: false });
-    expect(secondary.state.status.LastErrorMessage).toContain('would delete');
+    expect(secondary.status).toMatchObject({ Enabled: true, Running: false });
+    expect(secondary.status.LastErrorMessage).toContain('would delete');
 
     const agreed = PrimaryJoinRequest.of({ Primary: 'dc1', Token: OWN_ROOT });
     await simulation.settle(secondary.rpc.call(OPERATOR_PRIMARY_JOIN, agreed));
     await simulation.run(1000);
     expect(secrets(secondary)).toEqual(['anonymous', ROOT]);
-    expect(secondary.state.status.Running).toBe(true);
+    expect(secondary.status.Running).toBe(true);
   });
 });

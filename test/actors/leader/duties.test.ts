@@ -9,8 +9,8 @@ import { createFederationPrunerActor } from '../../../actors/leader/federation-p
 import { createFederationReplicatorActor } from '../../../actors/leader/federation-replicator.ts';
 import { REPLICATION_PAUSES } from '../../../actors/leader/replicator.ts';
 import { answer, refuse as refuseWith } from '../../../actors/replies.ts';
+import { copyReporter } from '../../../actors/server/copies.ts';
 import type { Message } from '../../../machines/messages.ts';
-import { Copies } from '../../../src/federation/replication/copies.ts';
 import {
   type FederationState,
   FederationStateRequest,
@@ -22,6 +22,7 @@ import { createRaftApply, type RaftApply } from '../../../src/state/fsm/raft-app
 import { federationStates } from '../../../src/state/store/read/small-tables.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import { startCopies } from '../../support/federation/copies.ts';
 import {
   gateway,
   membersView,
@@ -63,7 +64,7 @@ function setUp(seed: number) {
     actor.start();
     return actor;
   };
-  const copies = new Copies(world.clock);
+  const copies = startCopies(bus, world.clock);
   return { simulation, world, log, copies, bus, fsm, raftApply, refusals, put, names, start };
 }
 
@@ -128,7 +129,7 @@ describe('federation replicator', () => {
     };
     const deps = {
       post: t.bus.postFor('federation-replicator'),
-      copies: t.copies,
+      reportCopy: copyReporter(t.bus, t.world.clock, 'federation-replicator'),
       log: t.log,
       clock: t.world.clock,
       random: t.world.random,

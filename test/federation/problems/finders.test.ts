@@ -28,7 +28,6 @@ import { detourWarnings, NO_PATHS, pathFault } from '../../../src/federation/pat
 import { fault as faultOf, found } from '../../../src/federation/problems/found.ts';
 import { AGREEMENT_PROBLEMS } from '../../../src/federation/problems/kinds/agreement.ts';
 import { announcedConflicts } from '../../../src/federation/replication/announcement.ts';
-import { Copies } from '../../../src/federation/replication/copies.ts';
 import { certificateStatus } from '../../../src/federation/status/certificates.ts';
 import { RefusedClaims } from '../../../src/federation/status/claims.ts';
 import { clockFindings } from '../../../src/federation/status/clocks.ts';
@@ -52,6 +51,7 @@ import type { GatewayNote } from '../../../src/wire/wanfed/inquiry.ts';
 import { TlsError, type TlsFailure } from '../../../src/world/errors.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import { Leader } from '../../server/sites/leader.ts';
+import { reportedCopies } from '../../support/federation/copies.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 
 const DIALED = { from: 'east', to: 'west', via: '10.0.0.9:8443', local: [], remote: [] };
@@ -246,10 +246,13 @@ it.each([
 });
 
 it('a replica that has stopped shows why, with cause and remedy in its last error', () => {
-  const copies = new Copies(new ManualClock());
-  copies.begun('roles');
+  const copies = reportedCopies(new ManualClock());
+  copies.report({ what: 'begun', kind: 'roles' });
   const ends = { datacenter: 'west', source: 'east' };
-  copies.stopped({ reason: 'token', fault: faultOf('copy.stopped.token', ends) });
+  copies.report({
+    what: 'stopped',
+    stop: { reason: 'token', fault: faultOf('copy.stopped.token', ends) },
+  });
   expect(serverReport(sources({ copies: () => copies.view() })).Copies).toMatchObject([
     { Health: 'critical', Fault: { Cause: 'acl.tokens.replication is not set.' } },
   ]);

@@ -29,9 +29,9 @@ export const SHARED_VALUES: Reasons = {
   tables: 'it finds the open questions of each asker, such as a bus; each entry is written once',
   keptTemplates: 'it caches compiled templates; one that is missing is compiled again, to the same',
   // Reports in which each writer has entries of its own.
-  Warnings: 'each actor sets the warnings under its own name, and only the status reads them',
-  Copies: 'each replicator reports the state of its own kind of record, and that wakes nobody',
-  AclReplicationState: 'it is the answer of /v1/acl/replication, to which the replicators report',
+  Warnings:
+    'each actor sets the warnings under its own name, and that wakes nobody; they are read for the ' +
+    'status and its checks, before the status tries a disk again, and for the plan of a consent to a revert',
   // Not shared: the analysis tells objects apart only by their class.
   Fsm: 'a repair and a restore each fill a second one; only the actor fsm changes that of the server',
   FailingHops: 'a gateway, a sidecar, the links of sites and their port each have their own',

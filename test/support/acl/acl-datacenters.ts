@@ -11,14 +11,14 @@ import { dutiesPlan } from '../../../actors/leader/leader-duties.ts';
 import { createPrimaryJoinActor } from '../../../actors/leader/primary-join.ts';
 import { replicationCheckDuty } from '../../../actors/leader/replication-check.ts';
 import { REPLICATION_PAUSES } from '../../../actors/leader/replicator.ts';
+import { copyReporter } from '../../../actors/server/copies.ts';
 import { createSupervisorActor } from '../../../actors/supervisor.ts';
 import { receiversOf } from '../../../machines/routes.ts';
 import { writeInitialAcls } from '../../../src/acl/initial.ts';
 import { StoreTokens } from '../../../src/acl/store-tokens.ts';
 import type { DownPolicy } from '../../../src/acl/token-cache.ts';
-import { AclReplicationState } from '../../../src/federation/replication/acl-status.ts';
+import { aclReplicationStatus } from '../../../src/federation/replication/acl-status.ts';
 import { CheckedCalls } from '../../../src/federation/replication/checked-calls.ts';
-import { Copies } from '../../../src/federation/replication/copies.ts';
 import type { Member } from '../../../src/model/cluster/member.ts';
 import {
   OwnCall,
@@ -37,6 +37,7 @@ import { createMemoryLog, silentLog } from '../../../src/world/log/log.ts';
 import { pause } from '../../../src/world/pause.ts';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { World } from '../../../src/world/world.ts';
+import { startCopies } from '../federation/copies.ts';
 import { simulatedServer } from '../store/simulated-server.ts';
 
 const PRIMARY = 'dc1';
@@ -63,7 +64,6 @@ export class AclDatacenter {
   readonly fsm = new Fsm({ log: silentLog });
   readonly log = createMemoryLog();
   readonly raftApply: ReturnType<typeof createRaftApply>;
-  readonly state: AclReplicationState;
   #losses = NOT_COMPARED;
   readonly #bus: Bus;
   /** Calls this datacenter and the other one. */
@@ -75,7 +75,7 @@ export class AclDatacenter {
   refuses = false;
   lanMembers: readonly Member[] = [];
   #replicationToken = ROOT;
-  readonly copies: Copies;
+  readonly copies: ReturnType<typeof startCopies>;
   readonly #settings: AclSettings;
   readonly #checked: CheckedCalls;
   readonly #registry = new RpcRegistry();
@@ -98,8 +98,7 @@ export class AclDatacenter {
     others.set(name, this);
     const { clock, random } = this.world;
     this.#bus = createBus({ clock, log: this.log, houses: () => false });
-    this.copies = new Copies(clock);
-    this.state = new AclReplicationState(clock);
+    this.copies = startCopies(this.#bus, clock);
     this.raftApply = createRaftApply({
       consensus: {
         apply: async (data) => {
@@ -133,6 +132,13 @@ export class AclDatacenter {
       post.send(to, { type: 'tokens.changed' });
   }
 
+  get status() {
+    return aclReplicationStatus(this.copies.published(), {
+      SourceDatacenter: PRIMARY,
+      ReplicationType: 'tokens',
+    });
+  }
+
   linkRecovered(): void {
     const post = this.#bus.postFor('links');
     for (const to of receiversOf('links', 'primary.recovered'))
@@ -155,8 +161,7 @@ export class AclDatacenter {
             tokenTtlMs: TOKEN_TTL_MS,
             ...this.#settings,
           });
-    const { state } = this;
-    const acls = { state, localTokens: () => this.#settings.replicatesTokens };
+    const acls = { status: () => this.status, localTokens: () => this.#settings.replicatesTokens };
     return simulatedServer({
       ...options,
       world: this.world,
@@ -197,22 +202,27 @@ export class AclDatacenter {
       node: this.node,
       primaryDatacenter: PRIMARY,
       token: () => this.#replicationToken,
-      copies: this.copies,
+      copies: this.copies.view,
       unchecked: this.rpc,
-      acls: { state: this.state, tokens: this.#settings.replicatesTokens },
-      post: this.#bus.postFor('primary-join'),
+      acls: { tokens: this.#settings.replicatesTokens },
       publishLosses: (losses: typeof NOT_COMPARED) => {
         this.#losses = losses;
       },
       lanMembers: () => this.lanMembers,
     };
-    this.state.started(PRIMARY, 'tokens');
+    const as = (name: 'primary-join' | 'config-replicator') => ({
+      ...deps,
+      reportCopy: copyReporter(this.#bus, clock, name),
+    });
     const always = { restart: 'permanent', shutdownMs: 0 } as const;
-    const config = { logic: createConfigReplicatorActor(deps), input: REPLICATION_PAUSES };
+    const config = {
+      logic: createConfigReplicatorActor(as('config-replicator')),
+      input: REPLICATION_PAUSES,
+    };
     const duties = dutiesPlan([
-      { id: 'primary-join', logic: createPrimaryJoinActor(deps), ...always },
+      { id: 'primary-join', logic: createPrimaryJoinActor(as('primary-join')), ...always },
       { id: 'config-replicator', ...config, ...always },
-      ...aclReplicators(deps),
+      ...aclReplicators(this.#bus, deps),
       replicationCheckDuty(deps),
     ]);
     const actor = createActor(createSupervisorActor({ log: this.log }), { input: duties, clock });

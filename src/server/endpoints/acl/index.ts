@@ -44,7 +44,7 @@ export function aclEndpoints(deps: AclDeps): readonly ServedMethod[] {
     // Nothing is replicated to the primary datacenter.
     serve(
       method.ACL_REPLICATION_STATUS,
-      async () => deps.replication()?.acls?.state.status ?? ACLReplicationStatus.zero(),
+      async () => deps.replication()?.acls?.status() ?? ACLReplicationStatus.zero(),
     ),
   ];
 }
