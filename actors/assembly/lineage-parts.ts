@@ -1,4 +1,7 @@
-/** How a server notices places that have gone back in time: its methods, the leader's duty and the warnings. */
+/**
+ * Adds the lineage to a server: the methods that it answers, the leader's duty `lineage-watch`, and
+ * the warnings. `src/federation/lineage/README.md` explains how a revert is noticed.
+ */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
@@ -37,7 +40,10 @@ import type { Foundation } from './foundation.ts';
 import type { PrimaryParts } from './primary-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
-/** Servers without this tag would end the lineage of their datacenter when the primary moves. */
+/**
+ * The gossip tag of servers that keep a lineage. All must have it, since an earlier release would
+ * end the lineage when the primary moves.
+ */
 const LINEAGE_TAG = 'ft_lin';
 const LOOK_MS = 2 * SECOND_MS;
 const ANSWER_MS = 10 * SECOND_MS;
@@ -157,7 +163,10 @@ function findLink({ views }: Foundation, { name, kind }: Place): number | undefi
   return link?.state === 'up' || link?.state === 'degraded' ? link.sinceMs : undefined;
 }
 
-/** A link keeps its last address, and the time of its last answer, after it has closed. */
+/**
+ * The places that have connected since this server started, and the nodes that are alive now. A
+ * closed link still has its last address and the time of its last answer.
+ */
 function listConnected({ views }: Foundation, places: readonly Place[]) {
   const members = [...(views.lan?.members.values() ?? [])];
   return {

@@ -1,12 +1,15 @@
 /**
- * The stamp with which a datacenter or a site says where it stands in its own history. The same JSON
- * is in the greetings of spokes, in offers of keys, in the labels of backups, and in the rows that
- * neighbours keep. It may come from an untrusted site, so every part has a limit.
+ * The stamp, with which a datacenter or a site says where it stands in its own history, and the
+ * records that its neighbours make of it. `src/federation/lineage/README.md` explains what they are
+ * for.
+ *
+ * The same JSON is in the greetings of spokes, in offers of shared keys, in the labels of backups,
+ * and in stored rows. It may come from an untrusted site, so every part has a limit.
  */
 
 import * as z from 'zod/mini';
 
-/** Every stamp lists so many of the latest epochs. */
+/** The number of latest epochs that every stamp lists without being asked. */
 export const RECENT_EPOCHS = 16;
 /** The most points of another place's history that a neighbour keeps. */
 export const POINTS_MAX = 16;
@@ -35,7 +38,10 @@ export type Point = Readonly<z.infer<typeof Point>>;
 export const Stamp = z.object({
   ...Point.shape,
   appliedIndex: INDEX,
-  /** Earlier epochs with their last indexes: those that a neighbour has asked for, then the latest. */
+  /**
+   * Earlier epochs with their last indexes: those that the neighbour has asked about, then the
+   * latest.
+   */
   earlier: listOf(z.readonly(z.tuple([ID, INDEX])), 1 + POINTS_MAX + RECENT_EPOCHS),
   /** When an operator last chose this history, by a restore or by consent; 0 if never. */
   chosenAtMs: TIME,
@@ -49,7 +55,10 @@ export const SeenHistory = z.object({
   stamp: Stamp,
   /** Points up to that stamp, the oldest first. They tell since when changes are missing. */
   points: listOf(Point, POINTS_MAX),
-  /** Present while the place lacks what was seen. The neighbour then deletes nothing for it. */
+  /**
+   * Present while that place lacks changes that were seen. Nothing is deleted at its word
+   * meanwhile.
+   */
   gap: z.optional(
     z.object({
       verdict: z.enum(['went-back', 'another']),
@@ -62,7 +71,10 @@ export const SeenHistory = z.object({
 });
 export type SeenHistory = Readonly<z.infer<typeof SeenHistory>>;
 
-/** What the only server of a spoke lacks, according to the gateway that refuses its tunnel for that. */
+/**
+ * The changes that the only server of a spoke has lost, as the gateway that refuses its tunnel
+ * reports them to it.
+ */
 export const HostGap = z.object({
   /** The missing changes were made after the first time, and last seen at the second; 0 if unknown. */
   sinceMs: TIME,

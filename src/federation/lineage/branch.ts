@@ -1,12 +1,13 @@
 /**
- * Finds where the present history has left that of a snapshot. A snapshot is usually a part of the present
- * history. Only a place that has gone back in time finds changes in one that it has never had.
+ * Tells `snapshot restore` whether a snapshot has changes that this datacenter has lost, and at
+ * which index the two histories part. Usually a snapshot is simply an earlier point of the present
+ * history. Only after a revert to an old image can it be ahead of the present.
  */
 
 import type { StoreView } from '../../state/store/view.ts';
 import { type Lineage, lineageIn } from '../replication/identity.ts';
 
-/** Epochs with their last indexes, the oldest first. */
+/** A history: each epoch with the last Raft index that belongs to it, the oldest epoch first. */
 export type Epochs = Lineage['earlier'];
 
 export function readEpochs(view: StoreView): Epochs {
@@ -14,7 +15,10 @@ export function readEpochs(view: StoreView): Epochs {
   return lineage === null ? [] : [...lineage.earlier, [lineage.epoch, view.appliedIndex]];
 }
 
-/** The last index that both histories have; `undefined` if `present` has all of `other`, or nothing. */
+/**
+ * The last index that both histories have in common. It is `undefined` if `present` has every
+ * change of `other`, which is the usual case, or if the two have nothing in common.
+ */
 export function findBranchIndex(present: Epochs, other: Epochs): number | undefined {
   const ends = new Map(present);
   const [lastEpoch = '', lastIndex = 0] = other.at(-1) ?? [];
@@ -23,13 +27,16 @@ export function findBranchIndex(present: Epochs, other: Epochs): number | undefi
   return Math.max(0, ...common) || undefined;
 }
 
-/** The epochs of a snapshot that has changes which this place has lost; none for any other snapshot. */
+/** The history of `snapshot` if it has changes that the present lacks, and otherwise an empty list. */
 export function listRegainedEpochs(present: StoreView, snapshot: StoreView): Epochs {
   const epochs = readEpochs(snapshot);
   return findBranchIndex(readEpochs(present), epochs) === undefined ? [] : epochs;
 }
 
-/** After a restore the history has both branches, so the same snapshot is an earlier one from then on. */
+/**
+ * Merges the history of a restored snapshot into the datacenter's own. Afterwards that snapshot
+ * counts as an earlier point of the history, so a second restore of it is an ordinary one.
+ */
 export function joinEpochs(own: Epochs, regained: Epochs): Epochs {
   const ends = new Map(regained);
   for (const [epoch, end] of own) ends.set(epoch, Math.max(end, ends.get(epoch) ?? 0));

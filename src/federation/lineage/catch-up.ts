@@ -1,13 +1,18 @@
 /**
- * `snapshot restore` keeps the present members, permits and secrets, because they are newer than the
- * snapshot's. On an old image they are older. This file computes the present that such a place would have
- * if it had not gone back, and the restore then applies its usual rules to that.
+ * Brings lost members, permits and secrets back when `snapshot restore` runs on a datacenter that
+ * has gone back in time.
+ *
+ * An ordinary restore keeps the present members, permits and secrets, because they are newer than
+ * those of the snapshot. On an old image they are older, and keeping them would let a removed site
+ * back in. So this file first computes the state that the datacenter would have if it had never
+ * gone back. The restore then applies its usual rules to that state.
  *
  *     common past ---+--- lost changes --- snapshot
  *                    +--- changes since the revert --- present
  *
- * The index of a row tells on which side it was written. A change since the revert stays. Every other
- * row is created, changed or deleted as in the snapshot.
+ * A row with an index above the branch point was written on one side only. If the present has
+ * changed it since the revert, that change stays. Every other row is created, changed or deleted as
+ * in the snapshot.
  */
 
 import type { ACLPolicy, ACLToken } from '../../model/acl/acl.ts';
@@ -50,13 +55,17 @@ interface Indexed {
   readonly ModifyIndex: number;
 }
 
-/** Returns `present` itself unless the snapshot has lost changes, and else only the tables that a restore keeps. */
+/**
+ * The state that a restore must treat as the present. Usually that is `present` itself. If the
+ * snapshot has lost changes, it is a merged state, with only the tables that a restore keeps.
+ */
 export function catchUpPresent(given: CatchUp): StoreReader {
   const { present, snapshot, caller } = given;
   const branchIndex = findBranchIndex(readEpochs(present), readEpochs(snapshot));
   if (branchIndex === undefined) return dropPermitsOfImage(given);
   const branches = { branchIndex, ...given };
-  // Every datacenter has a token with which to restore, and must not replace the keys of another.
+  // The operators of other datacenters can restore here too. A snapshot that does not prove to be
+  // this datacenter's own must not replace its keys and tokens, so only its permits count.
   const isOwn = hasOwnAuthority(given);
   const takesAccess = (row: ACLPolicy | ACLToken): boolean => isOwn || isOfPermit(row);
   const policies = mergeTable(branches, tables.aclPoliciesTable, takesAccess);
@@ -73,6 +82,7 @@ export function catchUpPresent(given: CatchUp): StoreReader {
   });
 }
 
+/** Whether the snapshot has this datacenter's certificate authority, or a proven successor of it. */
 function hasOwnAuthority({ datacenter, present, snapshot }: CatchUp): boolean {
   const now = checkedRecordIn(present, ROWS.authority);
   const then = checkedRecordIn(snapshot, ROWS.authority);
@@ -84,7 +94,10 @@ function isOfPermit(row: ACLPolicy | ACLToken): boolean {
   return hostUseOf(purposeOf(row)) !== undefined;
 }
 
-/** Rows for which `follows` is false stay as they are in the present. The present rows come last. */
+/**
+ * Merges one table of the snapshot into that of the present. Rows for which `follows` is false stay
+ * as they are. The present rows come last, so they win where a caller removes duplicates.
+ */
 function mergeTable<Row extends Indexed>(
   { present, snapshot, branchIndex }: Branches,
   table: Table<Row>,
@@ -96,7 +109,7 @@ function mergeTable<Row extends Indexed>(
     .filter((row) => row.CreateIndex > branchIndex && follows(row) && !findIn(present, row));
   const remaining = present.scan(table, '').flatMap((row) => {
     if (row.ModifyIndex > branchIndex) {
-      // A second restore, of a still later snapshot, must not count this change to the common past.
+      // The raised index keeps this change newer than the branch point of a second restore.
       return [{ ...row, ModifyIndex: Math.max(row.ModifyIndex, snapshot.appliedIndex + 1) }];
     }
     const later = follows(row) ? findIn(snapshot, row) : row;
@@ -108,15 +121,16 @@ function mergeTable<Row extends Indexed>(
 function mergeMetadata(branches: Branches): readonly SystemMetadataEntry[] {
   const { present } = branches;
   const table = tables.systemMetadataTable;
-  // What no restore takes from a backup does not return. An invitation may have been used since.
+  // Rows that no restore brings back stay away here too: an invitation may have been used since.
   const follows = (row: SystemMetadataEntry): boolean =>
     fateOf(row.Key).forgottenOn !== 'new-servers' || Boolean(present.first(table, table.key(row)));
   return addSecrets(branches, mergeTable(branches, table, follows), findLaterSecrets(branches));
 }
 
 /**
- * For a place that has rotated its certificate authority since the revert. Removed sites and replaced
- * tokens must stay out there too. Any datacenter could send these entries, so they need no proof.
+ * Merges only the secrets, for a datacenter that has rotated its certificate authority since the
+ * revert and so cannot prove the snapshot to be its own. Removed sites and replaced tokens must
+ * stay invalid all the same. Any datacenter may send such entries, so they need no proof.
  */
 function mergeWithoutAuthority(branches: Branches): readonly SystemMetadataEntry[] {
   const { gossip, management, sites, datacenters } = findLaterSecrets(branches);
@@ -129,8 +143,8 @@ function mergeWithoutAuthority(branches: Branches): readonly SystemMetadataEntry
 }
 
 /**
- * The snapshot's entries with a higher version than the present ones. Two different entries of one version
- * come from a rotation or an invitation that was repeated after the revert, and the repetition must hold.
+ * The snapshot's secrets that have a higher version than the present ones. At equal versions the
+ * present wins: the operator has repeated a rotation or an invitation since the revert.
  */
 function findLaterSecrets({ present, snapshot }: Branches): SharedSecrets {
   const now = sharedSecretsIn(present);
@@ -151,7 +165,11 @@ function findLaterSecrets({ present, snapshot }: Branches): SharedSecrets {
   };
 }
 
-/** Replaces the two rows whose entries have versions, so that the changes of both sides stay. */
+/**
+ * Replaces the rows of the shared secrets and of the sites with merged ones. Each holds many
+ * entries with versions of their own, so taking either side's whole row would lose the other's
+ * changes.
+ */
 function addSecrets(
   { present, snapshot }: Branches,
   rows: readonly SystemMetadataEntry[],
@@ -170,8 +188,10 @@ function addSecrets(
 }
 
 /**
- * For a primary that is restored from a secondary which has seen its lost changes. The indexes of that
- * snapshot say nothing here, so it can only end the permits of the image that it lacks.
+ * Handles a reverted primary that is restored from the snapshot of a secondary. The indexes in that
+ * snapshot belong to another Raft log, so its rows cannot be merged by index. This only deletes the
+ * permits from before the revert that the secondary no longer has. Any other snapshot changes
+ * nothing.
  */
 function dropPermitsOfImage({ datacenter, present, snapshot }: CatchUp): StoreReader {
   const stamp = readNeighbour(snapshot, datacenter).seen?.stamp;

@@ -1,7 +1,10 @@
 /**
- * Notices a datacenter that runs on an image from before the rotation of its certificate authority. It
- * fails every handshake, and so sends no stamp, but its certificate names the replaced authority. Nothing
- * in a refused certificate is verified. So it only adds a warning, for a datacenter that is offline anyway.
+ * Warns of a datacenter that seems to run on an image from before the rotation of its certificate
+ * authority. Such a host fails every TLS handshake, so it cannot send a stamp. The only sign is
+ * that its refused certificate names the replaced authority as its issuer.
+ *
+ * Anybody can make a certificate with that name. So this only raises a warning, and only for a
+ * datacenter that is offline anyway.
  */
 
 import { MINUTE_MS } from '../../base/time.ts';
@@ -13,7 +16,10 @@ import type { LinksView } from '../links/view.ts';
 import { secretsOfDatacenter, sharedSecretsIn } from '../secrets/shared-secrets.ts';
 import { type Warnings, warning } from '../status/warnings.ts';
 
-/** A host that runs dials, or is dialed, several times within this time. */
+/**
+ * The warning ends this long after the last refused handshake. A running host causes several in
+ * that time.
+ */
 const REMEMBERED_MS = 2 * MINUTE_MS;
 
 export interface FormerAuthorityDeps {

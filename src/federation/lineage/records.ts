@@ -1,4 +1,12 @@
-/** Reads what this place has stored about the histories of its neighbours, and about gaps in its own. */
+/**
+ * Reads what this datacenter or site has stored about each neighbour. The record of a neighbour has
+ * two parts, which `src/server/lineage/compare.ts` writes:
+ *
+ * - `seen` is the neighbour's history as we last saw it. It has a `gap` while the neighbour lacks
+ *   changes that we have seen, which means that the neighbour has gone back.
+ * - `missed` is a point of our own history that the neighbour has seen and we lack, which means
+ *   that we have gone back.
+ */
 
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
@@ -19,24 +27,29 @@ import { readChosenAtMs } from './stamp.ts';
 
 export type Neighbour = Readonly<RecordOf<typeof ROWS.neighbours>>;
 
-/** The changes of this place that its neighbours have seen, and that it no longer has. */
-export interface OwnGap {
+/** The changes of this datacenter or site that its neighbours have seen, and that it no longer has. */
+export interface LostChanges {
+  /** The neighbours that have seen them. */
   readonly witnesses: readonly string[];
-  /** Whether only untrusted sites say so. */
+  /** Whether all witnesses are untrusted sites, which could be lying. */
   readonly isClaim: boolean;
-  /** The latest time up to which nothing is missing; 0 if that is not known. */
+  /** The lost changes were made after this Unix time; 0 if that is not known. */
   readonly sinceMs: number;
-  /** When a neighbour last saw a change that is missing. */
+  /** The Unix time of the latest lost change that a neighbour has seen. */
   readonly untilMs: number;
 }
 
-/** The record is empty for a new neighbour, and for a site that was invited again under its name. */
+/**
+ * The stored record of a neighbour. It has no history yet if the neighbour is new, or is a site
+ * that was invited again and so has another key.
+ */
 export function readNeighbour(reader: StoreReader, name: string): Neighbour {
   const stored = checkedRecordIn(reader, ROWS.neighbours.at(name));
   if (stored !== null && !isFormerNeighbour(reader, stored)) return stored;
   return { name, siteKey: readSiteKey(reader, name) };
 }
 
+/** Whether the record is about a removed datacenter, a former hub, or a site with a replaced key. */
 export function isFormerNeighbour(reader: StoreReader, { name, siteKey }: Neighbour): boolean {
   const hub = hubIn(reader);
   if (hub !== null) return hub.name !== name;
@@ -58,7 +71,10 @@ export function findNeighbours(
   );
 }
 
-/** The index of the latest record of a datacenter that has gone back; 0 if none has. */
+/**
+ * The Raft index at which a trusted neighbour was last recorded as gone back; 0 if none is. When it
+ * grows, the leader sends the expulsions again, which that neighbour may have lost.
+ */
 export function readGapIndex(reader: StoreReader): number {
   const rows = reader.scan(systemMetadataTable, ROWS.neighbours.prefix).filter((row) => {
     const { siteKey, seen } = checkedRow(row, ROWS.neighbours);
@@ -68,8 +84,9 @@ export function readGapIndex(reader: StoreReader): number {
 }
 
 /**
- * When a neighbour was found to have gone back, and when an operator last restored it or agreed. An image
- * that cannot connect shows only by the latter. Empty if neither has happened.
+ * The times at which a neighbour was noticed to have gone back, and at which its operator last
+ * restored it or accepted the revert. A keeper has lost our latest backups then, so each new time
+ * causes a backup. The second time covers an image that could not connect before its restore.
  */
 export function listRevertTimes(reader: StoreReader, name: string): readonly number[] {
   try {
@@ -82,8 +99,11 @@ export function listRevertTimes(reader: StoreReader, name: string): readonly num
   }
 }
 
-/** `undefined` if no neighbour misses anything, or an operator has agreed since. */
-export function readOwnGap(reader: StoreReader, datacenter: string): OwnGap | undefined {
+/**
+ * What this datacenter or site has lost, according to its neighbours. It is `undefined` if they
+ * miss nothing, or if an operator has restored it or accepted the loss since.
+ */
+export function readLostChanges(reader: StoreReader, datacenter: string): LostChanges | undefined {
   const all = findNeighbours(
     reader,
     ({ missed }) => missed && missed.chosenAtMs >= readChosenAtMs(reader, datacenter),
@@ -96,15 +116,17 @@ export function readOwnGap(reader: StoreReader, datacenter: string): OwnGap | un
   return {
     witnesses: all.map(({ name }) => name),
     isClaim,
-    // One site must not make the gap look shorter than the others have found it.
+    // A trusted neighbour's later time narrows the loss. A site could lie, so there the earliest
+    // counts.
     sinceMs: isClaim ? Math.min(...beginnings) : Math.max(...beginnings),
     untilMs: Math.max(...reports.map(({ point }) => point.atMs)),
   };
 }
 
 /**
- * The known stamps of the datacenters with one server, for the gateway, which refuses a host that has
- * branched off. One with an open gap was admitted already, and needs its tunnel for the remedy.
+ * What we have seen of each datacenter that has only one server. The gateway refuses the tunnel of
+ * a host whose history differs from it, since that host may be a clone of one that is only off. A
+ * datacenter with a recorded gap is left out: it was admitted, and needs its tunnel for the remedy.
  */
 export function readLoneStamps(reader: StoreReader): readonly (readonly [string, SeenHistory])[] {
   return findNeighbours(reader, ({ siteKey }) => siteKey === '').flatMap(({ name, seen }) =>

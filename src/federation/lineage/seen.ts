@@ -1,4 +1,8 @@
-/** Computes what a place keeps of a neighbour's history after each new stamp. */
+/**
+ * Updates what this datacenter or site remembers of a neighbour's history when a new stamp arrives:
+ * the last stamp that was in order, and a few earlier points with their times. The points serve
+ * only the warning, which says since when changes are missing.
+ */
 
 import { sameValue } from '../../base/same-value.ts';
 import {
@@ -12,7 +16,10 @@ import { containsPoint } from './judge.ts';
 
 type Gap = NonNullable<SeenHistory['gap']>;
 
-/** Takes a stamp as the known one. Returns `seen` itself if it has no news, so that nothing is written. */
+/**
+ * Accepts `stamp` as the neighbour's present history, which also ends a gap. Returns `seen` itself
+ * if nothing has changed, so that an idle neighbour causes no write.
+ */
 export function followStamp(seen: SeenHistory | undefined, stamp: Stamp): SeenHistory {
   if (seen !== undefined && seen.gap === undefined && !hasNews(seen.stamp, stamp)) return seen;
   const { epoch, changeIndex, atMs } = stamp;
@@ -23,10 +30,14 @@ export function followStamp(seen: SeenHistory | undefined, stamp: Stamp): SeenHi
   };
 }
 
-/** Keeps the known stamp, and notes that `stamp` does not continue it. */
+/**
+ * Records that the neighbour lacks changes. The known stamp is kept, so that the gap ends when the
+ * original host or its backup returns.
+ */
 export function noteGap(seen: SeenHistory, stamp: Stamp, found: Omit<Gap, 'sinceMs'>): SeenHistory {
   if (seen.gap !== undefined) return seen;
-  // A host that was resumed with its memory keeps its epoch. Its later writes must not close the gap.
+  // A host that was resumed with its memory is still in the known epoch, and will write past the
+  // known index. An index that it can never reach keeps the gap open.
   const isResumed = stamp.epoch === seen.stamp.epoch;
   const changeIndex = isResumed ? Number.MAX_SAFE_INTEGER : seen.stamp.changeIndex;
   return {
@@ -41,11 +52,12 @@ export function findLastCommonMs({ points }: SeenHistory, stamp: Stamp): number 
   return points.findLast((point) => containsPoint(stamp, point))?.atMs ?? 0;
 }
 
-/** The epochs that a stamp must list, if its history has them, to be compared with `seen`. */
+/** The epochs about which we ask the neighbour. Its stamp lists only its latest epochs by itself. */
 export function listSeenEpochs(seen: SeenHistory | undefined): readonly string[] {
   return [...new Set(seen?.points.map(({ epoch }) => epoch))];
 }
 
+/** Whether `stamp` differs from the known one in a way that a neighbour should store. */
 export function hasNews(known: Stamp, stamp: Stamp): boolean {
   return (
     stamp.epoch !== known.epoch ||
@@ -55,7 +67,10 @@ export function hasNews(known: Stamp, stamp: Stamp): boolean {
   );
 }
 
-/** Drops the point that leaves the smallest hole for its age, so that older points lie further apart. */
+/**
+ * Keeps the points within their limit. It drops the one whose neighbours are closest together for
+ * their age, so that recent points stay dense and old ones become sparse.
+ */
 function thinPoints(points: readonly Point[], nowMs: number): readonly Point[] {
   if (points.length <= POINTS_MAX) return points;
   const holes = points.map((_, at) => {

@@ -1,4 +1,8 @@
-/** Makes the stamp of this datacenter or site from its stored lineage. */
+/**
+ * Makes the stamp of this datacenter or site: the short summary of its history that it gives to its
+ * neighbours. `src/wire/lineage-stamp.ts` has the fields, and `src/server/primary/lineage.ts`
+ * writes the stored lineage from which they come.
+ */
 
 import { shortId } from '../../model/cluster/consul-tags.ts';
 import { ROWS } from '../../state/rows/table.ts';
@@ -9,7 +13,7 @@ import { RECENT_EPOCHS, STAMP_SERVERS_MAX, type Stamp } from '../../wire/lineage
 import { findLastRestoreMs } from '../members/records.ts';
 import { lineageIn } from '../replication/identity.ts';
 
-/** What users write. The catalog is left out, since agents fill it again by themselves. */
+/** The tables whose loss matters. The catalog is left out, since agents fill it again by themselves. */
 const TABLES_OF_USERS = [
   tables.kvsTable,
   tables.tombstonesTable,
@@ -23,7 +27,7 @@ const TABLES_OF_USERS = [
   tables.aclBindingRulesTable,
 ].map(({ name }) => name);
 
-/** The names of the rows whose older versions do harm, such as those of expulsions and sites. */
+/** The servers' own rows whose older versions do harm, such as the lists of expulsions and of sites. */
 const ROWS_THAT_MATTER = Object.values(ROWS)
   .filter(({ triggersBackup }) => triggersBackup)
   .map((row) => ('prefix' in row ? row.prefix : row.name));
@@ -36,7 +40,10 @@ export interface StampOptions {
   readonly asked?: readonly string[];
 }
 
-/** `undefined` if this place has no lineage yet, or is between two epochs. */
+/**
+ * `undefined` if no lineage is stored yet, or while the leader is changing from one epoch to the
+ * next.
+ */
 export function readStamp(view: StoreView, options: StampOptions): Stamp | undefined {
   const lineage = lineageIn(view);
   if (lineage === null || lineage.hasEnded) return undefined;
@@ -53,11 +60,16 @@ export function readStamp(view: StoreView, options: StampOptions): Stamp | undef
   };
 }
 
-/** `start -restore` of every release expels the lost servers, and so leaves its time there. */
+/**
+ * When an operator last chose this history, by a restore or by `federation accept-revert`; 0 if
+ * never. A `start -restore` of an earlier release writes no lineage, so its time is read from the
+ * expulsions of the lost servers.
+ */
 export function readChosenAtMs(reader: StoreReader, datacenter: string): number {
   return Math.max(lineageIn(reader)?.restoredAtMs ?? 0, findLastRestoreMs(reader, datacenter));
 }
 
+/** The index of the latest change that matters. It stands still while a datacenter is idle. */
 function readChangeIndex(reader: StoreReader): number {
   return ROWS_THAT_MATTER.flatMap((name) => reader.scan(tables.systemMetadataTable, name)).reduce(
     (highest, { ModifyIndex }) => Math.max(highest, ModifyIndex),

@@ -1,8 +1,12 @@
 /**
- * Notices the sites that joined, or were invited again, after the image of their hub was taken. The hub
- * does not know their keys, so each site says in its handshake what it has seen of the hub's history.
- * A stranger knows nothing of that history, and the former host of a site has seen nothing that is missing.
- * That host could lie, though. So all claims make one warning, stay in memory, and change nothing else.
+ * Warns on a hub that seems to run on an image from before some of its sites joined, or were
+ * invited again. The hub lacks the keys of those sites, so it refuses their links, and no stamps
+ * are compared.
+ *
+ * A site therefore says in its handshake what it has seen of the hub's history. If the hub lacks
+ * that, it has probably gone back. A stranger knows none of the hub's epochs, and so cannot raise
+ * this warning. The former host of a site does know them, and could lie. So these claims are kept
+ * only in memory, make one warning together, and change nothing else.
  */
 
 import { MINUTE_MS } from '../../base/time.ts';
@@ -18,11 +22,11 @@ import { judgeHistory } from './judge.ts';
 import { readNeighbour } from './records.ts';
 import { readStamp, type StampOptions } from './stamp.ts';
 
-/** A claim has so many earlier epochs, and so many servers, since a hub reads only 512 bytes of a proof. */
+/** The most epochs, and the most servers, in a claim. A hub reads only 512 bytes of a site's proof. */
 const LISTED_MAX = 7;
-/** Beyond it, the name that has not called for longest is forgotten. */
+/** The most sites whose claims are kept. Beyond it, the one that has been silent longest is dropped. */
 const NAMES_MAX = 64;
-/** A refused site dials once a minute. */
+/** A claim ends after this time unless it is repeated. A refused site dials once a minute. */
 const REMEMBERED_MS = 2.5 * MINUTE_MS;
 
 /** At a site: what it tells its hub in the handshake; `null` if it has never got a stamp. */
@@ -44,7 +48,7 @@ function expandToStamp({ Epoch, Index, Earlier, Servers }: SeenHub): Stamp {
     appliedIndex: Index,
     atMs: 0,
     earlier: Earlier.map((epoch) => [epoch, 0] as const),
-    // The site stays locked out after a consent, so none may end the warning.
+    // `accept-revert` does not let the site in again, so it must not end the warning.
     chosenAtMs: Number.POSITIVE_INFINITY,
     servers: Servers,
   };
@@ -71,7 +75,7 @@ export class UnknownSites {
     this.#deps = deps;
   }
 
-  /** For a caller whose key was refused. */
+  /** Remembers the claim of a site whose key the hub has just refused, if it shows lost changes. */
   noteClaim(view: StoreView, name: string, seen: SeenHub | null): void {
     if (seen === null || nameViolation('datacenter', name) !== undefined) return;
     const { clock, datacenter, listServers } = this.#deps;

@@ -1,4 +1,8 @@
-/** Reports the places that have gone back in time: this one, and its neighbours. */
+/**
+ * Makes the problem `lineage.went-back` of the status, for this datacenter or site and for each
+ * neighbour that has gone back in time. Its sentences and remedies are in
+ * `../problems/kinds/lineage.ts`.
+ */
 
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
@@ -10,16 +14,20 @@ import { type Fault, worded } from '../problems/found.ts';
 import { PROBLEMS } from '../problems/table.ts';
 import { firstFew } from '../problems/words.ts';
 import { type Warning, warning } from '../status/warnings.ts';
-import { findNeighbours, type OwnGap, readOwnGap } from './records.ts';
+import { findNeighbours, type LostChanges, readLostChanges } from './records.ts';
 
-/** `refusal` takes the place of the stored gap of this place, since it says more about the same revert. */
+/**
+ * One warning for this datacenter if it has lost changes, and one for each neighbour that has.
+ * `refusal` is the warning of a spoke whose hub refuses its tunnel. It replaces the first, since it
+ * says more about the same revert.
+ */
 export function listGapWarnings(
   reader: StoreReader,
   datacenter: string,
   refusal?: Warning,
 ): readonly Warning[] {
-  const gap = readOwnGap(reader, datacenter);
-  const own = refusal ?? (gap && describeOwnGap(reader, datacenter, gap));
+  const gap = readLostChanges(reader, datacenter);
+  const own = refusal ?? (gap && describeLostChanges(reader, datacenter, gap));
   const ofOthers = findNeighbours(reader, ({ seen }) => seen?.gap).map(({ name, seen }) =>
     warning('lineage.went-back', {
       datacenter,
@@ -33,7 +41,11 @@ export function listGapWarnings(
   return own === undefined ? ofOthers : [own, ...ofOthers];
 }
 
-export function describeOwnGap(reader: StoreReader, datacenter: string, gap: OwnGap): Warning {
+export function describeLostChanges(
+  reader: StoreReader,
+  datacenter: string,
+  gap: LostChanges,
+): Warning {
   const connected = checkedRecordIn(reader, ROWS.connectedSinceGap)?.places ?? [];
   return warning('lineage.went-back', {
     datacenter,
@@ -48,7 +60,10 @@ export function describeOwnGap(reader: StoreReader, datacenter: string, gap: Own
   });
 }
 
-/** For the only server of a spoke, whose tunnel `witness` refuses. `datacenter` is either of the two. */
+/**
+ * The warning about a spoke with one server, whose tunnel is refused because it has gone back.
+ * `place` is the spoke, `witness` the hub, and `datacenter` whichever of the two reports it.
+ */
 export function describeHostGap(
   { datacenter, place, witness }: Readonly<Record<'datacenter' | 'place' | 'witness', string>>,
   gap: HostGap,
@@ -65,8 +80,10 @@ export function describeHostGap(
 }
 
 /**
- * A secondary that has replicated lost changes stops, which is a conflict about the primary. Where the
- * lineage reports that revert, its warning takes the place of those conflicts, and becomes as grave.
+ * Shows a reverted primary as one problem instead of several. Each secondary that has replicated
+ * the lost changes stops, and reports `primary.rolled-back`. If the lineage has noticed the same
+ * revert, its warning replaces those reports, names the stopped secondaries, and takes over their
+ * severity.
  */
 export function foldConflicts(
   primary: string,
@@ -96,7 +113,10 @@ export function foldConflicts(
   };
 }
 
-/** Whether a revert is reported only because of a host that could not prove its name. */
+/**
+ * Whether the warning rests only on a host that could not prove its name. `former-authority.ts` and
+ * `unknown-sites.ts` make such warnings, and `accept-revert` does not end them.
+ */
 export function isSuspicion({ kind, fields }: Warning): boolean {
   return kind === 'lineage.went-back' && 'sign' in fields;
 }

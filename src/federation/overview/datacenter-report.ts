@@ -47,7 +47,7 @@ import { type PeerStream, peerRows } from './peers.ts';
 import { heedProblem, namedProblem, worstOf } from './problems.ts';
 import type { RecentRefusals } from './refusals.ts';
 import { releasesOf } from './releases.ts';
-import { listUnmetProblems } from './unmet-ports.ts';
+import { listUnmetPortProblems } from './unmet-ports.ts';
 import { findUnreachable } from './unreachable.ts';
 import { unregisteredProblem } from './unregistered.ts';
 import { listUnsavedProblems } from './unsaved.ts';
@@ -223,7 +223,7 @@ export class DatacenterReporter {
     const known = [
       ...absent,
       ...listUnsavedProblems(datacenter, unsaved),
-      ...listUnmetProblems(datacenter, unmet),
+      ...listUnmetPortProblems(datacenter, unmet),
     ];
     if (![unregistered, unsaved, unmet, ports].some((reports) => reports.isIncomplete()))
       return known;

@@ -22,7 +22,7 @@ export const UNMET_REPORTS: ReportRules<UnmetPort> = {
   }),
 };
 
-export function listUnmetProblems(
+export function listUnmetPortProblems(
   datacenter: string,
   reports: Pick<NodeReports<UnmetPort>, 'all'>,
 ): readonly NamedProblem[] {

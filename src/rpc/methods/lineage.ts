@@ -24,7 +24,10 @@ const LineageAnswer = struct({
 });
 export type LineageAnswer = TypeOf<typeof LineageAnswer>;
 
-/** It needs no right: the receiver believes nothing of the caller, and answers only IDs and times. */
+/**
+ * It needs no ACL right: the receiver stores nothing that the caller says, and answers only with
+ * random IDs, indexes and times.
+ */
 export const LINEAGE_COMPARE: RpcMethod<LineageQuestion, LineageAnswer> = {
   name: 'Lineage.Compare',
   request: LineageQuestion,

@@ -7,7 +7,10 @@
 /** Each has a window of 256 KiB, so together they still move 40 MB a second at a round trip of 200 ms. */
 export const LONG_RESPONSES_MAX = 32;
 
-/** Stands for a response. It is called when its wait has ended, with a place or by `leave`. */
+/**
+ * Starts a waiting response, and identifies it. Called when a slot is free, or when `leave` cancels
+ * the wait.
+ */
 type Start = () => void;
 
 interface Responses {

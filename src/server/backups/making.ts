@@ -24,7 +24,7 @@ import {
   StoreLoss,
   type Upload,
 } from '../../federation/backups/store.ts';
-import { readOwnGap } from '../../federation/lineage/records.ts';
+import { readLostChanges } from '../../federation/lineage/records.ts';
 import { readStamp } from '../../federation/lineage/stamp.ts';
 import type { StoredBackup } from '../../model/federation/backup.ts';
 import { archiveOf } from '../../rpc/snapshots.ts';
@@ -62,7 +62,7 @@ export async function takeBackup(deps: StepDeps, local: BackupStore): Promise<Ta
   const servers = snapshot.configuration.servers.map(({ id }) => id);
   const life = await ensureLife(view, raftApply, world.random, servers);
   const ledger = ledgerAt(view, Math.floor(world.clock.now()), settings.intervalMs);
-  const keepsAll = readOwnGap(view, datacenter)?.isClaim === false;
+  const keepsAll = readLostChanges(view, datacenter)?.isClaim === false;
   const owner = {
     signer,
     life,

@@ -1,4 +1,10 @@
-/** Answers `Lineage.Compare`. A caller that has news is first asked for its own stamp. */
+/**
+ * Answers a neighbour's `Lineage.Compare` with our stamp, and with what we have seen of that
+ * neighbour. `compare.ts` is the caller's side.
+ *
+ * Nothing that the caller says about itself is stored. If it says that it has changed, this leader
+ * first makes a call of its own to that neighbour, and stores the stamp from that answer.
+ */
 
 import { SECOND_MS } from '../../base/time.ts';
 import { readNeighbour } from '../../federation/lineage/records.ts';
@@ -9,7 +15,7 @@ import { POINTS_MAX } from '../../wire/lineage-stamp.ts';
 import { compareWith, makeStampFor } from './compare.ts';
 import { isOnProbation, type RoundDeps } from './rounds.ts';
 
-/** A caller is asked back at most this often, so that a site cannot make its hub write faster. */
+/** A caller is called back at most this often, so that a site cannot make its hub write faster. */
 const ASK_BACK_MS = 3 * SECOND_MS;
 
 export function serveComparisons(deps: RoundDeps): ServedMethod {
@@ -24,7 +30,7 @@ export function serveComparisons(deps: RoundDeps): ServedMethod {
     const isRested = clock.monotonic() - (askedAtMs.get(name) ?? -Infinity) >= ASK_BACK_MS;
     if (HasNews && isRested && deps.isEnabled() && !isOnProbation(deps, place)) {
       askedAtMs.set(name, clock.monotonic());
-      // The caller sees in the answer that its news has not arrived, and calls again.
+      // If this fails, the caller sees its old stamp in our answer, and calls again.
       await compareWith(deps, name, signal).catch((error: unknown) =>
         log.debug('cannot ask a neighbour for its news', { datacenter: name, error }),
       );

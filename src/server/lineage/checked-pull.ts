@@ -1,6 +1,15 @@
 /**
- * Judges the stamp of each answer that a replica of shared keys gets. Without that, a source on an old
- * image would look like one that has deleted its later keys, of which the replica may have the last copy.
+ * Protects the replicas of shared keys from a source that has gone back in time. Such a source
+ * looks like one that has deleted its later keys, and the replica may hold the last copy of them.
+ * So each answer of the source is judged before its keys are written. `findGap` tries three ways,
+ * in this order:
+ *
+ * 1. If the source is our primary, and replication has already refused it, that verdict holds.
+ * 2. If the answer has no stamp, or we have never seen one, there is nothing to compare. A recorded
+ *    gap holds then, and otherwise the source is asked in the way of replication, which 0.2.0
+ *    knows.
+ * 3. Otherwise the stamp is compared with the known one. It may be outdated, so a doubt is settled
+ *    by a full comparison with the source's leader (`compare.ts`).
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -22,7 +31,11 @@ interface PullDeps extends CompareDeps {
   readonly rpc: RpcCaller;
 }
 
-/** Adds the verdict to each reply. The stamp of a last page is stored before its keys can be. */
+/**
+ * Wraps the call with which a replica fetches keys, and adds `gap` to a reply that must not be
+ * applied. Keys are written only with the last page of a transfer. Its stamp is stored first, so
+ * that the replica never holds keys that are newer than the stamp it remembers.
+ */
 export function checkPulls(deps: PullDeps, pull: PullFrom): PullFrom {
   return async (source, request, signal) => {
     const before = readNeighbour(deps.store.view(), source);
@@ -37,6 +50,7 @@ export function checkPulls(deps: PullDeps, pull: PullFrom): PullFrom {
   };
 }
 
+/** `undefined` if the answer may be applied. Rejects if that cannot be decided yet. */
 async function findGap(
   deps: PullDeps,
   { name, seen: seenBefore }: Neighbour,
@@ -57,6 +71,7 @@ async function findGap(
   throw new Error(`the history of ${name} cannot be judged yet`);
 }
 
+/** Stores the stamp as the known one, and tries again if the record has changed meanwhile. */
 async function storeStamp(deps: PullDeps, name: string, stamp: Stamp): Promise<void> {
   for (let isStored = false; !isStored; ) {
     const before = readNeighbour(deps.store.view(), name);
@@ -72,7 +87,10 @@ async function storeStamp(deps: PullDeps, name: string, stamp: Stamp): Promise<v
   }
 }
 
-/** A primary of release 0.2.0 stamps only what secondaries replicate, so that is all there is to compare. */
+/**
+ * Checks a primary of release 0.2.0, which sends no stamp with its keys. It does stamp the answers
+ * that secondaries replicate, so this asks for the CA's roots and judges that stamp.
+ */
 async function askAsReplication(
   { store, rpc }: PullDeps,
   source: string,

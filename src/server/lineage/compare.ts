@@ -1,14 +1,16 @@
 /**
- * The call with which a leader compares histories with one neighbour:
+ * The call with which a leader compares histories with one neighbour. One call checks both sides:
  *
  *     caller                              neighbour
  *     the epochs that it has seen   -->
  *                                   <--   its stamp, and what it has seen of the caller
  *
- * The caller judges both histories, and stores the results. The neighbour believes nothing of the call,
- * but asks back if the caller has news.
+ * The caller judges whether the neighbour has gone back (`judgeNeighbour`), and whether it has gone
+ * back itself (`judgeOwnHistory`). It stores both results in its record of that neighbour. The
+ * neighbour stores nothing from the call; `answering.ts` says how it learns the caller's stamp.
  *
- * So each verdict is about a stamp that was made after the point with which it is compared.
+ * A verdict is always about a stamp that was made after the point with which it is compared. An old
+ * answer that arrives late therefore never looks like a revert.
  */
 
 import { checkedJson } from '../../base/json/checked.ts';
@@ -44,8 +46,9 @@ export interface CompareDeps extends ChangesCharter {
 }
 
 /**
- * The stamp for one neighbour. If an operator has given up what that neighbour misses, the stamp lists
- * that point as its own, so that the consent holds whatever the clocks have said.
+ * Makes our stamp for one neighbour. If that neighbour misses changes that an operator has since
+ * given up, the stamp lists the missed point as part of our history. The neighbour then follows,
+ * even if a wrong clock makes the operator's consent look older than the revert.
  */
 export async function makeStampFor(deps: CompareDeps, name: string, epochs: readonly string[]) {
   const stamp = await deps.makeStamp(epochs);
@@ -55,7 +58,11 @@ export async function makeStampFor(deps: CompareDeps, name: string, epochs: read
   return { ...stamp, earlier: [givenUp, ...stamp.earlier] };
 }
 
-/** Resolves with whether nothing is left to do: both have the other's present stamp, and there is no gap. */
+/**
+ * Compares histories with one neighbour, and stores the results. `news` is our present stamp if the
+ * neighbour may lack it. Resolves with true if each side has the other's present stamp and neither
+ * has gone back, and with false if the comparison should be repeated soon.
+ */
 export async function compareWith(
   deps: CompareDeps,
   name: string,
@@ -90,7 +97,10 @@ export function parseStamp(json: string, sender: string): Stamp | undefined {
   return json === '' ? undefined : checkedJson(Stamp, json, `the stamp of ${sender}`);
 }
 
-/** Replaces one part of a neighbour's record, and resolves with false if it has changed since `before`. */
+/**
+ * Replaces one part of a neighbour's record, unless that part has changed since `before` was read.
+ * Resolves with whether the record has the value now.
+ */
 export async function storePart<Part extends 'seen' | 'missed'>(
   { changeCharter }: ChangesCharter,
   before: Neighbour,
@@ -101,18 +111,21 @@ export async function storePart<Part extends 'seen' | 'missed'>(
   return changeCharter('store-neighbour', { part, before, after: { ...before, [part]: value } });
 }
 
+/** What we must remember of the neighbour after this stamp: the stamp itself, or a gap. */
 function judgeNeighbour(deps: CompareDeps, { name, seen }: Neighbour, stamp: Stamp): SeenHistory {
   if (seen === undefined) return followStamp(seen, stamp);
   const verdict = judgeHistory(seen.stamp, stamp, 'current');
   if (verdict === 'undecided') return seen;
   if (verdict === 'continues') return followStamp(seen, stamp);
   const view = deps.store.view();
-  // A lost datacenter may be built again under its name. The key of a link proves that it is not new.
+  // A lost datacenter may be built again under its name, and is followed unless we replicate keys
+  // from it. A site or hub with the same key cannot be new, so there an unknown history is a gap.
   const mayBeNew = PLACE_KINDS[findNeighbourKind(view, name)].way === 'federation';
   if (verdict === 'another' && mayBeNew && !hasSource(view, name)) return followStamp(seen, stamp);
   return noteGap(seen, stamp, { verdict, noticedAtMs: Math.floor(deps.clock.now()) });
 }
 
+/** The point that the neighbour has seen of us and that we lack; `undefined` if we lack nothing. */
 async function judgeOwnHistory(
   deps: CompareDeps,
   { name, missed }: Neighbour,
@@ -120,7 +133,7 @@ async function judgeOwnHistory(
 ): Promise<Neighbour['missed']> {
   const { epoch, changeIndex, atMs } = seen.stamp;
   const point = { epoch, changeIndex, atMs };
-  // The record stays until the neighbour has moved on, since it also carries the operator's consent.
+  // The record stays until the neighbour has a newer stamp: `makeStampFor` needs it for a consent.
   if (sameValue(point, missed?.point)) return missed;
   const own = await makeStampFor(deps, name, listSeenEpochs(seen));
   if (own === undefined) return missed;

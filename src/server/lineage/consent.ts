@@ -1,15 +1,22 @@
 /**
- * `federation accept-revert`, on the leader of the place that has gone back. The consent is one write to
- * its lineage. Every later stamp carries it, so no neighbour needs a consent of its own.
+ * Carries out `federation accept-revert`, with which an operator gives up the changes that a
+ * datacenter or site has lost. It runs on the leader of the place that has gone back.
+ *
+ * The consent is one write to the lineage of that place. Every later stamp carries its time, so all
+ * neighbours follow, also those that are offline now.
  */
 
 import { textOf } from '../../base/errors/text.ts';
 import { describeUnchecked } from '../../base/look.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { remedyText } from '../../base/shell/remedy.ts';
-import { readOwnGap } from '../../federation/lineage/records.ts';
+import { readLostChanges } from '../../federation/lineage/records.ts';
 import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
-import { describeHostGap, describeOwnGap, isSuspicion } from '../../federation/lineage/warnings.ts';
+import {
+  describeHostGap,
+  describeLostChanges,
+  isSuspicion,
+} from '../../federation/lineage/warnings.ts';
 import { fieldOf } from '../../federation/problems/declaration.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import type { Warning, Warnings } from '../../federation/status/warnings.ts';
@@ -26,7 +33,10 @@ interface ConsentDeps extends RoundDeps {
   readonly warnings: Pick<Warnings, 'of'>;
 }
 
-/** The plan has no steps if no neighbour misses anything. */
+/**
+ * Returns what would be given up, and records the consent unless only the plan is asked for. If no
+ * neighbour misses anything, the plan has no steps and nothing is written.
+ */
 export async function acceptRevert(
   deps: ConsentDeps,
   { Plan }: ChangeRequest,
@@ -35,8 +45,9 @@ export async function acceptRevert(
   const { datacenter, store, role, log } = deps;
   const unchecked = [...(await askAllNeighbours(deps, signal)), ...listSuspicions(deps)];
   const names = { Primary: role.primaryDatacenter, RunsIn: datacenter };
-  const gap = readOwnGap(store.view(), datacenter);
-  const revert = describeRefusal(deps) ?? (gap && describeOwnGap(store.view(), datacenter, gap));
+  const gap = readLostChanges(store.view(), datacenter);
+  const revert =
+    describeRefusal(deps) ?? (gap && describeLostChanges(store.view(), datacenter, gap));
   if (revert === undefined) return ChangePlan.of({ ...names, Warnings: unchecked });
   const { cause } = revert;
   const Warnings = [cause, ...listUndoneRemovals(deps), ...unchecked];
@@ -54,7 +65,10 @@ export function describeRefusal({ host, datacenter }: RoundDeps): Warning | unde
   return gap && describeHostGap({ datacenter, place: datacenter, witness: 'its hub' }, gap);
 }
 
-/** No consent ends these, so each comes with its own remedy. */
+/**
+ * The warnings that only suspect a revert. A consent does not end them, so the plan repeats each
+ * with its own remedy.
+ */
 function listSuspicions({ warnings, datacenter }: ConsentDeps): readonly string[] {
   return warnings
     .of('leader')
@@ -62,7 +76,10 @@ function listSuspicions({ warnings, datacenter }: ConsentDeps): readonly string[
     .map(({ cause, remedy }) => `${cause} ${remedyText(remedy)}`);
 }
 
-/** A neighbour may report a gap before this place has asked it. Resolves with what could not be checked. */
+/**
+ * Compares with every neighbour now, so that the plan also has losses that no round has found yet.
+ * Resolves with a sentence for each neighbour that could not be asked.
+ */
 async function askAllNeighbours(deps: RoundDeps, signal: AbortSignal): Promise<readonly string[]> {
   if (!deps.isEnabled()) {
     const reason = `${deps.datacenter} has not joined its primary, or has servers of Consul or of an earlier release`;
@@ -83,6 +100,7 @@ async function askAllNeighbours(deps: RoundDeps, signal: AbortSignal): Promise<r
   return (await Promise.all(sentences)).filter(Boolean);
 }
 
+/** What the neighbours delete once they follow the present history. */
 function listLosses({ datacenter, store, role, listPlaces }: RoundDeps): readonly string[] {
   const ofShares = sharesIn(store.view()).map(({ prefix, to }) => {
     const save = inSentence(mobius('kv export', {}, prefix));
@@ -101,6 +119,7 @@ function listLosses({ datacenter, store, role, listPlaces }: RoundDeps): readonl
   ];
 }
 
+/** What the operator may have to remove again: the revert has undone the removals of the lost time. */
 function listUndoneRemovals({ store, listConnected }: RoundDeps): readonly string[] {
   const noted = checkedRecordIn(store.view(), ROWS.connectedSinceGap);
   const now = listConnected();

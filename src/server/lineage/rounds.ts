@@ -1,12 +1,20 @@
 /**
- * One round of the leader's duty `lineage-watch`: it compares histories with the neighbours that have
- * just connected or lack its news, forgets former neighbours, and notes who connects during a gap.
+ * Decides when the leader compares histories with each neighbour. The duty `lineage-watch` runs one
+ * round every two seconds. A round calls the neighbours that have just connected, that lack our
+ * latest changes, or that were last asked five minutes ago.
+ *
+ * It also notices a host that was resumed with its memory, deletes the records of former
+ * neighbours, and notes who connects while changes are lost, for the plan of `accept-revert`.
  */
 
 import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
-import { isFormerNeighbour, readNeighbour, readOwnGap } from '../../federation/lineage/records.ts';
+import {
+  isFormerNeighbour,
+  readLostChanges,
+  readNeighbour,
+} from '../../federation/lineage/records.ts';
 import { hasNews } from '../../federation/lineage/seen.ts';
 import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
 import { listGapWarnings } from '../../federation/lineage/warnings.ts';
@@ -23,17 +31,23 @@ import type { Log } from '../../world/log/log.ts';
 import { hasSource, sharesFor } from '../shares/records.ts';
 import { type CompareDeps, compareWith } from './compare.ts';
 
-/** A neighbour is told of changes at most this often, since it writes each stamp to its log. */
+/**
+ * A neighbour is called about our changes at most this often, since it writes each stamp to its
+ * log.
+ */
 const NEWS_MS = 15 * SECOND_MS;
 /** The pause after a failure, and while a gap waits for an operator. */
 const AGAIN_MS = 4 * SECOND_MS;
 /** The pause without news, and for a neighbour whose release lacks the method. */
 const IDLE_MS = 5 * MINUTE_MS;
-/** A gateway may take 15 s to choose between a spoke and its copy. The loser must not become the known one. */
+/**
+ * A spoke is first asked this long after it has connected. A gateway may take 15 s to choose
+ * between a spoke and its clone, and the history of the refused one must not become the known one.
+ */
 const SPOKE_PROBATION_MS = 20 * SECOND_MS;
-/** If the time of day has advanced this far between two rounds, the host has stood still. */
+/** If the time of day jumps this far between two rounds, the host was probably paused and resumed. */
 const STANDSTILL_MS = MINUTE_MS;
-/** Further places, and further nodes, are not noted as connected. */
+/** The most places, and the most nodes, that are noted as connected while changes are lost. */
 const CONNECTED_MAX = 2_000;
 
 export interface RoundDeps extends CompareDeps {
@@ -42,7 +56,7 @@ export interface RoundDeps extends CompareDeps {
   readonly role: { readonly primaryDatacenter: string };
   /** Absent unless `mobius start` runs this server. */
   readonly host?: Pick<OwnHost, 'readGap' | 'takeOver'> | undefined;
-  /** Whether this place can keep a lineage. */
+  /** False while a server lacks the feature, or a secondary has not joined its primary yet. */
   readonly isEnabled: () => boolean;
   /** The local stamp, without a round of Raft; `undefined` until this leader's epoch is recorded. */
   readonly peekStamp: () => Stamp | undefined;
@@ -66,7 +80,7 @@ interface Visit {
 
 export interface Rounds {
   readonly visits: ReadonlyMap<string, Visit>;
-  /** The places whose gaps are in the log. */
+  /** The places whose gaps have been written to the server's log already. */
   readonly logged: readonly string[];
   /** When the latest round began, in Unix time. */
   readonly beganAtMs?: number;
@@ -84,11 +98,13 @@ export async function runRound(
   const beganAtMs = clock.now();
   const hasStoodStill = beganAtMs - (last.beganAtMs ?? beganAtMs) > STANDSTILL_MS;
   if (hasStoodStill && deps.peekStamp() !== undefined) {
-    // An image with memory resumes without an election. In its old epoch, new writes would hide lost ones.
+    // A host that is resumed from an image of its memory has no election, and so no new epoch. Its
+    // new writes would reuse the indexes of the lost ones, and hide the revert from its neighbours.
     await deps.changeCharter('renew-epoch', {});
     return { ...last, beganAtMs };
   }
-  // A restore needs the lineage to tell old permits and secrets from new ones, also without neighbours.
+  // Under `start`, a lineage is kept also without neighbours. A later restore needs it to tell old
+  // permits and secrets from new ones.
   if (deps.host !== undefined && deps.peekStamp() === undefined) await deps.makeStamp([]);
   await followChoice(deps);
   for (const stored of checkedRecordsIn(store.view(), ROWS.neighbours)) {
@@ -101,7 +117,10 @@ export async function runRound(
   return { visits, beganAtMs, logged: logGaps(deps, last.logged) };
 }
 
-/** A restore also ends the refusal of a spoke's host, so that it needs no second consent. */
+/**
+ * A spoke whose hub refuses its tunnel has stored that on its host. After a restore this takes that
+ * refusal back, so that the operator need not run `accept-revert` as well.
+ */
 async function followChoice({ host, store, datacenter }: RoundDeps): Promise<void> {
   const gap = host?.readGap();
   if (gap === undefined) return;
@@ -109,7 +128,11 @@ async function followChoice({ host, store, datacenter }: RoundDeps): Promise<voi
   if (chosenAtMs > gap.chosenAtMs) await host?.takeOver(chosenAtMs);
 }
 
-/** Two secondaries that hold nothing of each other do not compare. */
+/**
+ * Whether we compare histories with this place. That is so between a site and its hub, the primary
+ * and a secondary, a spoke and a hub, and the two ends of a share. Other secondaries hold none of
+ * each other's data, and do not compare.
+ */
 export function isNeighbour(
   { store, datacenter, role }: RoundDeps,
   { name, kind }: Place,
@@ -126,7 +149,10 @@ export function isNeighbour(
   );
 }
 
-/** A clock that has gone back since the link opened must not prolong the wait. */
+/**
+ * Whether a spoke has connected too recently to be asked. The difference is taken without its sign,
+ * so that a clock that was set back does not prolong the wait.
+ */
 export function isOnProbation({ clock, findLink }: RoundDeps, place: Place): boolean {
   if (!PLACE_KINDS[place.kind].hasTunnel) return false;
   const sinceMs = findLink(place);
@@ -172,10 +198,11 @@ async function visit(deps: RoundDeps, name: string, news: Stamp | undefined, sig
   }
 }
 
+/** While changes are lost, stores who connects: the operator may have removed one of them before. */
 async function noteConnected(deps: RoundDeps): Promise<void> {
   const view = deps.store.view();
   const before = checkedRecordIn(view, ROWS.connectedSinceGap);
-  const now = readOwnGap(view, deps.datacenter) && deps.listConnected();
+  const now = readLostChanges(view, deps.datacenter) && deps.listConnected();
   const merge = (part: 'places' | 'nodes'): readonly string[] =>
     [...new Set([...(before?.[part] ?? []), ...(now?.[part] ?? [])])].slice(0, CONNECTED_MAX);
   const after = now === undefined ? null : { places: merge('places'), nodes: merge('nodes') };

@@ -5,7 +5,7 @@
 
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
-import { readOwnGap } from '../../federation/lineage/records.ts';
+import { readLostChanges } from '../../federation/lineage/records.ts';
 import { invitedDatacenters } from '../../federation/members/holders.ts';
 import {
   expulsionsIn,
@@ -76,7 +76,7 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
 
 /** After a revert the replicas may be ahead of both the store and the snapshot, so no count shows their loss. */
 function describeReplicas({ datacenter, present, caughtUp = present }: Comparison): string {
-  if (caughtUp === present && readOwnGap(present, datacenter) === undefined) {
+  if (caughtUp === present && readLostChanges(present, datacenter) === undefined) {
     return 'The replicas of these shared keys go back too';
   }
   const save = inSentence(mobius('kv export', {}, blank('PREFIX')));

@@ -1,13 +1,14 @@
 /**
- * Keeps the lineage of a datacenter or a site: the record of its epochs, one for each leader's term, and
- * of its identity as a primary. Neighbours compare it with what they have seen, and so notice a place
- * that has lost its disk or was rolled back. In a datacenter that was set up by hand, the record is
- * written only once a neighbour has asked.
+ * Writes the lineage of this datacenter or site: the stored list of its epochs, one for each
+ * leader's term, and its identity as a primary. Neighbours compare stamps of it with what they have
+ * seen, and so notice that it has lost its disk or gone back to an old image.
+ * `src/federation/lineage/README.md` has the whole picture. A datacenter that was set up by hand
+ * has no lineage until a neighbour asks for a stamp.
  *
- * Every server makes stamps from its own copy of the record, and a follower does not know what its leader
- * is in the middle of. So a change of the epoch within one term takes two writes: the first marks the record
- * as `hasEnded`, which stops all stamps, and the second begins the next epoch. A restored state has that
- * mark from its first moment. A leader that finds the mark makes the second write.
+ * Every server makes stamps from its own copy of the lineage, and a follower does not know what its
+ * leader is in the middle of. So a change of the epoch within one term takes two writes. The first
+ * sets `hasEnded`, which stops all stamps, and the second begins the next epoch. A restored state
+ * has `hasEnded` from its first moment. A leader that finds it set makes the second write.
  *
  * Only the actor `charter-record` calls the methods that write, or a restore that has suspended it.
  */
@@ -78,7 +79,10 @@ export class LineageKeeper {
     this.#deps = deps;
   }
 
-  /** Must be called by a new leader when its store is current, before it answers as the leader. */
+  /**
+   * Begins the epoch of a new leader. Must be called when its store is current, and before it
+   * answers as the leader.
+   */
   async leads(): Promise<void> {
     const view = this.#deps.store.view();
     if (this.#isPrimary && wasSecondary(view)) await this.#takeOver();
@@ -126,7 +130,7 @@ export class LineageKeeper {
     return this.#beginEpoch();
   }
 
-  /** Begins another epoch within a leader's term. */
+  /** Begins another epoch within a leader's term, after its host was paused and resumed. */
   async renew(): Promise<void> {
     if ((await this.#endEpoch()) !== null) await this.#beginEpoch();
   }
@@ -218,7 +222,10 @@ export class LineageKeeper {
     return lineageIn(store.view());
   }
 
-  /** The history so far, and a time after every earlier choice of it, whatever the clock says. */
+  /**
+   * What the next epoch inherits when an operator chooses this history. The time of the choice is
+   * later than that of every earlier one, even if the clock has gone back.
+   */
   #choice(before: Lineage | null, regained: Epochs): Inheritance {
     const { store, clock, datacenter } = this.#deps;
     return {

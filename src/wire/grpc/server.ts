@@ -261,7 +261,10 @@ class OpenCall implements GrpcStream {
     this.#exchange.resume();
   }
 
-  /** A peer that reads nothing would keep a begun response open, which no longer counts. */
+  /**
+   * Ends the call to free its memory. A begun response is cancelled after a delay, because a client
+   * that stops reading would hold memory that the limit no longer counts.
+   */
   #evict(): void {
     this.end('ResourceExhausted', NO_ROOM);
     if (this.#begun) this.#shared.clock.setTimeout(() => this.#exchange.cancel(), EVICTED_CALL_MS);

@@ -1,7 +1,7 @@
 /** Goal: whatever a neighbour answers changes only the record about that neighbour. */
 
 import { expect, test } from 'vitest';
-import { readNeighbour, readOwnGap } from '../../../src/federation/lineage/records.ts';
+import { readLostChanges, readNeighbour } from '../../../src/federation/lineage/records.ts';
 import { followStamp } from '../../../src/federation/lineage/seen.ts';
 import {
   type CompareDeps,
@@ -58,7 +58,7 @@ test("a site's invented history of its hub is a claim, and a consent to it reach
     followStamp(undefined, { ...STAMP, epoch: 'lie', chosenAtMs: 9e13 }),
   );
   expect(changes).toEqual(['store-neighbour shop']);
-  expect(readOwnGap(state.view, 'hub')).toMatchObject({ isClaim: true, witnesses: ['shop'] });
+  expect(readLostChanges(state.view, 'hub')).toMatchObject({ isClaim: true, witnesses: ['shop'] });
   expect(await makeStampFor(deps, 'shop', [])).toEqual(own);
   own.chosenAtMs = 2;
   expect((await makeStampFor(deps, 'shop', []))?.earlier).toEqual([['lie', 5]]);

@@ -17,7 +17,10 @@ export interface Granted {
   readonly Allow: readonly string[] | null;
 }
 
-/** Rejects with `error`, to which it adds what stays. `revoke` resolves with whether the permit is gone. */
+/**
+ * Revokes the permit that a failed request has just created. Rethrows `error` with the commands
+ * that remove what is left. `revoke` resolves with whether the permit is gone.
+ */
 export async function takeBackPermit(
   error: unknown,
   { Service, node, access, Allow }: Granted,

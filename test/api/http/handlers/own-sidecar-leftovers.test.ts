@@ -21,7 +21,7 @@ test.each([
   });
 });
 
-test('a refusal that leaves nothing is unchanged', async () => {
+test('rethrows the original error if no permit or intention is left', async () => {
   const granted = { ...NOTHING, access: HostToken.of({ AccessorID: 'a', IsNew: true }) };
   await expect(takeBackPermit(FULL, NOTHING, mustNotRevoke)).rejects.toBe(FULL);
   await expect(takeBackPermit(FULL, granted, async () => true)).rejects.toBe(FULL);
