@@ -1,5 +1,6 @@
 /** The views of a server that its status, checks and metrics are read from. */
 
+import { ERA_TERMS } from '../../machines/raft/eras.ts';
 import { isDiagnosisToken } from '../../src/acl/diagnosis.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
@@ -18,6 +19,7 @@ import { serverOfMember, type TaggedServer } from '../../src/model/cluster/consu
 import { type MembersView, serverMembers } from '../../src/model/cluster/member.ts';
 import { RpcError } from '../../src/rpc/method.ts';
 import { sharedKeyCopies } from '../../src/server/shares/view.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
 import { nodeById } from '../../src/state/store/index.ts';
 import { isVoter, type RaftServer, votersOf } from '../../src/wire/raft/servers.ts';
 import { trialAccess } from '../server/link-trials.ts';
@@ -61,6 +63,11 @@ function recallName(lan: MembersView | undefined, address: string): string | und
     splitHostPort(at).host === host && !lan?.members.has(name) ? name : [],
   );
   return names.length === 1 ? names[0] : undefined;
+}
+
+/** A lost server that runs again is added without a vote, and never gets one. That is no place in the group. */
+function listPlacedServers({ term, configuration }: RaftView): readonly RaftServer[] {
+  return term < ERA_TERMS ? configuration.servers : votersOf(configuration);
 }
 
 export function listVoters(base: Foundation, raft: RaftParts): readonly ProbedServer[] {
@@ -143,9 +150,9 @@ export function statusSources(
         {
           reader: store.view(),
           lan: views.lan,
-          group: consensus
-            .view()
-            .configuration.servers.map((one) => findServerName(base, { store, consensus }, one)),
+          group: listPlacedServers(consensus.view()).map((one) =>
+            findServerName(base, { store, consensus }, one),
+          ),
           keepsFailedServers: managed !== undefined && router.view().leading,
           startedMs: world.clock.now() - (world.clock.monotonic() - startedMs),
         },

@@ -96,6 +96,13 @@ test.each(CASES)(
     if (standing === 'members') {
       await left.until(scene.token, '/v1/overview', (text) => text.includes('server.superseded'));
       expect(await listCriticalKinds(scene, left)).toContain('server.superseded');
+      // Once they are stopped, nobody is told to start them.
+      for (const server of lost) server.crash();
+      await left.until(
+        scene.token,
+        '/v1/overview',
+        (text) => text.includes('server.left-out') && !text.includes('start it'),
+      );
     }
 
     // They stay stopped without the recovered server, also after a restart.
