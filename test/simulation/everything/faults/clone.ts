@@ -4,7 +4,7 @@ import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { problemsAt, textOfProblems } from '../checks/status.ts';
 import { Node } from '../node.ts';
 import { serve } from '../operations/expose.ts';
-import { nodeAt } from '../operator.ts';
+import { ask, nodeAt } from '../operator.ts';
 import { type Scene, serversOf, Violation } from '../scene.ts';
 import { cutBothWays } from './cut.ts';
 import { onHost } from './victim.ts';
@@ -60,11 +60,22 @@ async function startLater(scene: Scene, original: Node, copy: Node): Promise<voi
   await runBoth(scene, original, copy);
   if (wasCalm && fromMs - missedAtMs >= STAMPED_MS) return;
   if (await runsUndisturbed(scene, original, doesPrimaryRun, HEAD_START_MS)) {
-    await demandTwoHosts(scene, original);
+    const [now, then] = await Promise.all([original, copy].map(readAuthority));
+    await (now === then ? demandTwoHosts(scene, original) : demandShutOut(scene, copy));
   }
   if (await keepOriginal(scene, original, copy)) {
     scene.losses.push({ datacenter: original.datacenter, fromMs, untilMs: scene.stage.nowMs() });
   }
+}
+
+async function readAuthority({ host, dataDir }: Node): Promise<string | undefined> {
+  return (await host.files.read(`${dataDir}/federation/ca.pem`))?.toString();
+}
+
+/** A copy that has missed a rotation cannot prove the name of its spoke any more, so no hub can report it. */
+async function demandShutOut({ primary }: Scene, copy: Node): Promise<void> {
+  const { status } = await ask(copy, 'GET', `/v1/catalog/nodes?dc=${primary.name}`);
+  if (status === 200) throw new Violation(`${copy.host.name} reads from ${primary.name}.`);
 }
 
 export async function demandTwoHosts(scene: Scene, { datacenter }: Node): Promise<void> {
