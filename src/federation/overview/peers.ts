@@ -134,7 +134,13 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
   }
   const { Backup = null, Releases = [] } = (isSite && told?.Details?.Summary) || {};
   const columns = { Services, Backup, Releases };
-  const State = sources.decided.hasSuspension(Name) ? 'suspended' : 'online';
+  const services = sources.decided.listReopened(Name);
+  if (services.length > 0) {
+    const fields = { peer: Name, services: firstFew(services), total: services.length };
+    problems.push(problem(found('site.let-in', fields)));
+  }
+  const isSuspended = sources.decided.hasSuspension(Name) && services.length === 0;
+  const State = isSuspended ? 'suspended' : 'online';
   return { row: Site.of({ ...common, State, Report: 'current', ...columns }), problems };
 }
 

@@ -10,6 +10,8 @@ import {
 import type { Finding } from '../../model/federation/federation-status.ts';
 import { GROUPS_PREFIX, parsePortList } from '../../model/fleet/keys.ts';
 import { listSuspended } from '../../model/fleet/suspensions.ts';
+import { consumersOf } from '../../state/store/read/exports.ts';
+import { matchingIntentions } from '../../state/store/read/intentions.ts';
 import { kvList } from '../../state/store/read/kv.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { compoundKey } from '../../state/store/table.ts';
@@ -24,6 +26,9 @@ import { hubIn, siteNamed } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import { faultStatus } from './findings.ts';
 
+/** How the inventory of a fleet names the intentions of a service that its file owns. */
+const RULES_OF = 'intentions ';
+
 export interface DecisionSources {
   readonly datacenter: string;
   readonly store: StoreSource;
@@ -35,6 +40,8 @@ export interface DecisionSources {
 export interface ReadDecisions extends Decisions {
   /** Whether a suspension is in force between this datacenter and `peer`, which is its site or its hub. */
   hasSuspension(peer: string): boolean;
+  /** The services of the file that a suspended site can call all the same, after a change by hand. */
+  listReopened(site: string): readonly string[];
   /** The ports of `reach` that are for this call. */
   listPorts(call: PortCall): readonly ReachPort[];
 }
@@ -76,6 +83,10 @@ export function readDecisions(
         ? file().suspended.has(from)
         : listRefused(place).some((one) => one.Source === source && one.Service === service),
     hasSuspension: (peer) => file().suspended.has(peer) || listRefused(peer).length > 0,
+    listReopened: (site) =>
+      (file().suspended.has(site) ? [...file().objects] : [])
+        .flatMap((key) => (key.startsWith(RULES_OF) ? key.slice(RULES_OF.length) : []))
+        .filter((service) => isOpenTo(reader, service, site)),
     hasRemoved: (place) =>
       siteNamed(reader, place)?.removed === true ||
       charterIn(reader).Removed.includes(place) ||
@@ -83,7 +94,7 @@ export function readDecisions(
     leavesOut: (node) => isLeftOut?.(node) === true,
     hasRulesInFile: (service, place = '') =>
       ['', datacenter].includes(place)
-        ? file().objects.has(`intentions ${service.toLowerCase()}`)
+        ? file().objects.has(`${RULES_OF}${service.toLowerCase()}`)
         : place === hub() && isInFleet(),
     hasSiteInFile: (site) => file().sites.has(site),
     findPortOwner(call) {
@@ -105,6 +116,12 @@ export function heedFinding<Part extends Finding>(part: Part, decided: Decisions
     ...heeded,
   });
   return { ...part, Fault: { ...Fault, ID, Cause, Remedy, RemedyParts, Fields } };
+}
+
+function isOpenTo(reader: StoreReader, service: string, site: string): boolean {
+  if (!consumersOf(reader, service).has(site)) return false;
+  const { result } = matchingIntentions(reader, 'destination', service);
+  return result.some(({ SourcePeer, Action }) => SourcePeer === site && Action !== 'deny');
 }
 
 function once<Value>(read: () => Value): () => Value {

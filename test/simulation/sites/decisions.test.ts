@@ -59,6 +59,18 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
     { Problem: { Kind: 'calls.suspended' } },
   ]);
 
+  // A shop of 1.0.0 still advises its operator to allow the call by hand.
+  const Consumers = SHOPS.map((Peer) => ({ Peer }));
+  const exported = { Kind: 'exported-services', Name: 'default' };
+  await scene.own(hub, 'PUT', '/v1/config', { ...exported, Services: [{ Name: 'db', Consumers }] });
+  await fleet.succeed('intention create -replace till@shop-1 db');
+  expect(await read(hub)).toMatchObject({
+    Problems: [{ Kind: 'site.let-in' }],
+    Summary: expect.not.stringContaining('Suspended'),
+  });
+  await fleet.apply(shopsFile(SHOPS, 'suspended = ["shop-1"]'), '-yes -overwrite');
+  expect((await read(hub)).Problems).toEqual([]);
+
   await fleet.apply(shopsFile(SHOPS, 'suspended = ["shop-*"]'));
   await wait(MINUTE_MS);
   expect((await read(hub)).Problems).toEqual([]);

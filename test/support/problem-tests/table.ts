@@ -69,7 +69,7 @@ export const PRODUCED_IN: KindsBy = {
     primary.rolled-back`,
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/diagnosis/hosts-off.test.ts': 'server.left-out',
-  'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable',
+  'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable site.let-in',
   'simulation/diagnosis/running-hosts.test.ts': 'node.expelled node.isolated',
   'simulation/diagnosis/status-table.test.ts': `
     agent.cut-off datacenter.cut-off disk.low disk.unwritable leader.none node.degraded node.failing
@@ -112,7 +112,7 @@ export const CURED_IN: KindsBy = {
 /** By reason: the kinds whose remedy has a command that changes something, and that `cure` does not run. */
 export const NOT_CURED: KindsBy = {
   "The remedy edits the fleet's file and applies it, as `simulation/sites/decisions.test.ts` does to end a suspension.":
-    'calls.suspended peering.export-failed site.ports',
+    'calls.suspended peering.export-failed site.let-in site.ports',
   'The remedy is `services deregister`, as that of `gateway.down`, for a registration that the operator does not know.':
     'gateway.address-refused gateway.stray',
   '`interop/federation/fault-table.test.ts` runs the printed command with real processes, and waits until the federation is healthy.': `
@@ -130,8 +130,8 @@ export const NOT_CURED: KindsBy = {
   'The remedy edits files or stops a host by hand. Its command only applies that, or names another course.': `
     agreement.primary agreement.two-primaries backup.unmirrored copy.failing datacenter.name-taken
     peering.address-closed site.copy`,
-  '`simulation/everything/operations/lose-majority.ts` stops the server by hand, and then expels it.':
-    'server.superseded',
+  'The remedy is to stop the server by hand. `simulation/consensus/lost-majority.test.ts` saves its snapshot.':
+    'node.expelled server.superseded',
   'The remedy is carried out in Vault, which no simulation has. Its command only sets up a lost engine again.':
     'certificate.vault',
   'The remedy makes a certificate with `tls cert create` and reloads it, as that of `tls.expired` does.': `
