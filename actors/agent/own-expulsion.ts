@@ -11,7 +11,8 @@ import { MEMBERSHIP_VERDICT } from '../../src/rpc/methods/membership.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 
-const REMEDY = 'Stop this node, and erase its data directory. An empty one can be invited again.';
+const REMEDY =
+  'Stop this node, and erase its data directory. An empty one can be invited again. "mobius status" says what to save first.';
 
 export function ownExpulsionSpec(
   { clusterWorld, tls, plan, log, own }: Foundation,

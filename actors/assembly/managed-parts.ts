@@ -13,6 +13,7 @@ import { ownExpulsionSpec } from '../agent/own-expulsion.ts';
 import { secretsKeeperSpec } from '../agent/secrets-keeper.ts';
 import { tlsMaterialSpec } from '../agent/tls-material.ts';
 import type { Bus } from '../bus.ts';
+import { recoveryWatchSpec } from '../raft/recovery-watch.ts';
 import type { RpcParts } from './caller-parts.ts';
 import { type AgentBase, type Foundation, STORE_LIMIT } from './foundation.ts';
 import type { AgentViews } from './views.ts';
@@ -60,6 +61,7 @@ export function managedParts(
     certificateRenewalSpec(base, managed),
     membershipSpec(base, managed, rpc, store),
     ownExpulsionSpec(base, managed),
+    ...(store === undefined ? [] : [recoveryWatchSpec(base)]),
     expelledPrunerSpec(base, managed, rpc.router.forwarder),
     secretsKeeperSpec(base, managed, rpc.router.forwarder),
   ];

@@ -25,7 +25,6 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { followStore } from '../federation/store-watch.ts';
 import { expulsionDuty } from '../leader/expulsion.ts';
 import { expulsionsExchangeDuty, memberUpkeepDuty } from '../leader/member-upkeep.ts';
-import { recoveryWatchDuty } from '../leader/recovery-watch.ts';
 import { type CallerOf, changeRequester, recordOwnerSpec } from '../server/record-owner.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
@@ -112,10 +111,7 @@ export function membersParts(
   };
   return {
     owner: recordOwnerSpec('member-record', memberChanges(owning)),
-    duties:
-      managed === undefined
-        ? []
-        : [expulsion, memberUpkeepDuty(upkeep), exchange, recoveryWatchDuty(base, consensus)],
+    duties: managed === undefined ? [] : [expulsion, memberUpkeepDuty(upkeep), exchange],
   };
 }
 

@@ -145,6 +145,10 @@ export function statusSources(
     tls: () => tls.configured(),
     servers: (name) => serversIn(views[name]).filter(({ status }) => status !== 'left'),
     voters: () => listVoters(base, { store, consensus }),
+    isSuperseded: (name) =>
+      Object.values(views.autopilot?.Servers ?? {}).some(
+        ({ Server, Health }) => Server.Name === name && Health.Obstacle === 'superseded',
+      ),
     isLeftOut: (name) =>
       isLeftOut(
         {

@@ -68,6 +68,12 @@ export function judgeServer(
   server: ServerStatus,
   error: string | undefined,
 ): readonly Finding[] {
+  // One that is superseded right after its start knows no token, so it cannot report that itself.
+  if (error !== undefined && sources.isSuperseded?.(server.Node)) {
+    const { datacenter, renews: isManaged } = sources;
+    const fields = { datacenter, node: server.Node, isManaged };
+    return [finding('critical', fault('server.superseded', fields))];
+  }
   const found = findServerFault(sources, server, error);
   return found === undefined
     ? []

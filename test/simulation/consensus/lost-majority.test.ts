@@ -16,6 +16,7 @@ useRepeatableSignatures();
 useSynchronousZlib();
 
 const LONG = { timeout: 600_000 };
+const SUPERSEDED = expect.stringContaining('takes no more writes');
 const NOTICE_MS = 15 * SECOND_MS;
 
 async function recover(scene: MemberScene, servers: readonly InvitedHost[]): Promise<void> {
@@ -51,8 +52,7 @@ async function listCriticalKinds(scene: MemberScene, at: InvitedHost): Promise<s
   return Problems.filter(({ Health }) => Health === 'critical').map(({ Kind }) => Kind);
 }
 
-/** `lost` were `off` during the recovery, or only `cut off` from the recovered server. */
-async function splitGroup(seed: number, lostWere: 'off' | 'cut off') {
+async function startGroup(seed: number) {
   const scene = new MemberScene(seed);
   const left = await scene.found('east-1', 'east');
   const lost = [
@@ -62,6 +62,12 @@ async function splitGroup(seed: number, lostWere: 'off' | 'cut off') {
   await scene.untilVoters(left, ['east-1', 'east-2', 'east-3']);
   await scene.untilRecorded(left, ['east-1', 'east-2', 'east-3']);
   await write(scene, left, 'common');
+  return { scene, left, lost };
+}
+
+/** `lost` were `off` during the recovery, or only `cut off` from the recovered server. */
+async function splitGroup(seed: number, lostWere: 'off' | 'cut off') {
+  const { scene, left, lost } = await startGroup(seed);
   for (const { name } of lost) scene.simulation.network.partition(left.name, name);
   if (lostWere === 'off') for (const server of lost) server.crash();
   await recover(scene, [left]);
@@ -88,6 +94,7 @@ test.each(CASES)(
     await scene.simulation.run(NOTICE_MS);
 
     for (const server of lost) expect(await tryWrite(scene, server, 'refused')).toBe(false);
+    expect((await second.ask(scene.token, 'GET', '/v1/kv/lost?stale')).status).toBe(500);
     await write(scene, left, 'later');
     expect(await listKeys(scene, left)).toEqual(['common', 'later', 'recovered']);
     expect(await listCriticalKinds(scene, second)).toContain(
@@ -126,4 +133,33 @@ test('superseded servers go on with their data after a recovery of their own', L
   await recover(scene, lost);
   await write(scene, second, 'again');
   expect(await listKeys(scene, second)).toEqual(['again', 'common', 'lost']);
+
+  // The server of the first recovery is now the lost one.
+  await scene.switchOn(left, 60);
+  expect(await tryWrite(scene, left, 'refused')).toBe(false);
+  expect(await listKeys(scene, second)).toEqual(['again', 'common', 'lost']);
+  expect(left.log.lines.map(({ text }) => text)).toContainEqual(SUPERSEDED);
+  await second.until(scene.token, '/v1/overview', (text) => text.includes('server.superseded'));
 });
+
+test.each(['members', 'expelled'])(
+  'lost servers that are %s, and reach the recovered one at once, never take a write',
+  LONG,
+  async (standing) => {
+    const { scene, left, lost } = await startGroup(3);
+    for (const server of lost) server.crash();
+    await recover(scene, [left]);
+    await write(scene, left, 'recovered');
+    if (standing === 'expelled') for (const { name } of lost) await scene.expel(left, name);
+    for (const server of lost) await scene.switchOn(server, 0);
+    await scene.simulation.run(2 * NOTICE_MS);
+    for (const { log } of lost) {
+      const texts = log.lines.map(({ text }) => text);
+      expect(texts).toContainEqual(SUPERSEDED);
+      expect(texts).not.toContain('leading');
+    }
+    if (standing === 'expelled') return;
+    await left.until(scene.token, '/v1/overview', (text) => text.includes('server.superseded'));
+    expect(await listCriticalKinds(scene, left)).toContain('server.superseded');
+  },
+);

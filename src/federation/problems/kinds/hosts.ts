@@ -19,7 +19,7 @@ export const HOST_PROBLEMS = {
     cause: ({ datacenter, node }) =>
       `A server of ${datacenter} says that this node, ${node}, was expelled.`,
     remedy: ({ datacenter }) =>
-      advice`Run ${mobius('federation members')} on another host of ${datacenter}. If that confirms it, stop this node, and erase its data directory. An empty one can be invited again.`,
+      advice`Run ${mobius('federation members')} on another host of ${datacenter}. If that confirms it, stop this node, and erase its data directory. An empty one can be invited again. A server that the others were recovered without may have taken writes since: save them first, with ${mobius('snapshot save', { stale: true }, blank('FILE'))}.`,
   }),
   'address.lost': problem({
     means:

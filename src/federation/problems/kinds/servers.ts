@@ -309,7 +309,7 @@ export const SERVER_PROBLEMS = {
     fields: { ...SERVER, isManaged: 'flag' },
     heeds: 'nothing',
     cause: ({ datacenter, node }) =>
-      `The server ${node} of ${datacenter} takes no writes, because other servers were recovered without it, with peers.json. It may have writes that they lack.`,
+      `The server ${node} of ${datacenter} takes no writes, because other servers were recovered without it, with peers.json. If it has had a leader since, it may have writes that they lack.`,
     remedy({ datacenter, node, isManaged }) {
       const save = mobius('snapshot save', { stale: true }, `${node}.snap`);
       const then = isManaged

@@ -1,7 +1,7 @@
 /**
- * Finds out whether this leader's group was superseded by a recovery with `peers.json`
+ * Finds out whether this server's group was superseded by a recovery with `peers.json`
  * (`machines/raft/eras.ts`). Raft's own messages usually reveal that. But the recovered group closes all
- * connections of servers that it has expelled, so the leader also asks each missing server for its term,
+ * connections of servers that it has expelled, so a server also asks each missing server for its term,
  * on the kind of connection that needs no membership. TLS proves that the answer is from a server of this
  * datacenter which this group has not expelled, and such a server could send the same term through raft.
  */
@@ -11,7 +11,6 @@ import { splitHostPort } from '../../src/base/text/host-port.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
 import { MEMBERSHIP_TERM } from '../../src/rpc/methods/membership.ts';
-import type { Consensus } from '../../src/state/consensus.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
@@ -19,13 +18,13 @@ import { everyBeat } from '../every-beat.ts';
 
 const INTERVAL_MS = 2 * SECOND_MS;
 
-export function recoveryWatchDuty(base: Foundation, consensus: Pick<Consensus, 'view'>): ChildSpec {
+export function recoveryWatchSpec(base: Foundation): ChildSpec {
   const { clusterWorld, tls, plan, bus } = base;
   const deps = { ...clusterWorld, tls, datacenter: plan.datacenter };
   const post = bus.postFor('recovery-watch');
   const ask = async (server: Endpoint): Promise<void> => {
     const term = await callInsecure(deps, server, MEMBERSHIP_TERM, {});
-    if (term > consensus.view().term) post.send('raft', { type: 'term.learned', term });
+    if (term > (base.raft()?.term ?? term)) post.send('raft', { type: 'term.learned', term });
   };
   const logic = everyBeat(clusterWorld.clock, {
     intervalMs: INTERVAL_MS,
@@ -36,12 +35,22 @@ export function recoveryWatchDuty(base: Foundation, consensus: Pick<Consensus, '
   return child('recovery-watch', logic);
 }
 
-/** Autopilot never removes a member of `start` from the raft group, so the recovered servers are among these. */
-function listMissingServers({ views }: Foundation): readonly Endpoint[] {
-  return Object.values(views.autopilot?.Servers ?? {})
-    .filter(
-      ({ Health, Server }) => Health.Obstacle === 'no-answer' || Server.NodeStatus !== 'alive',
-    )
-    .map(({ Server }) => splitHostPort(Server.Address))
+/**
+ * Without a leader, all other servers are asked, so that the lost ones stop before they elect one. A leader
+ * asks the silent ones: autopilot never removes a member of `start` from the raft group.
+ */
+function listMissingServers({ views, raft, nodeId }: Foundation): readonly Endpoint[] {
+  const view = raft();
+  if (view === undefined || view.obstacle === 'superseded') return [];
+  const isMissing = (id: string): boolean => {
+    const known = views.autopilot?.Servers?.[id];
+    if (view.role !== 'leader') return view.leader === undefined;
+    return (
+      known?.Health.Obstacle === 'no-answer' || (known?.Server.NodeStatus ?? 'alive') !== 'alive'
+    );
+  };
+  return view.configuration.servers
+    .filter(({ id }) => id !== nodeId && isMissing(id))
+    .map(({ address }) => splitHostPort(address))
     .map(({ host, port }) => ({ address: host, port }));
 }
