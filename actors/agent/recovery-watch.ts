@@ -13,12 +13,12 @@ import { callInsecure } from '../../src/rpc/client/insecure.ts';
 import { MEMBERSHIP_TERM } from '../../src/rpc/methods/membership.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import type { AgentBase } from '../assembly/foundation.ts';
 import { everyBeat } from '../every-beat.ts';
 
 const INTERVAL_MS = 2 * SECOND_MS;
 
-export function recoveryWatchSpec(base: Foundation): ChildSpec {
+export function recoveryWatchSpec(base: AgentBase): ChildSpec {
   const { clusterWorld, tls, plan, bus } = base;
   const deps = { ...clusterWorld, tls, datacenter: plan.datacenter };
   const post = bus.postFor('recovery-watch');
@@ -39,7 +39,7 @@ export function recoveryWatchSpec(base: Foundation): ChildSpec {
  * Without a leader, all other servers are asked, so that the lost ones stop before they elect one. A leader
  * asks the silent ones: autopilot never removes a member of `start` from the raft group.
  */
-function listMissingServers({ views, raft, nodeId }: Foundation): readonly Endpoint[] {
+function listMissingServers({ views, raft, nodeId }: AgentBase): readonly Endpoint[] {
   const view = raft();
   if (view === undefined || view.obstacle === 'superseded') return [];
   const isMissing = (id: string): boolean => {
