@@ -72,7 +72,7 @@ it('is refused by a server that cannot confirm that it leads', async () => {
 
 it('reports replication only in a secondary that replicates ACLs', async () => {
   const status = ACLReplicationStatus.of({ Enabled: true, SourceDatacenter: 'dc0' });
-  const replication = () => ({ acls: { state: { status } } }) as unknown as ReplicationAccess;
+  const replication = () => ({ acls: { status: () => status } }) as unknown as ReplicationAccess;
   const statusOf = (setup: object) => aclServer(setup).call(method.ACL_REPLICATION_STATUS);
   const none = ACLReplicationStatus.zero();
   expect(await Promise.all([{}, SECONDARY, { replication }].map(statusOf))).toEqual([
