@@ -136,7 +136,7 @@ export const federationAntiEntropyMachine = s.createMachine({
         input: ({ context }) => ({ gateways: context.gateways }),
         onDone: {
           target: 'pacing',
-          actions: [s.assign({ gateways: [], failures: 0 }), 'announceSynced'],
+          actions: [s.assign({ gateways: [], failures: 0, error: '' }), 'announceSynced'],
         },
         onError: { target: 'backingOff', actions: noteFailure },
       },

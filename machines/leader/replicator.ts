@@ -110,6 +110,7 @@ const noteApplied = s.assign(({ context }) => ({
   lastIndex: context.remoteIndex,
   rows: [],
   failures: 0,
+  error: '',
 }));
 
 const noteFailure = s.assign(({ context, event }) => ({

@@ -58,7 +58,7 @@ describe.skipIf(CHROMIUM === undefined)('a demo with three servers in each datac
     await page.locator('.event', { hasText: 'gateways changed' }).first().waitFor();
     await page.locator('.event', { hasText: 'replication failed' }).first().waitFor();
     await takePicture(page, 'gateway-stopped');
-    await press('dc1', 'Start dc1-gateway');
+    await press('dc1', 'Start again');
     await lit('gateway-locator → wanfed-transport').waitFor(ATTACHED);
     await lit('links → wanfed-transport').waitFor(ATTACHED);
   }, 150_000);
@@ -88,7 +88,7 @@ describe.skipIf(CHROMIUM === undefined)('a demo with three servers in each datac
     expect(smallestPx).toBeGreaterThanOrEqual(10);
     await takePicture(page, 'election');
 
-    await press('dc2', `Start ${leader}`);
+    await press('dc2', 'Start again');
     await showConcerns();
     await expect.poll(() => serversIn('role: follower'), WAIT).toContain(leader);
   }, 150_000);

@@ -6,7 +6,10 @@ import type { Json, Switchable } from '../stream.ts';
 import type { Process, Source } from './source.ts';
 import { leads } from './story.tsx';
 
-/** With `only`, it has the buttons of that process's datacenter alone. */
+/**
+ * With `only`, it has the buttons of that process's datacenter alone. They keep their places and their
+ * texts, so that a second click never hits another one.
+ */
 export function DemoControls({ source, only }: { readonly source: Source; readonly only: string }) {
   const [failure, setFailure] = useState('');
   const processes = source.processes();
@@ -22,7 +25,7 @@ export function DemoControls({ source, only }: { readonly source: Source; readon
       key={text}
       type="button"
       disabled={!isReady || name === undefined}
-      title={name ?? 'No server leads at the moment.'}
+      title={name ?? 'There is no such process at the moment.'}
       onClick={() => {
         setFailure('');
         source
@@ -41,8 +44,8 @@ export function DemoControls({ source, only }: { readonly source: Source; readon
       <fieldset key={datacenter} class="controls" aria-label={datacenter}>
         <b>{datacenter}</b>
         {button('Stop the leader', 'stop', leaderAmong(running, processes))}
-        {gateway && button('Stop the gateway', 'stop', gateway.name)}
-        {own.map(({ name }) => stopped.includes(name) && button(`Start ${name}`, 'start', name))}
+        {button('Stop the gateway', 'stop', gateway?.name)}
+        {button('Start again', 'start', own.find(({ name }) => stopped.includes(name))?.name)}
       </fieldset>
     );
   };

@@ -38,7 +38,11 @@ export function Story(props: {
   readonly processes: readonly Process[];
   readonly controls: ComponentChildren;
 }) {
-  const agents = props.processes.filter(hasConcerns);
+  // After a reload, only the demo's own list says that a stopped process is a server.
+  const switchable = props.processes[0]?.model.hello?.switchable ?? [];
+  const isServer = ({ name }: Process) =>
+    switchable.some((one) => one.name === name && one.kind === 'server');
+  const agents = props.processes.filter((one) => hasConcerns(one) || isServer(one));
   return (
     <>
       {props.controls && <div class="bar">{props.controls}</div>}
@@ -121,11 +125,12 @@ function crowdWords(model: ProcessModel, actor: KnownActor): string {
       .filter(({ id, kind }) => kind === wanted && (counts.get(id) ?? 0) > 0)
       .map(({ id, key }) => `${shortCount(counts.get(id) ?? 0)} ${wordsOf(key)}`)
       .join(', ');
-  return wordsFor('atomic') || wordsFor('final') || (counts.size > 0 ? 'none' : '');
+  const ended = wordsFor('final') && `none now; so far ${wordsFor('final')}`;
+  return wordsFor('atomic') || ended || (counts.size > 0 ? 'none' : '');
 }
 
 function RouteMap({ agents }: { readonly agents: readonly Process[] }) {
-  const routes = (agents[0]?.model.hello?.routes ?? []).filter(isOnRoute);
+  const routes = (agents.find(hasConcerns)?.model.hello?.routes ?? []).filter(isOnRoute);
   const lit = agents
     .filter(({ status }) => status === 'live')
     .flatMap(({ model: { messages, routine, totals } }) =>
