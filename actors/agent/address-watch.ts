@@ -1,12 +1,17 @@
 /** Binds the `address-watch` chart to the host's interfaces, the log and the agent. */
 
 import { fromCallback, fromPromise } from 'xstate';
-import { type AddressesChanged, addressWatchMachine } from '../../machines/agent/address-watch.ts';
+import {
+  type AddressesChanged,
+  addressWatchMachine,
+  RETREAT,
+} from '../../machines/agent/address-watch.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import {
   isOnlyServer,
   type MoveCheck,
   outwardAddresses,
+  type ReturnCheck,
   withoutRoutes,
 } from '../../src/agent/host-address.ts';
 import { sameValue } from '../../src/base/same-value.ts';
@@ -21,13 +26,21 @@ import type { AgentBase } from '../assembly/foundation.ts';
 /** The interval at which the network interfaces are polled. Node.js has no event for a new address. */
 const LOOK_MS = 4 * SECOND_MS;
 
-/** Empty for a node on loopback, and for one that only knows the address of a NAT. */
-export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): readonly ChildSpec[] {
+/**
+ * Empty for a node that is meant to run on loopback, and for one that only knows the address of a NAT.
+ * `checkReturn` is given for a node that has retreated to loopback.
+ */
+export function addressWatchSpecs(
+  base: AgentBase,
+  checkMove?: MoveCheck,
+  checkReturn?: ReturnCheck,
+): readonly ChildSpec[] {
   const { plan, world } = base;
   const atStart = readAddresses(base);
-  const [own] = [plan.addresses.advertiseLan, plan.addresses.bind].flatMap((wanted) =>
+  const [held] = [plan.addresses.advertiseLan, plan.addresses.bind].flatMap((wanted) =>
     atStart.filter(({ address }) => address === wanted),
   );
+  const own = checkReturn ? RETREAT : held;
   if (own === undefined) return [];
   const from = own.address;
   const log = base.log.child('address-watch');
@@ -43,6 +56,7 @@ export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): reado
         if (servers && !isOnlyServer(servers, base.nodeId)) return { why: 'servers' } as const;
         return checkMove ? checkMove(from, input) : ({ why: 'configured' } as const);
       }),
+      checkReturn: fromPromise(async () => (await checkReturn?.()) ?? null),
     },
     actions: {
       report: (_, { lost }) => {
@@ -54,9 +68,11 @@ export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): reado
           remedy: remedyText(remedy),
         });
       },
-      move: (_, { to }) => {
-        log.warn('the host has a new address: starting again there', { from, to });
-        const move = { from, to, atMs: Math.floor(world.clock.now()) };
+      move: (_, step) => {
+        const change =
+          step.to === RETREAT.address ? 'the site moves to loopback' : 'the host has a new address';
+        log.warn(`${change}: starting again there`, { from, to: step.to });
+        const move = { ...step, atMs: Math.floor(world.clock.now()) };
         base.bus.postFor('address-watch').send('agent', { type: 'address.replaced', move });
       },
     },
@@ -65,13 +81,17 @@ export function addressWatchSpecs(base: AgentBase, checkMove?: MoveCheck): reado
 }
 
 /** Only the lone node of a spoke or site follows the default route: nobody dials its address. */
-function readAddresses({ world, managed, views }: AgentBase): readonly HostAddress[] {
-  const addresses = outwardAddresses(world.network.interfaces());
-  const isAlone =
+function readAddresses(base: AgentBase): readonly HostAddress[] {
+  const addresses = outwardAddresses(base.world.network.interfaces());
+  return isAlone(base) ? addresses : withoutRoutes(addresses);
+}
+
+function isAlone({ managed, views }: AgentBase): boolean {
+  return (
     managed?.record.dialsOut === true &&
     managed.record.role === 'server' &&
-    [...(views.lan?.members.values() ?? [])].filter(({ status }) => status !== 'left').length === 1;
-  return isAlone ? addresses : withoutRoutes(addresses);
+    [...(views.lan?.members.values() ?? [])].filter(({ status }) => status !== 'left').length === 1
+  );
 }
 
 function watchHost(
@@ -81,7 +101,9 @@ function watchHost(
 ): () => void {
   const run = (): void => {
     const addresses = readAddresses(base);
-    if (!sameValue(addresses, known)) send({ type: 'addresses.changed', addresses });
+    if (sameValue(addresses, known)) return;
+    const mayRetreat = base.managed?.record.site !== undefined && isAlone(base);
+    send({ type: 'addresses.changed', addresses, mayRetreat });
   };
   // Reading them takes a file descriptor. A shortage of those has its own warning.
   const failed = (): void => {};

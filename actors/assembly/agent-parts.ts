@@ -3,7 +3,7 @@
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { EventLog } from '../../src/agent/event-log.ts';
-import type { MoveCheck } from '../../src/agent/host-address.ts';
+import type { MoveCheck, ReturnCheck } from '../../src/agent/host-address.ts';
 import type { SeenEvent } from '../../src/api/http/agent-access.ts';
 import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
@@ -42,6 +42,7 @@ export interface AgentControl
   extends Pick<AgentFactsDeps, 'onLog' | 'leave'>,
     Pick<ReloadDeps, 'readAgain' | 'planAccepted'> {
   readonly checkMove: MoveCheck | undefined;
+  readonly checkReturn?: ReturnCheck | undefined;
   /** Stops all actors. */
   readonly endTree: (why: AgentEnding) => void;
 }
@@ -129,7 +130,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...local.children,
       ...coordinateParts(base, caller),
       ...managedParts(base, rpc, server?.store),
-      ...addressWatchSpecs(base, control.checkMove),
+      ...addressWatchSpecs(base, control.checkMove, control.checkReturn),
     ],
     listeners: [...listeners, ...(server ? serverCode().serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),

@@ -6,7 +6,7 @@
 
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import type { GatewayState } from '../../machines/gateway/own-gateway.ts';
-import type { AddressMove, MoveCheck } from '../../src/agent/host-address.ts';
+import type { AddressMove, MoveCheck, ReturnCheck } from '../../src/agent/host-address.ts';
 import { nodeIdOf } from '../../src/agent/identity.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import type { Recordings } from '../../src/agent/recording/flight-recorder.ts';
@@ -70,6 +70,8 @@ export interface StartRequest {
   readonly gatewayClient?: OwnGatewayDeps['client'] | undefined;
   /** Absent: the caller cannot start the agent again at a new address of its host. */
   readonly checkMove?: MoveCheck | undefined;
+  /** Given for a site that has retreated to loopback. */
+  readonly checkReturn?: ReturnCheck | undefined;
   /** The move that has led to this start. */
   readonly move?: AddressMove | undefined;
   /** Loopback address of the inspector; absent: it is not started. */
@@ -135,6 +137,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     readAgain: request.readAgain,
     planAccepted: request.planAccepted,
     checkMove: request.checkMove,
+    checkReturn: request.checkReturn,
     endTree: (why) => {
       ending = why;
       const lastAnswerMs = why.kind === 'left' ? LAST_ANSWER_MS : 0;

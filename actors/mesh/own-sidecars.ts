@@ -15,6 +15,7 @@ import { textOf } from '../../src/base/errors/text.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { closedPortOf } from '../../src/federation/overview/closed-ports.ts';
 import { fetchHostToken } from '../../src/mesh/own/access.ts';
+import { isAddressGone } from '../../src/mesh/own/addresses.ts';
 import {
   type RegisteredSidecar,
   reachSettings,
@@ -22,6 +23,7 @@ import {
   type SidecarState,
   withToken,
 } from '../../src/mesh/own/registrations.ts';
+import { ADDRESS_GONE } from '../../src/model/catalog/own-sidecar.ts';
 import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
 import { child } from '../assembly/child.ts';
@@ -158,9 +160,11 @@ class SidecarPool {
     const nowMs = this.#base.world.clock.monotonic();
     const closed = [...this.#running.values()].flatMap((running) => {
       const { sidecar, state } = running;
-      if (state === 'listening') running.openAtMs = nowMs;
+      // A listener outlives its address, but then gets no call.
+      const isGone = state !== 'no certificate' && isAddressGone(this.#base.world.network, sidecar);
+      if (state === 'listening' && !isGone) running.openAtMs = nowMs;
       const isClosed = sidecar.Kind === 'reach' && nowMs - running.openAtMs >= OPENING_MS;
-      return isClosed ? closedPortOf({ ...sidecar, State: state }) : [];
+      return isClosed ? closedPortOf({ ...sidecar, State: isGone ? ADDRESS_GONE : state }) : [];
     });
     if (closed.length === 0 && !this.#hasClosedPorts) return;
     this.#hasClosedPorts = closed.length > 0;

@@ -6,13 +6,22 @@
  *     holding ⇄ settling → choosing → checking → moving
  *                   ↑          ↓          ↓
  *                   └────── stranded ←────┘
+ *
+ * The lone node of a site is not stranded at once: `retreating` moves it to loopback. After that start
+ * it looks for a way back whenever the host's addresses change.
+ *
+ *     resettling → returning → moving
+ *          ↑           ↓
+ *          └────── retreated
  */
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import {
   type AddressHistory,
+  type AddressMove,
   type AddressObstacle,
   type LostAddress,
+  RETREAT_ADDRESS,
   successorsOf,
 } from '../../src/agent/host-address.ts';
 import { sameValue } from '../../src/base/same-value.ts';
@@ -25,16 +34,24 @@ const SETTLE_MS = 3 * SECOND_MS;
 /** The operator may have mended a file, or removed the other servers. */
 const RETRY_MS = 30 * SECOND_MS;
 
+export const RETREAT: HostAddress = { name: 'lo', address: RETREAT_ADDRESS, internal: true };
+
+type Move = Omit<AddressMove, 'atMs'>;
+
+/** `own` is `RETREAT` for a node that has retreated. */
 export type AddressWatchInput = Pick<AddressHistory, 'own' | 'atStart'>;
 
 export interface AddressWatchContext extends AddressHistory {
   /** What was last reported; `null` while the host has the address. */
   readonly lost: LostAddress | null;
+  readonly mayRetreat: boolean;
 }
 
 export interface AddressesChanged {
   readonly type: 'addresses.changed';
   readonly addresses: readonly HostAddress[];
+  /** Set if this node is all of a site, so that no other node needs its address. */
+  readonly mayRetreat?: boolean;
 }
 
 const s = setup({
@@ -47,16 +64,20 @@ const s = setup({
     /** Reports the host's addresses whenever they differ from its input. Each report starts it again. */
     watchHost: fromCallback<AddressesChanged, readonly HostAddress[]>(() => {}),
     checkMove: fromPromise<AddressObstacle | null, HostAddress>(async () => null),
+    checkReturn: fromPromise<Move | null>(async () => null),
   },
   actions: {
     report: (_, _params: { readonly lost: LostAddress | null }) => {},
-    move: (_, _params: { readonly to: string }) => {},
+    move: (_, _params: Move) => {},
   },
   guards: {
     hasAddress: ({ context, event }) =>
       event.addresses.some(({ address }) => address === context.own.address),
     hasSuccessors: ({ context }, count: number) => successorsOf(context).length === count,
     isSafe: ({ event }) => outputOf(event) === null,
+    mayRetreat: ({ context }) => context.mayRetreat,
+    hasRetreated: ({ context }) => context.own.internal,
+    hasWayBack: ({ event }) => outputOf(event) !== null,
   },
   delays: { settle: SETTLE_MS, retry: RETRY_MS },
 });
@@ -64,7 +85,15 @@ const s = setup({
 const successorOf = (context: AddressHistory): HostAddress =>
   successorsOf(context)[0] ?? context.own;
 
-const noteAddresses = s.assign(({ event }) => ({ present: event.addresses }));
+const noteAddresses = s.assign(({ event }) => ({
+  present: event.addresses,
+  mayRetreat: event.mayRetreat === true,
+}));
+
+const moveOf = ({ own }: AddressHistory, to: HostAddress): Move => ({
+  from: own.address,
+  to: to.address,
+});
 
 const noteHeld = s.enqueueActions(({ context, event, enqueue }) => {
   enqueue.assign({ present: event.addresses, before: event.addresses, lost: null });
@@ -81,21 +110,33 @@ const noteObstacle = (obstacleOf: (event: unknown) => AddressObstacle) =>
     enqueue({ type: 'report', params: { lost } });
   });
 
+const noteFailure = noteObstacle((event) => ({ why: 'failing', error: failureOf(event) }));
+
 export const addressWatchMachine = s.createMachine({
   id: 'address-watch',
   description: "Starts the node again at its host's new address, or reports why it cannot.",
   options: { maxIterations: 1000 },
-  context: ({ input }) => ({ ...input, before: input.atStart, present: input.atStart, lost: null }),
+  context: ({ input }) => ({
+    ...input,
+    before: input.atStart,
+    present: input.atStart,
+    lost: null,
+    mayRetreat: false,
+  }),
   invoke: { src: 'watchHost', input: ({ context }) => context.present },
   on: {
     'addresses.changed': [
+      { guard: 'hasRetreated', target: '.resettling', reenter: true, actions: noteAddresses },
       { guard: 'hasAddress', target: '.holding', reenter: true, actions: noteHeld },
       { target: '.settling', reenter: true, actions: noteAddresses },
     ],
   },
   initial: 'holding',
   states: {
-    holding: { description: 'The host has the address of this node.' },
+    holding: {
+      description: 'The host has the address of this node.',
+      always: { guard: 'hasRetreated', target: 'resettling' },
+    },
     settling: {
       description: 'The address is gone, and the host gets a moment to finish its changes.',
       after: { settle: 'choosing' },
@@ -104,6 +145,7 @@ export const addressWatchMachine = s.createMachine({
       description: 'The node can move only if exactly one address has come in place of its own.',
       always: [
         { guard: { type: 'hasSuccessors', params: 1 }, target: 'checking' },
+        { guard: 'mayRetreat', target: 'retreating' },
         {
           guard: { type: 'hasSuccessors', params: 0 },
           target: 'stranded',
@@ -119,14 +161,59 @@ export const addressWatchMachine = s.createMachine({
         src: 'checkMove',
         input: ({ context }) => successorOf(context),
         onDone: [
-          { guard: 'isSafe', target: 'moving' },
+          {
+            guard: 'isSafe',
+            target: 'moving',
+            actions: {
+              type: 'move',
+              params: ({ context }) => moveOf(context, successorOf(context)),
+            },
+          },
+          { guard: 'mayRetreat', target: 'retreating' },
           { target: 'stranded', actions: noteObstacle(outputOf) },
         ],
-        onError: {
-          target: 'stranded',
-          actions: noteObstacle((event) => ({ why: 'failing', error: failureOf(event) })),
-        },
+        onError: { target: 'stranded', actions: noteFailure },
       },
+    },
+    retreating: {
+      description: 'The settings are read as a start on loopback would read them.',
+      invoke: {
+        id: 'checkRetreat',
+        src: 'checkMove',
+        input: RETREAT,
+        onDone: [
+          {
+            guard: 'isSafe',
+            target: 'moving',
+            actions: { type: 'move', params: ({ context }) => moveOf(context, RETREAT) },
+          },
+          { target: 'stranded', actions: noteObstacle(outputOf) },
+        ],
+        onError: { target: 'stranded', actions: noteFailure },
+      },
+    },
+    resettling: {
+      description: 'The node runs on loopback, and the host gets a moment to finish its changes.',
+      after: { settle: 'returning' },
+    },
+    returning: {
+      description: 'The settings are read to learn whether the host has all their addresses now.',
+      invoke: {
+        id: 'checkReturn',
+        src: 'checkReturn',
+        onDone: [
+          {
+            guard: 'hasWayBack',
+            target: 'moving',
+            actions: { type: 'move', params: ({ event }) => outputOf<Move>(event) },
+          },
+          { target: 'retreated' },
+        ],
+        onError: { target: 'retreated' },
+      },
+    },
+    retreated: {
+      description: 'The node of this site runs on loopback, until its host has an address for it.',
     },
     stranded: {
       description: 'Other nodes cannot reach this one, and it cannot move by itself.',
@@ -135,7 +222,6 @@ export const addressWatchMachine = s.createMachine({
     },
     moving: {
       description: 'The agent stops, to start again at the new address.',
-      entry: { type: 'move', params: ({ context }) => ({ to: successorOf(context).address }) },
       on: { 'addresses.changed': {} },
     },
   },

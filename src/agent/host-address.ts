@@ -48,6 +48,12 @@ export interface AddressMove {
 /** Resolves with what keeps the node from starting at `to`, or with `null`. A rejection is `failing`. */
 export type MoveCheck = (from: string, to: HostAddress) => Promise<AddressObstacle | null>;
 
+/** Where the only server of a site listens while its host lacks a usable address. */
+export const RETREAT_ADDRESS = '127.0.0.1';
+
+/** Resolves with the move that ends a retreat, or with `null` while the host still lacks an address. */
+export type ReturnCheck = () => Promise<Omit<AddressMove, 'atMs'> | null>;
+
 /** A host gives itself such an address while DHCP does not answer. */
 const LINK_LOCAL = /^(169\.254\.|fe80:)/;
 

@@ -71,6 +71,7 @@ export interface AgentRun {
   readonly managed?: StartRequest['managed'];
   readonly gatewayClient?: StartRequest['gatewayClient'];
   readonly checkMove?: StartRequest['checkMove'];
+  readonly checkReturn?: StartRequest['checkReturn'];
   readonly move?: StartRequest['move'];
   readonly inspectAt: Endpoint | undefined;
   /** Called as soon as the agent serves requests. A rejection does not end the agent. */
@@ -115,6 +116,7 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
       gatewayClient: run.gatewayClient,
       planAccepted: run.planAccepted,
       checkMove: run.checkMove,
+      checkReturn: run.checkReturn,
       move: run.move,
       recorder: surroundings.recorder,
       capture: flight?.capture,

@@ -194,7 +194,6 @@ async function carryOut(session: Session, run: FleetRun, invitations: readonly I
   if (first === undefined) return;
   const start = mobius('start', {
     join: blank('@SITE.invitation'),
-    address: blank('IP'),
     'config-file': blank('FILE'),
   });
   printLines(session, [

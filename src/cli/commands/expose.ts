@@ -59,7 +59,8 @@ const SIDECAR = {
   Check: 'Of "expose": the value of -check; absent for auto.',
   IsUnchecked: 'Of "expose": true if nothing checks the service while nobody calls it.',
   Origin: 'Absent if a command has made it. Else it begins with file, or is follow:GROUP.',
-  State: 'listening, no certificate, port in use, nothing at the port, or check fails.',
+  State:
+    'listening, no certificate, port in use, address gone, nothing at the port, or check fails.',
 };
 const SIDECARS = jsonForm(
   'Without arguments, or with -remove: a list of the present or removed ones.',

@@ -206,7 +206,7 @@ async function invite(
   terminal.out(`${formatted(flags, INVITED, invited, invited.Invitation)}\n`);
   const start = mobius('start', {
     join: blank('INVITATION'),
-    address: blank('IP'),
+    address: kind !== 'site' && blank('IP'),
     'wan-address': kind === 'datacenter' && blank('HOST:8443'),
   });
   terminal.err(

@@ -63,18 +63,23 @@ export async function checkAddresses(network: Network, options: AddressOptions):
   if (host !== '') await checkListener(network, { host, port }, 'gateway-address');
 }
 
+/** Whether `address` is given, and is none of this host. */
+export async function lacksAddress(network: Network, address: string): Promise<boolean> {
+  if (address === '') return false;
+  return checkFreePort(network, { address, port: 0 }).then(
+    () => false,
+    (error) => codeOf(error) === 'EADDRNOTAVAIL',
+  );
+}
+
 /** Waits a while for an address that this host has had before. `checkAddresses` reports its lack. */
 export async function awaitAddress(
   { network, clock }: Pick<World, 'network' | 'clock'>,
   address: string,
   terminal: Pick<Terminal, 'err'>,
 ): Promise<'present' | 'missing'> {
-  const isMissing = () =>
-    checkFreePort(network, { address, port: 0 }).then(
-      () => false,
-      (error) => codeOf(error) === 'EADDRNOTAVAIL',
-    );
-  if (address === '' || !(await isMissing())) return 'present';
+  const isMissing = () => lacksAddress(network, address);
+  if (!(await isMissing())) return 'present';
   const { limitMs, pauseMs } = ADDRESS_WAIT;
   terminal.err(
     `This host lacks the address ${address}. Waiting ${limitMs / SECOND_MS} s for it.\n`,

@@ -34,6 +34,7 @@ import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
 import { type AddressOptions, awaitAddress, checkAddresses } from './gateway-place.ts';
 import { moveAtStart } from './new-address.ts';
+import { mayRetreat, withoutLackingAddresses } from './site-address.ts';
 
 const GATEWAY_FLAGS = ['wan-address', 'dial-out', 'gateway-address', PROXY_SENDERS_FLAG.name];
 
@@ -179,6 +180,12 @@ export function placeOf(flags: Flags, hostname: string, invitation: Invitation |
 
 /** The addresses of the flags, or else those of the last start. Throws if they cannot be used. */
 export async function checkedOptions({ network }: World, flags: Flags, before: AddressOptions) {
+  const options = optionsOf(flags, before);
+  await checkAddresses(network, options);
+  return options;
+}
+
+function optionsOf(flags: Flags, before: AddressOptions) {
   if (flags.bool('dial-out') && flags.has('wan-address')) {
     throw new CommandError('A gateway with -dial-out has no -wan-address: leave one of them out.');
   }
@@ -195,7 +202,6 @@ export async function checkedOptions({ network }: World, flags: Flags, before: A
   if (!hasGateway(options) && stray !== undefined) {
     throw new CommandError(`-${stray} is for a gateway, and this node has none: add -wan-address.`);
   }
-  await checkAddresses(network, options);
   return options;
 }
 
@@ -234,8 +240,12 @@ async function applyFlags(
 ): Promise<ManagedNode> {
   const { record } = node;
   refuseForRole(record.role, flags);
+  const { network } = world;
+  const options = optionsOf(flags, { ...record, address });
+  const used = mayRetreat(record) ? await withoutLackingAddresses(network, options) : options;
+  await checkAddresses(network, used);
   return writeNodeRecord(files, node, {
-    ...(await checkedOptions(world, flags, { ...record, address })),
+    ...options,
     certificateLifeMs: certificateLifeOf(flags) ?? record.certificateLifeMs,
   });
 }

@@ -17,10 +17,12 @@ import {
   hasGateway,
   ManagedNode,
   NodeFolder,
+  type NodeRecord,
   takeOverAt,
   writeNodeRecord,
 } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
+import { isLoopback } from '../../model/ip.ts';
 import { HttpClient } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
@@ -48,6 +50,7 @@ import { loadNodePlan, type PlanSources, planRefusal } from './plan.ts';
 import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
 import { printConfig } from './print-config.ts';
 import { quietAtFirst, untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
+import { placeNode, returnCheck, warnOfRetreat } from './site-address.ts';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -93,15 +96,22 @@ async function afterMove(world: World, first: Prepared, move: AddressMove): Prom
   const files = new NodeFolder(world.disk, first.node.files.folder);
   const kept = await ManagedNode.open(files);
   if (kept === undefined) throw new CommandError(`${files.folder} no longer holds this node.`);
-  const node = await writeNodeRecord(files, kept, { address: addressAfter(kept.record, move) });
+  // A retreat to loopback is not remembered: each start decides on it again.
+  const address = isLoopback(move.to) ? kept.record.address : addressAfter(kept.record, move);
+  const node = await writeNodeRecord(files, kept, { address });
   return { node, data: 'continued', move, beganMs, isRepeated: true };
 }
 
 function moveCheck(world: World, node: ManagedNode, sources: PlanSources): MoveCheck {
   return async (from, to) => {
-    const address = addressAfter(node.record, { from, to: to.address });
     // A founding may have ended meanwhile, and its token file may be gone.
-    const record = { ...node.record, address, founding: false };
+    const latest = { ...node.record, founding: false };
+    if (to.internal) {
+      const next = await placeNode(worldForReloads(world), { ...node, record: latest }, sources);
+      const used = next.loaded.ok ? next.loaded.plan.addresses.advertiseLan : from;
+      return used === from ? { why: 'configured' } : null;
+    }
+    const record = { ...latest, address: addressAfter(node.record, { from, to: to.address }) };
     const settings = withBackups(await nodeSettings({ ...node, record }));
     const load = () => loadNodePlan(settings, sources, worldForReloads(world));
     return obstacleInRecord(node.record, from, to) ?? obstacleInSettings(load, from, to.address);
@@ -115,17 +125,17 @@ async function run(
 ): Promise<RunEnd> {
   const { world, output, program } = surroundings;
   const { flags, terminal, folder } = order;
-  const settings = withBackups(await nodeSettings(prepared.node));
-  const sources = {
+  const given = {
     paths: flags.list('config-file'),
     defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
     flags: withDns(order.logging, flags),
     hostname: surroundings.hostname,
   };
-  const loaded = await loadNodePlan(settings, sources, world);
+  const placement = await placeNode(world, prepared.node, given);
+  const { settings, sources, loaded } = placement;
   if (!loaded.ok) throw new CommandError(planRefusal(loaded, world.network.interfaces()));
   const { plan } = loaded;
-  const gateway = await gatewayOf(world, plan, prepared.node);
+  const gateway = await gatewayOf(world, plan, placement.record);
   const around = { ...surroundings, world: gateway ? withLocalDials(world, plan, gateway) : world };
   const paths = { dataDir: resolve(folder), configFiles: sources.paths.map((at) => resolve(at)) };
   const files = new NodeFolder(world.disk, prepared.node.files.folder);
@@ -135,6 +145,7 @@ async function run(
     ...(flags.bool('take-over') && !prepared.isRepeated && takeOverAt(world.clock.now())),
   });
   const log = openLogOf(surroundings, plan);
+  warnOfRetreat(log, placement);
   for (const error of gateway?.failures ?? []) {
     log.warn('the gateway cannot listen on -wan-address', { error });
   }
@@ -184,7 +195,8 @@ async function run(
     gatewayClient: client && followingToken(client, () => node.files.read('gatewayToken')),
     readAgain: reload,
     move: prepared.move,
-    checkMove: moveCheck(world, node, sources),
+    checkMove: moveCheck(world, node, given),
+    checkReturn: placement.lacking && returnCheck(world, node, given),
     planAccepted: (accepted) => log.setLevel(logSettingsOf(accepted).level),
     inspectAt: inspectAddress(flags, 'agent'),
     started: (agent) => {
@@ -206,7 +218,7 @@ function withDns(settings: Fragment, flags: Order['flags']): Fragment {
     : settings;
 }
 
-async function gatewayOf(world: World, plan: AgentPlan, { record }: ManagedNode) {
+async function gatewayOf(world: World, plan: AgentPlan, record: NodeRecord) {
   if (!hasGateway(record)) return undefined;
   if (plan.ports.http === null || plan.addresses.http[0]?.startsWith('unix:')) {
     throw new CommandError(

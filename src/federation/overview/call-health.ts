@@ -91,9 +91,10 @@ export function* judgedCalls(
 }
 
 function closedPort({ datacenter }: HealthSources, closed: PortOfNode): JudgedCall {
-  const { Source, Service, Place, Port: port, IsTaken, node } = closed;
+  const { Source, Service, Place, Port: port, IsTaken, LacksAddress, node } = closed;
+  const lacks = LacksAddress ? 'address' : IsTaken ? 'port' : 'certificate';
   const call = { datacenter, source: Source, service: Service, place: Place };
-  const one = found('calls.port', { ...call, node, port, lacks: IsTaken ? 'port' : 'certificate' });
+  const one = found('calls.port', { ...call, node, port, lacks });
   return {
     Source,
     Service,

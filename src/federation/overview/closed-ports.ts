@@ -2,7 +2,7 @@
 
 import { shortName } from '../../base/text/short-name.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import { type OwnSidecar, placeOf } from '../../model/catalog/own-sidecar.ts';
+import { ADDRESS_GONE, type OwnSidecar, placeOf } from '../../model/catalog/own-sidecar.ts';
 import type { ClosedPort } from '../../model/federation/overview.ts';
 import type { ReportRules } from './node-reports.ts';
 
@@ -11,9 +11,9 @@ export const PORT_REPORTS: ReportRules<ClosedPort> = {
   keptMs: 35 * SECOND_MS,
   nodesMax: 1_000,
   itemsMax: 32,
-  cut: ({ Source, Service, Place, Port, IsTaken }) => ({
+  cut: ({ Source, Service, Place, Port, IsTaken, LacksAddress }) => ({
     ...{ Source: shortName(Source), Service: shortName(Service), Place: shortName(Place) },
-    ...{ Port: shortName(Port), IsTaken },
+    ...{ Port: shortName(Port), IsTaken, LacksAddress },
   }),
 };
 
@@ -23,5 +23,12 @@ export interface PortOfNode extends ClosedPort {
 
 export function closedPortOf(sidecar: OwnSidecar): ClosedPort {
   const { As: Source, Service, Datacenter: Place, State } = sidecar;
-  return { Source, Service, Place, Port: placeOf(sidecar), IsTaken: State === 'port in use' };
+  return {
+    Source,
+    Service,
+    Place,
+    Port: placeOf(sidecar),
+    IsTaken: State === 'port in use',
+    LacksAddress: State === ADDRESS_GONE,
+  };
 }

@@ -2,7 +2,9 @@
 
 import { isSocket, type OwnSidecar } from '../../model/catalog/own-sidecar.ts';
 import { isAnyAddress } from '../../model/catalog/service-rules.ts';
-import { ipFamily } from '../../model/ip.ts';
+import { ipFamily, isLoopback } from '../../model/ip.ts';
+import { isWithin, networkOf } from '../../world/address-template/ip.ts';
+import type { Network } from '../../world/world.ts';
 import { socketViolation } from './sockets.ts';
 
 const PORT_MAX = 65_535;
@@ -25,6 +27,20 @@ export function listenerPlaceViolation({ Host, Port }: Place): string | undefine
   return Host === '' || ipFamily(Host) !== 0
     ? portViolation(Port)
     : 'the address must be an IP address of this host, or 0.0.0.0 for all';
+}
+
+/** Whether a port of `reach` is bound to an address that the host does not have, as after a new lease. */
+export function isAddressGone(
+  network: Network,
+  { Kind, Host }: Pick<OwnSidecar, 'Kind' | 'Host'>,
+): boolean {
+  const family = ipFamily(Host);
+  if (Kind !== 'reach' || family === 0 || isLoopback(Host) || isAnyAddress(Host)) return false;
+  // An IPv6 address has several spellings.
+  const single = networkOf(`${Host}/${family === 4 ? 32 : 128}`);
+  return (
+    single !== undefined && !network.interfaces().some(({ address }) => isWithin(address, single))
+  );
 }
 
 function portViolation(port: number): string | undefined {

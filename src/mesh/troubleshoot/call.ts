@@ -13,6 +13,7 @@ import { lanAddress, type ServiceInstance, weightOf } from '../../federation/gat
 import { addressText } from '../../federation/gateway/routes.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
 import {
+  ADDRESS_GONE,
   type CallHop,
   isSocket,
   type OwnSidecar,
@@ -116,6 +117,10 @@ function listener(walk: Walk, { State, ...place }: OwnSidecar): void {
   if (State === 'listening') {
     walk.passed('port', `${placeOf(place)} listens`);
     return;
+  }
+  if (State === ADDRESS_GONE) {
+    const remedy = advice`Give the host that address again, or open the port at one that it has.`;
+    throw new FailedHop('port', `this host lacks the address of ${placeOf(place)}`, remedy);
   }
   const freeing = isSocket(place.Host)
     ? advice`Make its directory writable for the agent, and stop the program or remove the file that has the path; the agent then takes it within seconds.`

@@ -116,12 +116,15 @@ export const OwnSidecar = record('OwnSidecar', {
   IsUnchecked: optional(bool),
   /** Empty if a command has made it; else `follow:GROUP`, or `file` with a digest of its `allow`. */
   Origin: optional(str),
-  /** `listening`, `no certificate` or `port in use`; for `expose` also `nothing at the port` or `check fails`. */
+  /** `listening`, `no certificate` or `port in use`; for `reach` also `address gone`; for `expose` also `nothing at the port` or `check fails`. */
   State: str,
 });
 export type OwnSidecar = TypeOf<typeof OwnSidecar>;
 
 type Place = Pick<OwnSidecar, 'Host' | 'Port'>;
+
+/** The `State` of a port of `reach` at an address that its host no longer has. */
+export const ADDRESS_GONE = 'address gone';
 
 /** Whether a `Host` is the path of a unix socket. An agent of an earlier release sends none. */
 export function isSocket(host: string | undefined): boolean {

@@ -142,7 +142,10 @@ export const CallHealth = record('CallHealth', {
 export type CallHealth = TypeOf<typeof CallHealth>;
 
 /** A port of `reach` that does not listen. `Port` is `HOST:PORT` or the path of a socket. */
-const ClosedPort = struct({ Source: str, Service: str, Place: str, Port: str, IsTaken: bool });
+const ClosedPort = struct(
+  { Source: str, Service: str, Place: str, Port: str, IsTaken: bool, LacksAddress: bool },
+  { omitEmpty: ['LacksAddress'] },
+);
 export type ClosedPort = TypeOf<typeof ClosedPort>;
 
 export const ClosedPortsRequest = struct({

@@ -4,7 +4,14 @@ import { expect, it } from 'vitest';
 import { PORT_REPORTS } from '../../../src/federation/overview/closed-ports.ts';
 import { NodeReports } from '../../../src/federation/overview/node-reports.ts';
 
-const PORT = { Source: 'till', Service: 'stock', Place: '', Port: '127.0.0.1:1', IsTaken: true };
+const PORT = {
+  Source: 'till',
+  Service: 'stock',
+  Place: '',
+  Port: '127.0.0.1:1',
+  IsTaken: true,
+  LacksAddress: false,
+};
 
 function leader() {
   const time = { ms: 0 };

@@ -12,6 +12,7 @@ const CAN_RUN = spawnSync('unshare', ['-rn', 'sh', '-c', 'ip link && nsenter -V'
 if (!CAN_RUN) skipLoudly('a new address of a host', 'it needs user namespaces, nsenter and ip');
 
 const [HUB, OLD, NEW] = ['192.168.1.1', '192.168.1.50', '192.168.1.51'];
+const HUB_6 = '2001:db8::1';
 const RETURN_MS_MAX = 60_000;
 const SERVE = 'http.createServer((_, reply) => reply.end("hello")).listen(9090, "127.0.0.1")';
 
@@ -51,7 +52,19 @@ async function twoHosts() {
     );
   };
   const unplug = () => shell(second, 'ip address flush dev eth0');
-  return { east, shop: hosts.host('shop', enter(second)), lease, addLine, unplug };
+  /** Leaves the shop with one address of IPv6, and none of IPv4. */
+  const delegate = (prefix: string) => {
+    shell(
+      first,
+      `ip address replace ${HUB_6}/128 dev lan nodad; ip address add ${prefix}::1/64 dev lan nodad`,
+    );
+    shell(
+      second,
+      `ip address flush dev eth0 scope global; ip address add ${prefix}::50/64 dev eth0 nodad
+       ip -6 route replace default via ${prefix}::1`,
+    );
+  };
+  return { delegate, east, shop: hosts.host('shop', enter(second)), lease, addLine, unplug };
 }
 
 function untilAnswers(host: Host, url: string, text: string, limitMs: number): Promise<void> {
@@ -102,6 +115,26 @@ test.skipIf(!CAN_RUN).each([
     );
     node.child.kill('SIGTERM');
     expect((await node.ended).code).toBe(0);
+  },
+);
+
+test.skipIf(!CAN_RUN)(
+  'a site with only IPv6 joins without -address, and calls again after a new prefix',
+  { timeout: 5 * READY_MS },
+  async () => {
+    const { east, shop, delegate } = await twoHosts();
+    delegate('2001:db8:1');
+    await east.start(`-datacenter=east -node=east-1 -address=${HUB} -wan-address=[${HUB_6}]:8443`);
+    const invitation = await east.output(
+      `federation invite -token=${east.managementToken()} -untrusted shop`,
+    );
+    await shop.start(`-join=${invitation} -node=shop-1`);
+    east.launch([process.execPath, '-e', SERVE]);
+    await east.output('expose -allow=till@shop app 9090');
+    await shop.output('reach -as=till app.east 9191');
+    await untilAnswers(shop, '127.0.0.1:9191', 'hello', READY_MS);
+    delegate('2001:db8:2');
+    await untilAnswers(shop, '127.0.0.1:9191', 'hello', 2 * RETURN_MS_MAX);
   },
 );
 

@@ -4,6 +4,7 @@ import {
   type AddressesChanged,
   type AddressWatchContext,
   addressWatchMachine,
+  RETREAT,
 } from '../../../machines/agent/address-watch.ts';
 import { isOnlyServer, successorsOf } from '../../../src/agent/host-address.ts';
 import type { HostAddress } from '../../../src/world/world.ts';
@@ -18,19 +19,30 @@ const [NEXT, OTHER, BRIDGE] = [
   at('br0', '172.17.0.1'),
 ];
 const WIFI = { ...at('wlan0', '192.168.2.50'), hasDefaultRoute: true as const };
-const RESULTS = [
-  { type: 'xstate.done.actor.checkMove', output: null },
-  { type: 'xstate.done.actor.checkMove', output: { why: 'servers' } },
-  { type: 'xstate.error.actor.checkMove', error: new Error('unknown key') },
+const resultsOf = (actor: string, other: object) => [
+  { type: `xstate.done.actor.${actor}`, output: null },
+  { type: `xstate.done.actor.${actor}`, output: other },
+  { type: `xstate.error.actor.${actor}`, error: new Error('unknown key') },
 ];
+const WAY_BACK = { from: own.address, to: own.address };
 
-test('a node moves only after a check, to the one address that has replaced its own', () => {
+test('a node moves only after a check, to the one address that has replaced its own, or a site to loopback', () => {
   const lists = [[own], [own, BRIDGE], [], [BRIDGE], [NEXT], [NEXT, OTHER]];
   modelTest(addressWatchMachine, {
-    inputs: [{ own, atStart: [own] }],
+    inputs: [
+      { own, atStart: [own] },
+      { own: RETREAT, atStart: [] },
+    ],
     events: (snapshot) => [
       ...lists.map((addresses) => ({ type: 'addresses.changed', addresses })),
-      ...(snapshot.matches('checking') ? RESULTS : []),
+      ...[[], [NEXT]].map((addresses) => ({
+        type: 'addresses.changed',
+        addresses,
+        mayRetreat: true,
+      })),
+      ...(snapshot.matches('checking') ? resultsOf('checkMove', { why: 'servers' }) : []),
+      ...(snapshot.matches('retreating') ? resultsOf('checkRetreat', { why: 'servers' }) : []),
+      ...(snapshot.matches('returning') ? resultsOf('checkReturn', WAY_BACK) : []),
     ],
     key: (context: AddressWatchContext) => context,
     invariant: (step) => {
@@ -38,9 +50,11 @@ test('a node moves only after a check, to the one address that has replaced its 
       if (step.snapshot.matches('holding')) expect(context.lost).toBeNull();
       if (step.snapshot.matches('stranded')) expect(context.lost).not.toBeNull();
       if (!did(step, 'move')) return;
-      expect(step.event).toMatchObject({ output: null });
+      expect(step.event).toMatchObject({ output: context.own.internal ? WAY_BACK : null });
+      if (context.own.internal) return;
       expect(context.present).not.toContain(own);
-      expect(successorsOf(context)).toHaveLength(1);
+      if (step.event.type.endsWith('checkRetreat')) expect(context.mayRetreat).toBe(true);
+      else expect(successorsOf(context)).toHaveLength(1);
     },
   });
 });

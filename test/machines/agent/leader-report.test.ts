@@ -10,7 +10,14 @@ import {
 import { inputsOf, outputIn } from '../../support/invariants.ts';
 import { modelTest } from '../../support/model-test.ts';
 
-const PORT = { Source: 'till', Service: 'stock', Place: '', Port: '127.0.0.1:1', IsTaken: true };
+const PORT = {
+  Source: 'till',
+  Service: 'stock',
+  Place: '',
+  Port: '127.0.0.1:1',
+  IsTaken: true,
+  LacksAddress: false,
+};
 const ABSENCE = { Kind: 'service', ID: 'web', Service: 'web', Cause: 'invalid', Text: '' };
 const UNMET = { What: 'follow shops', Services: [], Reason: 'no list' };
 const UNSAVED = { What: 'registrations', Error: 'ENOSPC' };

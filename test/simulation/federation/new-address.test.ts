@@ -142,6 +142,81 @@ test('a spoke whose host boots with another address moves, and remembers it', LI
   expect(simulation.nowMs - beganMs).toBeLessThan(15 * SECOND_MS);
 });
 
+async function sellingSite(flags: string) {
+  const scene = await federation();
+  const { add, east, invited, untilCalls } = scene;
+  const shop = await add('shop-1', '10.2.0.50', `${await invited('-untrusted shop')} ${flags}`);
+  const atShop = (line: string) => shop.output(line.replace(' ', ` ${DATA} `), '');
+  for (const { host } of [east, shop]) host.serve(9090);
+  await east.output('expose -allow=till@shop app 9090');
+  await atShop('reach -as=till app.east 9191');
+  await atShop('expose -allow=office@east stock 9090');
+  await east.output('reach -as=office stock.shop 9191');
+  const expectCalls = async () => {
+    for (const caller of [shop, east]) {
+      expect(await untilCalls(caller, 9191), shop.host.log.slice(-20).join('')).toBeLessThan(
+        2 * MINUTE_MS,
+      );
+    }
+  };
+  await expectCalls();
+  return { ...scene, shop, atShop, expectCalls };
+}
+
+test.each([
+  ['another network', '-address=10.2.0.50', '', ['10.9.0.7']],
+  ['another network, and its old flag', '-address=10.2.0.50', '-address=10.2.0.50', ['10.9.0.7']],
+  ['two networks', '', '', ['10.9.0.7', '172.17.0.1']],
+])('a site that boots with %s calls and is called', LIMIT, async (_, first, later, addresses) => {
+  const { settle, shop, expectCalls } = await sellingSite(first);
+  shop.host.cutPower();
+  shop.lease(...addresses);
+  expect(await settle(shop.start(later).ready), shop.host.log.slice(-5).join('')).toBe(true);
+  await expectCalls();
+  expect(shop.logged('listens only on loopback')).toHaveLength(1);
+});
+
+test(
+  'a site retreats while it runs, reports a port at its lost address, and returns',
+  LIMIT,
+  async () => {
+    const { simulation, settle, shop, atShop, expectCalls } =
+      await sellingSite('-address=10.2.0.50');
+    await atShop('reach -as=till app.east 10.2.0.50:9192');
+    const members = () => atShop('members -detailed');
+    shop.lease('10.9.0.7');
+    await simulation.run(MINUTE_MS);
+    await expectCalls();
+    expect(await members()).toContain('127.0.0.1:8301');
+    expect(await atShop('reach -format=json')).toContain('address gone');
+    expect((await shop.run(`status ${DATA}`)).stdout.replace(/\s+/g, ' ')).toContain(
+      '10.2.0.50:9192 does not listen, because the host no longer has',
+    );
+    expect(await settle(shop.host.call(9192))).toBe('');
+    for (const address of ['10.2.0.50', '10.2.0.51']) {
+      shop.lease();
+      await simulation.run(20 * SECOND_MS);
+      shop.lease(address);
+      await simulation.run(20 * SECOND_MS);
+      expect(await members()).toContain(`${address}:8301`);
+      await expectCalls();
+    }
+  },
+);
+
+test('a site starts although its file binds the API and DNS to a lost address', LIMIT, async () => {
+  const { simulation, settle, shop, expectCalls } = await sellingSite('');
+  await settle(shop.host.files.write('/data/shop.hcl', 'client_addr = "10.2.0.50"'));
+  shop.host.cutPower();
+  shop.lease('10.9.0.7');
+  expect(await settle(shop.start('-config-file=/data/shop.hcl').ready)).toBe(true);
+  await expectCalls();
+  expect(shop.logged('the host lacks 10.2.0.50')).toHaveLength(1);
+  shop.lease('10.2.0.50');
+  await simulation.run(20 * SECOND_MS);
+  expect(shop.logged('"msg":"ready"').at(-1)).toContain('10.2.0.50:8500');
+});
+
 test('the status says how three servers meet that all have new addresses', LIMIT, async () => {
   const { simulation, settle, add, east, token, invited } = await federation();
   const second = await add('east-2', '10.1.0.12', await invited('-server east-2'));

@@ -221,7 +221,14 @@ test('calls within a federation', LONG, async () => {
   await shows(scene);
 
   // False reports push true ones out, and are then taken back.
-  const port = { Source: 'a', Service: 'b', Place: '', Port: ':1', IsTaken: true };
+  const port = {
+    Source: 'a',
+    Service: 'b',
+    Place: '',
+    Port: ':1',
+    IsTaken: true,
+    LacksAddress: false,
+  };
   for (const Ports of [[port], []]) {
     const reports = Array.from({ length: PORT_REPORTS.nodesMax + 1 }, (_, at) => {
       const report = { Datacenter: 'hub', Token: scene.token, Node: `n${at}`, Ports };

@@ -11,7 +11,11 @@ import {
   sidecarAccess,
   useOf,
 } from '../../../mesh/own/access.ts';
-import { exposedPlaceViolation, listenerPlaceViolation } from '../../../mesh/own/addresses.ts';
+import {
+  exposedPlaceViolation,
+  isAddressGone,
+  listenerPlaceViolation,
+} from '../../../mesh/own/addresses.ts';
 import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
 import { type LoopEnd, loopViolation } from '../../../mesh/own/loop.ts';
 import {
@@ -33,6 +37,7 @@ import {
 } from '../../../model/acl/host-access.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
 import {
+  ADDRESS_GONE,
   CallHop,
   DEFAULT_PORT_CHECK,
   Exposure,
@@ -218,7 +223,9 @@ function refuseLoop({ local, agent }: HttpContext, added: LoopEnd): void {
 }
 
 function shown(context: HttpContext, { token: _, ...one }: RegisteredSidecar): OwnSidecar {
-  const state = context.sidecars?.states().get(one.ID) ?? 'no certificate';
+  const { sidecars } = context;
+  const isGone = sidecars !== undefined && isAddressGone(sidecars.world.network, one);
+  const state = isGone ? ADDRESS_GONE : (sidecars?.states().get(one.ID) ?? 'no certificate');
   const local = context.local.view().checks.get(`service:${one.Service}`);
   const check = local?.check;
   const isEmpty = state === 'listening' && one.Kind === 'expose' && check?.Status === 'critical';

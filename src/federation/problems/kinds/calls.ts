@@ -189,18 +189,26 @@ export const CALL_PROBLEMS = {
   }),
   'calls.port': problem({
     ...DECLARED,
-    means: 'a port of `reach` does not listen: another program has it, or it has no certificate',
-    fields: { ...DECLARED.fields, node: 'node', port: 'name', lacks: ['certificate', 'port'] },
+    means:
+      'a port of `reach` does not listen: another program has it, its address is gone, or it has no certificate',
+    fields: {
+      ...DECLARED.fields,
+      node: 'node',
+      port: 'name',
+      lacks: ['certificate', 'port', 'address'],
+    },
     follows: [{ of: 'node-out', when: onSameNode }],
     heeds: 'nothing',
     cause: (one) =>
       one.lacks === 'port'
         ? `${callOf(one)}: on ${one.node}, ${one.port} is in use by another program, which gets the calls.`
-        : `${callOf(one)}: on ${one.node}, ${one.port} does not listen, because it has no certificate.`,
+        : `${callOf(one)}: on ${one.node}, ${one.port} does not listen, because ${one.lacks === 'address' ? 'the host no longer has that address' : 'it has no certificate'}.`,
     remedy: ({ datacenter, node, source, service, place, lacks }) =>
       lacks === 'port'
         ? advice`Stop that program; the agent then takes the port within seconds.`
-        : advice`Run ${runAt({ datacenter, node }, mobius('troubleshoot call', { as: source }, place ? `${service}.${place}` : service))} on ${node}: it says why.`,
+        : lacks === 'address'
+          ? advice`Give ${node} that address again, or name one that it has in the block or command that opens the port.`
+          : advice`Run ${runAt({ datacenter, node }, mobius('troubleshoot call', { as: source }, place ? `${service}.${place}` : service))} on ${node}: it says why.`,
   }),
   'calls.no-instance': problem({
     ...DECLARED,
