@@ -23,6 +23,7 @@ import {
   NodeFolder,
   writeNodeRecord,
 } from '../../federation/joining/node-folder.ts';
+import { OtherAnswer } from '../../federation/joining/other-answer.ts';
 import { found, foundAgainIfEmpty, join, type Place } from '../../federation/joining/setup.ts';
 import { withProxy } from '../../federation/paths/far-dial.ts';
 import { isForNode } from '../../model/federation/invitation.ts';
@@ -147,7 +148,9 @@ async function newNode(
   return join(isFar ? withProxy(world) : world, files, place, invitation).catch(
     (error: unknown) => {
       if (error instanceof JoinRefusal || codeOf(error) !== undefined) throw error;
-      const text = `Cannot join: ${textOf(error)}.\nCheck that this host reaches that address, then run the same command again.`;
+      const step =
+        error instanceof OtherAnswer ? 'Then' : 'Check that this host reaches that address, then';
+      const text = `Cannot join: ${textOf(error)}.\n${step} run the same command again.`;
       throw new CommandError(text, { cause: error });
     },
   );

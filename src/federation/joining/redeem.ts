@@ -18,6 +18,7 @@ import { timeText } from '../links/faults.ts';
 import { CLOCK_SLACK_MS, DOMAIN, isAuthorityOf, pinOf } from './authority.ts';
 import { JOIN_ALPN, JoinAnswer, JoinQuestion, receiveMessage, sendMessage } from './channel.ts';
 import { type Invitation, JoinRefusal } from './invitation.ts';
+import { answerWithCertificate, answerWithoutTls, OtherAnswer } from './other-answer.ts';
 
 const CONNECT_MS = 5 * SECOND_MS;
 const ANSWER_MS = 20 * SECOND_MS;
@@ -50,6 +51,9 @@ export async function redeem(
     const texts = errors.map((error, at) => `${invitation.addresses[at]}: ${textOf(error)}`);
     if (errors.every((error) => error instanceof Obstacle)) throw new JoinRefusal(texts.join('; '));
     if (clock.monotonic() >= untilMs) {
+      // A portal or a rule of a proxy may pass, so the host keeps its key for the next try.
+      if (errors.every((error) => error instanceof OtherAnswer))
+        throw new OtherAnswer(texts.join('; '));
       throw new Error(`no server of ${invitation.host} has answered (${texts.join('; ')})`);
     }
     await pause(clock, doubledPauseMs(round, 250, 2 * SECOND_MS));
@@ -101,6 +105,16 @@ async function explained(world: JoinWorld, target: Target, error: unknown): Prom
     const [from, to] = [error.certificate.validFromMs, error.certificate.validToMs].map(timeText);
     return clockObstacle(world, `the server of ${host} has a certificate for ${from} to ${to}`);
   }
+  if (error.failure === 'not-tls') return answerWithoutTls();
+  if (error.failure === 'untrusted' && error.certificate !== undefined) {
+    return answerWithCertificate(serverNameOf(host), error.certificate);
+  }
+  if (error.failure === 'no-protocol' || error.failure === 'no-version') {
+    const shown = await fetchCertificate(world, target);
+    // A server of Consul refuses the protocol too, under the right name.
+    const isOther = shown !== undefined && !shown.dnsNames.includes(serverNameOf(host));
+    return isOther ? answerWithCertificate(serverNameOf(host), shown) : error;
+  }
   if (error.failure !== 'closed') return error;
   const { notes } = await tracePath(world, { from: '', via, serverName: serverNameOf(host) });
   if (notes.at(-1)?.trouble !== 'proxy-header') return error;
@@ -109,6 +123,27 @@ async function explained(world: JoinWorld, target: Target, error: unknown): Prom
       'list. Restart it with -proxy-protocol-from=ADDRESS, with the address that its log names, ' +
       'and run the same command again',
   );
+}
+
+/**
+ * Reads the certificate at an address from the error of a handshake that trusts nobody. It offers no
+ * protocol, since many web servers refuse an unknown one before they show their certificate.
+ */
+async function fetchCertificate({ network }: JoinWorld, { address, host }: Target) {
+  try {
+    const plain = await network.connectTcp({ ...splitHostPort(address), timeoutMs: CONNECT_MS });
+    const stream = await network.tlsClient(plain, {
+      caPem: [],
+      verify: 'chain',
+      servername: serverNameOf(host),
+      minVersion: 'TLSv1.2',
+      handshakeTimeoutMs: CONNECT_MS,
+    });
+    stream.destroy();
+    return undefined;
+  } catch (error) {
+    return error instanceof TlsError ? error.certificate : undefined;
+  }
 }
 
 function serverNameOf(datacenter: string): string {
@@ -140,6 +175,8 @@ export async function ask(world: JoinWorld, target: Target, question: Partial<Jo
     throw await explained(world, target, error);
   });
   try {
+    if (stream.tls?.alpn === null)
+      throw answerWithCertificate(serverNameOf(target.host), await fetchCertificate(world, target));
     sendMessage(stream, JoinQuestion, JoinQuestion.of(question));
     const limits = { clock, bytesMax: ANSWER_BYTES_MAX, timeoutMs: ANSWER_MS };
     return await receiveMessage(stream, JoinAnswer, limits);
