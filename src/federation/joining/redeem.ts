@@ -10,6 +10,7 @@ import { splitHostPort } from '../../base/text/host-port.ts';
 import { printable } from '../../base/text/printable.ts';
 import { doubledPauseMs, SECOND_MS } from '../../base/time.ts';
 import type { Grant, RedeemRequest } from '../../model/federation/invitation.ts';
+import { ProxyLoginRefused } from '../../wire/http/route.ts';
 import { TlsError } from '../../world/errors.ts';
 import { pause } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
@@ -45,6 +46,8 @@ export async function redeem(
         return await redeemAt(world, address, invitation, claim);
       } catch (error) {
         if (error instanceof JoinRefusal) throw error;
+        if (error instanceof ProxyLoginRefused)
+          throw new OtherAnswer(error.message, { cause: error });
         errors.push(error);
       }
     }

@@ -5,8 +5,9 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
+import { doubledPauseMs, MINUTE_MS } from '../../base/time.ts';
 import { proxyFor } from '../../wire/http/proxy-choice.ts';
-import { openRoute } from '../../wire/http/route.ts';
+import { openRoute, ProxyLoginRefused } from '../../wire/http/route.ts';
 import { discard } from '../../world/join.ts';
 import { pause } from '../../world/pause.ts';
 import type { ByteStream, ConnectOptions, TimerId, World } from '../../world/world.ts';
@@ -14,6 +15,19 @@ import type { Destinations } from './destinations.ts';
 
 /** A server dials directly for this long before it also tries the HTTP proxy. */
 const DIRECT_FIRST_MS = 300;
+
+/** Directories lock an account after a few wrong logins, and many shops may share one. */
+const LOGIN_PAUSE = { firstMs: 2 * MINUTE_MS, longestMs: 30 * MINUTE_MS };
+
+interface RefusedLogin {
+  readonly error: ProxyLoginRefused;
+  /** The refusals in a row. */
+  readonly count: number;
+  readonly untilMs: number;
+}
+
+/** By the proxy settings of a process, since all its dials use the same login. */
+const REFUSED_LOGINS = new WeakMap<object, RefusedLogin>();
 
 type FarWorld = Pick<World, 'network' | 'clock' | 'disk' | 'proxies'>;
 
@@ -88,7 +102,27 @@ function proxyOf({ proxies }: FarWorld, to: ConnectOptions): URL | undefined {
   return proxyFor(urlOf(to), proxies);
 }
 
+/** After the proxy has refused the login, dials fail with that refusal for a while, and do not ask it. */
 async function dialByProxy(world: FarWorld, to: ConnectOptions): Promise<ByteStream> {
+  const { proxies, clock } = world;
+  if (proxies === undefined || proxyOf(world, to) === undefined) return openWay(world, to);
+  const last = REFUSED_LOGINS.get(proxies);
+  if (last !== undefined && clock.monotonic() < last.untilMs) throw last.error;
+  try {
+    const stream = await openWay(world, to);
+    REFUSED_LOGINS.delete(proxies);
+    return stream;
+  } catch (error) {
+    if (error instanceof ProxyLoginRefused) {
+      const count = (last?.count ?? 0) + 1;
+      const pauseMs = doubledPauseMs(count, LOGIN_PAUSE.firstMs, LOGIN_PAUSE.longestMs);
+      REFUSED_LOGINS.set(proxies, { error, count, untilMs: clock.monotonic() + pauseMs });
+    }
+    throw error;
+  }
+}
+
+async function openWay(world: FarWorld, to: ConnectOptions): Promise<ByteStream> {
   const { network, clock } = world;
   const { timeoutMs, ifResolverFails } = to;
   let timer: TimerId | undefined;

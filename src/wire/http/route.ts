@@ -28,6 +28,9 @@ export interface Route {
   readonly header: Readonly<Record<string, readonly string[]>>;
 }
 
+/** The proxy has refused the login that it was given. Repeating it could lock the account. */
+export class ProxyLoginRefused extends Error {}
+
 export async function openRoute(
   world: RouteWorld,
   url: HttpUrl,
@@ -89,8 +92,8 @@ function loginAdvice(proxy: URL, head: string): string {
 /** Resolves when the proxy has connected the stream to the server (RFC 9110, 9.3.6). */
 function tunnel(stream: ByteStream, url: HttpUrl, proxy: URL): Promise<void> {
   return new Promise((resolve, reject) => {
-    const fail = (why: string): void => {
-      reject(new Error(`proxy ${proxy.host}: ${why}`));
+    const fail = (why: string, Failure: new (text: string) => Error = Error): void => {
+      reject(new Failure(`proxy ${proxy.host}: ${why}`));
       stream.destroy();
     };
     let head = '';
@@ -102,8 +105,12 @@ function tunnel(stream: ByteStream, url: HttpUrl, proxy: URL): Promise<void> {
         if (!/\n\r?\n/.test(head)) return;
         const status = /^HTTP\/1\.[01] (\d{3}.*)/.exec(head)?.[1];
         if (status?.startsWith('2')) resolve();
-        else if (status?.startsWith('407')) fail(`${status}: ${loginAdvice(proxy, head)}`);
-        else fail(status ?? 'malformed HTTP response');
+        else if (status?.startsWith('407')) {
+          fail(
+            `${status}: ${loginAdvice(proxy, head)}`,
+            loginOf(proxy) ? ProxyLoginRefused : Error,
+          );
+        } else fail(status ?? 'malformed HTTP response');
       },
       end: () => fail('it has closed the connection'),
       closed: (error) => fail(error?.message ?? 'no answer'),

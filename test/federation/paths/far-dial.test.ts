@@ -1,7 +1,8 @@
 /** Goal: an `HTTPS_PROXY` that is set for other purposes does not replace a slow way that works. */
 
 import { expect, it } from 'vitest';
-import { withSpareProxy } from '../../../src/federation/paths/far-dial.ts';
+import { MINUTE_MS } from '../../../src/base/time.ts';
+import { withProxy, withSpareProxy } from '../../../src/federation/paths/far-dial.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { ConnectOptions } from '../../../src/world/world.ts';
@@ -42,4 +43,33 @@ it('takes the proxy only until a direct dial has worked, and again after it has 
   expect([await dial(), await dial(), await dial()]).toEqual([PROXY, PRIMARY, PRIMARY]);
   await simulation.settle(primary.close());
   expect([await dial(), await dial()]).toEqual(['nobody', PROXY]);
+});
+
+it('tries a refused login ever more rarely, and works again once the proxy takes it', async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const worldAt = (address: string) =>
+    simulation.host({ name: address, addresses: [address] }).world;
+  const triedAtMinute: number[] = [];
+  let status = '407 Login';
+  const beganMs = simulation.nowMs;
+  await simulation.settle(
+    worldAt(PROXY).network.listenTcp({ address: PROXY, port: 3128 }, (stream) => {
+      triedAtMinute.push(Math.floor((simulation.nowMs - beganMs) / MINUTE_MS));
+      stream.listen({ data: () => stream.write(Buffer.from(`HTTP/1.1 ${status}\r\n\r\n`)) });
+    }),
+  );
+  const proxies = { http: '', https: `http://shop:old@${PROXY}:3128`, except: '' };
+  const own = { ...worldAt('10.2.0.1'), proxies };
+  const dial = () =>
+    simulation.settle(
+      withProxy(own).network.connectTcp({ host: PRIMARY, port: 443, timeoutMs: 5_000 }),
+    );
+  while (simulation.nowMs - beganMs < 20 * MINUTE_MS) {
+    await expect(dial()).rejects.toThrow('check the login');
+    await simulation.run(5_000);
+  }
+  expect(triedAtMinute).toEqual([0, 2, 6, 14]);
+  status = '200 OK';
+  await simulation.run(11 * MINUTE_MS);
+  expect((await dial()).remote.address).toBe(PROXY);
 });
