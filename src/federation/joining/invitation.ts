@@ -14,7 +14,10 @@ const PREFIX = `${FAMILY}1_`;
 /** For an untrusted site. Earlier releases, which know none, then ask for an update. */
 const SITE_PREFIX = `${FAMILY}2_`;
 const CHECKSUM_BYTES = 4;
-/** Longer input is refused. This is several times the longest invitation that servers create. */
+/** How much of a text is searched for an invitation, and how many beginnings of one are tried. */
+const SEARCHED_MAX = 64 * 1024;
+const STARTS_MAX = 8;
+/** No invitation is longer. This is several times the longest invitation that servers create. */
 const CHARACTERS_MAX = 8192;
 export const INVITATION_ID_BYTES = 6;
 export const INVITATION_SECRET_BYTES = 16;
@@ -58,23 +61,43 @@ export function looksLikeInvitation(text: string): boolean {
 }
 
 /**
- * Parses an invitation, or throws a `JoinRefusal`. White space is ignored, since mail programs wrap
- * long lines.
+ * Finds the invitation in a text, or throws a `JoinRefusal`. Mail programs and chats wrap long lines,
+ * and add quotes, `> ` and sentences. The checksum tells at which word the invitation ends.
  */
 export function readInvitation(given: string): Invitation {
-  const text = given.replace(/\s+/g, '');
-  if (!looksLikeInvitation(text) || text.length > CHARACTERS_MAX) {
-    throw new JoinRefusal(
-      `this is not an invitation: "mobius federation invite" prints one, which begins with ${PREFIX}`,
-    );
+  const words = given.slice(0, SEARCHED_MAX).match(/[\w-]+/g) ?? [];
+  const letters = words.join('');
+  let length = 0;
+  const ends = words.map((word) => {
+    length += word.length;
+    return length;
+  });
+  const starts = [...letters.matchAll(/mobius\d{1,9}_/g)].slice(0, STARTS_MAX);
+  const found = new Map<string, Invitation>();
+  let isOfLater = false;
+  for (const { 0: prefix, index } of starts) {
+    const from = index + prefix.length;
+    const invitation = ends
+      .filter((end) => end > from && end - index <= CHARACTERS_MAX)
+      .reduce<Invitation | undefined>(
+        (known, end) => known ?? unpacked(letters.slice(from, end)),
+        undefined,
+      );
+    const isOfSite = prefix === SITE_PREFIX && (invitation?.kind ?? 'site') === 'site';
+    if (prefix !== PREFIX && !isOfSite) isOfLater = true;
+    else if (invitation !== undefined) found.set(invitation.id, invitation);
   }
-  const invitation = unpacked(text.slice(PREFIX.length));
-  const isOfSite = text.startsWith(SITE_PREFIX) && (invitation?.kind ?? 'site') === 'site';
-  if (!text.startsWith(PREFIX) && !isOfSite) {
+  const [only, other] = found.values();
+  if (other !== undefined)
+    throw new JoinRefusal('this text has several invitations: keep only that of this host');
+  if (only !== undefined) return only;
+  if (isOfLater)
     throw new JoinRefusal('the invitation is from a later version of mobius: update this host');
-  }
-  if (invitation !== undefined) return invitation;
-  throw new JoinRefusal('the invitation was altered or cut short: copy the whole line again');
+  throw new JoinRefusal(
+    starts.length > 0
+      ? 'the invitation was altered or cut short: copy the whole line again'
+      : `this is not an invitation: "mobius federation invite" prints one, which begins with ${PREFIX} or ${SITE_PREFIX}`,
+  );
 }
 
 function unpacked(text: string): Invitation | undefined {

@@ -40,3 +40,18 @@ it('names a later version, and other text', () => {
   expect(() => readInvitation(TEXT.replace('1_', '2_'))).toThrow('later version');
   expect(() => readInvitation('west')).toThrow('not an invitation');
 });
+
+const SITE = { ...INVITATION, kind: 'site', id: '000000000001' } as const;
+
+it.each<[string, (text: string) => string]>([
+  ['quotes', (text) => `“${text}”`],
+  ['a wrapped reply', (text) => text.replace(/.{1,60}/g, '> > $&\r\n')],
+  ['a mail', (text) => `Hello Anna,\nrun mobius start -join=${text}\nRegards\n\n> ${text}`],
+])('is found in %s', (_, decorate) => {
+  for (const one of [INVITATION, SITE])
+    expect(readInvitation(decorate(invitationText(one)))).toEqual(one);
+});
+
+it('is not chosen among several', () => {
+  expect(() => readInvitation(`${TEXT}\n${invitationText(SITE)}`)).toThrow('several invitations');
+});
