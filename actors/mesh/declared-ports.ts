@@ -46,7 +46,8 @@ export function declaredPortsSpec(
         found.cancel();
         lists = found.lists;
         const changes = planPortChanges(input, lists, registeredSidecars(base.views.local));
-        return changePorts({ client: ownApiClient(api, chooseToken(base)), log, signal }, changes);
+        const client = ownApiClient(api, chooseToken(base));
+        return changePorts({ client, datacenter: base.plan.datacenter, log, signal }, changes);
       }),
     },
     actions: {

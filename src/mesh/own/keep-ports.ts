@@ -21,6 +21,7 @@ const REQUEST_MS = 60 * SECOND_MS;
 
 export interface PortKeeper {
   readonly client: Pick<HttpClient, 'expectOk'>;
+  readonly datacenter: string;
   readonly log: Log;
   readonly signal: AbortSignal;
 }
@@ -56,7 +57,10 @@ async function closeSidecar({ client, log, signal }: PortKeeper, sidecar: OwnSid
   log.info('closed', { kind: Kind, service: Service, address: placeOf(sidecar) });
 }
 
-async function openSidecar({ client, log, signal }: PortKeeper, sidecar: DeclaredSidecar) {
+async function openSidecar(
+  { client, datacenter, log, signal }: PortKeeper,
+  sidecar: DeclaredSidecar,
+) {
   const { Kind, As, Service, Datacenter, Host, Port, Allow, Check, Origin } = sidecar;
   const body =
     Kind === 'expose'
@@ -72,7 +76,9 @@ async function openSidecar({ client, log, signal }: PortKeeper, sidecar: Declare
   log.info('opened', { kind: Kind, service: Service, address: placeOf(sidecar) });
   const { Callers, Notes }: Partial<MadeSidecar> = JSON.parse(answer.body.toString('utf8'));
   for (const note of Notes ?? []) log.info('a call may not work yet', { service: Service, note });
-  const callers = (Callers ?? []).filter((caller) => !Allow.includes(caller));
+  const isNamed = (caller: string) =>
+    Allow.some((one) => one === caller || one.toLowerCase() === `${caller}@${datacenter}`);
+  const callers = (Callers ?? []).filter((caller) => !isNamed(caller));
   if (Allow.length === 0 || callers.length === 0) return;
   log.warn('callers that "allow" does not name stay allowed, until "mobius intention delete"', {
     service: Service,

@@ -4,7 +4,7 @@ import { remedyText } from '../../../base/shell/remedy.ts';
 import { lookUpPeer } from '../../../mesh/own/access.ts';
 import { missingPlaceRemedy } from '../../../mesh/troubleshoot/site-remedies.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
-import { parseCaller } from '../../../model/intention/caller.ts';
+import { callerText, parseCaller } from '../../../model/intention/caller.ts';
 import { peerNameViolation } from '../../../model/peering/peering.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../../rpc/methods/catalog.ts';
 import type { PeerAnswer } from '../../../rpc/methods/sites.ts';
@@ -62,6 +62,20 @@ export async function missingPlaceNotes(
 
 export function notesOf({ Note, LinkFault }: PeerAnswer): readonly string[] {
   return [Note, LinkFault].filter((text) => text !== '');
+}
+
+/**
+ * In the site `shop`, reads `till@shop` as its own `till`, so that one file serves all sites. In a
+ * federation that would allow the callers of all its datacenters, so there it stays a mistake.
+ */
+export async function withOwnSiteLocal(
+  context: HttpContext,
+  callers: readonly string[],
+): Promise<readonly string[]> {
+  const isOwn = (text: string): boolean => parseCaller(text).Peer === context.agent.own.datacenter;
+  if (!callers.some(isOwn) || (await ownHub(context)) === '') return callers;
+  const local = (text: string): string => callerText({ Name: parseCaller(text).Name, Peer: '' });
+  return [...new Set(callers.map((text) => (isOwn(text) ? local(text) : text)))];
 }
 
 /** Refuses a caller `NAME@PEER` whose peer cannot call here, and says what others still lack. */

@@ -78,6 +78,7 @@ import {
   ownHub,
   peerCallerNotes,
   placeNamed,
+  withOwnSiteLocal,
 } from './own-sidecar-places.ts';
 import { withStatus } from './permits.ts';
 
@@ -255,10 +256,10 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
   requireNearOrKnown(http, caller);
   const body = await decodedBody(http, exposureInput);
   const { Host: given, Port, Check: chosen } = body;
-  const named = body.Allow ?? [];
   const Host = otherHost(http, caller, given);
   refuse(exposedPlaceViolation({ Host, Port }));
-  refuse(ownNameViolation(Service), callersViolation(named));
+  refuse(ownNameViolation(Service), callersViolation(body.Allow ?? []));
+  const named = await withOwnSiteLocal(context, body.Allow ?? []);
   refuseLoop(context, { Kind: 'expose', Service, Datacenter: '', Host, Port });
   const host = hostOf(context);
   const is = ({ Kind, As }: OwnSidecar) => Kind === 'expose' && As === Service;

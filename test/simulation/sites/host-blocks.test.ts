@@ -1,0 +1,24 @@
+/** Goal: the blocks of a host can say ordinary things, and the status agrees with what the calls do. */
+
+import { expect, test } from 'vitest';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { FleetScene } from './fleet-scene.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const LONG = { timeout: 600_000 };
+
+test('a block that names a caller in its own site serves all its callers', LONG, async () => {
+  const fleet = await FleetScene.start(1);
+  const { scene, hub } = fleet;
+  const shop = await fleet.openShop(
+    'shop-1',
+    `expose "printer" { to = 631, allow = ["office@hub", "till@shop-1"] }
+     reach "printer" { as = "till", port = 15631 }`,
+  );
+  await scene.serve(shop, 631);
+  await fleet.succeed('reach -as=office printer.shop-1 15001');
+  await scene.reaches(hub, 15_001, shop);
+  await scene.reaches(shop, 15_631, shop);
+});
