@@ -32,6 +32,13 @@ export function quoteName(name: string): string {
   return JSON.stringify(shortName(name));
 }
 
+/** Says so if a name without quotes is read as a number with other digits, as `0042` is as `42`. */
+export function misreadNumber(field: string, node: HclNode): string | undefined {
+  if (!('scalar' in node) || node.written === undefined || /^(ports?|to)$/i.test(field))
+    return undefined;
+  return `${shortName(node.written)} is read as the number ${node.scalar}: write the name in quotes`;
+}
+
 export class BlockReader {
   readonly mistakes: Located[] = [];
 
@@ -85,6 +92,7 @@ export class BlockReader {
 
   #toText(name: string, node: HclNode): Located | undefined {
     if ('scalar' in node && ['string', 'number'].includes(typeof node.scalar)) {
+      this.refuse(node, misreadNumber(name, node));
       return { at: node.at, text: String(node.scalar).trim() };
     }
     this.refuse(node, `${name} needs a text in quotes here`);

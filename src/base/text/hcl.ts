@@ -42,8 +42,10 @@ export function hclTextAt(text: string, start: number): { value: unknown; end: n
 }
 
 /** A value with its offset `at` in the text. A label is a member whose value is the block's body. */
-export type HclNode = { readonly at: number } & (
-  | { readonly scalar: unknown }
+export type HclNode = {
+  readonly at: number;
+} /** `written` is the text of a number that is not in its plain form, such as `0042` or `1e3`. */ & (
+  | { readonly scalar: unknown; readonly written?: string }
   | { readonly items: readonly HclNode[] }
   | { readonly members: readonly HclMember[] }
 );
@@ -117,7 +119,13 @@ class Parser {
     this.#skip();
     const at = this.#at;
     const opening = this.#text[at];
-    if (opening !== '{' && opening !== '[') return { at, scalar: this.#value() };
+    if (opening !== '{' && opening !== '[') {
+      const scalar = this.#value();
+      const written = typeof scalar === 'number' ? this.#text.slice(at, this.#at) : '';
+      return written === '' || written === String(scalar)
+        ? { at, scalar }
+        : { at, scalar, written };
+    }
     this.#at += 1;
     return opening === '{'
       ? { at, members: this.#sequence(() => this.#member()) }

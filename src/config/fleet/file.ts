@@ -3,6 +3,7 @@
  * finds what does not fit together. docs/reference/fleet.md describes the form.
  */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { HclNode } from '../../base/text/hcl.ts';
 import { nameViolation } from '../../federation/joining/invitation.ts';
 import { listenerPlaceViolation } from '../../mesh/own/addresses.ts';
@@ -21,6 +22,7 @@ import {
 import { parsePortNumber, readReachLabel } from '../port-blocks.ts';
 
 const PREFIX_LENGTH_MAX = 512;
+const IF_MEANT = `If keys do have such a name, share them with ${inSentence(mobius('kv share'))}`;
 
 export interface FleetPort extends ListedPort {
   readonly at: number;
@@ -162,6 +164,14 @@ function siteViolation(name: string, hub: string): string | undefined {
 function prefixViolation(prefix: string): string | undefined {
   if (prefix === '' || prefix.startsWith('/') || prefix.length > PREFIX_LENGTH_MAX) {
     return `a prefix of keys has 1 to ${PREFIX_LENGTH_MAX} characters, and does not begin with a slash`;
+  }
+  const [hidden] = /[\p{C}\p{Z}]/u.exec(prefix.replaceAll(' ', '')) ?? [];
+  if (hidden !== undefined) {
+    const code = hidden.codePointAt(0)?.toString(16).toUpperCase().padStart(4, '0');
+    return `this prefix has the invisible character U+${code}: type it again. ${IF_MEANT}`;
+  }
+  if (/["“”„‟«»]|^['‘’‚]|['‘’]$|\/['‘’]? ?[,;]|, |\/ /.test(prefix)) {
+    return `this looks like a list or has quotes in it: give each prefix its own straight double quotes, as in ["prices/", "menus/"]. ${IF_MEANT}`;
   }
   if (prefix.endsWith('*')) return 'a prefix of keys is no pattern: leave out the "*"';
   return prefix.startsWith(FLEET_PREFIX) || FLEET_PREFIX.startsWith(prefix)
