@@ -23,7 +23,7 @@ export interface CheckedFragment {
 }
 
 /** The blocks of these keys add up over all files. `port-blocks.ts` reads them. */
-const LABELLED_BLOCKS = ['expose', 'reach', 'follow'];
+export const LABELLED_BLOCKS = ['expose', 'reach', 'follow'];
 
 /** The Go type to which each decoder converts a number. */
 const NUMBERS = { hcl: 'int', json: 'float64' } as const;

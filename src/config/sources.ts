@@ -5,6 +5,7 @@ import { jsonFault } from '../base/json/fault.ts';
 import { textOfFile } from '../base/text/file.ts';
 import { HclError, parseHcl } from '../base/text/hcl.ts';
 import type { Disk } from '../world/world.ts';
+import { warnOfBlocks } from './block-warnings.ts';
 import { checkFragment, type Fragment, type NamedFragment } from './fragment.ts';
 import { type ConfigIssue, fileIssue, warning } from './issues.ts';
 
@@ -60,7 +61,8 @@ export function parseSource(
 ): { readonly fragment: Fragment; readonly issues: readonly ConfigIssue[] } {
   try {
     const content: unknown = format === 'json' ? parseJson(text) : parseHcl(text);
-    return checkFragment(name, content, format);
+    const { fragment, issues } = checkFragment(name, content, format);
+    return { fragment, issues: [...issues, ...warnOfBlocks(name, text, format, fragment)] };
   } catch (error) {
     if (error instanceof HclError) return malformed(name, error.message);
     if (error instanceof SyntaxError) return malformed(name, jsonFault(text));

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { loadPlan, requestOfPaths } from '../../src/config/load.ts';
+import { parseSource } from '../../src/config/sources.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 
 function load(...blocks: readonly string[]) {
@@ -43,4 +44,20 @@ test.each([
   ['server = false, follow "shops" { ports = 1 }', 'only a server'],
 ])('%s is refused', async (block, words) => {
   expect(await load(block)).toMatchObject({ ok: false, text: expect.stringContaining(words) });
+});
+
+test.each([
+  ['reach "db" {\n as = "till"\n port = 1\n port = 2\n}', 'flag-1.hcl:4:2: port is given twice'],
+  ['expose "db" { to = 1, allow = ["a"], allow = ["b"] }', 'allow is given twice'],
+  ['follow "shops" { ports = 1, ports = 2 }', 'ports is given twice'],
+  ['reach "db" { as = 007, port = 1 }', '007 is read as the number 7'],
+])('%s starts, with a warning', async (block, words) => {
+  expect(await load(block)).toMatchObject({ ok: true, warnings: expect.arrayContaining([expect.stringContaining(words)]) });
+});
+
+test('two blocks of one name add up in HCL, and get a warning in JSON', () => {
+  const hcl = 'reach "db" { as = "a", port = 1 } reach "db" { as = "a", port = 2 }';
+  expect(parseSource('f', hcl, 'hcl').issues).toEqual([]);
+  const json = '{"reach": {"db": {"as": "a", "port": 1}, "db": {"as": "a", "port": 2}}}';
+  expect(parseSource('f', json, 'json').issues).toMatchObject([{ text: expect.stringContaining('db is given twice') }]);
 });
