@@ -27,7 +27,7 @@ import { fieldOf } from '../problems/declaration.ts';
 import { type Found, found } from '../problems/found.ts';
 import { failingKey } from '../problems/kinds/calls.ts';
 import { firstFew } from '../problems/words.ts';
-import { incomingCalls, qualifyService, refusalOf } from '../sites/calls.ts';
+import { incomingCalls, qualifyService, refusalOf, registeredName } from '../sites/calls.ts';
 import { claimedProblems } from '../sites/claims.ts';
 import { listExpectedSites } from '../sites/expected.ts';
 import { hubIn, isLinked } from '../sites/records.ts';
@@ -113,9 +113,11 @@ function problemOf(sources: HealthSources, call: DeclaredCall): NamedProblem | u
     return keyed(found('calls.no-way', { datacenter: sources.datacenter, ...call, why: blocked }));
   const destinations = destinationsOf(sources, call);
   const [first] = destinations;
-  if (first?.peer === '' && isDenied(sources, { source, destination: first.service })) {
-    return denied(sources, { source, destination: first.service });
-  }
+  const pair = first?.peer === '' && {
+    source,
+    destination: registeredName(sources.reader, first.service),
+  };
+  if (pair && isDenied(sources, pair)) return denied(sources, pair);
   return keyed(
     lackOf(sources, call, destinations) ?? refusalOfHub(sources, call) ?? unseenPort(sources, call),
   );
@@ -282,7 +284,11 @@ function* fromLinks({
     all.push(...judgeUnexported(reader, datacenter, call));
     if (refusalOf(reader, call, byDefault) !== 'intention') continue;
     const { Source: caller, Service: service, Peer: peer } = call;
-    const intentions = matchingIntentions(reader, 'destination', service).result;
+    const intentions = matchingIntentions(
+      reader,
+      'destination',
+      registeredName(reader, service),
+    ).result;
     const by = intentionFor(intentions, { Name: caller, Peer: peer });
     const reason = by
       ? `denied by the intention ${callerText(callerOf(by))} => ${by.DestinationName}`

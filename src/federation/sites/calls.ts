@@ -11,6 +11,7 @@ import { intentionFor } from '../../model/intention/enforced.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { protocolOfService } from '../../state/store/read/discovery-chain.ts';
 import { consumersOf } from '../../state/store/read/exports.ts';
+import { serviceInstances } from '../../state/store/read/health.ts';
 import { matchingIntentions } from '../../state/store/read/intentions.ts';
 import { compoundKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
@@ -58,6 +59,17 @@ export function incomingCalls(
   );
 }
 
+/**
+ * The name under which a called service is registered. The catalog finds `db` for `DB`, and the sidecar
+ * of that instance then applies the intentions of `db`.
+ */
+export function registeredName(reader: StoreReader, service: string): string {
+  if (service === service.toLowerCase()) return service;
+  const found = serviceInstances(reader, { service, connect: false }).result;
+  const names = Array.from(found, (one) => one.Service?.Service ?? service);
+  return names.includes(service) ? service : (names[0] ?? service);
+}
+
 /** Why an incoming call would be refused; '' if it would not, or if its service is not exported. */
 export function refusalOf(
   reader: StoreReader,
@@ -66,7 +78,11 @@ export function refusalOf(
 ): '' | 'intention' | 'protocol' {
   if (!consumersOf(reader, Service).has(Peer)) return '';
   if (isHttpLike(protocolOfService(reader, Service))) return 'protocol';
-  const intentions = matchingIntentions(reader, 'destination', Service).result;
+  const intentions = matchingIntentions(
+    reader,
+    'destination',
+    registeredName(reader, Service),
+  ).result;
   return (intentionFor(intentions, { Name, Peer })?.Action ?? byDefault) === 'deny'
     ? 'intention'
     : '';

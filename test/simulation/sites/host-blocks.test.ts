@@ -1,6 +1,7 @@
 /** Goal: the blocks of a host can say ordinary things, and the status agrees with what the calls do. */
 
 import { expect, test } from 'vitest';
+import type { Overview } from '../../../src/model/federation/overview.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { FleetScene } from './fleet-scene.ts';
 
@@ -21,4 +22,16 @@ test('a block that names a caller in its own site serves all its callers', LONG,
   await fleet.succeed('reach -as=office printer.shop-1 15001');
   await scene.reaches(hub, 15_001, shop);
   await scene.reaches(shop, 15_631, shop);
+});
+
+test('a call to a name with capitals works, and the status says nothing else', LONG, async () => {
+  const fleet = await FleetScene.start(1);
+  const { scene, hub } = fleet;
+  const shop = await fleet.openShop('shop-1', 'reach "DB.hub" { as = "till", port = 15432 }');
+  await fleet.apply('hub = "hub" group "shops" { sites = "shop-1" } service "db" { allow = ["till@shop-1", "office"] }');
+  await fleet.succeed('reach -as=office DB 15432');
+  for (const caller of [shop, hub]) await scene.reaches(caller, 15_432, hub);
+  await scene.simulation.run(60_000);
+  const { Problems } = await scene.json<Overview>(hub, 'GET', '/v1/overview');
+  expect(Problems.filter(({ Kind }) => Kind.startsWith('calls.'))).toEqual([]);
 });
