@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { type HclNode, isHclObject } from '../base/text/hcl.ts';
 import { exposedPlaceViolation, listenerPlaceViolation } from '../mesh/own/addresses.ts';
-import { sidecarSlot } from '../mesh/own/port-changes.ts';
+import { areRivals } from '../mesh/own/port-changes.ts';
 import {
   callersViolation,
   ownNameViolation,
@@ -27,7 +27,7 @@ export function readPortBlocks(settings: Settings, issues: ConfigIssue[]): Decla
   function readAll<Value>(
     key: 'expose' | 'reach' | 'follow',
     read: (reader: BlockReader, block: Block) => Value,
-    slotOf: (value: Value) => string,
+    collide: (one: Value, other: Value) => boolean,
   ): readonly Value[] {
     const reader = new BlockReader();
     const reportAs = (name: string): void => {
@@ -39,10 +39,10 @@ export function readPortBlocks(settings: Settings, issues: ConfigIssue[]): Decla
       { name: key, at: 0, value: toNode(settings.get(key) ?? []) },
     ]);
     reportAs(key);
-    const bySlot = new Map<string, Value>();
+    const values: Value[] = [];
     for (const block of blocks) {
       const value = read(reader, block);
-      if (bySlot.has(slotOf(value))) {
+      if (values.some((one) => collide(one, value))) {
         reader.refuse(block.label, `another block has this ${key === 'reach' ? 'port' : 'name'}`);
       }
       if (key === 'follow' && !settings.get('server')) {
@@ -51,17 +51,17 @@ export function readPortBlocks(settings: Settings, issues: ConfigIssue[]): Decla
           'only a server can follow a group, and these settings lack "server = true". On a client agent, use reach blocks',
         );
       }
-      bySlot.set(slotOf(value), value);
+      values.push(value);
       reportAs(`${key} ${quoteName(block.label.text)}`);
     }
-    return [...bySlot.values()];
+    return values;
   }
   return {
     sidecars: [
-      ...readAll<DeclaredSidecar>('expose', readExpose, sidecarSlot),
-      ...readAll<DeclaredSidecar>('reach', readReach, sidecarSlot),
+      ...readAll<DeclaredSidecar>('expose', readExpose, areRivals),
+      ...readAll<DeclaredSidecar>('reach', readReach, areRivals),
     ],
-    follows: readAll('follow', readFollow, ({ group }) => group),
+    follows: readAll('follow', readFollow, (one, other) => one.group === other.group),
   };
 }
 

@@ -39,6 +39,10 @@ test.each([
     'reach "a" { as = "b", port = 1 } reach "c" { as = "b", port = 1 }',
     'another block has this port',
   ],
+  [
+    'reach "a" { as = "b", port = 1 } reach "c" { as = "b", port = 1, address = "0.0.0.0" }',
+    'another block has this port',
+  ],
   ['follow "shops" {}', '"ports" must be the range'],
   ['follow "shops" { ports = 1, address = "/run/a" }', 'no socket'],
   ['server = false, follow "shops" { ports = 1 }', 'only a server'],
@@ -52,12 +56,17 @@ test.each([
   ['follow "shops" { ports = 1, ports = 2 }', 'ports is given twice'],
   ['reach "db" { as = 007, port = 1 }', '007 is read as the number 7'],
 ])('%s starts, with a warning', async (block, words) => {
-  expect(await load(block)).toMatchObject({ ok: true, warnings: expect.arrayContaining([expect.stringContaining(words)]) });
+  expect(await load(block)).toMatchObject({
+    ok: true,
+    warnings: expect.arrayContaining([expect.stringContaining(words)]),
+  });
 });
 
 test('two blocks of one name add up in HCL, and get a warning in JSON', () => {
   const hcl = 'reach "db" { as = "a", port = 1 } reach "db" { as = "a", port = 2 }';
   expect(parseSource('f', hcl, 'hcl').issues).toEqual([]);
   const json = '{"reach": {"db": {"as": "a", "port": 1}, "db": {"as": "a", "port": 2}}}';
-  expect(parseSource('f', json, 'json').issues).toMatchObject([{ text: expect.stringContaining('db is given twice') }]);
+  expect(parseSource('f', json, 'json').issues).toMatchObject([
+    { text: expect.stringContaining('db is given twice') },
+  ]);
 });

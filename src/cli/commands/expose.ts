@@ -404,11 +404,14 @@ async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
 
 async function unreach(api: AgentApi, flags: Flags): Promise<Reported> {
   const [which = ''] = flags.rest;
-  const found = (await sidecarsOf(api, 'reach')).filter((one) =>
+  const named = (await sidecarsOf(api, 'reach')).filter((one) =>
     [`${one.Port || one.Host}`, placeOf(one), one.Service, targetText(one)].includes(
       withoutScheme(which),
     ),
   );
+  // A bare number means the port of 127.0.0.1, if other addresses have that number too.
+  const exact = named.filter((one) => placeArgument(one) === which);
+  const found = exact.length > 0 ? exact : named;
   if (found.length === 0) {
     return noSidecar(flags, `This host reaches nothing by the port or name ${printable(which)}.`);
   }

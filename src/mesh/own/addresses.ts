@@ -43,6 +43,18 @@ export function isAddressGone(
   );
 }
 
+/** Whether two ports of `reach` would listen at the same place. One for all addresses meets each other. */
+export function isSameListener(one: Place, other: Place): boolean {
+  if (one.Port !== other.Port) return false;
+  const hosts = [one.Host, other.Host];
+  // A port of 127.0.0.1 also listens on ::1.
+  return (
+    one.Host === other.Host ||
+    hosts.some(isAnyAddress) ||
+    hosts.every((host) => host === '' || host === '::1')
+  );
+}
+
 function portViolation(port: number): string | undefined {
   const isPort = Number.isInteger(port) && port >= 1 && port <= PORT_MAX;
   return isPort ? undefined : `the port must be a number from 1 to ${PORT_MAX}`;

@@ -19,7 +19,7 @@ import type {
   DeclaredSidecar,
   FollowedList,
 } from '../../model/fleet/declared-ports.ts';
-import { reachId } from './registrations.ts';
+import { isSameListener } from './addresses.ts';
 
 export interface PortChanges {
   readonly close: readonly OwnSidecar[];
@@ -31,9 +31,10 @@ type Sidecar = DeclaredSidecar | OwnSidecar;
 
 const SETTINGS = ['As', 'Service', 'Datacenter', 'Host', 'Port', 'Check'] as const;
 
-/** Names what only one sidecar of a host can have: an exposed service, or a listening port. */
-export function sidecarSlot(sidecar: Sidecar): string {
-  return sidecar.Kind === 'expose' ? `expose ${sidecar.Service}` : reachId(sidecar);
+/** Whether a host can have only one of the two: they expose the same service, or listen at the same place. */
+export function areRivals(one: Sidecar, other: Sidecar): boolean {
+  if (one.Kind !== other.Kind) return false;
+  return one.Kind === 'expose' ? one.Service === other.Service : isSameListener(one, other);
 }
 
 function hasSameSettings(one: Sidecar, other: Sidecar): boolean {
@@ -98,10 +99,10 @@ export function planPortChanges(
   present: readonly OwnSidecar[],
 ): PortChanges {
   const { sidecars: listed, unmet } = expandLists(declared, lists);
-  const wanted = new Map<string, DeclaredSidecar>();
+  const wanted: DeclaredSidecar[] = [];
   for (const sidecar of [...declared.sidecars, ...listed]) {
-    const first = wanted.get(sidecarSlot(sidecar));
-    if (first === undefined) wanted.set(sidecarSlot(sidecar), sidecar);
+    const first = wanted.find((one) => areRivals(one, sidecar));
+    if (first === undefined) wanted.push(sidecar);
     else if (!hasSameSettings(first, sidecar)) {
       unmet.push(
         describeUnmet('open', sidecar, 'another block of its configuration has that port'),
@@ -110,12 +111,15 @@ export function planPortChanges(
   }
   const close = present.filter(
     (one) =>
-      one.Origin !== '' && !wanted.has(sidecarSlot(one)) && !outlastsList(one, declared, lists),
+      one.Origin !== '' &&
+      !wanted.some((other) => areRivals(one, other)) &&
+      !outlastsList(one, declared, lists),
   );
-  const bySlot = new Map(present.map((one) => [sidecarSlot(one), one]));
   const open: DeclaredSidecar[] = [];
-  for (const [slot, sidecar] of wanted) {
-    const known = bySlot.get(slot);
+  for (const sidecar of wanted) {
+    // A port for all addresses may have several rivals. One that a command has made decides.
+    const rivals = present.filter((one) => areRivals(one, sidecar));
+    const known = rivals.find(({ Origin }) => Origin === '') ?? rivals[0];
     if (known === undefined) open.push(sidecar);
     else if (hasSameSettings(known, sidecar)) {
       // The host's own file takes over what a command has made. A list never does.
@@ -124,7 +128,7 @@ export function planPortChanges(
     } else if (known.Origin === '') unmet.push(describeUnmet('open', sidecar, byHand(known)));
     else {
       // An exposed service changes in place, and keeps its connections.
-      if (known.Kind === 'reach') close.push(known);
+      if (known.Kind === 'reach') close.push(...rivals.filter((one) => !close.includes(one)));
       open.push(sidecar);
     }
   }

@@ -67,8 +67,12 @@ type Exposed = Place & {
   readonly Origin?: string;
 };
 
-export function reachId({ Host, Port }: Place): string {
-  if (!isSocket(Host)) return `reach-${Port}`;
+/** The ID of a port of `reach`. It names the address only if the plain ID `isTaken` by another port. */
+export function reachId({ Host, Port }: Place, isTaken = (_id: string) => false): string {
+  if (!isSocket(Host)) {
+    const plain = `reach-${Port}`;
+    return isTaken(plain) ? `${plain}-${(Host || UPSTREAM_HOST).replace(/[^\w.]/g, '-')}` : plain;
+  }
   return `reach-socket-${createHash('sha256').update(Host).digest('hex').slice(0, 12)}`;
 }
 
@@ -226,6 +230,7 @@ function isSameCheck(one: CheckDefinition, other: CheckDefinition): boolean {
 export function reachRegistration(
   { As, Service, Datacenter, IsPeer, Host, Port, Origin }: Reached,
   token: string,
+  ID = reachId({ Host, Port }),
 ): Registration {
   const Meta = {
     [META.as]: As,
@@ -236,7 +241,7 @@ export function reachRegistration(
     ...(Origin && { [ORIGIN_META]: Origin }),
   };
   const body = {
-    ID: reachId({ Host, Port }),
+    ID,
     Name: sidecarId(As),
     Address: UPSTREAM_HOST,
     Port,

@@ -75,7 +75,7 @@ export function lostSidecars(backup: StoreReader, servers: readonly string[]): L
 function inCatalog(reader: StoreReader, node: string): readonly Sidecar[] {
   const isOwn = ({ Kind, ID, As, Service, ...place }: ReturnType<typeof described>): boolean =>
     Kind === 'reach'
-      ? ID === reachId(place) && As !== '' && Service !== ''
+      ? [reachId(place), reachId(place, () => true)].includes(ID) && As !== '' && Service !== ''
       : place.Check !== '' ||
         checksOf(reader, node, Service).some(({ Name }) => Name === portCheckName(place));
   return describeServices(reader, node).filter((one) => one.Origin === '' && isOwn(one));
@@ -129,10 +129,14 @@ export function restoredSidecars(
       : (isRecorded || Host === '') &&
         node.toLowerCase() === place.node.toLowerCase() &&
         permits.has(hostUseDescription({ Datacenter: place.datacenter, Node: node, Service }));
-  const registrationOf = (one: Sidecar): Registration =>
-    one.Kind === 'expose'
-      ? exposedRegistration(one, { address, port: one.SidecarPort }, token)
-      : reachRegistration(one, token);
+  const ids = new Set<string>();
+  const registrationOf = (one: Sidecar): Registration => {
+    if (one.Kind === 'expose')
+      return exposedRegistration(one, { address, port: one.SidecarPort }, token);
+    const id = reachId(one, (plain) => ids.has(plain));
+    ids.add(id);
+    return reachRegistration(one, token, id);
+  };
   return {
     registrations: lost.sidecars.filter(returns).map(registrationOf),
     notes: [

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import type { Overview } from '../../../src/model/federation/overview.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
-import { FleetScene } from './fleet-scene.ts';
+import { declarePorts, FleetScene } from './fleet-scene.ts';
 
 useRepeatableSignatures();
 useSynchronousZlib();
@@ -28,10 +28,37 @@ test('a call to a name with capitals works, and the status says nothing else', L
   const fleet = await FleetScene.start(1);
   const { scene, hub } = fleet;
   const shop = await fleet.openShop('shop-1', 'reach "DB.hub" { as = "till", port = 15432 }');
-  await fleet.apply('hub = "hub" group "shops" { sites = "shop-1" } service "db" { allow = ["till@shop-1", "office"] }');
+  await fleet.apply(
+    'hub = "hub" group "shops" { sites = "shop-1" } service "db" { allow = ["till@shop-1", "office"] }',
+  );
   await fleet.succeed('reach -as=office DB 15432');
   for (const caller of [shop, hub]) await scene.reaches(caller, 15_432, hub);
   await scene.simulation.run(60_000);
   const { Problems } = await scene.json<Overview>(hub, 'GET', '/v1/overview');
   expect(Problems.filter(({ Kind }) => Kind.startsWith('calls.'))).toEqual([]);
+});
+
+test('one port number is open on several addresses, and each closes alone', LONG, async () => {
+  const fleet = await FleetScene.start(1, ['db', 'wiki']);
+  const { scene, hub } = fleet;
+  const block = (service: string, address: string) =>
+    `reach "${service}" { as = "till", port = 4430, address = "${address}" }`;
+  const expectPorts = (...ports: readonly string[]) =>
+    scene.eventually(async () => {
+      const all = await scene.own<Record<string, string>[]>(hub, 'GET', '/v1/agent/sidecars');
+      const open = all.filter(({ Kind, State }) => Kind === 'reach' && State === 'listening');
+      expect(open.map(({ Host, Service }) => `${Host} ${Service}`).sort()).toEqual(ports);
+    });
+  const reload = (text: string) => scene.own(declarePorts(hub, text), 'PUT', '/v1/agent/reload');
+  await hub.stop();
+  await declarePorts(hub, `${block('db', '127.0.0.2')} ${block('wiki', '127.0.0.3')}`).start();
+  await expectPorts('127.0.0.2 db', '127.0.0.3 wiki');
+  await fleet.succeed('reach -as=till db 4430');
+  await expectPorts(' db', '127.0.0.2 db', '127.0.0.3 wiki');
+  expect((await scene.run(hub, 'reach -as=till db 0.0.0.0:4430')).exit).toBe(1);
+  await fleet.succeed('reach -remove 4430');
+  await reload(block('wiki', '127.0.0.3'));
+  await expectPorts('127.0.0.3 wiki');
+  await reload(block('wiki', '0.0.0.0'));
+  await expectPorts('0.0.0.0 wiki');
 });

@@ -2,9 +2,11 @@
 
 import { isRefusal } from '../../../acl/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
+import { inSentence, mobius } from '../../../base/shell/command.ts';
 import { type Host, intentionsTo } from '../../../mesh/own/access.ts';
 import { followedGroup, type OwnSidecar } from '../../../model/catalog/own-sidecar.ts';
 import { callerOf, isSameCaller, parseCaller } from '../../../model/intention/caller.ts';
+import type { HttpContext } from '../context.ts';
 import { HttpError } from '../message.ts';
 
 /** Refuses to remove a sidecar for anybody but its origin, since the agent would open it again. */
@@ -17,6 +19,17 @@ export function requireOrigin({ Origin }: OwnSidecar, asking: string): void {
     group === ''
       ? 'The configuration of this host declares this. Change its block there, and run "mobius reload".'
       : `This host follows the group ${group}, which has this port. Change the fleet's file, and run "mobius apply" at the hub. A reach block in the host's own configuration wins over the group.`,
+  );
+}
+
+/** A registration that was made in another way is never replaced. */
+export function requireUnused({ local }: HttpContext, ...ids: readonly string[]): void {
+  const id = ids.find((one) => local.view().services.has(one));
+  if (id === undefined) return;
+  const remove = inSentence(mobius('services deregister', { id }));
+  throw new HttpError(
+    409,
+    `This agent has a service ${id} already. Choose another name, or first run ${remove}, which also removes the checks of that service.`,
   );
 }
 

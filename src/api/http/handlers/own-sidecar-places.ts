@@ -4,6 +4,7 @@ import { remedyText } from '../../../base/shell/remedy.ts';
 import { lookUpPeer } from '../../../mesh/own/access.ts';
 import { missingPlaceRemedy } from '../../../mesh/troubleshoot/site-remedies.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
+import type { OwnSidecar } from '../../../model/catalog/own-sidecar.ts';
 import { callerText, parseCaller } from '../../../model/intention/caller.ts';
 import { peerNameViolation } from '../../../model/peering/peering.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../../rpc/methods/catalog.ts';
@@ -58,6 +59,16 @@ export async function missingPlaceNotes(
   };
   const own = await context.rpc.call(CATALOG_SERVICE_NODES, request).catch(() => undefined);
   return own?.ServiceNodes?.length ? [] : [remedyText(missingPlaceRemedy(call, site, hub))];
+}
+
+/** A port that gets another destination gets a new sidecar. */
+export function redirectionNotes(
+  known: OwnSidecar,
+  wanted: Pick<OwnSidecar, 'Datacenter' | 'IsPeer'>,
+) {
+  if (known.Datacenter === wanted.Datacenter && known.IsPeer === wanted.IsPeer) return [];
+  const before = known.Datacenter || 'the nearest datacenter';
+  return [`It led to ${before} before. Any connections that were open through it have been ended.`];
 }
 
 export function notesOf({ Note, LinkFault }: PeerAnswer): readonly string[] {

@@ -14,6 +14,7 @@ import {
 import {
   exposedPlaceViolation,
   isAddressGone,
+  isSameListener,
   listenerPlaceViolation,
 } from '../../../mesh/own/addresses.ts';
 import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
@@ -71,13 +72,19 @@ import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
 import { type Granted, takeBackPermit } from './own-sidecar-leftovers.ts';
 import { onBehalfOf, sidecarNotes } from './own-sidecar-notes.ts';
-import { chooseOrigin, omitDeniedCallers, requireOrigin } from './own-sidecar-origins.ts';
+import {
+  chooseOrigin,
+  omitDeniedCallers,
+  requireOrigin,
+  requireUnused,
+} from './own-sidecar-origins.ts';
 import {
   missingPlaceNotes,
   notesOf,
   ownHub,
   peerCallerNotes,
   placeNamed,
+  redirectionNotes,
   withOwnSiteLocal,
 } from './own-sidecar-places.ts';
 import { withStatus } from './permits.ts';
@@ -133,7 +140,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
         handler: reach,
       },
       'DELETE /v1/agent/reach/{port}': {
-        says: 'Closes a port that leads to a service. A socket is named by its ID without `reach-`.',
+        says: 'Closes a port that leads to a service. A socket, or a port whose number another address had first, is named by its ID without `reach-`.',
         effect: changesNamed('port'),
         parameters: ORIGIN,
         reply: removedJson,
@@ -239,17 +246,6 @@ function find({ local }: HttpContext, is: (one: OwnSidecar) => boolean) {
   return registeredSidecars(local.view()).find(is);
 }
 
-/** A registration that was made in another way is never replaced. */
-function requireUnused({ local }: HttpContext, ...ids: readonly string[]): void {
-  const id = ids.find((one) => local.view().services.has(one));
-  if (id === undefined) return;
-  const remove = inSentence(mobius('services deregister', { id }));
-  throw new HttpError(
-    409,
-    `This agent has a service ${id} already. Choose another name, or first run ${remove}, which also removes the checks of that service.`,
-  );
-}
-
 async function expose(http: HttpRequest, context: HttpContext, Service: string) {
   const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
@@ -340,18 +336,21 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   const host = hostOf(context);
   const { Datacenter, peer } = await placeNamed(context, caller.token, named);
   const wanted = { As, Service, Datacenter, IsPeer: peer !== undefined, Host, Port };
-  const is = ({ ID }: OwnSidecar) => ID === reachId(wanted);
-  const [what, argument] = isSocket(Host) ? ['path', Host] : ['port', digits];
+  const is = (one: OwnSidecar) => one.Kind === 'reach' && isSameListener(one, wanted);
+  const chooseId = () =>
+    find(context, is)?.ID ??
+    reachId(wanted, (id) => find(context, ({ ID }) => ID === id) !== undefined);
+  const what = isSocket(Host) ? 'path' : 'port';
   const known = find(context, is);
   const Origin = chooseOrigin(known, wanted, body.Origin);
   if (known === undefined) {
-    requireUnused(context, reachId(wanted));
+    requireUnused(context, chooseId());
     const problem = await (isSocket(Host)
       ? takenSocket(host.world.network, Host)
       : portProblem(host, Host || UPSTREAM_HOST, Port));
     if (problem !== undefined) throw new HttpError(409, `${problem}. Choose another ${what}.`);
   } else if (known.As !== As || known.Service !== Service || known.Host !== Host) {
-    const remove = inSentence(mobius('reach', { remove: true }, argument));
+    const remove = inSentence(mobius('reach', { remove: true }, placeArgument(known)));
     const use = `${isSocket(Host) ? 'The socket' : 'Port'} ${placeArgument(known)} leads to ${known.Service}, as ${known.As}`;
     throw new HttpError(409, `${use}. Choose another ${what}, or first run ${remove}.`);
   }
@@ -365,9 +364,12 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
     const all = [...ofPort, ...(Notes ?? [])];
     return answer(context, is, access, { ...more, ...(all.length > 0 && { Notes: all }) });
   };
-  await context.local
-    .registerService(reachRegistration({ Origin, ...wanted }, access.SecretID), 'replace')
-    .catch(cleanUp(http, context, { Service: As, access, Allow: [] }));
+  await inTurn(host, () =>
+    context.local.registerService(
+      reachRegistration({ Origin, ...wanted }, access.SecretID, chooseId()),
+      'replace',
+    ),
+  ).catch(cleanUp(http, context, { Service: As, access, Allow: [] }));
   note({ Kind: 'reach', ...wanted }, { allow: [] });
   // The intentions of a site or a peer are its own.
   if (peer !== undefined) return made({ Notes: notesOf(peer) });
@@ -379,13 +381,6 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   const Denied =
     intentions !== undefined && (deciding?.Action ?? intentionsDefault(context)) !== 'allow';
   return made({ Denied });
-}
-
-/** A port that gets another destination gets a new sidecar. */
-function redirectionNotes(known: OwnSidecar, wanted: Pick<OwnSidecar, 'Datacenter' | 'IsPeer'>) {
-  if (known.Datacenter === wanted.Datacenter && known.IsPeer === wanted.IsPeer) return [];
-  const before = known.Datacenter || 'the nearest datacenter';
-  return [`It led to ${before} before. Any connections that were open through it have been ended.`];
 }
 
 async function answer(
