@@ -44,6 +44,7 @@ import { laneMachine } from './gateway/lane.ts';
 import { ownGatewayMachine } from './gateway/own-gateway.ts';
 import { pathMachine } from './gateway/path.ts';
 import { pathsMachine } from './gateway/paths.ts';
+import { siteTunnelsMachine } from './gateway/site-tunnels.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
 import { memberMachine } from './gossip/member.ts';
 import { poolMachine } from './gossip/pool.ts';
@@ -98,6 +99,7 @@ import { restoreMachine } from './server/restore.ts';
 import { serverCertificateMachine } from './server/server-certificate.ts';
 import { storeQuotaMachine } from './server/store-quota.ts';
 import { siteLinkMachine } from './sites/site-link.ts';
+import { siteReportsMachine } from './sites/site-reports.ts';
 import { sitesMachine } from './sites/sites.ts';
 import { supervisorMachine } from './supervisor.ts';
 
@@ -176,6 +178,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   peeringMachine,
   sitesMachine,
   siteLinkMachine,
+  siteReportsMachine,
   retryJoinMachine,
   floodJoinerMachine,
   federationSupportMachine,
@@ -194,6 +197,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   gatewayMachine,
   proxyWatchMachine,
   gatewayRegistrationMachine,
+  siteTunnelsMachine,
   tunnelMachine,
   pathsMachine,
   admissionMachine,

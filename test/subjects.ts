@@ -211,6 +211,7 @@ const TABLE = {
     paths: `gateway/ federation/gateway/ federation/paths/ wire/tunnel/ simulation/tunnels/`,
     names: `gateway- path tunnel dial-out spokes`,
     sample: 'simulation/tunnels/paths',
+    also: `simulation/sites/site-tunnel-guards`,
   },
   status: {
     paths: `

@@ -14,11 +14,14 @@ import {
   blockedRegistration,
   type Registration,
   reachedAt,
+  withSiteTunnels,
   withTunnels,
 } from '../../src/federation/gateway/registration.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import { reportTraffic } from '../../src/federation/gateway/traffic.ts';
+import type { Tunnel } from '../../src/federation/paths/tunnel.ts';
 import { watchGateway } from '../../src/mesh/watch/gateway-watch.ts';
+import type { Follow } from '../../src/mesh/watch/gathered-reads.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
@@ -50,6 +53,12 @@ export interface GatewayProcessDeps {
   readonly registration?: Registration;
   /** The certificate and settings for tunnels. Without them, the gateway opens and accepts none. */
   readonly tunnels?: TunnelSettings | undefined;
+  /** The rules for the tunnels of untrusted sites. They need `tunnels` too. */
+  readonly sites?: {
+    readonly follow: Follow<GatewaySnapshot['sites']>;
+    /** Whether the agent knows a leader. Rejects if the agent does not answer. */
+    readonly hasLeader: () => Promise<boolean>;
+  };
   readonly drainMs: number;
   /** How many cores may carry bytes, if a flag says so. */
   readonly cores?: number | undefined;
@@ -62,12 +71,15 @@ export interface GatewayProcessDeps {
 export interface GatewayProcess extends Root {
   readonly counters: () => GatewayCounters;
   readonly paths: () => Pick<Paths, 'reportOf' | 'tunnels' | 'limits'> | undefined;
+  /** The working tunnels to untrusted sites, or to the hub. */
+  readonly siteTunnels: () => readonly Tunnel[];
 }
 
 /** Starts the gateway. `ended` rejects when it cannot listen, after a few attempts. */
 export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
-  const { world, log, agent, tunnels } = deps;
-  const registration = deps.registration && withTunnels(deps.registration, tunnels);
+  const { world, log, agent, tunnels, sites } = deps;
+  const marked = deps.registration && withTunnels(deps.registration, tunnels);
+  const registration = marked && sites ? withSiteTunnels(marked) : marked;
   const bus = deps.bus ?? createBus({ clock: world.clock, log });
   const gateway = createGatewayActor({
     world,
@@ -80,6 +92,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     cores: deps.cores,
     trouble: () => agent.trouble(),
     tunnels,
+    sites,
   });
   const post = bus.postFor('proxy-watch');
   const watch = createProxyWatchActor<GatewaySnapshot>({
@@ -92,6 +105,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
           reads: agent,
           mesh: agent.mesh,
           shape: tunnels && agent.mesh.shape,
+          sites: sites?.follow,
         },
         listener,
       ),
@@ -121,6 +135,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
                 registration,
                 blocked: blockedRegistration(registration),
                 reachedAt: (relay) => reachedAt(registration, relay),
+                withKey: withSiteTunnels,
                 log: log.child('gateway-registration'),
               }),
               { restart: 'transient', shutdownMs: DEREGISTER_LIMIT_MS },
@@ -146,5 +161,6 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     agent.report({ ...reporter, Calls }),
   );
   root.ended.then(stopReports, stopReports);
-  return { ...root, counters: gateway.counters, paths: gateway.paths };
+  const { counters, paths, siteTunnels } = gateway;
+  return { ...root, counters, paths, siteTunnels };
 }

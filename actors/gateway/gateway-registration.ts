@@ -29,6 +29,8 @@ export interface GatewayRegistrationDeps<Registration extends Registered> {
   readonly blocked?: Registration;
   /** Registered instead while the gateway is reached through a relay. */
   readonly reachedAt?: (relay: Address) => Registration;
+  /** Adds the key of a site's gateway. */
+  readonly withKey?: (registration: Registration, publicKey: string) => Registration;
 }
 
 export function createGatewayRegistrationActor<Registration extends Registered>(
@@ -50,9 +52,11 @@ export function createGatewayRegistrationActor<Registration extends Registered>(
           );
         blocked = blocked?.then((written) => written || write()) ?? write();
       },
-      register: ({ self, context: { relay } }) => {
+      register: ({ self, context: { relay, publicKey } }) => {
+        const plain = (relay && deps.reachedAt?.(relay)) ?? registration;
+        const whole = (publicKey && deps.withKey?.(plain, publicKey)) || plain;
         // The registration of a blocked gateway must not overtake this one.
-        const write = () => agent.register((relay && deps.reachedAt?.(relay)) ?? registration);
+        const write = () => agent.register(whole);
         (blocked?.then(write) ?? write()).then(
           () => tell(self, { type: 'registration.written' }),
           (error: unknown) => tell(self, { type: 'registration.failed', error: textOf(error) }),

@@ -15,8 +15,10 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { createAgentClient } from '../../src/federation/gateway/agent-client.ts';
-import { pathGauges } from '../../src/federation/paths/metrics.ts';
+import { pathGauges, siteTunnelGauges } from '../../src/federation/paths/metrics.ts';
 import { reportedTrust } from '../../src/federation/paths/trust-report.ts';
+import type { SiteRules } from '../../src/federation/sites/tunnels/rules.ts';
+import { AgentHttp } from '../../src/wire/http/agent-client.ts';
 import { type HttpAnswer, type HttpRequest, ok } from '../../src/wire/http/client.ts';
 import { dialedLocally } from '../../src/world/local-dials.ts';
 import { soon } from '../../src/world/microtask.ts';
@@ -37,10 +39,18 @@ const VERDICT_LIMIT = { timeoutMs: 90 * SECOND_MS };
 
 type Wanted = Message<'gateway.wanted'>;
 
+function siteRulesIn(wanted: Wanted | undefined): SiteRules | undefined {
+  const report = wanted?.trust.value;
+  return report === undefined || 'problem' in report ? undefined : report.sites;
+}
+
 export function gatewayRunnerSpecs(deps: InsideDeps): readonly ChildSpec[] {
   const runner = new GatewayRunner(deps);
   const post = deps.bus.postFor('gateway-runner');
-  deps.reports.gauges(() => pathGauges(runner.gateway?.paths()));
+  deps.reports.gauges(() => [
+    ...pathGauges(runner.gateway?.paths()),
+    ...siteTunnelGauges(runner.gateway?.siteTunnels() ?? []),
+  ]);
   const logic = gatewayRunnerMachine.provide({
     actors: {
       gateway: fromCallback(({ self, sendBack }) =>
@@ -69,6 +79,8 @@ class GatewayRunner {
   #wanted: Wanted | undefined;
   /** When the agent has started, by the monotonic clock of this process. */
   #beganMs: number | undefined;
+  /** Gives the rules for sites to the gateway's watch. */
+  #sitesChanged: ((rules: SiteRules | undefined) => void) | undefined;
   #lastCall = 0;
   #isDraining = false;
 
@@ -84,6 +96,9 @@ class GatewayRunner {
 
   keep(wanted: Wanted): void {
     const { clock } = this.#deps.world;
+    // The rules are passed on even if they are the same, since the certificates may have changed.
+    if (siteRulesIn(wanted) ?? siteRulesIn(this.#wanted))
+      soon(() => this.#sitesChanged?.(siteRulesIn(this.#wanted)));
     this.#wanted = wanted;
     // The first message has waited for the start of this process.
     this.#beganMs ??= clock.monotonic() - wanted.uptimeMs - Math.max(0, clock.now() - wanted.atMs);
@@ -150,6 +165,17 @@ class GatewayRunner {
       // the next start.
       agent: { ...createAgentClient({ client, clock, log }), deregister: async () => {} },
       tunnels: { world, trust, dialsOut },
+      sites: {
+        hasLeader: async () =>
+          Boolean(await new AgentHttp(client, clock).send('GET /v1/status/leader', {})),
+        follow: (changed) => {
+          this.#sitesChanged = changed;
+          changed(siteRulesIn(this.#wanted));
+          return () => {
+            if (this.#sitesChanged === changed) this.#sitesChanged = undefined;
+          };
+        },
+      },
       exposesServers: true,
       drainMs: DRAIN_MS,
     });

@@ -1,6 +1,6 @@
 /**
  * Binds the chart `gateway` to its listeners, and to the proxy that forwards their connections. If
- * the gateway has a certificate for tunnels, this also starts its child `paths`.
+ * the gateway has a certificate for tunnels, this also starts its children `paths` and `site-tunnels`.
  */
 
 import type { AnyActorRef } from 'xstate';
@@ -14,8 +14,11 @@ import { isIpv4Loopback, type PathFinder } from '../../src/federation/gateway/on
 import { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
+import type { SitePaths } from '../../src/federation/gateway/site-calls.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { TrafficCounts } from '../../src/federation/gateway/traffic.ts';
+import type { Tunnel } from '../../src/federation/paths/tunnel.ts';
+import { createWindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
 import { addressTest } from '../../src/world/filtered-network.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
@@ -24,6 +27,7 @@ import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 import { tell } from '../tell.ts';
 import { Paths, type TunnelSettings } from './paths.ts';
+import { type SiteSettings, SiteTunnels } from './site-tunnels.ts';
 
 /**
  * Makes dials to loopback come from the gateway's own loopback address. Where several datacenters
@@ -56,6 +60,8 @@ export interface GatewayDeps {
   readonly trouble: () => GatewayTrouble;
   /** Absent: the gateway has no certificate, and dials the published addresses as an Envoy does. */
   readonly tunnels?: TunnelSettings | undefined;
+  /** Absent: the servers carry the calls of untrusted sites. */
+  readonly sites?: SiteSettings | undefined;
 }
 
 /** Maximum number of names in one log line. */
@@ -70,12 +76,14 @@ export function createGatewayActor(deps: GatewayDeps): {
   readonly counters: () => GatewayCounters;
   readonly traffic: Pick<TrafficCounts, 'all'>;
   readonly paths: () => Paths | undefined;
+  readonly siteTunnels: () => readonly Tunnel[];
 } {
   const { world, log } = deps;
   const services = new ServiceRoutes(deps.mesh, world.clock);
   const cores = trafficCores(world, log, deps.cores);
   let proxy = createProxy(deps, services, cores, undefined);
   let paths: Paths | undefined;
+  let sites: SiteTunnels | undefined;
   let latest: GatewaySnapshot | undefined;
   const followPaths = (self: AnyActorRef, snapshot: GatewaySnapshot, tunnels: TunnelSettings) => {
     const isSame =
@@ -85,24 +93,43 @@ export function createGatewayActor(deps: GatewayDeps): {
     latest = snapshot;
     if (paths !== undefined && isSame) return;
     if (paths !== undefined) return paths.update(snapshot);
-    const made = new Paths(
+    const common = {
+      ...tunnels,
+      world: fromOwnLoopback(tunnels.world, deps.own),
+      parent: self,
+      windows: createWindowBudget(tunnels.world.hostCores?.().memoryBytes),
+    };
+    const forSites =
+      deps.sites &&
+      new SiteTunnels(
+        {
+          ...common,
+          hasLeader: deps.sites.hasLeader,
+          post: deps.post,
+          log: log.child('sites'),
+          proxy: () => made.proxy,
+        },
+        snapshot,
+      );
+    const made: Paths = new Paths(
       {
-        ...tunnels,
-        world: fromOwnLoopback(tunnels.world, deps.own),
-        parent: self,
+        ...common,
         log: log.child('paths'),
         own: deps.own,
         cores,
-        createProxy: (finder) => createProxy(deps, services, cores, finder),
+        createProxy: (finder) => createProxy(deps, services, cores, finder, forSites),
       },
       snapshot,
     );
     const end = (): void => {
       made.close();
+      forSites?.close();
       paths = undefined;
+      sites = undefined;
     };
     self.subscribe({ complete: end, error: end });
     paths = made;
+    sites = forSites;
     proxy = made.proxy;
   };
   let listeners: readonly Listener[] = [];
@@ -114,6 +141,7 @@ export function createGatewayActor(deps: GatewayDeps): {
         const routes = buildRoutes(snapshot, deps.own, paths === undefined ? 'none' : 'tunnels');
         proxy.update(routes, snapshot);
         services.update(snapshot);
+        sites?.update(snapshot);
         const names = knownNames(routes, NAMES_SHOWN_MAX);
         if (names.join() === shown) return;
         shown = names.join();
@@ -152,12 +180,14 @@ export function createGatewayActor(deps: GatewayDeps): {
         for (const listener of listeners) void listener.close();
         listeners = [];
         paths?.leave();
+        sites?.leave();
       },
       drain: ({ self }, { timeoutMs }) => {
         const { active } = proxy.counters;
         if (active > 0) log.info('waits for open connections', { active, timeoutMs });
         void proxy.drain(timeoutMs).then(() => {
           paths?.close();
+          sites?.close();
           proxy = createProxy(deps, services, cores, undefined);
           tell(self, { type: 'drain.finished' });
         });
@@ -172,6 +202,7 @@ export function createGatewayActor(deps: GatewayDeps): {
     traffic: services.traffic,
     counters: () => proxy.counters,
     paths: () => paths,
+    siteTunnels: () => sites?.working ?? [],
   };
 }
 
@@ -180,6 +211,7 @@ function createProxy(
   services: ServiceRoutes,
   cores: JoinCores,
   paths: PathFinder | undefined,
+  sites?: SitePaths,
 ): GatewayProxy {
   const loopback = own.find(({ host }) => isIpv4Loopback(host))?.host;
   return new GatewayProxy({
@@ -191,6 +223,7 @@ function createProxy(
     services,
     cores,
     ...(paths && { paths }),
+    ...(sites && { sites }),
     // The system uses this one by itself, and finds a port faster if it may also choose the address.
     ...(loopback === undefined || loopback === '127.0.0.1' ? {} : { loopback }),
   });

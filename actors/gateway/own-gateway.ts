@@ -17,6 +17,7 @@ import type { OwnHost } from '../../src/federation/paths/own-host.ts';
 import { progressReader } from '../../src/federation/paths/progress.ts';
 import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
 import { lineageIn } from '../../src/federation/replication/identity.ts';
+import { readSiteRules } from '../../src/federation/sites/tunnels/stored.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
@@ -110,6 +111,7 @@ function trustIn(
     const { caPem, identity } = tls.configured();
     if (identity === undefined) throw new Error('the agent has no certificate');
     const progress = readProgress?.();
+    const sites = readSiteRules(reader, plan.datacenter, plan.node.name);
     const { uptimeMs: _, ...host } = { ...own.report(), ...(progress && { progress }) };
     return {
       ...{ material: { caPem, identity }, removed, expulsions, storedExpulsions, ofMesh, host },
@@ -117,6 +119,7 @@ function trustIn(
       primary: own.primary(),
       epoch: lineageIn(reader)?.epoch,
       knownStamps: readLoneStamps(reader),
+      sites,
     };
   } catch (error) {
     return { problem: textOf(error), isCopy: own.isCopy() };

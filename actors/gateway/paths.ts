@@ -47,7 +47,7 @@ import { LANE_RESUMPTION } from '../../src/wire/tunnel/lane.ts';
 import { LANE_ALPN, type PathReport, type TunnelMessage } from '../../src/wire/tunnel/messages.ts';
 import { GATEWAY_RESUMPTION, ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
 import type { StreamUse } from '../../src/wire/tunnel/session.ts';
-import { createWindowBudget, type WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
+import type { WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import { discard } from '../../src/world/join.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -90,6 +90,8 @@ export interface PathsDeps extends TunnelSettings {
   /** The addresses of this gateway. */
   readonly own: readonly Address[];
   readonly cores: JoinCores;
+  /** The budget of the process for the windows of its tunnels. */
+  readonly windows: WindowBudget;
   /** Makes the proxy that forwards connections by these paths. */
   createProxy(paths: PathFinder): GatewayProxy;
 }
@@ -116,7 +118,7 @@ export class Paths implements PathFinder {
   #destinations: Destinations;
 
   constructor(deps: PathsDeps, snapshot: GatewaySnapshot) {
-    const { world, trust, dialsOut, log, parent } = deps;
+    const { world, trust, dialsOut, log, parent, windows } = deps;
     const { clock, random } = world;
     const { datacenter } = snapshot;
     const input: PathsInput = {
@@ -143,7 +145,6 @@ export class Paths implements PathFinder {
     });
     const admission = { clock, log, trust, tunnels, announcements: new Announcements() };
     this.#tunnels = tunnels;
-    const windows = createWindowBudget(world.hostCores?.().memoryBytes);
     const streams = new ResumableStreams(world, GATEWAY_RESUMPTION, windows);
     this.#resumptions = new Resumptions(clock, streams, (tunnel) => tunnels.numberOf(tunnel));
     this.#owner = this.#ownerOf(admission, windows);

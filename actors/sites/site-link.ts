@@ -10,25 +10,19 @@ import {
 } from '../../machines/sites/site-link.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
-import { SECOND_MS } from '../../src/base/time.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { dialFault } from '../../src/federation/sites/faults.ts';
-import { listReportedPorts } from '../../src/federation/sites/fleet.ts';
 import { SiteLink } from '../../src/federation/sites/link.ts';
 import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
 import { SiteReport } from '../../src/model/federation/site.ts';
 import { dialRound, type HubDialDeps } from '../../src/server/sites/dial.ts';
 import type { EndDeps } from '../../src/server/sites/end.ts';
 import { HubEnd } from '../../src/server/sites/hub-end.ts';
-import { SiteEnd, wantedSitesIn } from '../../src/server/sites/site-end.ts';
+import { SiteEnd } from '../../src/server/sites/site-end.ts';
 import type { ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
 import { soon } from '../../src/world/microtask.ts';
-import { pauseUnless } from '../../src/world/pause.ts';
 import { handleOf, objectOf } from '../handles.ts';
-
-/** How often a site looks for peerings without a stream, and for other sites that it newly wants. */
-const LOOK_MS = SECOND_MS;
-const REPORT_MS = 30 * SECOND_MS;
+import { startSiteReports } from './site-reports.ts';
 
 export interface SiteLinkDeps extends EndDeps, HubDialDeps {
   readonly publish: Publish<SiteLinksView>;
@@ -67,7 +61,7 @@ export function createSiteLinkActor(deps: SessionDeps) {
 }
 
 function sessionActor(deps: SessionDeps) {
-  return fromCallback<{ readonly type: string }, SiteLinkContext>(({ input, sendBack }) => {
+  return fromCallback<{ readonly type: string }, SiteLinkContext>(({ input, self, sendBack }) => {
     const { row, current } = input;
     if (current === null) throw new Error(`the link with ${row.name} has no connection`);
     const stopped = new AbortController();
@@ -83,7 +77,7 @@ function sessionActor(deps: SessionDeps) {
       ? new SiteEnd(deps, row.name, current.address, (Details) =>
           reported(SiteReport.of({ Details })),
         )
-      : new HubEnd(deps, row.name, current.address, reported);
+      : new HubEnd(deps, row, current.address, reported);
     const link = new SiteLink({
       connection: objectOf(current.offer).take(),
       side: row.dials ? 'dialer' : 'acceptor',
@@ -99,46 +93,14 @@ function sessionActor(deps: SessionDeps) {
       },
     });
     setLink(deps, row.name, link);
-    if (end instanceof SiteEnd) void keepUp(deps, end, link, stopped.signal);
+    if (end instanceof SiteEnd)
+      startSiteReports(deps, { end, link, parent: self._parent }, stopped.signal);
     return () => {
       stopped.abort();
       link.close('this end has closed the link');
       if (deps.links().get(row.name)?.link === link) setLink(deps, row.name, undefined);
     };
   });
-}
-
-/** What a site does for as long as its link is open. */
-async function keepUp(deps: SiteLinkDeps, end: SiteEnd, link: SiteLink, signal: AbortSignal) {
-  const { clock, store, log } = deps;
-  let last = { atMs: Number.NEGATIVE_INFINITY, wanted: [] as readonly string[] };
-  const readStore = (view = store.view()) => ({
-    view,
-    wanted: wantedSitesIn(view),
-    // `mobius apply` waits for the report of these ports.
-    followed: listReportedPorts(view).filter(({ Group }) => Group !== ''),
-  });
-  let seen = readStore();
-  let reportedPorts = seen.followed;
-  while (!signal.aborted) {
-    try {
-      if (seen.view !== store.view()) seen = readStore();
-      const isDue =
-        clock.monotonic() - last.atMs >= REPORT_MS ||
-        !sameValue(seen.wanted, last.wanted) ||
-        !sameValue(seen.followed, reportedPorts);
-      if (!link.isSilent) end.openPeerings(link);
-      if (!link.isSilent && (isDue || end.hasNews)) {
-        await end.report(link, seen.wanted, signal);
-        last = { atMs: clock.monotonic(), wanted: seen.wanted };
-        reportedPorts = seen.followed;
-      }
-    } catch (error) {
-      // The chart reports a link that fails, so this is only a detail.
-      log.debug('cannot report to the hub', { error });
-    }
-    await pauseUnless(signal, clock, LOOK_MS);
-  }
 }
 
 const NO_REPORT: LinkReport = { isOnline: false, address: '', fault: null, told: null };

@@ -3,8 +3,9 @@
 import { fromCallback, fromPromise } from 'xstate';
 import { type SitesEvent, sitesMachine } from '../../machines/sites/sites.ts';
 import { sameValue } from '../../src/base/same-value.ts';
-import { LINK_RESUMPTION } from '../../src/federation/sites/link.ts';
+import { LINK_RESUMPTION } from '../../src/federation/sites/limits.ts';
 import { hubIn, sitesIn } from '../../src/federation/sites/records.ts';
+import { listTunnelAddresses } from '../../src/federation/sites/tunnels/stored.ts';
 import { askForReport, placesIn } from '../../src/server/sites/hub-end.ts';
 import { peeringsDiffer, settlePeerings } from '../../src/server/sites/peerings.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
@@ -32,7 +33,10 @@ export function createSitesActor(deps: SiteLinkDeps) {
   /** Reading the places parses certificates, which a datacenter without sites can spare. */
   const placesOfSites = (reader: StoreReader) =>
     sitesIn(reader).some((site) => site.hub === datacenter)
-      ? placesIn(reader, datacenter, deps.wanAddress())
+      ? [
+          placesIn(reader, datacenter, deps.wanAddress()),
+          listTunnelAddresses(reader, deps.wanAddress()),
+        ]
       : undefined;
   const storeWatch = fromCallback(({ sendBack }) => {
     const damaged = (error: Error): void => log.error('cannot follow the sites', { error });

@@ -20,6 +20,7 @@ export type GatewayRegistrationEvent =
   | { readonly type: 'gateway.opened' }
   | { readonly type: 'gateway.blocked' }
   | { readonly type: 'relay.changed'; readonly address: Address | undefined }
+  | { readonly type: 'gateway-key.made'; readonly publicKey: string }
   | { readonly type: 'registration.written' }
   | { readonly type: 'registration.failed'; readonly error: string }
   | { readonly type: 'registration.found' }
@@ -32,7 +33,9 @@ export interface GatewayRegistrationContext {
   /** Failures in a row. */
   readonly failures: number;
   readonly relay: Address | undefined;
-  /** The relay has changed since the last request began. */
+  /** The key with which the gateway of an untrusted site proves itself to its hub. */
+  readonly publicKey: string | undefined;
+  /** The relay or the key has changed since the last request began. */
   readonly isOutdated: boolean;
 }
 
@@ -77,11 +80,16 @@ const forgetFailures = s.assign(() => ({ failures: 0 }));
 export const gatewayRegistrationMachine = s.createMachine({
   id: 'gateway-registration',
   description: 'Keeps a gateway or a sidecar proxy registered as a service at its local agent.',
-  context: { failures: 0, relay: undefined, isOutdated: false },
+  context: { failures: 0, relay: undefined, publicKey: undefined, isOutdated: false },
   on: {
     'relay.changed': {
       actions: s.assign(({ event }) =>
         event.type === 'relay.changed' ? { relay: event.address, isOutdated: true } : {},
+      ),
+    },
+    'gateway-key.made': {
+      actions: s.assign(({ event }) =>
+        event.type === 'gateway-key.made' ? { publicKey: event.publicKey, isOutdated: true } : {},
       ),
     },
   },

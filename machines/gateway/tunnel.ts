@@ -8,12 +8,14 @@
 
 import { setup } from 'xstate';
 import { sameValue } from '../../src/base/same-value.ts';
-import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
+import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { EndpointStatus } from '../../src/federation/paths/next-hops.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 4 * SECOND_MS;
+/** On a metered line, an endpoint that has failed so often in a row is dialed only once a minute. */
+const METERED_FAILURES_MAX = 20;
 /** A tunnel that closes within this time counts as a failed dial, and lengthens the next pause. */
 const SETTLED_MS = 10 * SECOND_MS;
 
@@ -32,6 +34,8 @@ export type TunnelEvent =
       readonly tunnel: number;
       readonly failure: Failure;
     }
+  /** Another connection shows that the line works again, so the next dial should not wait. */
+  | { readonly type: 'line.returned' }
   | { readonly type: 'shutdown' };
 
 /** The message to the parent. */
@@ -44,6 +48,8 @@ export interface TunnelInput {
   readonly endpoint: GatewayEndpoint;
   /** A random number from 0 to 1. It spreads the dials of many spokes after their hub has returned. */
   readonly spread: number;
+  /** Set for the line of an untrusted site, whose parent sends `line.returned`. */
+  readonly isMetered?: boolean;
 }
 
 interface TunnelContext extends TunnelInput {
@@ -73,8 +79,10 @@ const s = setup({
     isCurrentTunnel: ({ context, event }) => 'tunnel' in event && event.tunnel === context.tunnel,
   },
   delays: {
-    retry: ({ context: { failures, spread } }) =>
-      doubledPauseMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS) * (1 - spread / 2),
+    retry: ({ context: { failures, spread, isMetered } }) =>
+      isMetered && failures > METERED_FAILURES_MAX
+        ? MINUTE_MS
+        : doubledPauseMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS) * (1 - spread / 2),
     settled: SETTLED_MS,
   },
 });
@@ -143,11 +151,15 @@ export const tunnelMachine = s.createMachine({
           description:
             'Connects to the address, and waits until both ends have admitted the tunnel.',
           entry: dial,
-          on: { 'dial.failed': { target: 'pausing', actions: report } },
+          on: {
+            'dial.failed': { target: 'pausing', actions: report },
+            'line.returned': { actions: forgetFailures },
+          },
         },
         pausing: {
-          description: 'Waits before the next dial, longer after each failure, up to four seconds.',
+          description: 'Waits before the next dial, longer after each failure.',
           entry: countFailure,
+          on: { 'line.returned': { target: 'dialing', actions: forgetFailures } },
           after: { retry: 'dialing' },
         },
       },

@@ -17,6 +17,8 @@ export interface GatewayMessages {
   'gateway.blocked': Record<never, never>;
   /** The relay at which a gateway that only dials out can be reached; `undefined`: at none. */
   'relay.changed': { readonly address: Address | undefined };
+  /** The gateway of an untrusted site has made the key with which it proves itself to the hub. */
+  'gateway-key.made': { readonly publicKey: string };
 }
 
 export const GATEWAY_ROUTES = [
@@ -43,6 +45,12 @@ export const GATEWAY_ROUTES = [
     type: 'relay.changed',
     to: 'gateway-registration',
     why: 'Consul and Envoy reach a gateway that only dials out at the address of its relay',
+  },
+  {
+    from: 'gateway',
+    type: 'gateway-key.made',
+    to: 'gateway-registration',
+    why: 'the leader of a site finds the key in the catalog, and has its hub admit it',
   },
   {
     from: 'connect-proxy',

@@ -12,9 +12,15 @@ import type { Message } from '../messages.ts';
 import { type LinkRow, type SiteLinkEvent, siteLinkMachine } from './site-link.ts';
 
 const SETTLE_AGAIN_MS = 5 * SECOND_MS;
+/** The least time between two new links. After an election, 500 sites are back within 20 seconds. */
+const TURN_MS = 40;
+/** The last of these waits six of the ten seconds that a site gives its hub. Further ones dial again. */
+const WAITING_MAX = 150;
+
+type Proven = Message<'site.proven'>;
 
 export type SitesEvent =
-  | Message<'site.proven'>
+  | Proven
   /** The addresses or authorities that sites get with each report are no longer the same. */
   | { readonly type: 'places.changed' }
   /** `differs`: a peering is missing or outdated. */
@@ -23,6 +29,8 @@ export type SitesEvent =
 interface SitesContext {
   readonly rows: readonly LinkRow[];
   readonly differs: boolean;
+  /** The sites that have proved their names, and wait for their turn. */
+  readonly waiting: readonly Proven[];
 }
 
 const childOf = ({ name }: LinkRow): string => `site-link.${name}`;
@@ -41,8 +49,11 @@ const s = setup({
     askForReports: () => {},
     announceFailure: (_, _params: { readonly error: unknown }) => {},
   },
-  guards: { differs: ({ context }) => context.differs },
-  delays: { again: SETTLE_AGAIN_MS },
+  guards: {
+    differs: ({ context }) => context.differs,
+    isSiteWaiting: ({ context }) => context.waiting.length > 0,
+  },
+  delays: { again: SETTLE_AGAIN_MS, turn: TURN_MS },
 });
 
 const followRows = s.enqueueActions(({ context, event, enqueue }) => {
@@ -58,10 +69,26 @@ const followRows = s.enqueueActions(({ context, event, enqueue }) => {
   enqueue.assign({ rows: event.rows, differs: event.differs });
 });
 
-const handOver = s.enqueueActions(({ context, event, enqueue }) => {
+function rowOf({ rows }: SitesContext, { name, key }: Proven): LinkRow | undefined {
+  return rows.find((one) => !one.dials && one.name === name && one.key === key);
+}
+
+/** A site has one place in the queue, so that it cannot delay the others by dialing often. */
+const lineUp = s.enqueueActions(({ context, event, enqueue }) => {
   if (event.type !== 'site.proven') return;
-  const { name, key, offer, address } = event;
-  const row = context.rows.find((one) => !one.dials && one.name === name && one.key === key);
+  const { waiting } = context;
+  const hasRoom = waiting.length < WAITING_MAX && !waiting.some(({ name }) => name === event.name);
+  if (hasRoom && rowOf(context, event)) enqueue.assign({ waiting: [...waiting, event] });
+  else enqueue({ type: 'refuse', params: { offer: event.offer } });
+});
+
+/** The site may have been removed while it has waited. */
+const handOver = s.enqueueActions(({ context, enqueue }) => {
+  const [first, ...waiting] = context.waiting;
+  if (first === undefined) return;
+  const { offer, address } = first;
+  const row = rowOf(context, first);
+  enqueue.assign({ waiting });
   if (row === undefined) enqueue({ type: 'refuse', params: { offer } });
   else
     enqueue.sendTo(childOf(row), { type: 'link.offered', offer, address } satisfies SiteLinkEvent);
@@ -72,37 +99,58 @@ export const sitesMachine = s.createMachine({
   description:
     'Keeps a link and a peering for each untrusted site of this hub, or at a site for its hub.',
   options: { maxIterations: 1000 },
-  context: { rows: [], differs: false },
+  context: { rows: [], differs: false, waiting: [] },
   invoke: { src: 'storeWatch' },
   on: {
     'rows.changed': { actions: followRows },
-    'site.proven': { actions: handOver },
+    'site.proven': { actions: lineUp },
     // A site that had to wait for its next report would miss them if this server were lost first.
     'places.changed': { actions: 'askForReports' },
   },
-  initial: 'settled',
+  type: 'parallel',
   states: {
-    settled: {
-      description: 'Each link has its peering.',
-      always: { guard: 'differs', target: 'settling' },
-    },
-    settling: {
-      description: 'Writes the peerings of new sites, and deletes those of removed ones.',
-      entry: s.assign({ differs: false }),
-      invoke: {
-        id: 'settle',
-        src: 'settle',
-        onDone: 'settled',
-        onError: {
-          target: 'pausing',
-          actions: { type: 'announceFailure', params: ({ event }) => ({ error: event.error }) },
+    peerings: {
+      description: 'Keeps a peering for each link.',
+      initial: 'settled',
+      states: {
+        settled: {
+          description: 'Each link has its peering.',
+          always: { guard: 'differs', target: 'settling' },
+        },
+        settling: {
+          description: 'Writes the peerings of new sites, and deletes those of removed ones.',
+          entry: s.assign({ differs: false }),
+          invoke: {
+            id: 'settle',
+            src: 'settle',
+            onDone: 'settled',
+            onError: {
+              target: 'pausing',
+              actions: { type: 'announceFailure', params: ({ event }) => ({ error: event.error }) },
+            },
+          },
+        },
+        pausing: {
+          description: 'A write has failed, and is repeated in five seconds.',
+          tags: 'trouble',
+          after: { again: 'settling' },
         },
       },
     },
-    pausing: {
-      description: 'A write has failed, and is repeated in five seconds.',
-      tags: 'trouble',
-      after: { again: 'settling' },
+    admission: {
+      description:
+        'Takes up the sites that have dialed one after the other, so that raft stays responsive.',
+      initial: 'ready',
+      states: {
+        ready: {
+          description: 'The next site that proves its name is taken up at once.',
+          always: { guard: 'isSiteWaiting', target: 'spacing', actions: handOver },
+        },
+        spacing: {
+          description: 'A site has just been taken up, and the next one waits for its turn.',
+          after: { turn: 'ready' },
+        },
+      },
     },
   },
 });

@@ -3,7 +3,12 @@
  * asks the proxy for the route, and joins the client with a next hop.
  */
 
-import { LANE_ALPN, TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
+import {
+  LANE_ALPN,
+  SIBLING_ALPN,
+  SITE_TUNNEL_ALPN,
+  TUNNEL_ALPN,
+} from '../../wire/tunnel/messages.ts';
 import type { StreamUse } from '../../wire/tunnel/session.ts';
 import {
   encodeNote,
@@ -20,6 +25,7 @@ import { RACE_IS_OVER } from '../../world/race-hops.ts';
 import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
 import type { RelaySlot } from '../paths/relay-limits.ts';
+import type { SiteArrival, SiteCall } from '../sites/tunnels/rules.ts';
 import type { Candidates } from './candidates.ts';
 import { type ClientHello, ClientHelloReader } from './client-hello.ts';
 import type { MutableCounters, RefusalReason } from './counters.ts';
@@ -42,6 +48,7 @@ import { readProxyHeader } from './proxy-header.ts';
 import type { RouteOutages } from './route-outages.ts';
 import type { Route } from './routes.ts';
 import type { ServiceRoutes } from './service-routes.ts';
+import { connectSiteCall, type SitePaths } from './site-calls.ts';
 import { countConnection, countRefusal, type Tally } from './traffic.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -70,6 +77,8 @@ export interface GatewayProxyOptions {
    * tunnel is accepted.
    */
   readonly paths?: PathFinder;
+  /** Its tunnels for untrusted sites. Without them, the servers carry the calls of sites. */
+  readonly sites?: SitePaths;
 }
 
 export interface Caller {
@@ -98,6 +107,8 @@ export interface ConnectionOptions extends GatewayProxyOptions {
 /** One accepted connection, from its first byte to its end. */
 export class Connection implements JoinListener, Caller {
   forwarded: ForwardedConnection | undefined;
+  siteCall: SiteCall | undefined;
+  readonly #arrival: SiteArrival | undefined;
   readonly #near: ByteStream;
   readonly #visited: Visited;
   readonly #options: ConnectionOptions;
@@ -120,11 +131,20 @@ export class Connection implements JoinListener, Caller {
   #waiting: WaitController | undefined;
   #joined: Joined | undefined;
   #slot: RelaySlot | undefined;
+  /** Ends the count of a call from one site to another. */
+  #uncount: (() => void) | undefined;
   /** The traffic counts of the local service that this connection is joined to, if any. */
   #tally: Tally | undefined;
   #over = false;
 
-  constructor(near: ByteStream, visited: Visited, options: ConnectionOptions) {
+  constructor(
+    near: ByteStream,
+    visited: Visited,
+    options: ConnectionOptions,
+    arrival?: SiteArrival,
+  ) {
+    this.#arrival = arrival;
+    if (arrival !== undefined) this.#first = undefined;
     this.#visited = visited;
     this.#near = near;
     this.#options = options;
@@ -174,6 +194,7 @@ export class Connection implements JoinListener, Caller {
   closed(error?: Error): void {
     logCut(this.#options.complain, error);
     this.#slot?.release();
+    this.#uncount?.();
     if (this.#tally) this.#tally.Open -= 1;
     this.#options.finished(this);
   }
@@ -220,6 +241,10 @@ export class Connection implements JoinListener, Caller {
       this.#refuse(outcome.reason);
       return;
     }
+    if (this.#arrival !== undefined) {
+      this.#serveArrival(this.#arrival, outcome.hello);
+      return;
+    }
     const name = outcome.hello.serverName ?? '';
     const from = inquirerOf(outcome.hello.alpn);
     if (from !== undefined) {
@@ -240,7 +265,50 @@ export class Connection implements JoinListener, Caller {
     }
     const route = this.#options.routeFor(outcome.hello, this);
     if (typeof route === 'string') this.#refuse(route);
-    else void this.#connect(name, route, streamUseOf(outcome.hello.alpn));
+    else {
+      const call = this.#options.sites?.findCall(route, outcome.hello);
+      if (call !== undefined) void this.#connectSiteCall(call, route);
+      else void this.#connect(name, route, streamUseOf(outcome.hello.alpn));
+    }
+  }
+
+  /** All that a connection from a tunnel for sites can get: an exported service, or another such tunnel. */
+  #serveArrival(arrival: SiteArrival, hello: ClientHello): void {
+    const { sites, services, complain } = this.#options;
+    const refuse = (reason: string): void => {
+      complain('connection of a site refused', arrival.place, { from: arrival.place, reason });
+      this.#refuse('no way');
+    };
+    const call = sites?.judge(arrival, hello) ?? 'the gateway takes no sites';
+    if (typeof call === 'string') refuse(call);
+    else if (call.to === undefined) {
+      this.siteCall = call;
+      const found = services?.find(call.serverName);
+      if (found === undefined) refuse('the export leads to no service of this datacenter');
+      else void found.then((route) => this.#connectService(call.serverName, route));
+    } else {
+      this.#uncount = sites?.countRelayed(call);
+      if (this.#uncount === undefined) refuse('it opens too many connections to another site');
+      else void this.#connectSiteCall(call, undefined);
+    }
+  }
+
+  /** `toServers` is the route for the case that no tunnel delivers the call. */
+  async #connectSiteCall(call: SiteCall, toServers: Route | undefined): Promise<void> {
+    this.siteCall = call;
+    this.#waiting = new WaitController();
+    const isJoined = await connectSiteCall(this.#options, call, toServers, {
+      ...this.#originFor(call.serverName),
+      hello: this.#helloBytes,
+      signal: this.#waiting.signal,
+      join: (far, sentBytes) => this.#join(far, sentBytes),
+    });
+    this.#waiting = undefined;
+    if (!isJoined) this.#refuse('unreachable');
+  }
+
+  get #helloBytes(): Uint8Array {
+    return this.#reader?.bytes.subarray(0, this.#reader.helloLength) ?? NO_BYTES;
   }
 
   async #connectService(name: string, route: Route | string): Promise<void> {
@@ -257,12 +325,14 @@ export class Connection implements JoinListener, Caller {
    * as a connection of the proxy. A tunnel inside a tunnel is not taken.
    */
   #passToTunnels(protocols: readonly string[]): boolean {
-    const { paths } = this.#options;
-    if (!protocols.includes(TUNNEL_ALPN) && !protocols.includes(LANE_ALPN)) return false;
-    if (paths === undefined || this.#reader === undefined || this.#visited.length > 0) return false;
+    const { paths, sites } = this.#options;
+    const isForSites = protocols.includes(SITE_TUNNEL_ALPN) || protocols.includes(SIBLING_ALPN);
+    const isForPaths = protocols.includes(TUNNEL_ALPN) || protocols.includes(LANE_ALPN);
+    const taker = isForSites ? sites : isForPaths ? paths : undefined;
+    if (taker === undefined || this.#reader === undefined || this.#visited.length > 0) return false;
     this.#over = true;
     this.#near.unshift(this.#reader.bytes);
-    paths.acceptTunnel(this.#near, this.from, protocols);
+    taker.acceptTunnel(this.#near, this.from, protocols);
     this.closed();
     return true;
   }
@@ -284,7 +354,7 @@ export class Connection implements JoinListener, Caller {
       hops,
       visited,
       use,
-      hello: this.#reader?.bytes.subarray(0, this.#reader.helloLength) ?? NO_BYTES,
+      hello: this.#helloBytes,
       signal: this.#waiting.signal,
       join: (far, hop, sentBytes) => {
         if (to !== undefined) this.forwarded = { to, visited, far, hop, use };

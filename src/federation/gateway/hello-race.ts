@@ -35,7 +35,8 @@ export interface HelloRace<Hop> {
   readonly hops: Iterable<Hop>;
   /** Aborts when the client has left. */
   readonly signal: AbortSignal;
-  open(hop: Hop): Promise<ByteStream | Error>;
+  /** `over` aborts when the race has ended. */
+  open(hop: Hop, over: AbortSignal): Promise<ByteStream | Error>;
   /** Takes over the stream, whose answer is still unread. It must listen to it before it returns. */
   join(winner: Winner<Hop>): void;
 }
@@ -51,7 +52,7 @@ export async function raceHello<Hop>(race: HelloRace<Hop>): Promise<readonly Err
     signal,
     headStartMs: (hop) => failing.headStartMs(serverName, hop),
     attempt: async (hop, over) => {
-      const stream = await race.open(hop);
+      const stream = await race.open(hop, over);
       if (stream instanceof Error || over.aborted) return stream;
       return sendHello(race, stream, over, () => closed.add(stream));
     },

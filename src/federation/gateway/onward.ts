@@ -218,7 +218,7 @@ function joinAnsweringHop(options: OnwardOptions, route: Route, waiting: Waiting
 }
 
 /** An address that cannot be dialed is avoided for all names. */
-async function openHop(
+export async function openHop(
   options: OnwardOptions,
   route: Route,
   { hops, visited, use }: Waiting,

@@ -8,6 +8,7 @@ import { networkOf } from '../../model/peering/peer-destinations.ts';
 import type { GatewayTrouble } from '../../wire/wanfed/inquiry.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream } from '../../world/world.ts';
+import type { SiteArrival, SiteCall } from '../sites/tunnels/rules.ts';
 import { Candidates } from './candidates.ts';
 import type { ClientHello } from './client-hello.ts';
 import {
@@ -80,8 +81,11 @@ export class GatewayProxy {
     this.#routes = routes;
   }
 
-  /** Handles an accepted connection, or one that a tunnel has brought. */
-  accept(stream: ByteStream, visited = NONE_VISITED): void {
+  /**
+   * Handles an accepted connection, or one that a tunnel has brought. One with an `arrival` has come
+   * through a tunnel for sites, and gets none of the routes.
+   */
+  accept(stream: ByteStream, visited = NONE_VISITED, arrival?: SiteArrival): void {
     this.#counters.accepted += 1;
     if (this.#drained !== undefined) {
       this.#turnAway(stream, 'closing');
@@ -93,7 +97,7 @@ export class GatewayProxy {
       this.#turnAway(stream, 'too many');
       return;
     }
-    const connection = new Connection(stream, visited, this.#shared);
+    const connection = new Connection(stream, visited, this.#shared, arrival);
     this.#connections.add(connection);
     connection.start();
   }
@@ -133,6 +137,15 @@ export class GatewayProxy {
       this.#mention('ended a connection', '', {
         reason: 'its path no longer works, or is no longer allowed',
       });
+      connection.destroy();
+    }
+  }
+
+  /** Resets those connections from and to untrusted sites for which `mustEnd` holds. */
+  dropSiteCalls(mustEnd: (call: SiteCall) => boolean): void {
+    for (const connection of this.#connections) {
+      if (connection.siteCall === undefined || !mustEnd(connection.siteCall)) continue;
+      this.#mention('ended a connection', '', { reason: 'its site may no longer make that call' });
       connection.destroy();
     }
   }

@@ -6,7 +6,7 @@
 import ipaddr from 'ipaddr.js';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { expandTemplate, type HostInterface } from '../../world/address-template.ts';
-import { DIALS_OUT_META, TUNNELS_META } from '../paths/marks.ts';
+import { DIALS_OUT_META, SITE_TUNNELS_META, TUNNELS_META } from '../paths/marks.ts';
 import type { AgentService } from './answers.ts';
 import type { Address } from './instances.ts';
 
@@ -127,6 +127,11 @@ export function withTunnels(
   if (tunnels === undefined) return registration;
   const marks = { [TUNNELS_META]: '1', ...(tunnels.dialsOut && { [DIALS_OUT_META]: '1' }) };
   return { ...registration, Meta: { ...registration.Meta, ...marks } };
+}
+
+/** Says that the gateway has tunnels for untrusted sites. That of a site also names its key. */
+export function withSiteTunnels(registration: Registration, publicKey = '1'): Registration {
+  return { ...registration, Meta: { ...registration.Meta, [SITE_TUNNELS_META]: publicKey } };
 }
 
 /** A gateway that only dials out publishes the address of a relay as its own. */

@@ -4,6 +4,7 @@
  */
 
 import type { Shape } from '../../model/federation/shape.ts';
+import type { SiteRules } from '../sites/tunnels/rules.ts';
 import { newestIndex, type ServiceInstance } from './instances.ts';
 import type { PeerTargets } from './peer-routes.ts';
 
@@ -61,6 +62,8 @@ export interface GatewaySnapshot extends ServiceParts {
    * tunnels.
    */
   readonly shape?: Shape;
+  /** Present in a hub of untrusted sites and in such a site, for the gateway of `mobius start`. */
+  readonly sites?: SiteRules | undefined;
   /** Whether the gateway forwards traffic to servers (`consul-wan-federation`). */
   readonly exposesServers: boolean;
   /** Instances of the service `consul` in the local datacenter, healthy or not. */

@@ -9,6 +9,11 @@ export const TUNNELS_META = 'mobius-tunnels';
  * Envoy, which know no tunnels.
  */
 export const DIALS_OUT_META = 'mobius-dials-out';
+/**
+ * Marks a gateway that has tunnels for untrusted sites. In a site, the value is the public key with
+ * which this process of the gateway proves itself to the hub. Elsewhere it is `1`.
+ */
+export const SITE_TUNNELS_META = 'mobius-site-tunnels';
 
 type Marked = { readonly Meta?: Readonly<Record<string, string>> | null | undefined } | null;
 

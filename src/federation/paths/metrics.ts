@@ -31,3 +31,14 @@ export function pathGauges(paths: PathFigures | undefined): readonly GaugeValue[
     ]),
   ];
 }
+
+/** The working tunnels between an untrusted site and its hub, by the name of the other end. */
+export function siteTunnelGauges(tunnels: readonly Tunnel[]): readonly GaugeValue[] {
+  const counts = new Map<string, number>();
+  for (const { datacenter } of tunnels) counts.set(datacenter, (counts.get(datacenter) ?? 0) + 1);
+  return [...counts].map(([to, value]) => ({
+    name: 'gateway.site_tunnels',
+    labels: { to },
+    value,
+  }));
+}

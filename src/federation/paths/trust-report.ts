@@ -11,6 +11,7 @@ import type { HostReport } from '../../wire/tunnel/messages.ts';
 import type { Clock } from '../../world/world.ts';
 import { tunnelRemoval } from '../charter/removed-text.ts';
 import { peerRefusal } from '../members/check.ts';
+import type { SiteRules } from '../sites/tunnels/rules.ts';
 import type { TunnelTrust } from './tunnel.ts';
 
 /** What the agent's store and files say about who may have a tunnel. */
@@ -32,6 +33,8 @@ export interface KnownTrust {
   readonly epoch?: string | undefined;
   /** The stored stamps of the datacenters that have one server, by name. */
   readonly knownStamps?: readonly (readonly [string, SeenHistory])[];
+  /** Absent unless this datacenter is an untrusted site, or the hub of one. */
+  readonly sites?: SiteRules | undefined;
 }
 
 /** With a `problem`, such as a damaged record in the store, every tunnel is refused. */

@@ -15,7 +15,12 @@ import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
 import { datacenterOf } from '../../wire/tunnel/gateway-id.ts';
 import { GREETING_BYTES_MAX } from '../../wire/tunnel/limits.ts';
 import { type LogProgress, TUNNEL_ALPN, type TunnelMessage } from '../../wire/tunnel/messages.ts';
-import { encodeMessage, type StreamUse, TunnelSession } from '../../wire/tunnel/session.ts';
+import {
+  encodeMessage,
+  type StreamUse,
+  type TunnelOptions,
+  TunnelSession,
+} from '../../wire/tunnel/session.ts';
 import type { WindowBudget } from '../../wire/tunnel/window-budget.ts';
 import type { ByteStream, Clock, TimerId, TlsHandshake, World } from '../../world/world.ts';
 import { spkiIn } from '../members/check.ts';
@@ -75,6 +80,10 @@ export interface TunnelOwner {
   readonly clock: Clock;
   readonly greeting: Greeting;
   readonly domain: string;
+  /** The ALPN protocol of its tunnels, if they are not those between datacenters. */
+  readonly protocol?: string;
+  /** Lower limits for what the other end may send. */
+  readonly limits?: Pick<TunnelOptions, 'heldBytesMax' | 'messageBytesMax'>;
   /** The budget for the windows of all its tunnels. */
   readonly windows?: WindowBudget;
   /**
@@ -114,14 +123,14 @@ export async function dialTunnel(
     ifResolverFails: 'last-addresses',
   });
   const secure = await network.tlsClient(plain, {
-    ...tlsOptions(material),
+    ...tlsOptions(material, owner.protocol),
     servername: `server.${endpoint.datacenter}.${owner.domain}`,
     // TLS checks only the chain, because a server's name and a gateway's name both count.
     // `refusalOf` checks the name before anything is sent.
     verify: 'chain',
   });
   const refusal = refusalOf(owner, secure.tls, endpoint.datacenter);
-  if (refusal === undefined) return established(owner, secure, endpoint, endpoint.address.host);
+  if (refusal === undefined) return greet(owner, secure, { endpoint, from: endpoint.address.host });
   secure.destroy();
   throw new Error(refusal);
 }
@@ -140,10 +149,13 @@ export async function acceptTunnel(
     stream.destroy();
     throw error;
   });
-  const options = { ...tlsOptions(material), clientCertificate: 'require' } as const;
+  const options = {
+    ...tlsOptions(material, owner.protocol),
+    clientCertificate: 'require',
+  } as const;
   const secure = await network.tlsServer(stream, options);
   const refusal = refusalOfCaller(owner, secure.tls);
-  if (refusal === undefined) return established(owner, secure, undefined, from);
+  if (refusal === undefined) return greet(owner, secure, { endpoint: undefined, from });
   await turnAway(owner.clock, secure, refusal);
   throw new Error(refusal);
 }
@@ -187,9 +199,12 @@ function turnAway(clock: Clock, secure: ByteStream, reason: string): Promise<voi
   });
 }
 
-export function tlsOptions({ caPem, identity }: Required<ListenerMaterial>) {
+export function tlsOptions(
+  { caPem, identity }: Required<ListenerMaterial>,
+  protocol = TUNNEL_ALPN,
+) {
   const fixed = { minVersion: 'TLSv1.3', handshakeTimeoutMs: HANDSHAKE_MS, lends: true } as const;
-  return { caPem, identity, alpn: [TUNNEL_ALPN], ...fixed };
+  return { caPem, identity, alpn: [protocol], ...fixed };
 }
 
 /**
@@ -206,14 +221,18 @@ function refusalOf(owner: TunnelOwner, tls: TlsHandshake | undefined, datacenter
   return `the certificate is for ${printable(names.join(', ')) || 'no name'}, not for ${wanted.join(' or ')}`;
 }
 
-function established(
-  owner: TunnelOwner,
-  secure: ByteStream,
-  endpoint: GatewayEndpoint | undefined,
-  from: string,
-) {
+interface OtherEnd extends Pick<Tunnel, 'endpoint' | 'from'> {
+  /**
+   * The datacenter that the other end has proved without a certificate of this federation, as an
+   * untrusted site and its hub do. Its greeting must name that datacenter.
+   */
+  readonly proven?: string;
+}
+
+/** Exchanges the greetings on a secure connection. Resolves when both ends have admitted the tunnel. */
+export function greet(owner: TunnelOwner, secure: ByteStream, other: OtherEnd) {
   return new Promise<Tunnel>((resolve, reject) => {
-    const tunnel: Tunnel = new Tunnel(owner, secure, { endpoint, from }, (error) =>
+    const tunnel: Tunnel = new Tunnel(owner, secure, other, (error) =>
       error === undefined ? resolve(tunnel) : reject(error),
     );
   });
@@ -246,6 +265,7 @@ export class Tunnel {
   readonly own: Greeting;
   readonly #owner: TunnelOwner;
   readonly #tls: TlsHandshake | undefined;
+  readonly #proven: string | undefined;
   readonly #greeted: (error?: Error) => void;
   readonly #timer: TimerId;
   /**
@@ -260,7 +280,7 @@ export class Tunnel {
   constructor(
     owner: TunnelOwner,
     connection: ByteStream,
-    { endpoint, from }: Pick<Tunnel, 'endpoint' | 'from'>,
+    { endpoint, from, proven }: OtherEnd,
     greeted: (error?: Error) => void,
   ) {
     const { clock } = owner;
@@ -270,6 +290,7 @@ export class Tunnel {
     this.own = owner.greeting;
     this.#owner = owner;
     this.#tls = connection.tls;
+    this.#proven = proven;
     this.#greeted = greeted;
     this.#timer = clock.setTimeout(() => this.close('no greeting in time'), HANDSHAKE_MS);
     this.session = new TunnelSession({
@@ -278,6 +299,7 @@ export class Tunnel {
       side: endpoint === undefined ? 'acceptor' : 'dialer',
       awaitsGreeting: true,
       windows: owner.windows,
+      ...owner.limits,
       listener: {
         message: (message) => this.#message(message),
         opened: (stream, visited, use) => {
@@ -327,7 +349,7 @@ export class Tunnel {
 
   /** Closes the tunnel if the certificate of its other end no longer counts. */
   checkCertificate(): void {
-    const refusal = refusalOf(this.#owner, this.#tls, this.datacenter);
+    const refusal = this.#refusalOf(this.datacenter);
     if (refusal !== undefined) this.close(refusal);
   }
 
@@ -336,6 +358,8 @@ export class Tunnel {
     if (this.#applicant === undefined) return;
     [this.#peer, this.#applicant] = [this.#applicant, undefined];
     this.session.admit();
+    const [own, offered] = [this.own.heartbeatMs, this.#peer.heartbeatMs];
+    if (own !== undefined && offered !== undefined) this.session.allowRest(Math.min(own, offered));
     this.#owner.clock.clearTimeout(this.#timer);
     if (this.endpoint === undefined) this.session.send({ type: 'hello', ...this.own });
     this.#greeted();
@@ -357,6 +381,11 @@ export class Tunnel {
     this.#greeted(new Error(sent));
   }
 
+  #refusalOf(datacenter: string): string | undefined {
+    if (this.#proven === undefined) return refusalOf(this.#owner, this.#tls, datacenter);
+    return this.#proven === datacenter ? undefined : `it has proved the name ${this.#proven}`;
+  }
+
   #message(message: TunnelMessage): void {
     if (this.#peer !== undefined) this.#owner.message(this, message);
     else if (message.type === 'refused') {
@@ -376,7 +405,7 @@ export class Tunnel {
     const dialed = this.endpoint?.datacenter ?? datacenter;
     const refusal =
       dialed === datacenter
-        ? (refusalOf(owner, this.#tls, datacenter) ?? owner.objection?.(peer))
+        ? (this.#refusalOf(datacenter) ?? owner.objection?.(peer))
         : `the gateway there is one of ${datacenter}, not of ${dialed}`;
     if (refusal !== undefined) this.refuse(refusal);
     else if (owner.greeted === undefined) this.admit();

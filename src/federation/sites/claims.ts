@@ -21,6 +21,7 @@ import { keyOf, namedProblem } from '../overview/problems.ts';
 import { type Found, found, worded } from '../problems/found.ts';
 import { PROBLEMS } from '../problems/table.ts';
 import { firstFew } from '../problems/words.ts';
+import { usableKeys } from './tunnels/rules.ts';
 
 /** Of one site. It sends the worst first. */
 export const CLAIMS_MAX = 10;
@@ -40,7 +41,7 @@ function plain(text: string): string {
 /** Keeps of what a site has sent only what the table declares, and only so much of it. */
 export function checkedDetails(
   site: string,
-  { Problems, Calls, Summary }: LinkDetails,
+  { Problems, Calls, Summary, Gateways }: LinkDetails,
 ): LinkDetails {
   const checked = ({ Kind, Key, Health, Fields }: ClaimedProblem): ClaimedProblem => {
     const fields = Object.keys(PROBLEMS.get(Kind)?.fields ?? {}).flatMap((name) => {
@@ -58,6 +59,7 @@ export function checkedDetails(
       .filter(({ Source, Service, Peer }) => [Source, Service, Peer].every(isPlainName))
       .map(({ Source, Service, Peer }) => ({ Source, Service, Peer, Refusal: '' })),
     Summary: Summary && checkSummary(Summary),
+    Gateways: Gateways && { Keys: usableKeys(Gateways.Keys) },
   };
 }
 

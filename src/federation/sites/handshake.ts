@@ -81,6 +81,7 @@ export async function dialHub(
   own: { readonly site: string; readonly keyPem: string; readonly seen?: SeenHub | null },
   place: HubPlace,
   address: string,
+  protocol = SITE_ALPN,
 ): Promise<LinkOffer> {
   const plain = await network.connectTcp({
     ...splitHostPort(address),
@@ -91,7 +92,9 @@ export async function dialHub(
     caPem: [place.authority],
     verify: 'name',
     servername: `server.${place.datacenter}.${DOMAIN}`,
-    alpn: [SITE_ALPN],
+    alpn: [protocol],
+    // A link may keep what it reads. A tunnel saves a copy of each chunk.
+    ...(protocol !== SITE_ALPN && { lends: true }),
     minVersion: 'TLSv1.3',
     handshakeTimeoutMs: HANDSHAKE_MS,
   });

@@ -10,37 +10,15 @@
 import { toError } from '../../base/errors/text.ts';
 import { CallStream } from '../../rpc/client/call-stream.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
-import type { ResumableStreams, ResumeLimits } from '../../wire/tunnel/resumable.ts';
+import type { ResumableStreams } from '../../wire/tunnel/resumable.ts';
 import { TunnelSession } from '../../wire/tunnel/session.ts';
 import { turnAway } from '../../world/join.ts';
-import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
+import { fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
-
-const MIB = 1024 * 1024;
-
-/** What one end of a link can make the other one hold or do. `src/wire/README.md` has the same numbers. */
-export const LINK_LIMITS = {
-  streams: 2_048,
-  /** Bytes that have arrived in all streams, and that their readers have not taken yet. */
-  unreadBytes: 64 * MIB,
-  /** Calls at a time, in each direction. */
-  calls: 32,
-  requestBytes: 2 * MIB,
-  replyBytes: 32 * MIB,
-} as const;
-
-/** A round of dials may also ask another datacenter, so a site may take longer to return than a spoke. */
-export const LINK_RESUMPTION: ResumeLimits = {
-  waitMs: 45_000,
-  connections: LINK_LIMITS.streams,
-  keptBytes: 8 * MIB,
-  heldBytes: LINK_LIMITS.unreadBytes,
-};
-
-const NEW_STREAMS: BucketRules = { rate: 500, burst: 2_000 };
+import { LINK_LIMITS, NEW_STREAMS } from './limits.ts';
 
 /**
- * `calls`: RPC. `peering`: the stream of the peering. `mesh`: one connection between two sidecars.
+ * `calls`: RPC. `peering`: the stream of the peering. `mesh`: a call that no tunnel delivers.
  * `news`: empty; the hub asks the site to report now.
  */
 const STREAM_KINDS = ['calls', 'peering', 'mesh', 'news'] as const;

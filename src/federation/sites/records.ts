@@ -14,6 +14,7 @@ import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
 import { trustBundles } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
+import { digestOf } from '../members/digest.ts';
 import type { WriteCommand } from '../replication/identity.ts';
 import { type SiteFact, sharedSecretsIn } from '../secrets/shared-secrets.ts';
 
@@ -27,6 +28,11 @@ export function isLinked(peering: Peering | undefined): boolean {
   return peering?.Meta?.[LINKED_META] !== undefined;
 }
 
+/** Tells a site from an earlier one of the same name. */
+export function markOf(key: string): string {
+  return digestOf(key).slice(0, 16);
+}
+
 export interface Site extends SiteFact {
   readonly name: string;
 }
@@ -37,11 +43,20 @@ export function siteNamed(reader: StoreReader, name: string): Site | undefined {
   return fact && { ...fact, name, hub: presentHub(reader, fact.hub) };
 }
 
+/** A leader lists its sites several times for each that it takes up. The stored records are immutable. */
+const LISTED = new WeakMap<object, { readonly charter: object; readonly sites: readonly Site[] }>();
+
 /** The sites of this federation that were not removed, by name. */
 export function sitesIn(reader: StoreReader): readonly Site[] {
-  return (sharedSecretsIn(reader).sites ?? [])
+  const facts = sharedSecretsIn(reader).sites ?? [];
+  if (facts.length === 0) return [];
+  const [known, charter] = [LISTED.get(facts), charterIn(reader)];
+  if (known?.charter === charter) return known.sites;
+  const sites = facts
     .filter(([, { removed }]) => !removed)
     .map(([name, fact]) => ({ ...fact, name, hub: presentHub(reader, fact.hub) }));
+  LISTED.set(facts, { charter, sites });
+  return sites;
 }
 
 /** The sites of the removed datacenter `formerHub` that have had a link to this one since. */

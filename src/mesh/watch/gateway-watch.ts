@@ -61,6 +61,8 @@ export interface GatewayWatchOptions {
   readonly mesh?: MeshReads;
   /** Only a gateway with tunnels needs it. */
   readonly shape?: Follow<Shape> | undefined;
+  /** Only the gateway of `mobius start` has it. */
+  readonly sites?: Follow<GatewaySnapshot['sites']> | undefined;
 }
 
 export function watchGateway(
@@ -77,7 +79,7 @@ class GatewayWatch {
   readonly #remoteGateways = new Map<string, Instances>();
 
   constructor(options: GatewayWatchOptions, listener: WatchListener<WatchedGateway>) {
-    const { exposesServers, reads, services, mesh, shape } = options;
+    const { exposesServers, reads, services, mesh, shape, sites } = options;
     this.#known = {
       ...NO_SERVICES,
       datacenter: '',
@@ -102,6 +104,7 @@ class GatewayWatch {
       if (services !== undefined) this.#followServices(services);
       if (mesh !== undefined) this.#followMesh(mesh);
       if (shape !== undefined) this.#followShape(shape);
+      if (sites !== undefined) this.#follow('sites', sites);
       if (exposesServers) this.#follow('servers', reads.watchServers);
       if (exposesServers) this.#follow('federationGateways', reads.watchGateways);
       else if (mesh !== undefined) this.#followStates(reads);

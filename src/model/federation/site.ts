@@ -70,8 +70,10 @@ export const LinkDetails = struct(
     Calls: list(LinkCall),
     /** A hub of 0.2.0 refuses this field, so a site sends it only after `WantsSummary`. */
     Summary: pointer(SiteSummary),
+    /** The public keys of the site's running gateways. It sends them only to a hub with the ability `tunnels`. */
+    Gateways: pointer(struct({ Keys: list(str) })),
   },
-  { omitEmpty: ['Summary'] },
+  { omitEmpty: ['Summary', 'Gateways'] },
 );
 export type LinkDetails = TypeOf<typeof LinkDetails>;
 
@@ -92,6 +94,12 @@ export const SiteReport = struct(
 );
 export type SiteReport = TypeOf<typeof SiteReport>;
 
+/**
+ * What a hub can do beyond release 1.0.0. A hub refuses fields that it does not know, so a site uses an
+ * ability only after the hub has named it. `tunnels`: gateways carry the calls.
+ */
+export const HUB_ABILITIES = ['tunnels'] as const;
+
 /** The hub's answer to a report. */
 export const HubNews = struct(
   {
@@ -103,11 +111,17 @@ export const HubNews = struct(
     WantsDetails: bool,
     /** Set with `WantsDetails` by a hub that takes a `Summary` in them. */
     WantsSummary: bool,
+    /** Sent with `WantsDetails`: `HUB_ABILITIES`. A site ignores those that it does not know. */
+    Abilities: list(str),
     Details: pointer(LinkDetails),
+    /** The gateways of the hub that take tunnels, sent once the site's `Gateways` are admitted. */
+    Tunnels: pointer(struct({ Addresses: list(str) })),
     /** When the hub was last restored onto new servers, which lack the backups of its sites; else 0. */
     RestoredAtMs: u64,
   },
-  { omitEmpty: ['WantsDetails', 'WantsSummary', 'Details', 'RestoredAtMs'] },
+  {
+    omitEmpty: ['WantsDetails', 'WantsSummary', 'Abilities', 'Details', 'Tunnels', 'RestoredAtMs'],
+  },
 );
 export type HubNews = TypeOf<typeof HubNews>;
 

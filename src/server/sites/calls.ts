@@ -9,7 +9,8 @@
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { listExpectedSites } from '../../federation/sites/expected.ts';
-import { AnsweredError, LINK_LIMITS } from '../../federation/sites/link.ts';
+import { LINK_LIMITS } from '../../federation/sites/limits.ts';
+import { AnsweredError } from '../../federation/sites/link.ts';
 import { hubIn, type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import { SiteCall } from '../../model/federation/site.ts';

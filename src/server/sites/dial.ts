@@ -18,8 +18,8 @@ import { givenAddressIn, type Hub, hubIn, writeHub } from '../../federation/site
 import type { StoreReader } from '../../state/store/view.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
+import type { MeshDeps } from './forwarding.ts';
 import { forwardByHello } from './forwarding.ts';
-import type { MeshDeps } from './mesh.ts';
 
 /** After so many failed rounds, each round also asks one other datacenter whether it is the hub now. */
 const FAILURES_BEFORE_OTHERS = 3;

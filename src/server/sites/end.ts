@@ -10,7 +10,7 @@ import { turnAway } from '../../world/join.ts';
 import type { ByteStream } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import type { PeerLink } from '../peering/link.ts';
-import type { MeshDeps } from './mesh.ts';
+import type { MeshDeps } from './forwarding.ts';
 import { linkedPeering, peerLinkOver } from './peerings.ts';
 
 /** Each new stream of a peering costs a write to the Raft log, so they may not follow faster. */

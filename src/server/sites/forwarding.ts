@@ -9,6 +9,7 @@ import { turnAway } from '../../world/join.ts';
 import { RACE_IS_OVER } from '../../world/race-hops.ts';
 import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Clock, Network } from '../../world/world.ts';
+import type { Needs } from '../endpoints/deps.ts';
 
 const HELLO_MS = 10 * SECOND_MS;
 const CONNECT_MS = 3 * SECOND_MS;
@@ -18,6 +19,13 @@ export interface ForwardingDeps {
   readonly network: Pick<Network, 'connectTcp' | 'join'>;
   /** Logs why a connection was not forwarded. */
   readonly logRefusal: (reason: string) => void;
+}
+
+export interface MeshDeps extends ForwardingDeps, Needs<'store'> {
+  readonly node: string;
+  /** The server ports of the other servers that can relay for this one. */
+  readonly relays: () => readonly string[];
+  readonly failing: FailingHops<string>;
 }
 
 /** Where one connection may go, as `host:port`. */

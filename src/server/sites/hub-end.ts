@@ -1,10 +1,11 @@
 /**
  * Serves the streams that a site opens at its hub. This is the boundary of trust: a site gets what is
- * listed here, under the name that it has proved, and nothing else.
+ * listed here, under the name that it has proved, and nothing else. At a gateway, the boundary is
+ * `federation/sites/tunnels/rules.ts`.
  *
  * | Stream | What the site can do with it |
  * | --- | --- |
- * | `calls` | report its status, and call the methods that are marked `forSites`; no token counts |
+ * | `calls` | report its status and its gateways, and call the methods that are marked `forSites`; no token counts |
  * | `peering` | export its own services, and import those that are exported to it |
  * | `mesh` | connect to the sidecar of a service that is exported to it |
  * | either of the last two, for another site | the same there, if each of the two wants the other |
@@ -23,11 +24,18 @@ import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { presentAuthority } from '../../federation/secrets/succession.ts';
 import { callsForSite } from '../../federation/sites/calls.ts';
 import { checkedDetails, wordedClaim } from '../../federation/sites/claims.ts';
-import { LINK_LIMITS, type StreamKind } from '../../federation/sites/link.ts';
-import { siteNamed } from '../../federation/sites/records.ts';
+import { LINK_LIMITS, RELAYED } from '../../federation/sites/limits.ts';
+import type { StreamKind } from '../../federation/sites/link.ts';
+import { markOf, type Site, siteNamed } from '../../federation/sites/records.ts';
+import { admitGateways, listTunnelAddresses } from '../../federation/sites/tunnels/stored.ts';
 import type { LinkEnd } from '../../federation/sites/view.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
-import type { HubNews, LinkDetails, SiteReport } from '../../model/federation/site.ts';
+import {
+  HUB_ABILITIES,
+  type HubNews,
+  type LinkDetails,
+  type SiteReport,
+} from '../../model/federation/site.ts';
 import { RpcError, serve } from '../../rpc/method.ts';
 import { SITE_REPORT } from '../../rpc/methods/sites.ts';
 import { serveConversation } from '../../rpc/server/conversation.ts';
@@ -41,8 +49,7 @@ import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucke
 import type { ByteStream } from '../../world/world.ts';
 import { excerpt } from '../peering/faults.ts';
 import { type EndDeps, type LinkServer, PeeringStreams } from './end.ts';
-import { passToGateway } from './mesh.ts';
-import { markOf } from './peerings.ts';
+import { passToGateway } from './link-calls/exports.ts';
 
 /** Further calls wait, so that one site cannot take the leader's time. */
 const CALLS: BucketRules = { rate: 50, burst: 200 };
@@ -52,9 +59,6 @@ const REPORTS: BucketRules = { rate: 1, burst: 10 };
 const ROOM_BYTES = 8 * 1024 * 1024;
 /** The bytes of requests that have arrived only in part, or wait for their turn. */
 const PARTIAL_BYTES_MAX = 8 * 1024 * 1024;
-/** What a site may open to one other site: a part of what that link takes, which the hub needs too. */
-const RELAYED_MAX = LINK_LIMITS.streams / 4;
-const RELAYED: BucketRules = { rate: 100, burst: RELAYED_MAX };
 const PROBLEMS_MAX = 3;
 const WANTED_MAX = 256;
 const PLACES_MAX = 8;
@@ -78,11 +82,16 @@ export class HubEnd implements LinkServer {
   /** The last that the site has sent, and the last that it was sent since. */
   #details: { readonly ofSite: LinkDetails; ofHub?: LinkDetails } | undefined;
 
-  constructor(deps: EndDeps, site: string, address: string, reported: (told: SiteReport) => void) {
+  constructor(
+    deps: EndDeps,
+    { name: site, key }: Pick<Site, 'name' | 'key'>,
+    address: string,
+    reported: (told: SiteReport) => void,
+  ) {
     this.#deps = deps;
     this.#site = site;
     this.#peerings = new PeeringStreams(deps, address);
-    const report = serve(SITE_REPORT, (sent) => {
+    const report = serve(SITE_REPORT, async (sent) => {
       const { bucket } = takeToken(this.#reports, REPORTS, deps.clock.monotonic());
       if (bucket.tokens < 0) throw new RpcError('the site reports too often');
       this.#reports = bucket;
@@ -91,12 +100,18 @@ export class HubEnd implements LinkServer {
       const news = newsFor(deps, site, told.Wanted, sent.Known);
       reported(told);
       const RestoredAtMs = findLastRestoreMs(deps.store.view(), deps.datacenter);
+      const keys = told.Details?.Gateways?.Keys;
+      if (told.Details) await admitGateways(deps, { name: site, key }, keys, told.Wanted);
       return {
         ...news,
         RestoredAtMs,
         WantsDetails: told.Details === null,
         WantsSummary: told.Details === null,
+        Abilities: told.Details === null ? HUB_ABILITIES : [],
         Details: this.#newDetails(news),
+        Tunnels: keys
+          ? { Addresses: listTunnelAddresses(deps.store.view(), deps.wanAddress()) }
+          : null,
       };
     });
     this.#registry = new RpcRegistry([report, ...deps.registry.forSites()]);
@@ -121,7 +136,7 @@ export class HubEnd implements LinkServer {
       { name: this.#site, calls: this.#details.ofSite.Calls },
       Partners.map(({ Name }) => Name),
     );
-    const details = { Problems: [], Calls, Summary: null };
+    const details = { Problems: [], Calls, Summary: null, Gateways: null };
     if (sameValue(details, this.#details.ofHub)) return null;
     this.#details.ofHub = details;
     return details;
@@ -130,7 +145,7 @@ export class HubEnd implements LinkServer {
   #relay(stream: ByteStream, kind: StreamKind, party: string): void {
     const { clock, network } = this.#deps;
     const { bucket } = takeToken(this.#relays, RELAYED, clock.monotonic());
-    const hasRoom = bucket.tokens >= 0 && (this.#relaying.get(party) ?? 0) < RELAYED_MAX;
+    const hasRoom = bucket.tokens >= 0 && (this.#relaying.get(party) ?? 0) < RELAYED.burst;
     const far = hasRoom ? this.#relayed(kind, party) : undefined;
     if (far === undefined || far instanceof Error) {
       const why = hasRoom ? 'that site is offline, or is not its partner' : 'it opens too many';

@@ -4,8 +4,7 @@
  * calls use the link, on which the other end has proved its name.
  */
 
-import { digestOf } from '../../federation/members/digest.ts';
-import { hubIn, isLinked, LINKED_META, sitesIn } from '../../federation/sites/records.ts';
+import { hubIn, isLinked, LINKED_META, markOf, sitesIn } from '../../federation/sites/records.ts';
 import { isLive, PEERING_STATE, Peering } from '../../model/peering/peering.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { peeringByName, peerings } from '../../state/store/read/peering.ts';
@@ -18,11 +17,6 @@ import { Inflow } from '../peering/inflow.ts';
 import { LIMITS } from '../peering/limits.ts';
 import { exhausted, PeerLink } from '../peering/link.ts';
 import { markDeleted, writePeering } from '../peering/writes.ts';
-
-/** Tells a site from an earlier one of the same name. */
-export function markOf(key: string): string {
-  return digestOf(key).slice(0, 16);
-}
 
 /** The marks of the peerings that this datacenter should have, by their names. */
 function wantedIn(reader: StoreReader, datacenter: string): ReadonlyMap<string, string> {

@@ -1,6 +1,6 @@
 /**
  * Takes the connections to the server port that concern sites: the link that a site dials, and the
- * connections of local sidecars to services behind a link. Only the leader has links, so a follower
+ * calls of local sidecars that no tunnel carries (`link-calls/`). Only the leader has links, so a follower
  * passes both kinds on to it unread. A follower also relays for a leader that cannot reach a local
  * gateway, or at a site the hub.
  */
@@ -15,18 +15,17 @@ import {
   type LinkOffer,
   SITE_ALPN,
 } from '../../federation/sites/handshake.ts';
-import { hubIn, siteNamed } from '../../federation/sites/records.ts';
+import { STRANGERS_MAX } from '../../federation/sites/limits.ts';
+import { siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
 import type { TlsConfigurator } from '../../wire/tls/configurator.ts';
 import type { ByteStream, Network } from '../../world/world.ts';
 import type { ReadDeps } from '../endpoints/deps.ts';
 import { type HubRelayDeps, isForHub, relayToHub } from './dial.ts';
-import { connectTo, splice } from './forwarding.ts';
-import { isForLinkedExport, linkedOwnerOf, type MeshDeps, relayToGateway } from './mesh.ts';
-
-/** The most connections that have not proved a name yet. Beyond it, the oldest one is closed. */
-const STRANGERS_MAX = 1_024;
+import { connectTo, type MeshDeps, splice } from './forwarding.ts';
+import { isForLinkedExport, relayToGateway } from './link-calls/exports.ts';
+import { linkedOwnerOf, openCall } from './link-calls/imports.ts';
 
 export interface SitePortDeps extends ReadDeps, MeshDeps, Pick<HubRelayDeps, 'world'> {
   readonly network: MeshDeps['network'] & Pick<Network, 'tlsServer'>;
@@ -66,7 +65,7 @@ export function createSitePort(deps: SitePortDeps): SitePort {
           : new Error('no leader');
         return splice(deps, connection, far);
       }
-      if (!alpn.includes(SITE_ALPN)) return splice(deps, connection, streamTo(deps, serverName));
+      if (!alpn.includes(SITE_ALPN)) return splice(deps, connection, openCall(deps, serverName));
       const [from, place] = [connection.remote.address, { stream: connection }];
       for (const oldest of strangers.add(from, place)) oldest.stream.destroy();
       try {
@@ -79,15 +78,6 @@ export function createSitePort(deps: SitePortDeps): SitePort {
       }
     },
   };
-}
-
-function streamTo({ store, links }: SitePortDeps, serverName: string | null): ByteStream | Error {
-  const view = store.view();
-  const owner = linkedOwnerOf(view, serverName) ?? '';
-  const direct = links().get(owner)?.link;
-  const link = direct ?? links().get(hubIn(view)?.name ?? '')?.link;
-  if (link === undefined || link.isSilent) return new Error(`no link leads to ${owner}`);
-  return direct === undefined ? link.open('mesh', owner) : link.open('mesh');
 }
 
 async function admit(

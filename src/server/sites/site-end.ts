@@ -12,7 +12,14 @@ import { callsToPeers } from '../../federation/sites/calls.ts';
 import { CLAIMS_MAX, LINK_CALLS_MAX } from '../../federation/sites/claims.ts';
 import { listReportedPorts } from '../../federation/sites/fleet.ts';
 import type { SiteLink, StreamKind } from '../../federation/sites/link.ts';
-import { type Hub, hubIn, isLinked, writeHub } from '../../federation/sites/records.ts';
+import {
+  givenAddressIn,
+  type Hub,
+  hubIn,
+  isLinked,
+  writeHub,
+} from '../../federation/sites/records.ts';
+import { listGatewayKeys, storeHubGateways } from '../../federation/sites/tunnels/stored.ts';
 import { ACLToken } from '../../model/acl/acl.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { REACH_PEER_META } from '../../model/catalog/own-sidecar.ts';
@@ -32,7 +39,7 @@ import { turnAway } from '../../world/join.ts';
 import type { ByteStream } from '../../world/world.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
 import { type EndDeps, type LinkServer, PeeringStreams } from './end.ts';
-import { passToGateway } from './mesh.ts';
+import { passToGateway } from './link-calls/exports.ts';
 import { OwnProblems } from './own-problems.ts';
 import { linkedPeering } from './peerings.ts';
 
@@ -55,6 +62,10 @@ export class SiteEnd implements LinkServer {
   /** Whether the hub takes details, and the last ones that it has certainly got. */
   #details: { readonly sent?: LinkDetails } | undefined;
   #sendsSummary = false;
+  #abilities: readonly string[] = [];
+  /** The address through which this link was dialed. */
+  readonly #address: string;
+  readonly #openedAtMs: number;
 
   constructor(
     deps: EndDeps,
@@ -65,6 +76,8 @@ export class SiteEnd implements LinkServer {
     this.#heard = heard;
     this.#deps = deps;
     this.#hub = hub;
+    this.#address = address;
+    this.#openedAtMs = Math.floor(deps.clock.now());
     this.#peerings = new PeeringStreams(deps, address);
     this.#problems = new OwnProblems(deps, hub);
   }
@@ -107,6 +120,9 @@ export class SiteEnd implements LinkServer {
       Summary: this.#sendsSummary
         ? { Ports: listReportedPorts(store.view()), ...this.#problems.columns }
         : null,
+      Gateways: this.#abilities.includes('tunnels')
+        ? { Keys: listGatewayKeys(store.view()) }
+        : null,
     };
     const findings = Status.Findings.flatMap(({ Fault }) => Fault?.Cause ?? []);
     const critical = lasting
@@ -129,12 +145,22 @@ export class SiteEnd implements LinkServer {
     if (news.WantsDetails) this.#details = {};
     else if (details) this.#details = { sent: details };
     this.#sendsSummary ||= news.WantsSummary;
+    if (news.WantsDetails) this.#abilities = news.Abilities;
     this.hasNews ||= news.WantsDetails;
     if (news.Details) this.#heard(news.Details);
     const before = hubIn(store.view());
     if (before?.name !== this.#hub || signal.aborted) return;
     const hub = withNews(before, news);
     if (!sameValue(hub, before)) await writeHub(raftApply, hub);
+    if (news.Tunnels === null || !details?.Gateways) return;
+    // An address that an operator has given may be the only one through which the hub can be reached.
+    const given = this.#address === givenAddressIn(store.view()) ? [this.#address] : [];
+    await storeHubGateways(this.#deps, {
+      hub: this.#hub,
+      addresses: [...new Set([...news.Tunnels.Addresses, ...given])],
+      admitted: details.Gateways.Keys,
+      linkedAtMs: this.#openedAtMs,
+    });
   }
 
   #converse(stream: ByteStream): void {

@@ -200,3 +200,17 @@ export const StoredHub = z.object({
 export const GivenAddress = z.object({ address: z.string() });
 
 export const StoredAcceptance = z.object({ Key: z.string(), At: z.string() });
+
+/**
+ * What the leader of a hub has admitted of one site. `mark` is a digest of the site's key, `keys` are the
+ * public keys of its gateways, and `wanted` the other sites that it has asked for.
+ */
+export const SiteGateways = z.object({ mark: z.string(), keys: TEXTS, wanted: TEXTS });
+
+/** The hub's gateways that take tunnels, the keys that it has admitted, and when the link was opened. */
+export const HubGateways = z.object({
+  hub: z.string(),
+  addresses: TEXTS,
+  admitted: TEXTS,
+  linkedAtMs: z.number(),
+});

@@ -198,6 +198,20 @@ export const ROWS = {
     onSnapshotRestore: 'present-or-own',
     forgottenOn: 'new-site',
   }),
+  /** In a hub: the gateways of each untrusted site that may open tunnels. The next report renews it. */
+  siteGateways: rows('upkeep-site-gateways-', federation.SiteGateways, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'present',
+    forgottenOn: 'new-servers',
+  }),
+  /** In an untrusted site: where its gateways open tunnels. The next report renews it. */
+  hubGateways: row('upkeep-hub-gateways', federation.HubGateways, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'present',
+    forgottenOn: 'new-servers',
+  }),
   /** The warnings that operators have accepted, by their keys. */
   acceptances: rows('upkeep-accepted-', federation.StoredAcceptance, {
     isSecret: false,

@@ -35,6 +35,10 @@ import {
 
 export const TUNNEL_ALPN = 'mobius/tunnel';
 export const LANE_ALPN = 'mobius/lane';
+/** A tunnel from a gateway of an untrusted site to one of its hub. */
+export const SITE_TUNNEL_ALPN = 'mobius/site-tunnel';
+/** A tunnel between two gateways of one datacenter that carries only the calls of sites. */
+export const SIBLING_ALPN = 'mobius/site-sibling';
 
 /**
  * A list whose length is checked before its items, because the validation builds an error object
@@ -147,6 +151,8 @@ const MESSAGES = {
     resumes: z.optional(z.boolean()),
     /** Whether the sender dials and accepts lanes. Earlier releases do not. */
     lanes: z.optional(z.boolean()),
+    /** The longest pause between pings that the sender offers for an idle tunnel. The lower offer holds. */
+    heartbeatMs: z.optional(z.int().check(z.gte(1_000))),
   }),
   /** The acceptor's answer in place of `hello`, if it does not admit the tunnel. */
   refused: z.object({

@@ -60,6 +60,11 @@ export class Pace {
     return this.#marks.length > 0;
   }
 
+  /** Whether further ticks would change nothing. */
+  get isSettled(): boolean {
+    return this.#budget <= BUDGET_FIRST;
+  }
+
   /** The round trip without a queue; `undefined` before the first answer. */
   get roundTripMs(): number | undefined {
     return this.#baseMs;

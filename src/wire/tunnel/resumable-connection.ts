@@ -79,6 +79,8 @@ export function sessionOf(stream: ByteStream): TunnelSession | undefined {
 
 export class ResumableConnection implements StreamCarrier {
   readonly id: string;
+  /** The proven name of the process at the other end. */
+  readonly peer: string;
   readonly stream: UserStream;
   /** The first frame of its carriers; `undefined` if the other end has opened the connection. */
   readonly visited: readonly string[] | undefined;
@@ -105,11 +107,12 @@ export class ResumableConnection implements StreamCarrier {
   constructor(
     account: ResumeAccount,
     session: TunnelSession,
-    { id, visited }: Pick<ResumableConnection, 'id' | 'visited'>,
+    { id, peer, visited }: Pick<ResumableConnection, 'id' | 'peer' | 'visited'>,
   ) {
     this.#account = account;
     this.session = session;
     this.id = id;
+    this.peer = peer;
     this.visited = visited;
     this.stream = new UserStream(this, account.windows);
   }
@@ -342,7 +345,7 @@ export class ResumableConnection implements StreamCarrier {
 
   #beginWaiting(): void {
     const { clock, waitMs } = this.#account;
-    const leftMs = this.session.heardAtMs + waitMs - clock.monotonic();
+    const leftMs = this.session.workedAtMs + waitMs - clock.monotonic();
     this.#timer ??= clock.setTimeout(
       () => this.abort(cutError('the tunnel has not come back in time')),
       Math.max(leftMs, 0),

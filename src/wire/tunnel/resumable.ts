@@ -28,6 +28,8 @@ export interface ResumeLimits {
   readonly keptBytes: number;
   /** Its part of the budget for windows, and so the most bytes that readers can leave unread. */
   readonly heldBytes: number;
+  /** The name under which several other ends share these limits. By default, each has its own. */
+  readonly accountOf?: (peer: string) => string;
 }
 
 export const GATEWAY_RESUMPTION: ResumeLimits = {
@@ -46,7 +48,7 @@ interface Totals {
   readonly windows: WindowBudget;
 }
 
-/** The connections with one other end. */
+/** The connections with one other end, or with all that share an account. */
 class OtherEnd implements ResumeAccount {
   readonly clock: Clock;
   readonly connections = new Map<string, ResumableConnection>();
@@ -111,7 +113,7 @@ export class ResumableStreams {
     const carrier = session.open(visited, 'resumable');
     if (carrier instanceof Error) return carrier;
     const id = Buffer.from(this.#world.random.bytes(ID_BYTES)).toString('hex');
-    const connection = this.#add(peer, session, { id, visited });
+    const connection = this.#add(session, { id, peer, visited });
     connection.sendOver(session, carrier, 'first');
     return connection.stream;
   }
@@ -128,13 +130,13 @@ export class ResumableStreams {
       first = Buffer.concat([first, chunk]);
       if (first.length < PREFACE_BYTES) return;
       const [preface, rest] = [decodePreface(first), first.subarray(PREFACE_BYTES)];
-      const known = this.#ends.get(peer)?.connections.get(preface.id);
+      const known = this.#endOf(peer)?.connections.get(preface.id);
       const isNew = known === undefined && preface.attempt === 0 && !this.#isFull(peer);
       if (isNew) {
-        const connection = this.#add(peer, session, { id: preface.id, visited: undefined });
+        const connection = this.#add(session, { id: preface.id, peer, visited: undefined });
         connection.receiveOver(session, carrier, preface, rest);
         opened(connection.stream);
-      } else if (known === undefined || known.visited !== undefined) discard(carrier);
+      } else if (known?.peer !== peer || known.visited !== undefined) discard(carrier);
       else known.receiveOver(session, carrier, preface, rest);
     };
     carrier.listen({ data, end: () => carrier.destroy() });
@@ -142,7 +144,7 @@ export class ResumableStreams {
 
   /** Moves the connections to `peer` whose tunnel is closed or silent into one that works. */
   resume(peer: string, session: TunnelSession): void {
-    const all = [...(this.#ends.get(peer)?.connections.values() ?? [])];
+    const all = this.#connectionsOf(peer).filter((one) => one.peer === peer);
     const theirs = all.filter((one) => one.visited === undefined && one.session.isOver);
     if (theirs.length > 0) this.#expect(theirs, session);
     for (const connection of all) {
@@ -155,16 +157,35 @@ export class ResumableStreams {
   }
 
   has(peer: string): boolean {
-    return this.#ends.has(peer);
+    return this.#endOf(peer) !== undefined;
   }
 
   /** Ends the connections that must not wait. `isMeant` gets the tunnel that has carried each last. */
   abort(reason: string, isMeant: (session: TunnelSession, peer: string) => boolean): void {
-    for (const [peer, { connections }] of [...this.#ends]) {
+    for (const { connections } of [...this.#ends.values()]) {
       for (const connection of [...connections.values()]) {
-        if (isMeant(connection.session, peer)) connection.abort(cutError(reason));
+        if (isMeant(connection.session, connection.peer)) connection.abort(cutError(reason));
       }
     }
+  }
+
+  /** The same, but looks only at the account of `peer`. */
+  abortWith(peer: string, reason: string, isMeant: (session: TunnelSession) => boolean): void {
+    for (const connection of this.#connectionsOf(peer)) {
+      if (isMeant(connection.session)) connection.abort(cutError(reason));
+    }
+  }
+
+  #accountOf(peer: string): string {
+    return this.#limits.accountOf?.(peer) ?? peer;
+  }
+
+  #endOf(peer: string): OtherEnd | undefined {
+    return this.#ends.get(this.#accountOf(peer));
+  }
+
+  #connectionsOf(peer: string): readonly ResumableConnection[] {
+    return [...(this.#endOf(peer)?.connections.values() ?? [])];
   }
 
   #expect(connections: readonly ResumableConnection[], session: TunnelSession): void {
@@ -178,14 +199,15 @@ export class ResumableStreams {
   }
 
   #isFull(peer: string): boolean {
-    return (this.#ends.get(peer)?.connections.size ?? 0) >= this.#limits.connections;
+    return (this.#endOf(peer)?.connections.size ?? 0) >= this.#limits.connections;
   }
 
-  #add(peer: string, session: TunnelSession, named: Pick<ResumableConnection, 'id' | 'visited'>) {
+  #add(session: TunnelSession, named: Pick<ResumableConnection, 'id' | 'peer' | 'visited'>) {
+    const account = this.#accountOf(named.peer);
     const end =
-      this.#ends.get(peer) ??
-      new OtherEnd(this.#world.clock, this.#limits, this.#all, () => this.#ends.delete(peer));
-    this.#ends.set(peer, end);
+      this.#ends.get(account) ??
+      new OtherEnd(this.#world.clock, this.#limits, this.#all, () => this.#ends.delete(account));
+    this.#ends.set(account, end);
     const connection = new ResumableConnection(end, session, named);
     end.connections.set(named.id, connection);
     return connection;

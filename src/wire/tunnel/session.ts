@@ -30,6 +30,8 @@ const PING_TICKS = { dialer: 2, acceptor: 3 } as const;
 const SILENT_TICKS = 5;
 const SILENT_ROUND_TRIPS = 4;
 const CLOSE_TICKS = 40;
+/** The acceptor's heartbeat comes this much later, so that it is needed only if the dialer's fails. */
+const HEARTBEAT_DELAY_MS = { dialer: 0, acceptor: 5_000 } as const;
 
 const HEADER_BYTES = 12;
 const VISITED_BYTES_MAX = 4096;
@@ -69,6 +71,8 @@ export interface TunnelOptions {
   readonly awaitsGreeting?: true;
   /** A lower limit for the unread bytes of all streams, if the other side is not trusted. */
   readonly heldBytesMax?: number;
+  /** A lower limit for one message, if the other side is not trusted. */
+  readonly messageBytesMax?: number;
   /** The budget of the process, on which the windows of the streams draw. */
   readonly windows?: WindowBudget | undefined;
 }
@@ -103,6 +107,12 @@ export class TunnelSession implements StreamCarrier {
   #allowance: number | undefined;
   #heardAtMs = 0;
   #quietTicks = 0;
+  /** The pause between two pings while nothing waits for an answer; absent until both ends agree on one. */
+  #heartbeatMs: number | undefined;
+  /** Whether a stream or a message has had a frame since the last ping after a quiet second. */
+  #hasWorked = true;
+  #isResting = false;
+  #wokeAtMs = 0;
   #timer: TimerId;
   #isSilent = false;
   #isFlushDue = false;
@@ -147,6 +157,23 @@ export class TunnelSession implements StreamCarrier {
     return this.#heardAtMs;
   }
 
+  /** Until when the line is presumed to have worked. While the session rests, nothing is expected. */
+  get workedAtMs(): number {
+    return Math.max(this.#heardAtMs, this.#wokeAtMs);
+  }
+
+  /** From now on the session rests whenever all that it has sent is known to have arrived. */
+  allowRest(heartbeatMs: number): void {
+    this.#heartbeatMs = heartbeatMs;
+  }
+
+  /** Finds out within seconds whether the line of a resting session still works. */
+  probe(): void {
+    if (!this.#isResting || this.#isOver) return;
+    this.#wake();
+    this.#ping();
+  }
+
   /** `undefined` before the first ping is answered. */
   get roundTripMs(): number | undefined {
     return this.#pace.roundTripMs;
@@ -184,6 +211,7 @@ export class TunnelSession implements StreamCarrier {
   close(error: Error): void {
     if (this.#isOver) return;
     const { connection, clock, listener } = this.#options;
+    this.#wake();
     this.#isOver = true;
     this.#parser.stop();
     clock.clearTimeout(this.#timer);
@@ -224,6 +252,7 @@ export class TunnelSession implements StreamCarrier {
   // The methods below read the frames that arrive.
 
   #read(chunk: Uint8Array): void {
+    this.#wake();
     this.#quietTicks = 0;
     this.#heardAtMs = this.#options.clock.monotonic();
     if (this.#isSilent) this.#setSilent(false);
@@ -238,6 +267,7 @@ export class TunnelSession implements StreamCarrier {
         this.#fail('more than a greeting before it was admitted');
       if (this.#isOver) return false;
     }
+    if (type !== FRAME.ping) this.#hasWorked = true;
     if (version !== 0 || type > FRAME.ping)
       this.#fail(`a frame of version ${version}, type ${type}`);
     else if (type === FRAME.ping) this.#pinged(flags);
@@ -267,7 +297,8 @@ export class TunnelSession implements StreamCarrier {
   #expectText(id: number, flags: number, length: number): void {
     const use = flags & FLAG.ack ? 'resumable' : 'plain';
     const isOwn = id % 2 === this.#nextId % 2;
-    if (length === 0 || length > (id === 0 ? MESSAGE_BYTES_MAX : VISITED_BYTES_MAX)) {
+    const { messageBytesMax = MESSAGE_BYTES_MAX } = this.#options;
+    if (length === 0 || length > (id === 0 ? messageBytesMax : VISITED_BYTES_MAX)) {
       this.#fail(`a text of ${length} bytes`);
     } else if (id !== 0 && (isOwn || this.#streams.has(id))) this.#fail(`a second stream ${id}`);
     else this.#target = { id, use, text: Buffer.allocUnsafe(length), filled: 0 };
@@ -327,6 +358,10 @@ export class TunnelSession implements StreamCarrier {
 
   #send(type: number, flags: number, id: number, content: Uint8Array | number): void {
     if (this.#isOver) return;
+    if (type !== FRAME.ping) {
+      this.#hasWorked = true;
+      this.#wake();
+    }
     const { connection } = this.#options;
     const length = typeof content === 'number' ? content : content.length;
     append(connection, encodeHeader(type, flags, id, length));
@@ -373,6 +408,13 @@ export class TunnelSession implements StreamCarrier {
 
   #tick(): void {
     const { clock, side } = this.#options;
+    const isIdle = !this.#hasWorked && !this.#pace.isWaiting && this.#pace.isSettled;
+    if (isIdle && this.#heartbeatMs !== undefined) {
+      this.#isResting = true;
+      const restMs = this.#heartbeatMs + HEARTBEAT_DELAY_MS[side];
+      this.#timer = clock.setTimeout(() => this.probe(), restMs);
+      return;
+    }
     this.#quietTicks += 1;
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
     if (this.#pace.ticked() && this.#pace.isMarkDue) this.#ping();
@@ -381,7 +423,20 @@ export class TunnelSession implements StreamCarrier {
       this.close(new Error(`no answer for ${(CLOSE_TICKS * TICK_MS) / 1000} s`));
     } else if (this.#quietTicks >= SILENT_TICKS + slowTicks) {
       if (!this.#isSilent) this.#setSilent(true);
-    } else if (this.#quietTicks >= PING_TICKS[side] && !this.#pace.isWaiting) this.#ping();
+    } else if (this.#quietTicks >= PING_TICKS[side] && !this.#pace.isWaiting) {
+      this.#hasWorked = false;
+      this.#ping();
+    }
+  }
+
+  #wake(): void {
+    if (!this.#isResting) return;
+    const { clock } = this.#options;
+    this.#isResting = false;
+    this.#quietTicks = 0;
+    this.#wokeAtMs = clock.monotonic();
+    clock.clearTimeout(this.#timer);
+    this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
   }
 
   #setSilent(isSilent: boolean): void {

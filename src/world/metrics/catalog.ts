@@ -117,6 +117,12 @@ const GATEWAY: readonly MetricEntry[] = [
   ['gateway.connections.refused', 'counter', 'reason', 'Connections that were not forwarded'],
   ['gateway.tunnels', 'gauge', 'datacenter', 'Tunnels that answer'],
   [
+    'gateway.site_tunnels',
+    'gauge',
+    'to',
+    'Tunnels to an untrusted site, or to the hub, that answer',
+  ],
+  [
     'gateway.relayed.connections',
     'gauge',
     'datacenter',

@@ -54,7 +54,7 @@ async function linked() {
     return call(method, ...rest);
   };
   await clock.advance(1300);
-  expect(reportsAtMs.splice(0)).toEqual([200, 1200]);
+  expect(reportsAtMs.splice(0)).toEqual([200, 200]);
   /** Connects a sidecar of the hub with the gateway of the site. */
   const connect = async () => {
     const accepted = shop.gateway();
@@ -83,7 +83,12 @@ describe('a link', () => {
           Problems: [],
           Wanted: [],
           Known: [],
-          Details: { Calls: [], Problems: [], Summary: { Releases: [], Backup: null, Ports: [] } },
+          Details: {
+            Calls: [],
+            Problems: [],
+            Summary: { Releases: [], Backup: null, Ports: [] },
+            Gateways: { Keys: [] },
+          },
         },
       },
     });
@@ -96,7 +101,7 @@ describe('a link', () => {
           Problems: [],
           Wanted: [],
           Known: [],
-          Details: { Calls: [], Problems: [], Summary: null },
+          Details: { Calls: [], Problems: [], Summary: null, Gateways: null },
         },
       },
     });
@@ -114,7 +119,7 @@ describe('a link', () => {
     expect(hub.ends).toBe(before);
     shop.status.Datacenters = [];
     await clock.advance(30_000);
-    expect(reportsAtMs).toEqual([31_200, 61_200]);
+    expect(reportsAtMs).toEqual([30_200, 60_200]);
     expect(hub.ends.get('shop')).toMatchObject({ sinceMs: NOON_MS + 200, told: { Servers: 0 } });
   });
 

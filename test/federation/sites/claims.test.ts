@@ -10,7 +10,7 @@ import { type ClaimedProblem, SiteReport } from '../../../src/model/federation/s
 
 function shown(...all: readonly Partial<ClaimedProblem>[]) {
   const Problems = all.map((one) => ({ Kind: '', Key: '', Health: 'warning', Fields: {}, ...one }));
-  const Details = checkedDetails('shop', { Problems, Calls: [], Summary: null });
+  const Details = checkedDetails('shop', { Problems, Calls: [], Summary: null, Gateways: null });
   return claimedProblems('hub', 'shop', SiteReport.of({ Details }));
 }
 
@@ -85,14 +85,21 @@ it('keeps ten problems, and only calls between plain names', () => {
     { ...call, Refusal: 'protocol' },
     { ...call, Source: '*' },
   ];
-  expect(checkedDetails('shop', { Problems: [], Calls, Summary: null }).Calls).toEqual([call]);
+  expect(
+    checkedDetails('shop', { Problems: [], Calls, Summary: null, Gateways: null }).Calls,
+  ).toEqual([call]);
   expect(shown(...Array(99).fill({}))).toHaveLength(10);
 });
 
 it('the summary of a site is cut to size, and a backup without a valid time is unknown', () => {
   const Releases = Array.from({ length: 9 }, () => ({ Release: '1'.repeat(999), Nodes: 1 }));
   const sent = { Releases, Backup: { Store: 'hub', Time: 'soon' }, Ports: [] };
-  const { Summary } = checkedDetails('shop', { Problems: [], Calls: [], Summary: sent });
+  const { Summary } = checkedDetails('shop', {
+    Problems: [],
+    Calls: [],
+    Summary: sent,
+    Gateways: null,
+  });
   expect(Summary?.Backup).toBeNull();
   expect(JSON.stringify(Summary).length).toBeLessThan(500);
 });

@@ -2,7 +2,8 @@
 
 import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import { LINK_LIMITS, LINK_RESUMPTION, SiteLink } from '../../../src/federation/sites/link.ts';
+import { LINK_LIMITS, LINK_RESUMPTION } from '../../../src/federation/sites/limits.ts';
+import { SiteLink } from '../../../src/federation/sites/link.ts';
 import { encodeResponse } from '../../../src/wire/rpc/headers.ts';
 import type { TunnelMessage } from '../../../src/wire/tunnel/messages.ts';
 import { ResumableStreams } from '../../../src/wire/tunnel/resumable.ts';

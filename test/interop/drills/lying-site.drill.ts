@@ -9,12 +9,8 @@ import { afterAll, expect, test } from 'vitest';
 import { textOf } from '../../../src/base/errors/text.ts';
 import { NodeFolder } from '../../../src/federation/joining/node-folder.ts';
 import { dialHub, siteKeyFrom } from '../../../src/federation/sites/handshake.ts';
-import {
-  LINK_LIMITS,
-  LINK_RESUMPTION,
-  SiteLink,
-  type StreamKind,
-} from '../../../src/federation/sites/link.ts';
+import { LINK_LIMITS, LINK_RESUMPTION } from '../../../src/federation/sites/limits.ts';
+import { SiteLink, type StreamKind } from '../../../src/federation/sites/link.ts';
 import { KeeperRequest } from '../../../src/model/federation/backup.ts';
 import { PageRequest, SitePullRequest } from '../../../src/model/kv/key-share.ts';
 import { KEY_SHARE_SITE_PULL } from '../../../src/rpc/methods/key-share.ts';

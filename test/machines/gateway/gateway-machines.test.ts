@@ -81,6 +81,7 @@ describe('gateway-registration', () => {
         { type: 'registration.failed', error: 'x' },
         { type: 'registration.unknown', error: 'x' },
         { type: 'relay.changed', address: { host: 'hub', port: 443 } },
+        { type: 'gateway-key.made', publicKey: 'key' },
       ),
       key: (context: GatewayRegistrationContext) => [
         Math.min(context.failures, 3),

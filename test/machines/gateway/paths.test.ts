@@ -33,6 +33,7 @@ test('a tunnel is dialed again whenever it is not up, and none is left open and 
       ...['dial.failed', 'connection.failed'].map((type) => ({ type, failure })),
       ...['tunnel.silent', 'tunnel.closed'].flatMap(ofTunnel),
       { type: 'tunnel.heard', tunnel: 1 },
+      { type: 'line.returned' },
       { type: 'shutdown' },
     ],
     key: ({ endpoint, tunnel }) => [endpoint.takesTunnels, tunnel],

@@ -33,7 +33,7 @@ it('a link that answers is never replaced, and each offer is taken or refused', 
 it('only the stored sites have links, and only with their stored keys', () => {
   const lists = [[], [SHOP], [{ ...SHOP, key: 'two' }], [HUB]];
   modelTest(sitesMachine, {
-    key: ({ rows, differs }) => [rows, differs],
+    key: ({ rows, differs, waiting }) => [rows, differs, waiting.length],
     events: (snapshot) => [
       ...lists.flatMap((rows) =>
         [true, false].map((differs) => ({ type: 'rows.changed', rows, differs })),
@@ -48,9 +48,14 @@ it('only the stored sites have links, and only with their stored keys', () => {
       const links = Object.keys(children).filter((id) => id.startsWith('site-link.'));
       expect(links).toEqual(rows.map(({ name }) => `site-link.${name}`));
       expect(did(step, 'askForReports')).toBe(step.event.type === 'places.changed');
+      const offers = step.effects.filter(({ type }) => type === 'xstate.sendTo').length;
+      if (offers > 0) expect([offers, rows]).toEqual([1, [SHOP]]);
+      const isTurn =
+        step.before.matches({ admission: 'ready' }) || step.event.type.includes('turn');
+      if (!isTurn) expect(offers).toBe(0);
       if (step.event.type !== 'site.proven') return;
       const isStored = 'key' in step.event && step.event.key === 'one' && rows[0] === SHOP;
-      expect(did(step, 'refuse')).toBe(!isStored);
+      expect(did(step, 'refuse')).toBe(!isStored || step.before.context.waiting.length > 0);
     },
   });
 });

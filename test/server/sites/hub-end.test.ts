@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { createAuthority } from '../../../src/federation/joining/authority.ts';
+import { markOf } from '../../../src/federation/sites/records.ts';
 import { CheckServiceNode, NodeService } from '../../../src/model/catalog/catalog.ts';
 import {
   FederationState,
@@ -11,7 +12,6 @@ import { type HubNews, SiteReport } from '../../../src/model/federation/site.ts'
 import { type RpcHandler, serve } from '../../../src/rpc/method.ts';
 import { SITE_REPORT } from '../../../src/rpc/methods/sites.ts';
 import { HubEnd } from '../../../src/server/sites/hub-end.ts';
-import { markOf } from '../../../src/server/sites/peerings.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { encode } from '../../../src/wire/msgpack/schema.ts';
 import { encodeRequest } from '../../../src/wire/rpc/headers.ts';
@@ -35,7 +35,9 @@ function hubEnd(handle: RpcHandler<Question, string> = (_, { site }) => `for ${s
   hub.registry.add(serve(ASK, handle));
   hub.registry.add(serve(methodNamed('KVS.Get'), () => 'secret'));
   const reports: SiteReport[] = [];
-  const end = new HubEnd(hub, 'shop', '10.0.0.2', (told) => reports.push(told));
+  const end = new HubEnd(hub, { name: 'shop', key: 'key of shop' }, '10.0.0.2', (told) =>
+    reports.push(told),
+  );
   const report = async (sent: Partial<SiteReport> = {}) =>
     (await callAt(end, SITE_REPORT, sent)) as HubNews;
   return { hub, end, reports, report };

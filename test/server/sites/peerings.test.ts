@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { PEERING_STATE } from '../../../src/model/peering/peering.ts';
 import { markTerminated } from '../../../src/server/peering/writes.ts';
 import { PeeringStreams } from '../../../src/server/sites/end.ts';
-import { passToGateway } from '../../../src/server/sites/mesh.ts';
+import { passToGateway } from '../../../src/server/sites/link-calls/exports.ts';
 import {
   linkedPeering,
   peeringsDiffer,

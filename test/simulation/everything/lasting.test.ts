@@ -42,6 +42,7 @@ async function expectCoreToWork(seed: number, leaderFaults: readonly LastingFaul
     expect.fail(failureText(result, 'sim:everything', lastingFlags(lasting)));
   }
   expect(result.played).toContainEqual(expect.stringMatching(/^lasting /));
+  if (leaderFaults.length > 0) expect(result.played).toContain('elections');
 }
 
 // Every fourth seed is set up by hand.

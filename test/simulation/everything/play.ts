@@ -4,6 +4,7 @@ import { SECOND_MS } from '../../../src/base/time.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { build } from './build.ts';
 import { Callers } from './checks/calls.ts';
+import { checkElections } from './checks/elections.ts';
 import { untilHealed } from './checks/healing.ts';
 import { breakQuietRoutes } from './checks/quiet.ts';
 import { checkSameData } from './checks/same-data.ts';
@@ -54,6 +55,7 @@ async function playActs(scene: Scene, { without = [], upgrade }: Variant): Promi
           : operate(scene, act, OPERATIONS),
     });
   }
+  await checkElections(scene);
   await breakQuietRoutes(scene);
 }
 

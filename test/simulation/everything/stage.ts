@@ -71,6 +71,8 @@ export interface Host {
   serve(port: number): void;
   /** Resolves with the line that a port of 127.0.0.1 sends; '' if there is none within some seconds. */
   call(port: number): Promise<string>;
+  /** Connects to a port of 127.0.0.1, and keeps the connection. Only the simulator has this. */
+  hold?(port: number): Promise<{ isOpen(): boolean; close(): void }>;
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void;
   /** Ends the process at once. Its peers get no reset, and writes without an fsync may be lost. */

@@ -6,7 +6,8 @@
 import { describe, expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
 import { dialHub, siteKeyFrom } from '../../../src/federation/sites/handshake.ts';
-import { LINK_LIMITS, SiteLink } from '../../../src/federation/sites/link.ts';
+import { LINK_LIMITS } from '../../../src/federation/sites/limits.ts';
+import { SiteLink } from '../../../src/federation/sites/link.ts';
 import { SiteReport, SiteStatus } from '../../../src/model/federation/site.ts';
 import { BACKUP_STATUS } from '../../../src/rpc/methods/backup.ts';
 import { SITE_LIST, SITE_REPORT } from '../../../src/rpc/methods/sites.ts';

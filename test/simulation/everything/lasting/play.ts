@@ -7,6 +7,7 @@
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { createSeededRandom, type SeededRandom } from '../../../../src/world/simulated/random.ts';
 import { Callers } from '../checks/calls.ts';
+import { checkElections } from '../checks/elections.ts';
 import { untilHealed } from '../checks/healing.ts';
 import { keepWriting } from '../checks/writes.ts';
 import { FAULTS } from '../faults/all.ts';
@@ -74,6 +75,7 @@ async function playDrawn(scene: Scene): Promise<void> {
   });
   await playRound(scene, await drawRound(scene, 2));
   await untilHealed(scene);
+  await checkElections(scene);
 }
 
 async function playLeaderFaults(scene: Scene, names: readonly LastingFaultName[]): Promise<void> {
@@ -92,6 +94,7 @@ async function playLeaderFaults(scene: Scene, names: readonly LastingFaultName[]
     await untilHealed(scene);
   }
   if (findings.length > 0) throw new Violation(findings.join('\n'));
+  await checkElections(scene);
 }
 
 /** A leader that is also a gateway is the worst host to lose. */

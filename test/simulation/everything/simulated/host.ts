@@ -205,6 +205,20 @@ export class HostInSimulator implements Host {
     });
   }
 
+  async hold(port: number) {
+    const to = { host: '127.0.0.1', port, timeoutMs: CALL_MS };
+    const stream = await this.#machine.world.network.connectTcp(to);
+    let isOpen = true;
+    await new Promise<void>((resolve) => {
+      const over = (): void => {
+        isOpen = false;
+        resolve();
+      };
+      stream.listen({ data: () => resolve(), end: over, closed: over });
+    });
+    return { isOpen: () => isOpen, close: () => stream.destroy() };
+  }
+
   signal(signal: 'SIGTERM' | 'SIGKILL'): void {
     const running = this.#running;
     if (running === undefined) return;

@@ -1,44 +1,24 @@
 /**
- * Carries the connections of sidecars over the link between a site and its hub. They have their own
- * TLS from end to end, so only their server name is read here.
+ * Hands the connections of sidecars that have come through a link to a local gateway. They have their
+ * own TLS from end to end, so only their server name is read here. `README.md` says when calls go so.
  *
  *     sidecar --> gateway --> leader ==link==> leader --> gateway --> sidecar
  *
  * Followers stand in where a leader and a gateway cannot reach each other, on either side of the link.
  */
 
-import type { ClientHello } from '../../federation/gateway/client-hello.ts';
-import type { FailingHops } from '../../federation/gateway/failing-hops.ts';
-import { carriesServers, GATEWAY_KIND, lanAddress } from '../../federation/gateway-addresses.ts';
-import { isLinked } from '../../federation/sites/records.ts';
-import { exportedName } from '../../model/peering/peering.ts';
-import { serviceDumpByKind } from '../../state/store/read/health.ts';
-import { peeringByName, trustBundles, trustDomainIn } from '../../state/store/read/peering.ts';
-import type { StoreReader } from '../../state/store/view.ts';
-import type { ByteStream } from '../../world/world.ts';
-import type { Needs } from '../endpoints/deps.ts';
-import { type ForwardingDeps, forwardByHello } from './forwarding.ts';
+import type { ClientHello } from '../../../federation/gateway/client-hello.ts';
+import { carriesServers, GATEWAY_KIND, lanAddress } from '../../../federation/gateway-addresses.ts';
+import { isLinked } from '../../../federation/sites/records.ts';
+import { exportedName } from '../../../model/peering/peering.ts';
+import { serviceDumpByKind } from '../../../state/store/read/health.ts';
+import { peeringByName, trustDomainIn } from '../../../state/store/read/peering.ts';
+import type { StoreReader } from '../../../state/store/view.ts';
+import type { ByteStream } from '../../../world/world.ts';
+import { forwardByHello, type MeshDeps } from '../forwarding.ts';
+import { EXTERNAL, linkedOwnerOf } from './imports.ts';
 
 const GATEWAYS_TRIED_MAX = 3;
-const EXTERNAL = '.external.';
-
-export interface MeshDeps extends ForwardingDeps, Needs<'store'> {
-  readonly node: string;
-  /** The server ports of the other servers that can relay for this one. */
-  readonly relays: () => readonly string[];
-  readonly failing: FailingHops<string>;
-}
-
-/** The site or hub that has the service with this server name, if a link leads there. */
-export function linkedOwnerOf(reader: StoreReader, serverName: string | null): string | undefined {
-  const at = serverName?.lastIndexOf(EXTERNAL) ?? -1;
-  if (at < 0) return undefined;
-  const domain = serverName?.slice(at + EXTERNAL.length);
-  return trustBundles(reader).result.find(
-    ({ TrustDomain, PeerName }) =>
-      TrustDomain === domain && isLinked(peeringByName(reader, PeerName)),
-  )?.PeerName;
-}
 
 /**
  * Hands a connection that `party` has opened in a link to a local gateway. The gateway would forward
