@@ -30,6 +30,7 @@ import { WatchedStream } from '../../src/server/port/watched-stream.ts';
 import type { SitePort } from '../../src/server/sites/port.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { TlsError } from '../../src/world/errors.ts';
+import { discard } from '../../src/world/join.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type {
   ByteStream,
@@ -173,6 +174,12 @@ export class PortConnections {
   accept(stream: ByteStream): void {
     const { counts, handshakes } = this.#options;
     counts.accepted += 1;
+    // The caller has given up while it waited to be accepted. After an election that may be hundreds of
+    // sites, and a handshake for each would keep a busy leader from ever reaching those that still wait.
+    if (stream.remote.address === '') {
+      discard(stream);
+      return;
+    }
     handshakes?.arrived();
     const id = this.#nextId;
     this.#nextId += 1;

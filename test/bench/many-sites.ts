@@ -21,6 +21,7 @@ import { StandIn } from './sites/stand-in.ts';
 
 const { values } = parseArgs({ options: { sites: { type: 'string', default: '500' } } });
 const SERVICE_PORT = 19_060;
+const JOINS_AT_ONCE = 8;
 const ADDRESSES = [1, 2, 3].map((number) => `${NETWORK}.${60 + number}.1`);
 const [FIRST = '', , LAST = ''] = ADDRESSES;
 const GATEWAYS = ADDRESSES.slice(0, 2).map((address) => `${address}:8443`);
@@ -70,15 +71,21 @@ async function startHub(): Promise<readonly Program[]> {
 }
 
 async function joinSites(): Promise<void> {
-  for (const site of sites) {
+  const waiting = sites.values();
+  const joinNext = async (): Promise<void> => {
+  for (const site of waiting) {
     const { Invitation } = await ask(
       'PUT',
       `operator/federation/invitations?kind=site&name=${site.name}`,
     );
     await site.join(readInvitation(Invitation), GATEWAYS);
   }
+  };
+  await Promise.all(Array.from({ length: JOINS_AT_ONCE }, joinNext));
+  console.log(`${sites.length} sites have joined.`);
   for (const site of sites) void site.keepLink();
   await until('all links', 5 * READY_MS, () => countBack(0) === sites.length);
+  console.log('All have their links.\n');
   await ask('PUT', 'agent/service/register', {
     Name: 'echo',
     Address: FIRST,

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { objectOf } from '../../../actors/handles.ts';
@@ -16,6 +17,7 @@ import { encodePacketFrame } from '../../../src/wire/wanfed/packets.ts';
 import type { ByteStream } from '../../../src/world/world.ts';
 import { reloaded } from '../../support/agents/reloaded.ts';
 import { modelTest } from '../../support/model-test.ts';
+import { clientHello } from '../../support/protocols/client-hello.ts';
 import {
   CA,
   identity,
@@ -64,6 +66,21 @@ describe('the server port', () => {
       },
     });
     expect(coverage.missing).toEqual([]);
+  });
+
+  it('begins no handshake for a caller that has given up before it was accepted', async () => {
+    const fixture = await open({ bare: true });
+    const hello = (await clientHello('server.dc1.consul')).toString('hex');
+    // This process accepts nothing until the caller has sent its ClientHello, and has reset.
+    const caller = `const plain = net.connect(${fixture.port}, '127.0.0.1', () => {
+      plain.write(Buffer.from('${hello}', 'hex'), () => plain.resetAndDestroy());
+    })`;
+    execFileSync(process.execPath, ['-e', caller], { timeout: 20_000 });
+    const next = await fixture.connect();
+    const got = collect(next);
+    next.write(Buffer.concat([Uint8Array.of(0), request('next')]));
+    await expect.poll(() => got.bytes().includes('next')).toBe(true);
+    expect(reasons(fixture)).toEqual([]);
   });
 
   it('answers single RPC on byte 0 and sessions on byte 4, in any chunks', async () => {
