@@ -47,7 +47,12 @@ it.each([
   hub.kv('set', 'fleet/applied', { text: JSON.stringify(inventory) });
   hub.kv('set', 'fleet/groups/shops/ports', { text: JSON.stringify({ Ports: listed }) });
   const Ports = [{ Text: 'port 15002 to db.hq as till', Group }];
-  const Details = { Problems: [], Calls: [], Summary: { Releases: [], Backup: null, Ports } };
+  const Details = {
+    Problems: [],
+    Calls: [],
+    Gateways: null,
+    Summary: { Releases: [], Backup: null, Ports },
+  };
   const told = { Servers: 1, Problems: [], Wanted: [], Known: [], Details };
   const end: LinkEnd = {
     isOnline: true,
