@@ -61,7 +61,11 @@ test('a secondary hub exports its own services, and takes a permission away', LO
   await scene.eventually(async () => expect(await scene.call(shop, 15_432)).toBe(''));
 
   const { Warnings } = await scene.json(hub, 'PUT', `${PATH}/remove?plan&name=shop`);
-  expect(Warnings).toEqual([expect.stringMatching(/keeps the keys.* In hub, "mobius kv shares"/)]);
+  expect(Warnings).toHaveLength(2);
+  expect(Warnings).toContainEqual(
+    expect.stringMatching(/keeps the keys.* In hub, "mobius kv shares"/),
+  );
+  expect(Warnings).toContainEqual(expect.stringContaining('A new invitation would give shop'));
 });
 
 test('an undo finds an intention by each name, and guesses nothing', LONG, async () => {
