@@ -93,12 +93,14 @@ describe('the tree of an agent', () => {
           charter-record
           member-record
           share-record
+          copies
           ca-record
           federation-support
           flood-joiner
           primary-announcer
           charter-watch
           upkeep
+          link-trials
           precautions
           beside-consul
           history-copier
