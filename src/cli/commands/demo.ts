@@ -54,7 +54,7 @@ Each datacenter gets a server, a gateway and a few services, one of which
 calls the next datacenter through the mesh. Open the web page that is printed.
 
 Type the number of a datacenter and Enter to stop its gateway, or to start it
-again. With -inspect, the inspector has buttons that stop a gateway or a leader.
+again. With -inspect, the inspector can stop a gateway or a leader.
 Ctrl-C stops all processes and removes their files.`,
     examples: ['', '-datacenters=3 -servers=3 -once'],
     parameters: '',
