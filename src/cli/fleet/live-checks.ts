@@ -16,7 +16,7 @@ import { describeSites, summarizeCalls } from '../../model/intention/access-text
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import { isFor } from '../../server/shares/patterns.ts';
 import type { LiveFleet } from './live.ts';
-import { objectKey, parseObjectKey } from './objects.ts';
+import { listConsumers, objectKey, parseObjectKey } from './objects.ts';
 import { describeAtLine, type FleetSource } from './source.ts';
 
 export function checkLiveNames(
@@ -122,6 +122,7 @@ export function listWarnings(
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
+    ...listWildcardExports(live, shutOut),
     ...listForeignShares(fleet, live, previous, [...shutOut]),
     ...listSuspendedInvitations(fleet, live),
     ...(left.length > 0
@@ -130,6 +131,15 @@ export function listWarnings(
     ...(live.access.Default === 'allow'
       ? ['Calls are allowed by default here, so "allow" alone keeps no caller out.']
       : []),
+  ];
+}
+
+/** Open connections end with the export of their service, and an export of `*` is never the file's. */
+function listWildcardExports(live: LiveFleet, shutOut: ReadonlySet<string>): readonly string[] {
+  const sites = listConsumers(live.exports, '*').filter((site) => shutOut.has(site));
+  if (sites.length === 0) return [];
+  return [
+    `The open connections of ${describeSites(sites)} stay open, because the config entry exported-services exports "*" there by hand. To end them, remove that export.`,
   ];
 }
 
