@@ -29,9 +29,9 @@ import {
 } from '../../src/federation/paths/choice.ts';
 import { Destinations } from '../../src/federation/paths/destinations.ts';
 import { withCheckedNames, withProxy } from '../../src/federation/paths/far-dial.ts';
-import { LineOutages } from '../../src/federation/paths/line-outages.ts';
 import { RelayLimits, type RelaySlot } from '../../src/federation/paths/relay-limits.ts';
 import { Resumptions } from '../../src/federation/paths/resumptions.ts';
+import { StuckConnections } from '../../src/federation/paths/stuck-connections.ts';
 import type { PathTable } from '../../src/federation/paths/table.ts';
 import { type GatewayEndpoint, topologyOf } from '../../src/federation/paths/topology.ts';
 import {
@@ -267,16 +267,13 @@ export class Paths implements PathFinder {
   #start(admission: AdmissionDeps, input: PathsInput, parent: AnyActorRef): void {
     const { log, clock, tunnels, announcements } = admission;
     const marked = new Map<number, StuckGroup>();
-    const outages = new LineOutages(clock, (number) => tunnels.get(number)?.session.roundTripMs);
+    const measured = new StuckConnections(
+      clock,
+      (number) => tunnels.get(number)?.session.roundTripMs,
+    );
     const mustEnd = (one: ForwardedConnection) =>
       this.#resumptions.mustEnd(this.#table, one, this.#tunnelOf(one.far));
     let lastGroup = 0;
-    const mark = (self: AnyActorRef, group: StuckGroup): void => {
-      if (group.stuck.length === 0) return;
-      lastGroup += 1;
-      marked.set(lastGroup, group);
-      self.send({ type: 'connections.marked', group: lastGroup });
-    };
     const logic = pathsMachine.provide({
       actors: { admission: createAdmissionActor(admission), tunnel: tunnels.bind() },
       actions: {
@@ -289,19 +286,32 @@ export class Paths implements PathFinder {
         },
         markStuck: ({ self }) => {
           const open = this.proxy.forwarded();
-          for (const one of open) outages.observe(this.#table, one);
-          mark(self, { stuck: open.filter(mustEnd) });
+          for (const one of open) measured.observe(this.#table, one);
+          const stuck = open.filter(mustEnd);
+          if (stuck.length === 0) return;
+          lastGroup += 1;
+          marked.set(lastGroup, { stuck });
+          self.send({ type: 'connections.marked', group: lastGroup });
         },
-        dropMarked: ({ self }, { group }) => {
+        measureMarked: ({ self }, { group }) => {
           const nowMs = clock.monotonic();
           const { stuck = [], dueAtMs = nowMs } = marked.get(group) ?? {};
-          marked.delete(group);
           const still = stuck.filter(mustEnd);
-          const waits = (one: ForwardedConnection) =>
-            outages.mayWait(this.#table, one, nowMs - dueAtMs);
-          const ending = new Set(still.filter((one) => !waits(one)));
+          marked.set(group, { stuck: still, dueAtMs });
+          const all = still.map((one) => measured.measure(this.#table, one));
+          self.send({
+            type: 'connections.measured',
+            group,
+            overdueMs: nowMs - dueAtMs,
+            stuck: all,
+          });
+        },
+        dropMarked: (_, { group, waits }) => {
+          const { stuck = [], ...times } = marked.get(group) ?? {};
+          if (!waits.includes(true)) marked.delete(group);
+          else marked.set(group, { ...times, stuck: stuck.filter((_, at) => waits[at]) });
+          const ending = new Set(stuck.filter((_, at) => !waits[at]));
           this.proxy.drop((one) => ending.has(one));
-          mark(self, { stuck: still.filter((one) => !ending.has(one)), dueAtMs });
         },
         dropAll: () => this.proxy.drop(() => true),
         closeIfIdle: (_, { tunnels: numbers }) => {

@@ -41,6 +41,7 @@ import {
 } from '../../src/federation/paths/topology.ts';
 import type { PathReport } from '../../src/wire/tunnel/messages.ts';
 import { admissionMachine } from './admission.ts';
+import { mayWaitForLine } from './line-outage.ts';
 import { pathMachine } from './path.ts';
 import type { PathsContext, PathsEvent, PathsInput } from './paths.types.ts';
 import { tunnelMachine, untried } from './tunnel.ts';
@@ -70,8 +71,10 @@ const s = setup({
     announceLeaving: () => {},
     /** Finds the connections that the published table says should end. See `connections.marked`. */
     markStuck: () => {},
-    /** Ends those of the group that still should end, or marks them again during a line's outage. */
-    dropMarked: (_, _params: { readonly group: number }) => {},
+    /** Looks at the group again after its grace. See `connections.measured`. */
+    measureMarked: (_, _params: { readonly group: number }) => {},
+    /** Ends the measured connections of the group, except those for which `waits` is set. */
+    dropMarked: (_, _params: { readonly group: number; readonly waits: readonly boolean[] }) => {},
     /** Ends all connections to other datacenters. */
     dropAll: () => {},
     closeIfIdle: (_, _params: { readonly tunnels: readonly number[] }) => {},
@@ -240,6 +243,15 @@ const startGrace = s.enqueueActions(({ event, enqueue }) => {
   enqueue.raise({ type: 'grace.ended', group: event.group }, { delay: 'grace' });
 });
 
+/** During an outage of the whole line, the connections of services get another grace. */
+const judgeStuck = s.enqueueActions(({ event, enqueue }) => {
+  if (event.type !== 'connections.measured') return;
+  const { group, overdueMs, stuck } = event;
+  const waits = stuck.map((one) => mayWaitForLine(one, overdueMs));
+  enqueue({ type: 'dropMarked', params: { group, waits } });
+  if (waits.includes(true)) enqueue.raise({ type: 'grace.ended', group }, { delay: 'grace' });
+});
+
 const closeObsolete = s.enqueueActions(({ context, enqueue }) => {
   enqueue({ type: 'closeIfIdle', params: { tunnels: obsoleteTunnels(context.table) } });
 });
@@ -287,8 +299,9 @@ export const pathsMachine = s.createMachine({
         'host.judged': { actions: followVerdict },
         'connections.marked': { actions: startGrace },
         'grace.ended': {
-          actions: { type: 'dropMarked', params: ({ event }) => ({ group: event.group }) },
+          actions: { type: 'measureMarked', params: ({ event }) => ({ group: event.group }) },
         },
+        'connections.measured': { actions: judgeStuck },
         close: 'closed',
       },
       states: {

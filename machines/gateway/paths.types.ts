@@ -1,6 +1,7 @@
 /** The input, the events and the context of the chart `paths`. */
 
 import type { Offers } from '../../src/federation/paths/open-tunnels.ts';
+import type { StuckConnection } from '../../src/federation/paths/stuck-connections.ts';
 import type { PathTable } from '../../src/federation/paths/table.ts';
 import type { GatewayEndpoint, Topology } from '../../src/federation/paths/topology.ts';
 import type { AdmissionReport } from './admission.ts';
@@ -39,6 +40,13 @@ export type PathsEvent =
     }
   /** The answer to `markStuck`, if some connections should end. `group` numbers them together. */
   | { readonly type: 'connections.marked'; readonly group: number }
+  /** The answer to `measureMarked`: those of the group that are still stuck `overdueMs` after their first grace. */
+  | {
+      readonly type: 'connections.measured';
+      readonly group: number;
+      readonly overdueMs: number;
+      readonly stuck: readonly StuckConnection[];
+    }
   // The chart raises these itself.
   | { readonly type: 'grace.ended'; readonly group: number }
   | { readonly type: 'table.changed' | 'endpoints.replaced' };

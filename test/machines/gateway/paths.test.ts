@@ -158,6 +158,12 @@ const RARE_EVENTS: readonly PathsEvent[] = [
   { type: 'connection.failed', to: 'hub', address: HUB.text, failure },
   { type: 'connections.marked', group: 1 },
   { type: 'grace.ended', group: 1 },
+  {
+    type: 'connections.measured',
+    group: 1,
+    overdueMs: 0,
+    stuck: [{ canResume: true, backForMs: 0, roundTripMs: 0 }],
+  },
   { type: 'leave' },
   { type: 'close' },
 ];
