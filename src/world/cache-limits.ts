@@ -32,7 +32,7 @@ export const CACHE_LIMITS = {
   ),
   dnsAnswers: limit(16, 64, 'prepared DNS answers; those for reverse lookups have as much again'),
   gatewayRoutes: limit(16, 64, "a gateway's routes to the instances of services"),
-  compressed: limit(16, 16, 'compressed HTTP responses'),
+  compressed: limit(16, 32, 'compressed HTTP responses'),
   tlsSessions: limit(16, 64, 'TLS identities with their sessions, for each of client and server'),
   templates: limit(32, 16, 'compiled templates of prepared queries'),
   filters: limit(64, 8, 'parsed filters'),

@@ -36,8 +36,10 @@ export class PackedBodies {
       body.length <= SHORT_BODY_MAX
         ? gzipSync(body, SHORT_OPTIONS)
         : gzipAsync(body, { level: GZIP_LEVEL });
-    if (body.length <= BODY_MAX && isWhole(body)) this.#keep(body, packed);
-    return packed;
+    if (body.length > BODY_MAX || !isWhole(body)) return packed;
+    const trimmed = packed instanceof Promise ? packed.then(trimBuffer) : trimBuffer(packed);
+    this.#keep(body, trimmed);
+    return trimmed;
   }
 
   #keep(body: string | Uint8Array, packed: Buffer | Promise<Buffer>): void {
@@ -46,12 +48,17 @@ export class PackedBodies {
     const done = (bytes: Buffer): void => {
       kept.bytes = bytes;
       if (this.#packed.peek(body) !== kept) return;
-      this.#packed.grow(body, BUFFER_BYTES + bytes.buffer.byteLength);
+      this.#packed.grow(body, BUFFER_BYTES + bytes.length);
     };
     // An error goes to the callers of `pack`.
     if (packed instanceof Promise) packed.then(done, () => {});
     else done(packed);
   }
+}
+
+/** zlib's result is a view of a much larger buffer, which would take most of the cache's room. */
+function trimBuffer(view: Buffer): Buffer {
+  return Buffer.from(new Uint8Array(view).buffer);
 }
 
 /** A view of a larger buffer is not cached, because it would keep the whole buffer in memory. */

@@ -27,3 +27,11 @@ it('the oldest entries are evicted', async () => {
   expect(bodies.pack(texts[9] as string)).toBe(await packed[9]);
   expect(bodies.pack(texts[0] as string)).toBeInstanceOf(Promise);
 });
+
+it('two thousand short bodies fit into the cache of a small heap', () => {
+  limitCachesToHeapOf(256);
+  const bodies = new PackedBodies();
+  const texts = Array.from({ length: 2_000 }, (_, n) => String(n).padEnd(2_000));
+  const packed = texts.map((text) => bodies.pack(text));
+  expect(texts.filter((text, n) => bodies.pack(text) !== packed[n])).toEqual([]);
+});
