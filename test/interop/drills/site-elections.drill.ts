@@ -1,13 +1,21 @@
-// Sites and hubs of release 1.0.0 work with those of this one, and a call in a tunnel outlives an election.
+// The calls of untrusted sites with real processes: sessions of PostgreSQL outlive elections in the hub and
+// in a site, and sites and hubs of release 1.0.0 work with those of this one.
 
+import { execFileSync, spawn } from 'node:child_process';
+import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { earlierMobiusPeer, RELEASE_1_0_0 } from '../earlier-builds.ts';
-import { pathOr } from '../peers/find.ts';
-import { killProgram, NETWORK, type Program, pause, until } from '../program.ts';
+import { pathOr, presentPeer } from '../peers/find.ts';
+import { figure, killProgram, NETWORK, type Program, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
 
+const POSTGRES = pathOr('sessions of PostgreSQL across elections', presentPeer('postgres'));
 const EARLIER = pathOr('sites of release 1.0.0', earlierMobiusPeer(RELEASE_1_0_0));
+/** PostgreSQL does not run as root. */
+const AS_NOBODY = ['unshare', '--map-user=nobody', '--map-group=nogroup'];
+const SESSIONS = 50;
 const LONG = { timeout: 1_200_000 };
 
 interface Node {
@@ -105,6 +113,124 @@ async function firstThatWorks(open: () => () => Promise<boolean>) {
   });
   return echoes;
 }
+
+function listFamily(pid: number): readonly number[] {
+  const children = readdirSync(`/proc/${pid}/task`).flatMap(
+    (task) => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').match(/\d+/g) ?? [],
+  );
+  return [pid, ...children.flatMap((child) => listFamily(Number(child)))];
+}
+
+/** The connections that the processes of `node` have open to this address. */
+function countConnections({ program }: Node, to: string): number {
+  const own = listFamily(program.child.pid ?? 0);
+  const lines = execFileSync('ss', ['-Htnp', 'state', 'established', 'dst', to])
+    .toString()
+    .split('\n');
+  return lines.filter((line) => own.some((pid) => line.includes(`pid=${pid},`))).length;
+}
+
+test.skipIf(!POSTGRES)(
+  `${SESSIONS} sessions of PostgreSQL outlive ten elections`,
+  LONG,
+  async () => {
+    const first = await start('hub-1', '-datacenter=hub -wan-address=@:8443');
+    const hub = new Servers(
+      first,
+      await invite(first, '-server hub-2', 'hub-2', '-wan-address=@:8443'),
+      await invite(first, '-server hub-3', 'hub-3'),
+    );
+    const database = await invite(first, '-client database', 'database');
+    const own = await invite(first, '-untrusted shop', 'shop-1');
+    const shop = new Servers(
+      own,
+      await invite(own, '-server shop-2', 'shop-2', '-dial-out'),
+      await invite(own, '-server shop-3', 'shop-3', '-dial-out'),
+    );
+    const till = await invite(own, '-client till', 'till');
+    const programs = dirname(realpathSync(POSTGRES ?? ''));
+    const { host } = database;
+    const data = join(host.folder, 'postgres');
+    await host.launch([...AS_NOBODY, `${programs}/initdb`, '-N', '-Upostgres', '-Atrust', data])
+      .ended;
+    host.launch([
+      ...AS_NOBODY,
+      `${programs}/postgres`,
+      '-D',
+      data,
+      '-k',
+      host.folder,
+      '-p',
+      '15480',
+      '-clisten_addresses=127.0.0.1',
+    ]);
+    const Allow = ['shop', 'kiosk', 'plant'].map((site) => `till@${site}`);
+    const small = [
+      await invite(first, '-untrusted kiosk', 'kiosk-1'),
+      await invite(first, '-untrusted plant', 'plant-1'),
+    ];
+    await hub.ask('PUT', 'agent/expose/stock', { Port: 15_480, Allow }, database);
+    const reach = { As: 'till', Service: 'stock', Datacenter: 'hub' };
+    await shop.ask('PUT', 'agent/reach/15481', reach, till);
+    for (const [at, site] of small.entries())
+      await new Servers(site).ask('PUT', `agent/reach/${15_482 + at}`, reach);
+
+    const open = (number: number) =>
+      firstThatWorks(() => {
+        const words = [
+          '-XAtq',
+          '-vON_ERROR_STOP=1',
+          '-Upostgres',
+          '-h127.0.0.1',
+          `-p${15_481 + (number % 3)}`,
+        ];
+        const client = spawn(`${programs}/psql`, words, { stdio: ['pipe', 'pipe', 'ignore'] });
+        onTestFinished(() => void client.kill());
+        return sessionOver(client.stdin, client.stdout, (text) => `select '${text}';\n`);
+      });
+    const sessions: (() => Promise<boolean>)[] = [];
+    while (sessions.length < SESSIONS) sessions.push(await open(sessions.length));
+    const judge = async (election: string, mayEnd: number): Promise<void> => {
+      await pause(3_000);
+      const answers = await Promise.all(sessions.map((echoes) => echoes()));
+      const ended = [...answers.keys()].filter((at) => !answers[at]);
+      figure(
+        `${election}: ${ended.length} sessions have ended, and ${mayEnd} passed an ended gateway`,
+      );
+      expect(ended.length, election).toBeLessThanOrEqual(mayEnd);
+      for (const at of ended) sessions[at] = await open(at);
+    };
+    const [sidecar] = await hub.ask('GET', 'catalog/connect/stock');
+    for (const [name, servers] of Object.entries({ hub, shop })) {
+      const [one, two, three] = servers.nodes as [Node, Node, Node];
+      await servers.lead(one);
+      for (const [leader, isKilled] of [
+        [three, true],
+        [two, true],
+        [three, false],
+      ] as const) {
+        // After a kill, the wanted server may have been elected already.
+        if (leader !== three || !isKilled) await servers.lead(one);
+        await servers.lead(leader);
+        await judge(`${name}: the leader hands over`, 0);
+        if (!isKilled) continue;
+        const passing =
+          servers === hub
+            ? countConnections(leader, `${database.address}:${sidecar.ServicePort}`)
+            : countConnections(till, `${leader.address}:8443`);
+        await killProgram(leader.program);
+        await until(
+          'a new leader',
+          READY_MS,
+          async () =>
+            !['', `${leader.address}:8300`].includes(await servers.ask('GET', 'status/leader')),
+        );
+        await judge(`${name}: the leader is killed`, passing);
+        leader.program = await leader.host.start('');
+      }
+    }
+  },
+);
 
 test.skipIf(!EARLIER)(
   'sites and servers of release 1.0.0 work with those of this one',
