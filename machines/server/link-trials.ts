@@ -1,6 +1,6 @@
 /**
  * Decides when the links to other datacenters are tried for faults that nothing has run into yet
- * (`src/federation/overview/trials.ts`). It has no timer: trials run only while somebody reads the
+ * (`src/federation/overview/trials.ts`). It has no timer: trials run only while a client reads the
  * status, one link after the other. Each sends some 200 kB, so the pauses between trials that find
  * nothing grow.
  */

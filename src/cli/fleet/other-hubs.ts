@@ -130,7 +130,7 @@ export function divideIntentions(
   const doubtful = entry.Sources.filter((one) => !findOtherHub(one) && mayBeOfUnreadFile(one));
   const unjudged = doubtful.filter((one) => !wasOwn(one));
   const spared = [...entry.Sources.filter(findOtherHub), ...unjudged];
-  // A denial of a caller that this file would allow is a conflict, whoever else has that caller.
+  // A denial of a caller that this file allows is a conflict, even if another hub's file lists it.
   const isOverridden = (one: Source) => one.Action !== 'allow' && wanted.has(nameSource(one));
   const foreign = new Set(spared.filter((one) => !wasOwn(one) && !isOverridden(one)));
   const staying = spared.filter(

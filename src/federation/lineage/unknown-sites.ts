@@ -4,7 +4,7 @@
  * are compared.
  *
  * A site therefore says in its handshake what it has seen of the hub's history. If the hub lacks
- * that, it has probably gone back. A stranger knows none of the hub's epochs, and so cannot raise
+ * that, it has probably gone back. An unrelated caller knows none of the hub's epochs, and so cannot raise
  * this warning. The former host of a site does know them, and could lie. So these claims are kept
  * only in memory, make one warning together, and change nothing else.
  */

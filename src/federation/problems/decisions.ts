@@ -25,7 +25,7 @@ export interface Decisions {
   hasRemoved(place: string): boolean;
   /** Whether this server is silent, and no longer in the raft group, as after a recovery with `peers.json`. */
   leavesOut(node: string): boolean;
-  /** Whether a fleet's file says who may call a service. Without `place`, the service runs here. */
+  /** Whether a fleet's file owns the intentions of a service. Without `place`, the service runs here. */
   hasRulesInFile(service: string, place?: string): boolean;
   /** Whether a fleet's file lists this site, and so says what is exported to it. */
   hasSiteInFile(site: string): boolean;

@@ -77,7 +77,7 @@ export interface StatusSources extends SetupSources, DecisionSources {
   voters?(): readonly ProbedServer[];
   /** See `probeServer`. */
   probe?(server: ProbedServer, limitMs: number): Promise<Contact | undefined>;
-  /** Whether that server has told this leader's autopilot that a recovery has superseded it. */
+  /** Whether the server has reported to this leader's autopilot that a recovery has superseded it. */
   isSuperseded?(node: string): boolean;
   /** Whether another server has said that this one was expelled. */
   isExpelled?(): boolean;

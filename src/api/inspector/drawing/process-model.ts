@@ -25,7 +25,7 @@ export const SHOWN_EVENTS_MAX = 1000;
 /** Of a larger pool, the children in trouble and those that changed last are listed, the others counted. */
 const LISTED_CHILDREN_MAX = 12;
 
-/** A change of state belongs to an actor's trail until it makes another this much later. */
+/** Changes of state that follow each other within this time are drawn as one trail. */
 const TRAIL_MS = 10_000;
 const TRAIL_MAX = 8;
 
