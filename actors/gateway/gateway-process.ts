@@ -15,6 +15,7 @@ import {
   type Registration,
   reachedAt,
   withSiteTunnels,
+  withTunnelFailure,
   withTunnels,
 } from '../../src/federation/gateway/registration.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
@@ -136,6 +137,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
                 blocked: blockedRegistration(registration),
                 reachedAt: (relay) => reachedAt(registration, relay),
                 withKey: withSiteTunnels,
+                withFailure: withTunnelFailure,
                 log: log.child('gateway-registration'),
               }),
               { restart: 'transient', shutdownMs: DEREGISTER_LIMIT_MS },

@@ -31,6 +31,8 @@ export interface GatewayRegistrationDeps<Registration extends Registered> {
   readonly reachedAt?: (relay: Address) => Registration;
   /** Adds the key of a site's gateway. */
   readonly withKey?: (registration: Registration, publicKey: string) => Registration;
+  /** Adds why that gateway can open no tunnel. */
+  readonly withFailure?: (registration: Registration, error: string) => Registration;
 }
 
 export function createGatewayRegistrationActor<Registration extends Registered>(
@@ -52,9 +54,10 @@ export function createGatewayRegistrationActor<Registration extends Registered>(
           );
         blocked = blocked?.then((written) => written || write()) ?? write();
       },
-      register: ({ self, context: { relay, publicKey } }) => {
+      register: ({ self, context: { relay, publicKey, tunnelFailure } }) => {
         const plain = (relay && deps.reachedAt?.(relay)) ?? registration;
-        const whole = (publicKey && deps.withKey?.(plain, publicKey)) || plain;
+        const keyed = (publicKey && deps.withKey?.(plain, publicKey)) || plain;
+        const whole = (tunnelFailure && deps.withFailure?.(keyed, tunnelFailure)) || keyed;
         // The registration of a blocked gateway must not overtake this one.
         const write = () => agent.register(whole);
         (blocked?.then(write) ?? write()).then(

@@ -40,6 +40,7 @@ import {
   type GatewayKey,
   type Stranger,
 } from '../../src/federation/sites/tunnels/opening.ts';
+import { PassedTunnels } from '../../src/federation/sites/tunnels/passing.ts';
 import {
   NO_SITE_RULES,
   type SiteArrival,
@@ -88,6 +89,7 @@ export class SiteTunnels implements SitePaths {
   readonly #domain: string;
   readonly #open: OpenSiteTunnels;
   readonly #dialed: TunnelTable;
+  readonly #passed: PassedTunnels;
   readonly #strangers = new FairShare<Stranger>(STRANGERS_MAX);
   readonly #warn: LimitedWarnings;
   /** The places for whose tunnels a call has waited in vain, until one carries a call. */
@@ -110,6 +112,7 @@ export class SiteTunnels implements SitePaths {
     this.#domain = domain;
     this.#boundary = new SiteBoundary(NO_SITE_RULES, snapshot);
     this.#open = new OpenSiteTunnels(world, datacenter, windows);
+    this.#passed = new PassedTunnels(world.network);
     this.#warn = limitedWarnings(log, world.clock);
     this.failing = new FailingHops<SiteHop>(world.clock, ({ gateway }) => gateway);
     this.#dialed = new TunnelTable({
@@ -164,14 +167,9 @@ export class SiteTunnels implements SitePaths {
   // What the proxy calls for its connections.
 
   acceptTunnel(stream: ByteStream, from: string, protocols: readonly string[]): void {
-    const { world } = this.#deps;
     const [sender, stranger] = [senderOf(from), { stream, from }];
     for (const oldest of this.#strangers.add(sender, stranger)) oldest.stream.destroy();
-    const keysOf = (site: string) => (this.#admits && this.#boundary.placeNamed(site)?.keys) || [];
-    const accepting = protocols.includes(SITE_TUNNEL_ALPN)
-      ? acceptSiteTunnel(world, this.#ownerFor('site'), stranger, keysOf)
-      : acceptTunnel(world.network, this.#ownerFor('sibling'), stream, from);
-    void accepting
+    void this.#accept(stranger, protocols)
       .catch((error) => this.#warn('tunnel refused', from, { from, reason: textOf(error) }))
       .then(() => this.#strangers.remove(sender, stranger));
   }
@@ -181,6 +179,14 @@ export class SiteTunnels implements SitePaths {
     const to = this.#boundary.ownerOf(serverName)?.name;
     if (to === undefined || streamUseOf(alpn) === 'plain') return undefined;
     return { from: this.#datacenter, to, serverName, visited: [], mayPassSibling: true };
+  }
+
+  findLinkCall(serverName: string): SiteCall | undefined {
+    return this.#boundary.findLinkCall(serverName);
+  }
+
+  mayGoOn(call: SiteCall): boolean {
+    return this.#boundary.mayGoOn(call);
   }
 
   judge(arrival: SiteArrival, hello: ClientHello): SiteCall | string {
@@ -228,7 +234,7 @@ export class SiteTunnels implements SitePaths {
 
   #start(): void {
     if (this.#phase === 'closed') return;
-    const { parent, log, world, hasLeader } = this.#deps;
+    const { parent, log, post, world, hasLeader } = this.#deps;
     const logic = siteTunnelsMachine.provide({
       actors: {
         tunnel: this.#dialed.bind(),
@@ -241,6 +247,10 @@ export class SiteTunnels implements SitePaths {
         },
         announceLapse: () =>
           log.error('refuses all sites, since its server has had no leader for an hour'),
+        announceFailure: (_, { failure }) => {
+          if (this.#phase !== 'closed')
+            post.send('gateway-registration', { type: 'hub-tunnels.changed', failure });
+        },
         retire: (_, { endpoint }) => {
           for (const tunnel of this.#open.all.filter((one) => one.endpoint?.text === endpoint.text))
             tunnel.retire('it is no longer needed');
@@ -297,6 +307,18 @@ export class SiteTunnels implements SitePaths {
 
   // What happens in the tunnels.
 
+  async #accept(stranger: Stranger, protocols: readonly string[]): Promise<void> {
+    const { world } = this.#deps;
+    const { stream, from } = stranger;
+    if (!protocols.includes(SITE_TUNNEL_ALPN)) {
+      await acceptTunnel(world.network, this.#ownerFor('sibling'), stream, from);
+      return;
+    }
+    if (await this.#passed.pass(stream, protocols, this.#open.usableTo(this.#datacenter))) return;
+    const keysOf = (site: string) => (this.#admits && this.#boundary.placeNamed(site)?.keys) || [];
+    await acceptSiteTunnel(world, this.#ownerFor('site'), stranger, keysOf);
+  }
+
   async #dial(network: Network, endpoint: GatewayEndpoint): Promise<Tunnel> {
     const { world } = this.#deps;
     const { hub } = this.#boundary.rules;
@@ -304,7 +326,8 @@ export class SiteTunnels implements SitePaths {
       return dialTunnel(network, this.#ownerFor('sibling'), endpoint);
     if (hub === undefined) throw new Error('this is not a gateway of a site');
     const own = { site: this.#datacenter, keyPem: this.#ownKey.keyPem, authority: hub.authority };
-    return dialSiteTunnel({ network, clock: world.clock }, this.#ownerFor('hub'), own, endpoint);
+    const to = { endpoint, gateway: this.#open.findAwaitedAt(endpoint) };
+    return dialSiteTunnel({ network, clock: world.clock }, this.#ownerFor('hub'), own, to);
   }
 
   /** The owner of the tunnels whose other end is of this kind. */
@@ -344,6 +367,7 @@ export class SiteTunnels implements SitePaths {
       for (const [stream, heardAtMs] of [...(this.#doubtful.get(tunnel) ?? [])])
         if (heardAtMs === session.heardAtMs) stream.reset();
     } else this.#throughServers.delete(place);
+    this.#passed.changed(tunnel);
     if (endpoint !== undefined) this.#dialed.changed(tunnel);
     if (this.#open.changed(tunnel)) this.#post({ type: 'tunnel.changed', place });
   }

@@ -21,6 +21,7 @@ export type GatewayRegistrationEvent =
   | { readonly type: 'gateway.blocked' }
   | { readonly type: 'relay.changed'; readonly address: Address | undefined }
   | { readonly type: 'gateway-key.made'; readonly publicKey: string }
+  | { readonly type: 'hub-tunnels.changed'; readonly failure: string | undefined }
   | { readonly type: 'registration.written' }
   | { readonly type: 'registration.failed'; readonly error: string }
   | { readonly type: 'registration.found' }
@@ -35,7 +36,9 @@ export interface GatewayRegistrationContext {
   readonly relay: Address | undefined;
   /** The key with which the gateway of an untrusted site proves itself to its hub. */
   readonly publicKey: string | undefined;
-  /** The relay or the key has changed since the last request began. */
+  /** Why that gateway can open no tunnel to its hub. */
+  readonly tunnelFailure: string | undefined;
+  /** The relay, the key or the failure has changed since the last request began. */
   readonly isOutdated: boolean;
 }
 
@@ -80,7 +83,13 @@ const forgetFailures = s.assign(() => ({ failures: 0 }));
 export const gatewayRegistrationMachine = s.createMachine({
   id: 'gateway-registration',
   description: 'Keeps a gateway or a sidecar proxy registered as a service at its local agent.',
-  context: { failures: 0, relay: undefined, publicKey: undefined, isOutdated: false },
+  context: {
+    failures: 0,
+    relay: undefined,
+    publicKey: undefined,
+    tunnelFailure: undefined,
+    isOutdated: false,
+  },
   on: {
     'relay.changed': {
       actions: s.assign(({ event }) =>
@@ -90,6 +99,13 @@ export const gatewayRegistrationMachine = s.createMachine({
     'gateway-key.made': {
       actions: s.assign(({ event }) =>
         event.type === 'gateway-key.made' ? { publicKey: event.publicKey, isOutdated: true } : {},
+      ),
+    },
+    'hub-tunnels.changed': {
+      actions: s.assign(({ event }) =>
+        event.type === 'hub-tunnels.changed'
+          ? { tunnelFailure: event.failure, isOutdated: true }
+          : {},
       ),
     },
   },

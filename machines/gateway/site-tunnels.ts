@@ -18,6 +18,8 @@ import { type EndpointChanged, type TunnelEvent, tunnelMachine } from './tunnel.
 const HONOURED_MS = HOUR_MS;
 const RENEW_MS = MINUTE_MS;
 const ASK_AGAIN_MS = SECOND_MS;
+/** A site's gateway reports that it has no tunnel only after this long, since a restart at the hub is shorter. */
+const TOLERATED_MS = 30 * SECOND_MS;
 
 export interface SiteDuties {
   /** The gateways to dial: those of the hub, and those of this datacenter. */
@@ -44,6 +46,18 @@ export interface SiteTunnelsInput {
 
 interface Context extends SiteTunnelsInput {
   readonly duties: SiteDuties;
+  /** Why the last dial has failed, by the child that dials. An endpoint that works has ''. */
+  readonly errors: Readonly<Record<string, string>>;
+}
+
+const childOf = ({ datacenter, text }: GatewayEndpoint): string => `tunnel.${datacenter}.${text}`;
+
+/** Why this gateway of a site has no tunnel to its hub; `undefined` if it has one, or has not tried all. */
+function failureOf({ datacenter, duties, errors }: Context): string | undefined {
+  const ofHub = duties.endpoints.filter((one) => one.datacenter !== datacenter);
+  const [first] = ofHub;
+  if (first === undefined || !ofHub.every((one) => errors[childOf(one)])) return undefined;
+  return `${first.text}: ${errors[childOf(first)]}`;
 }
 
 const s = setup({
@@ -57,6 +71,7 @@ const s = setup({
     /** `refused` also closes the tunnels of all sites, and ends their connections. */
     setAdmissions: (_, _params: { readonly are: 'honoured' | 'refused' }) => {},
     announceLapse: () => {},
+    announceFailure: (_, _params: { readonly failure: string | undefined }) => {},
     /** Closes the tunnels that were dialed there. Their connections may go on in another one. */
     retire: (_, _params: { readonly endpoint: GatewayEndpoint }) => {},
     /** Pings the tunnels that rest. */
@@ -67,12 +82,18 @@ const s = setup({
   guards: {
     isHub: ({ context }) => context.duties.isHub,
     isNoHub: ({ context }) => !context.duties.isHub,
+    lacksTunnel: ({ context }) => failureOf(context) !== undefined,
+    mayHaveTunnel: ({ context }) => failureOf(context) === undefined,
     hasLeader: ({ event }) => outputOf<boolean>(event),
   },
-  delays: { honoured: HONOURED_MS, renew: RENEW_MS, again: ASK_AGAIN_MS, stranded: STRANDED_MS },
+  delays: {
+    honoured: HONOURED_MS,
+    renew: RENEW_MS,
+    again: ASK_AGAIN_MS,
+    stranded: STRANDED_MS,
+    tolerated: TOLERATED_MS,
+  },
 });
-
-const childOf = ({ datacenter, text }: GatewayEndpoint): string => `tunnel.${datacenter}.${text}`;
 
 const followDuties = s.enqueueActions(({ context, event, enqueue }) => {
   if (event.type !== 'duties.changed') return;
@@ -92,7 +113,15 @@ const followDuties = s.enqueueActions(({ context, event, enqueue }) => {
     else if (hasNewLink) enqueue.sendTo(id, { type: 'line.returned' } satisfies TunnelEvent);
   }
   if (hasNewLink) enqueue('probe');
-  enqueue.assign({ duties });
+  const errors = Object.entries(context.errors).filter(([id]) => wanted?.has(id));
+  enqueue.assign({ duties, errors: Object.fromEntries(errors) });
+});
+
+const noteEndpoint = s.enqueueActions(({ context, event, enqueue }) => {
+  if (event.type !== 'endpoint.changed') return;
+  const { status } = event;
+  enqueue.assign({ errors: { ...context.errors, [childOf(status.endpoint)]: status.error } });
+  enqueue({ type: 'logEndpoint', params: { status } });
 });
 
 const planReview = s.enqueueActions(({ event, enqueue }) => {
@@ -108,16 +137,18 @@ export const siteTunnelsMachine = s.createMachine({
   description:
     'Keeps the tunnels between an untrusted site and its hub, and decides how long a hub admits them.',
   options: { maxIterations: 1000 },
-  context: ({ input }) => ({ ...input, duties: { endpoints: [], isHub: false, linkedAtMs: 0 } }),
+  context: ({ input }) => ({
+    ...input,
+    duties: { endpoints: [], isHub: false, linkedAtMs: 0 },
+    errors: {},
+  }),
   on: {
     'duties.changed': { actions: followDuties },
     'tunnel.changed': { actions: planReview },
     'review.due': {
       actions: { type: 'endStranded', params: ({ event }) => ({ place: event.place }) },
     },
-    'endpoint.changed': {
-      actions: { type: 'logEndpoint', params: ({ event }) => ({ status: event.status }) },
-    },
+    'endpoint.changed': { actions: noteEndpoint },
     close: '.closed',
   },
   initial: 'dialing',
@@ -125,6 +156,28 @@ export const siteTunnelsMachine = s.createMachine({
     dialing: {
       description: 'This datacenter has no sites, so the gateway admits none and only dials.',
       always: { guard: 'isHub', target: 'doubting' },
+      initial: 'working',
+      states: {
+        working: {
+          description: 'A gateway of the hub answers, or not all of them have been tried.',
+          always: { guard: 'lacksTunnel', target: 'failing' },
+        },
+        failing: {
+          description: 'No gateway of the hub gives this one a tunnel, which may pass by itself.',
+          always: { guard: 'mayHaveTunnel', target: 'working' },
+          after: { tolerated: 'failed' },
+        },
+        failed: {
+          description: 'There has been no tunnel for half a minute, which the status is told.',
+          tags: 'trouble',
+          entry: {
+            type: 'announceFailure',
+            params: ({ context }) => ({ failure: failureOf(context) }),
+          },
+          exit: { type: 'announceFailure', params: { failure: undefined } },
+          always: { guard: 'mayHaveTunnel', target: 'working' },
+        },
+      },
     },
     doubting: {
       description: 'No site is admitted, because the server may not have heard of a removal.',

@@ -19,6 +19,8 @@ export interface GatewayMessages {
   'relay.changed': { readonly address: Address | undefined };
   /** The gateway of an untrusted site has made the key with which it proves itself to the hub. */
   'gateway-key.made': { readonly publicKey: string };
+  /** Why that gateway has long had no tunnel to its hub; `undefined` when it has one again. */
+  'hub-tunnels.changed': { readonly failure: string | undefined };
 }
 
 export const GATEWAY_ROUTES = [
@@ -51,6 +53,12 @@ export const GATEWAY_ROUTES = [
     type: 'gateway-key.made',
     to: 'gateway-registration',
     why: 'the leader of a site finds the key in the catalog, and has its hub admit it',
+  },
+  {
+    from: 'gateway',
+    type: 'hub-tunnels.changed',
+    to: 'gateway-registration',
+    why: 'the status of a site finds in the catalog that its calls have no tunnel',
   },
   {
     from: 'connect-proxy',

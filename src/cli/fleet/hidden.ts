@@ -7,11 +7,12 @@ import { printable } from '../../base/text/printable.ts';
 import { expandAccess } from '../../config/fleet/checks.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
 import { INVENTORY_KEY, parseInventory, portListKey } from '../../model/fleet/keys.ts';
+import { type FleetObject, parseObjectKey } from '../../model/fleet/objects.ts';
 import type { AgentApi } from '../agent-api.ts';
 import { CommandError } from '../command.ts';
 import { findUnreadable, type Listed } from '../hidden-lists.ts';
 import type { LiveFleet } from './live.ts';
-import { type FleetObject, listWantedItems, parseObjectKey } from './objects.ts';
+import { listWantedItems } from './objects.ts';
 
 export async function refuseHiddenObjects(
   api: AgentApi,

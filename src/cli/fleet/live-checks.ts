@@ -11,12 +11,13 @@ import {
   type Inventory,
   parsePortList,
 } from '../../model/fleet/keys.ts';
+import { objectKey, parseObjectKey } from '../../model/fleet/objects.ts';
 import { AccessIndex } from '../../model/intention/access.ts';
 import { describeSites, summarizeCalls } from '../../model/intention/access-text.ts';
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import { isFor } from '../../server/shares/patterns.ts';
 import type { LiveFleet } from './live.ts';
-import { listConsumers, objectKey, parseObjectKey } from './objects.ts';
+import { listConsumers } from './objects.ts';
 import { describeAtLine, type FleetSource } from './source.ts';
 
 export function checkLiveNames(
@@ -122,7 +123,7 @@ export function listWarnings(
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
-    ...listWildcardExports(live, shutOut),
+    ...listWildcardExports(live, left),
     ...listForeignShares(fleet, live, previous, [...shutOut]),
     ...listSuspendedInvitations(fleet, live),
     ...(left.length > 0
@@ -134,12 +135,12 @@ export function listWarnings(
   ];
 }
 
-/** Open connections end with the export of their service, and an export of `*` is never the file's. */
-function listWildcardExports(live: LiveFleet, shutOut: ReadonlySet<string>): readonly string[] {
-  const sites = listConsumers(live.exports, '*').filter((site) => shutOut.has(site));
+/** The connections of sites that have `left` the file end with their exports, but one of `*` is never the file's. */
+function listWildcardExports(live: LiveFleet, left: readonly string[]): readonly string[] {
+  const sites = listConsumers(live.exports, '*').filter((site) => left.includes(site));
   if (sites.length === 0) return [];
   return [
-    `The open connections of ${describeSites(sites)} stay open, because the config entry exported-services exports "*" there by hand. To end them, remove that export.`,
+    `The open connections of ${describeSites(sites)} stay open, because the config entry exported-services exports "*" there by hand. To end them, remove that export, or suspend such a site in the file.`,
   ];
 }
 

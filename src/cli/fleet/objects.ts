@@ -12,28 +12,13 @@
 
 import type { Fleet } from '../../config/fleet/file.ts';
 import { describePort, groupPrefix, parsePortList, portListKey } from '../../model/fleet/keys.ts';
+import { type FleetObject, objectKey } from '../../model/fleet/objects.ts';
 import type { Access } from '../../model/intention/access.ts';
 import { callerOf, callerText } from '../../model/intention/caller.ts';
 import { matches } from '../../server/shares/patterns.ts';
 import type { LiveFleet, StoredExports, StoredIntentions } from './live.ts';
 
-const KINDS = ['intentions', 'export', 'share', 'ports'] as const;
-
 export type Items = readonly string[];
-
-export interface FleetObject {
-  readonly kind: (typeof KINDS)[number];
-  readonly name: string;
-}
-
-export function objectKey({ kind, name }: FleetObject): string {
-  return `${kind} ${name}`;
-}
-
-export function parseObjectKey(key: string): FleetObject | undefined {
-  const kind = KINDS.find((one) => key.startsWith(`${one} `));
-  return kind && { kind, name: key.slice(kind.length + 1) };
-}
 
 export function subtractItems(items: Items, others: Items): Items {
   const known = new Set(others);

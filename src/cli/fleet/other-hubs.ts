@@ -10,9 +10,10 @@ import { listNames } from '../../base/text/name-list.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
 import { digestItems, findRecorded } from '../../model/fleet/digests.ts';
 import type { Inventory } from '../../model/fleet/keys.ts';
+import { objectKey } from '../../model/fleet/objects.ts';
 import { callerText, parseCaller } from '../../model/intention/caller.ts';
 import type { LiveFleet, StoredIntentions } from './live.ts';
-import { type Items, listRules, objectKey, subtractItems } from './objects.ts';
+import { type Items, listRules, subtractItems } from './objects.ts';
 
 const CALLERS = 'callers ';
 

@@ -16,6 +16,7 @@ import {
   parseInventory,
   portListKey,
 } from '../../model/fleet/keys.ts';
+import { type FleetObject, objectKey, parseObjectKey } from '../../model/fleet/objects.ts';
 import { listSuspended, withSuspended } from '../../model/fleet/suspensions.ts';
 import {
   type Access,
@@ -30,13 +31,10 @@ import type { LiveFleet } from './live.ts';
 import { checkLiveNames, listWarnings } from './live-checks.ts';
 import {
   expandTarget,
-  type FleetObject,
   type Items,
   listLiveItems,
   listRules,
   listWantedItems,
-  objectKey,
-  parseObjectKey,
   subtractItems,
 } from './objects.ts';
 import {

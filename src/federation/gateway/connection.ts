@@ -260,6 +260,7 @@ export class Connection implements JoinListener, Caller {
     if (this.#passToTunnels(outcome.hello.alpn)) return;
     const toService = this.#options.services?.find(name);
     if (toService !== undefined) {
+      this.siteCall = this.#options.sites?.findLinkCall(name);
       void toService.then((route) => this.#connectService(name, route));
       return;
     }
@@ -311,8 +312,10 @@ export class Connection implements JoinListener, Caller {
     return this.#reader?.bytes.subarray(0, this.#reader.helloLength) ?? NO_BYTES;
   }
 
-  async #connectService(name: string, route: Route | string): Promise<void> {
+  async #connectService(name: string, found: Route | string): Promise<void> {
     if (this.#over) return;
+    const isShutOut = this.siteCall && this.#options.sites?.mayGoOn(this.siteCall) === false;
+    const route = isShutOut ? 'its site may no longer make that call' : found;
     const tally = this.#options.services?.tally(name, route);
     if (typeof route !== 'string') return this.#connect(name, route, 'resumable', tally);
     if (tally) countRefusal(tally, route);

@@ -4,12 +4,16 @@
  */
 
 import ipaddr from 'ipaddr.js';
+import { shortened } from '../../base/text/detached.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
+import { printable } from '../../base/text/printable.ts';
 import { expandTemplate, type HostInterface } from '../../world/address-template.ts';
-import { DIALS_OUT_META, SITE_TUNNELS_META, TUNNELS_META } from '../paths/marks.ts';
+import { DIALS_OUT_META, NO_TUNNEL_META, SITE_TUNNELS_META, TUNNELS_META } from '../paths/marks.ts';
 import type { AgentService } from './answers.ts';
 import type { Address } from './instances.ts';
 
+/** A value of metadata may have 512 bytes, and a character takes up to three. */
+const FAILURE_LENGTH_MAX = 160;
 const GATEWAY_PORT = 8443;
 
 const CHECK_INTERVAL = '10s';
@@ -132,6 +136,11 @@ export function withTunnels(
 /** Says that the gateway has tunnels for untrusted sites. That of a site also names its key. */
 export function withSiteTunnels(registration: Registration, publicKey = '1'): Registration {
   return { ...registration, Meta: { ...registration.Meta, [SITE_TUNNELS_META]: publicKey } };
+}
+
+export function withTunnelFailure(registration: Registration, error: string): Registration {
+  const text = shortened(printable(error), FAILURE_LENGTH_MAX);
+  return { ...registration, Meta: { ...registration.Meta, [NO_TUNNEL_META]: text } };
 }
 
 /** A gateway that only dials out publishes the address of a relay as its own. */

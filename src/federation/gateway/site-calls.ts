@@ -38,6 +38,9 @@ export interface SitePaths {
   acceptTunnel(stream: ByteStream, from: string, protocols: readonly string[]): void;
   /** The call of a local sidecar, if its route leads to a place behind a link. */
   findCall(route: Route, hello: ClientHello): SiteCall | undefined;
+  /** The call that the servers bring through a link, if the name is that of an export to such a place. */
+  findLinkCall(serverName: string): SiteCall | undefined;
+  mayGoOn(call: SiteCall): boolean;
   /** Where a connection from a tunnel goes, or why it is refused. */
   judge(arrival: SiteArrival, hello: ClientHello): SiteCall | string;
   /** Counts a call that is passed on. Returns what ends the count, or `undefined` above the limits. */

@@ -19,7 +19,8 @@ import { firstFew, listed } from '../problems/words.ts';
 import { claimedProblems } from '../sites/claims.ts';
 import { createPortsJudge, type PortsVerdict } from '../sites/fleet.ts';
 import { outsideKind } from '../sites/places.ts';
-import { isLinked, siteNamed } from '../sites/records.ts';
+import { hubIn, isLinked, siteNamed } from '../sites/records.ts';
+import { findTunnelFailure } from '../sites/tunnels/stored.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import type { ReadDecisions } from '../status/decisions.ts';
 import { optionalTime } from '../status/findings.ts';
@@ -28,6 +29,8 @@ import { keyOf, namedProblem } from './problems.ts';
 
 /** A site that has just connected may report before its lists of ports arrive, and corrects that within this time. */
 const FIRST_LIST_MS = 90 * SECOND_MS;
+/** After an outage of its line, a site has its link first, and its tunnels within this time. */
+const FIRST_TUNNEL_MS = 20 * SECOND_MS;
 
 /** What the leader knows of the stream with a peer. Times are Unix milliseconds. */
 export interface PeerStream {
@@ -126,6 +129,10 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
       ),
     );
   }
+  const hasSettled = sources.nowMs - stream.sinceMs >= FIRST_TUNNEL_MS;
+  const error = hasSettled && hubIn(reader)?.name === Name ? findTunnelFailure(reader) : undefined;
+  if (error !== undefined)
+    problems.push(problem(found('site.no-tunnel', { datacenter, peer: Name, error })));
   const { problem: fault } = stream.facts;
   if (fault !== null) problems.push(problem(fault));
   if (down.length > 0) {

@@ -14,6 +14,8 @@ export const DIALS_OUT_META = 'mobius-dials-out';
  * which this process of the gateway proves itself to the hub. Elsewhere it is `1`.
  */
 export const SITE_TUNNELS_META = 'mobius-site-tunnels';
+/** Marks a gateway of a site that can open no tunnel to its hub. The value says why. */
+export const NO_TUNNEL_META = 'mobius-no-tunnel';
 
 type Marked = { readonly Meta?: Readonly<Record<string, string>> | null | undefined } | null;
 

@@ -17,8 +17,8 @@ import { compoundKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { LINK_CALLS_MAX } from './claims.ts';
-import { isSuspended } from './fleet.ts';
 import { hubIn } from './records.ts';
+import { readSuspensions } from './suspensions.ts';
 import type { SiteLinksView } from './view.ts';
 
 /** The `Refusal` of a call from a site that the hub's file suspends. Release 1.0.0 reads it as `intention`. */
@@ -96,6 +96,7 @@ export function callsForSite(
 ): readonly LinkCall[] {
   const from = (Peer: string, calls: readonly LinkCall[]) =>
     calls.filter((call) => call.Peer === site.name).map((call) => ({ ...call, Peer }));
+  const suspension = site.calls.length > 0 ? readSuspensions(reader).get(site.name) : undefined;
   const refused = site.calls.flatMap((call) => {
     if (partners.includes(call.Peer)) {
       const Refusal = findClaimedRefusal(links, site.name, call);
@@ -103,8 +104,11 @@ export function callsForSite(
     }
     if (call.Peer !== hub) return [];
     const Refusal = refusalOf(reader, { ...call, Peer: site.name }, byDefault);
-    const isShutOut = Refusal === 'intention' || !consumersOf(reader, call.Service).has(site.name);
-    if (isShutOut && isSuspended(reader, site.name)) return { ...call, Refusal: SUSPENDED };
+    const isShutOut =
+      Refusal === 'intention' ||
+      !consumersOf(reader, call.Service).has(site.name) ||
+      suspension?.withheld.includes(call.Service.toLowerCase());
+    if (isShutOut && suspension !== undefined) return { ...call, Refusal: SUSPENDED };
     return Refusal ? { ...call, Refusal } : [];
   });
   return [

@@ -11,7 +11,6 @@ import {
   parsePortList,
   portListKey,
 } from '../../model/fleet/keys.ts';
-import { listSuspended } from '../../model/fleet/suspensions.ts';
 import { kvGet } from '../../state/store/read/kv.ts';
 import { compoundKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
@@ -32,11 +31,6 @@ export function hasFleet(reader: StoreReader): boolean {
 export function readInventory(reader: StoreReader): Inventory | undefined {
   const text = readKeyText(reader, INVENTORY_KEY);
   return text === undefined ? undefined : parseInventory(text);
-}
-
-export function isSuspended(reader: StoreReader, site: string): boolean {
-  const inventory = readInventory(reader);
-  return inventory !== undefined && listSuspended(inventory).includes(site);
 }
 
 /** At a hub: for each site of the file, the services of the hub to which its lists give it a port. */

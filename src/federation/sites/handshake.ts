@@ -81,7 +81,7 @@ export async function dialHub(
   own: { readonly site: string; readonly keyPem: string; readonly seen?: SeenHub | null },
   place: HubPlace,
   address: string,
-  protocol = SITE_ALPN,
+  alpn: readonly string[] = [SITE_ALPN],
 ): Promise<LinkOffer> {
   const plain = await network.connectTcp({
     ...splitHostPort(address),
@@ -92,9 +92,9 @@ export async function dialHub(
     caPem: [place.authority],
     verify: 'name',
     servername: `server.${place.datacenter}.${DOMAIN}`,
-    alpn: [protocol],
+    alpn,
     // A link may keep what it reads. A tunnel saves a copy of each chunk.
-    ...(protocol !== SITE_ALPN && { lends: true }),
+    ...(!alpn.includes(SITE_ALPN) && { lends: true }),
     minVersion: 'TLSv1.3',
     handshakeTimeoutMs: HANDSHAKE_MS,
   });

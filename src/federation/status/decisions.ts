@@ -9,9 +9,8 @@ import {
 } from '../../model/catalog/own-sidecar.ts';
 import type { Finding } from '../../model/federation/federation-status.ts';
 import { GROUPS_PREFIX, parsePortList } from '../../model/fleet/keys.ts';
+import { objectKey } from '../../model/fleet/objects.ts';
 import { listSuspended } from '../../model/fleet/suspensions.ts';
-import { consumersOf } from '../../state/store/read/exports.ts';
-import { matchingIntentions } from '../../state/store/read/intentions.ts';
 import { kvList } from '../../state/store/read/kv.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { compoundKey } from '../../state/store/table.ts';
@@ -23,11 +22,9 @@ import { heed } from '../problems/found.ts';
 import { SUSPENDED } from '../sites/calls.ts';
 import { listCalledServices, readInventory } from '../sites/fleet.ts';
 import { hubIn, siteNamed } from '../sites/records.ts';
+import { readSuspensions } from '../sites/suspensions.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import { faultStatus } from './findings.ts';
-
-/** How the inventory of a fleet names the intentions of a service that its file owns. */
-const RULES_OF = 'intentions ';
 
 export interface DecisionSources {
   readonly datacenter: string;
@@ -62,6 +59,7 @@ export function readDecisions(
   const hub = once(() => hubIn(reader)?.name);
   const ports = once(() => indexPorts(reader));
   const called = once(() => listCalledServices(reader, datacenter));
+  const suspensions = once(() => readSuspensions(reader));
   const isInFleet = once(() => hasPortList(reader));
   const file = once(() => {
     const inventory = hub() === undefined ? readInventory(reader) : undefined;
@@ -83,10 +81,7 @@ export function readDecisions(
         ? file().suspended.has(from)
         : listRefused(place).some((one) => one.Source === source && one.Service === service),
     hasSuspension: (peer) => file().suspended.has(peer) || listRefused(peer).length > 0,
-    listReopened: (site) =>
-      (file().suspended.has(site) ? [...file().objects] : [])
-        .flatMap((key) => (key.startsWith(RULES_OF) ? key.slice(RULES_OF.length) : []))
-        .filter((service) => isOpenTo(reader, service, site)),
+    listReopened: (site) => (file().suspended.has(site) && suspensions().get(site)?.reopened) || [],
     hasRemoved: (place) =>
       siteNamed(reader, place)?.removed === true ||
       charterIn(reader).Removed.includes(place) ||
@@ -94,7 +89,7 @@ export function readDecisions(
     leavesOut: (node) => isLeftOut?.(node) === true,
     hasRulesInFile: (service, place = '') =>
       ['', datacenter].includes(place)
-        ? file().objects.has(`${RULES_OF}${service.toLowerCase()}`)
+        ? file().objects.has(objectKey({ kind: 'intentions', name: service.toLowerCase() }))
         : place === hub() && isInFleet(),
     hasSiteInFile: (site) => file().sites.has(site),
     findPortOwner(call) {
@@ -116,12 +111,6 @@ export function heedFinding<Part extends Finding>(part: Part, decided: Decisions
     ...heeded,
   });
   return { ...part, Fault: { ...Fault, ID, Cause, Remedy, RemedyParts, Fields } };
-}
-
-function isOpenTo(reader: StoreReader, service: string, site: string): boolean {
-  if (!consumersOf(reader, service).has(site)) return false;
-  const { result } = matchingIntentions(reader, 'destination', service);
-  return result.some(({ SourcePeer, Action }) => SourcePeer === site && Action !== 'deny');
 }
 
 function once<Value>(read: () => Value): () => Value {

@@ -65,6 +65,7 @@ export class OwnProblems {
     this.columns = { Releases: row?.Releases ?? [], Backup: row?.Backup ?? null };
     const isSeenByHub = ({ Kind, Subject, Site }: Problem): boolean => {
       if (Kind === 'service.failing') return consumersOf(store.view(), Subject).has(this.#hub);
+      if (Kind === 'site.no-tunnel') return false;
       // The rows of the hub and of other sites are about what the hub knows better.
       return (
         Kind === 'calls.refused' ||

@@ -92,3 +92,23 @@ test('a sibling only has calls passed on', () => {
     'shop as shop to plant',
   ]);
 });
+
+test('what a suspension withholds is refused in a tunnel and through the link', () => {
+  const places = [{ ...place('shop'), withheld: ['db'] }, place('plant')];
+  const peerTargets = new Map(PLACES.map((caller) => [nameOf(caller, 'hub'), { local: 'db' }]));
+  const own = { datacenter: 'hub', trustDomain: 'hub.consul', peerTargets };
+  const boundary = new SiteBoundary({ places, siblings: [] }, own);
+  const verdicts = ['shop', 'plant', 'kiosk'].map((site) => {
+    const serverName = nameOf(site, 'hub');
+    const arrival = { kind: 'site', place: site, visited: [`${site}/1`] } as const;
+    const inLink = boundary.findLinkCall(serverName);
+    const inTunnel = boundary.judge(arrival, { serverName, alpn: [] });
+    return [typeof inTunnel !== 'string', inLink && boundary.mayGoOn(inLink)];
+  });
+  // The last is no site, and so none of the boundary's business if it comes as an ordinary peer.
+  expect(verdicts).toEqual([
+    [false, false],
+    [true, true],
+    [false, undefined],
+  ]);
+});

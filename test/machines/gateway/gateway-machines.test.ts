@@ -82,6 +82,7 @@ describe('gateway-registration', () => {
         { type: 'registration.unknown', error: 'x' },
         { type: 'relay.changed', address: { host: 'hub', port: 443 } },
         { type: 'gateway-key.made', publicKey: 'key' },
+        { type: 'hub-tunnels.changed', failure: 'refused' },
       ),
       key: (context: GatewayRegistrationContext) => [
         Math.min(context.failures, 3),

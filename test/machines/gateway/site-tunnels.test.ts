@@ -20,11 +20,16 @@ const DUTIES: readonly SiteDuties[] = [
 it('sites are admitted only after a leader was known, and each wanted gateway is dialed', () => {
   modelTest(siteTunnelsMachine, {
     inputs: [{ datacenter: 'shop', spread: 0 }],
-    key: ({ duties }) => duties,
+    key: ({ duties, errors }) => [duties, errors],
     events: (snapshot) => [
       ...DUTIES.map((duties) => ({ type: 'duties.changed', duties })),
       ...['tunnel.changed', 'review.due'].map((type) => ({ type, place: 'hub' })),
-      { type: 'endpoint.changed', status: untried(ONE) },
+      ...snapshot.context.duties.endpoints.flatMap((one: typeof ONE) =>
+        ['', 'refused'].map((error) => ({
+          type: 'endpoint.changed',
+          status: { ...untried(one), isUp: error === '', error },
+        })),
+      ),
       { type: 'close' },
       ...resultsOf(snapshot, { first: [true, false], renewal: [true, false] }),
     ],
@@ -35,6 +40,9 @@ it('sites are admitted only after a leader was known, and each wanted gateway is
       const expected = was === is ? [] : [{ are: is ? 'honoured' : 'refused' }];
       expect(verdicts.map(({ params }) => params)).toEqual(expected);
       if (is && !was) expect(event).toMatchObject({ output: true });
+      const [had, has] = [before, snapshot].map((one) => one.matches({ dialing: 'failed' }));
+      expect(did(step, 'announceFailure')).toBe(had !== has);
+      if (has) expect(Object.values(snapshot.context.errors)).not.toContain('');
       if (event.type === 'close') return;
       const { endpoints, linkedAtMs }: SiteDuties = snapshot.context.duties;
       const dialed = Object.keys(snapshot.children).filter((id) => id.startsWith('tunnel.'));

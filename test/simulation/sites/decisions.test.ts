@@ -84,6 +84,26 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   }
 });
 
+test('a suspension ends open connections although * is exported by hand', LONG, async () => {
+  const { fleet, scene, hub, first, second, wait } = await startFleet();
+  const Consumers = SHOPS.map((Peer) => ({ Peer }));
+  const Services = ['db', '*'].map((Name) => ({ Name, Consumers }));
+  await scene.own(hub, 'PUT', '/v1/config', {
+    Kind: 'exported-services',
+    Name: 'default',
+    Services,
+  });
+  const calls = [await scene.connect(first, 15_432), await scene.connect(second, 15_432)];
+  expect(calls.map(({ isOpen }) => isOpen)).toEqual([true, true]);
+  await fleet.apply(shopsFile(SHOPS, 'suspended = ["shop-1"]'));
+  await wait(2 * SECOND_MS);
+  expect(calls.map(({ isOpen }) => isOpen)).toEqual([false, true]);
+  expect(await scene.call(first, 15_432)).toBe('');
+
+  await fleet.succeed('intention create -replace till@shop-1 db');
+  await scene.reaches(first, 15_432, hub);
+});
+
 test('where a file owns a rule or a port, the remedy is an edit of that file', LONG, async () => {
   const { fleet, hub, first, read, wait } = await startFleet(
     `${FOLLOW} reach "mail.hub" { as = "till", port = 16000 }`,

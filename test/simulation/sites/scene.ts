@@ -27,9 +27,14 @@ export class SiteScene {
     this.hub = this.host('hub-1', 'gateway');
   }
 
-  /** `settings` are those of the hub's first server. */
-  static async of(seed: number, settings: Record<string, unknown> = {}): Promise<SiteScene> {
+  /** `settings` and `wanAddress` are those of the hub's first server. */
+  static async of(
+    seed: number,
+    settings: Record<string, unknown> = {},
+    wanAddress?: string,
+  ): Promise<SiteScene> {
     const scene = new SiteScene(seed);
+    if (wanAddress !== undefined) scene.hub.wanAddress = wanAddress;
     for (const [key, value] of Object.entries(settings)) scene.hub.settings.set(key, value);
     scene.token = await scene.hub.found('hub', 90 * DAY_MS);
     return scene;

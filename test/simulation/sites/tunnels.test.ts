@@ -4,8 +4,12 @@
  */
 
 import { describe, expect, test } from 'vitest';
+import { splitHostPort } from '../../../src/base/text/host-port.ts';
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import type { Overview } from '../../../src/model/federation/overview.ts';
 import { SHAPE_KIND, SHAPE_NAME } from '../../../src/model/federation/shape.ts';
+import { SITE_TUNNEL_ALPN } from '../../../src/wire/tunnel/messages.ts';
+import type { ByteStream } from '../../../src/world/world.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -16,6 +20,7 @@ useSynchronousZlib();
 
 const LONG = { timeout: 600_000 };
 const SERVICE_PORT = 5432;
+const BALANCER = '10.1.0.200:8443';
 
 interface Party {
   readonly host: InvitedHost;
@@ -119,11 +124,38 @@ async function siteOf(scene: SiteScene, name: string): Promise<Party> {
 }
 
 /** Adds two servers to the hub, of which one has a gateway, and a client agent for the programs. */
-async function growHub(scene: SiteScene) {
-  const second = await scene.add(scene.host('hub-2', 'gateway'), 'kind=server&name=hub-2');
+async function growHub(scene: SiteScene, wanAddress?: string) {
+  const second = scene.host('hub-2', 'gateway');
+  if (wanAddress !== undefined) second.wanAddress = wanAddress;
+  await scene.add(second, 'kind=server&name=hub-2');
   await scene.add(scene.host('hub-3', 'none'), 'kind=server&name=hub-3');
   const host = await scene.add(scene.host('app', 'none'), 'kind=client&name=app');
   return { second, hub: { host, name: 'hub', token: scene.token } };
+}
+
+/** Passes each connection to the gateway on the host `to`, unless its ClientHello has the text `drops`. */
+async function startBalancer({ simulation }: SiteScene) {
+  const { host: address, port } = splitHostPort(BALANCER);
+  const addresses = [{ address, segment: 'all' }];
+  const { network } = simulation.host({ name: 'balancer', addresses }).world;
+  const settings: { to: string; drops?: string | undefined } = { to: 'hub-1' };
+  const pass = (near: ByteStream, hello: Uint8Array): void => {
+    near.pause();
+    near.unshift(hello);
+    if (settings.drops && Buffer.from(hello).includes(settings.drops)) near.reset();
+    else {
+      network.connectTcp({ host: settings.to, port, timeoutMs: SECOND_MS }).then(
+        (far) => network.join(near, far, { forward() {}, backward() {}, closed() {} }),
+        () => near.reset(),
+      );
+    }
+  };
+  await simulation.settle(
+    network.listenTcp({ address, port }, (near) =>
+      near.listen({ data: (hello) => pass(near, hello) }),
+    ),
+  );
+  return settings;
 }
 
 async function elect(scene: SiteScene, { host, token }: Party): Promise<void> {
@@ -238,6 +270,36 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
     for (const { host } of [hub, shop, plant])
       expect(warningsOf(host, 'the servers carry them')).toBe(0);
   });
+
+  test('connections outlive a load balancer that picks another gateway', LONG, async () => {
+    const scene = await SiteScene.of(seed, {}, BALANCER);
+    const { simulation } = scene;
+    const balancer = await startBalancer(scene);
+    const { hub, second } = await growHub(scene, BALANCER);
+    const shop = await siteOf(scene, 'shop');
+    const sessions = await new Sessions(scene).link(hub, shop);
+    await sessions.open();
+    for (const to of ['hub-2', 'hub-1', 'hub-2']) {
+      await sessions.work(SECOND_MS);
+      balancer.to = to;
+      simulation.network.reset('balancer', 'shop-1');
+      await sessions.work(15 * SECOND_MS);
+      expect(await sessions.broken(), to).toEqual([]);
+    }
+
+    // A gateway that is asked for and does not answer delays the new tunnel only by seconds.
+    await shop.host.stop();
+    await shop.host.start();
+    await sessions.serve(shop);
+    await sessions.open();
+    second.crash();
+    balancer.to = 'hub-1';
+    simulation.network.reset('balancer', 'shop-1');
+    await simulation.run(8 * SECOND_MS);
+    expect(shop.host.log.lines.findLast(({ text }) => text.includes('a gateway'))?.text).toContain(
+      'reaches a gateway',
+    );
+  });
 });
 
 test(
@@ -275,6 +337,42 @@ test(
       'shop to hub',
       'shop to plant',
     ]);
+  },
+);
+
+test(
+  'the status names a site that has a link but no tunnel, also without calls',
+  LONG,
+  async () => {
+    const scene = await SiteScene.of(1, {}, BALANCER);
+    const { simulation } = scene;
+    const balancer = await startBalancer(scene);
+    const shop = await scene.site('shop');
+    const findings = async () => {
+      const kinds: string[] = [];
+      for (const host of [scene.hub, shop]) {
+        const { Problems } = await scene.own<Overview>(host, 'GET', '/v1/overview');
+        kinds.push(...Problems.flatMap(({ Kind }) => (Kind === 'site.no-tunnel' ? host.name : [])));
+      }
+      return kinds;
+    };
+
+    // An outage of the whole line is another problem, also in the seconds after it.
+    simulation.network.partition('shop-1', 'balancer');
+    await simulation.run(3 * MINUTE_MS);
+    simulation.network.heal();
+    for (let seconds = 0; seconds < 60; seconds += 1) {
+      expect(await findings()).toEqual([]);
+      await simulation.run(SECOND_MS);
+    }
+
+    balancer.drops = SITE_TUNNEL_ALPN;
+    simulation.network.reset('balancer', 'shop-1');
+    await simulation.run(2 * MINUTE_MS);
+    expect(await findings()).toEqual(['hub-1', 'shop-1']);
+    balancer.drops = undefined;
+    await simulation.run(2 * MINUTE_MS);
+    expect(await findings()).toEqual([]);
   },
 );
 

@@ -45,9 +45,10 @@ export class InvitedHost {
   records = false;
   /** Whether a reload reads `settings` again, from the next start on. */
   reloads = false;
+  /** The address that other datacenters dial. It can be changed before the host is set up. */
+  wanAddress: string;
   readonly #simulation: Simulation;
   readonly #address: string;
-  readonly #wanAddress: string;
   readonly #dialsOut: boolean;
   #running: { readonly agent: RunningAgent; readonly gone: AbortController } | undefined;
 
@@ -62,7 +63,7 @@ export class InvitedHost {
     this.name = name;
     this.#simulation = simulation;
     this.#address = address;
-    this.#wanAddress = gateway === 'gateway' ? `${address}:8443` : '';
+    this.wanAddress = gateway === 'gateway' ? `${address}:8443` : '';
     this.#dialsOut = gateway === 'dials out';
     this.host = simulation.host({ name: hostName, addresses: [{ address, segment: 'all' }] });
   }
@@ -227,7 +228,7 @@ export class InvitedHost {
       datacenter,
       node: this.name,
       address: this.#address,
-      wanAddress: this.#wanAddress,
+      wanAddress: this.wanAddress,
       ...(this.#dialsOut && { dialsOut: true }),
     };
   }

@@ -53,13 +53,9 @@ export async function openSiteTunnel(
   place: HubPlace,
   address: string,
 ): Promise<PlayedTunnel> {
-  const offer = await dialHub(
-    world,
-    { site, keyPem: key.keyPem },
-    place,
-    address,
+  const offer = await dialHub(world, { site, keyPem: key.keyPem }, place, address, [
     SITE_TUNNEL_ALPN,
-  );
+  ]);
   const [id, messages] = [siteGatewayId(site, key.publicKey), [] as TunnelMessage[]];
   const streams = new ResumableStreams(world, GATEWAY_RESUMPTION);
   let offered = 0;

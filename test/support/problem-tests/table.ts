@@ -69,6 +69,7 @@ export const PRODUCED_IN: KindsBy = {
     primary.rolled-back`,
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/diagnosis/hosts-off.test.ts': 'server.left-out',
+  'simulation/sites/tunnels.test.ts': 'site.no-tunnel',
   'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable site.let-in',
   'simulation/diagnosis/running-hosts.test.ts': 'node.expelled node.isolated',
   'simulation/diagnosis/status-table.test.ts': `

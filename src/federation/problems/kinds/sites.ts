@@ -105,6 +105,16 @@ export const SITE_PROBLEMS = {
     cause: ({ peer }) => `The link that leads to ${peer} is down.`,
     remedy: () => advice`Run ${mobius('federation sites')} here, and at the hub.`,
   }),
+  'site.no-tunnel': problem({
+    ...OF_SITE,
+    means: 'a site is online, but none of its gateways has had a tunnel to the hub for 30 s',
+    fields: { ...AT_SITE, error: 'text' },
+    heeds: 'nothing',
+    cause: ({ datacenter, peer, error }) =>
+      `The gateways of ${datacenter} can open no tunnel to ${peer}, so the servers carry its calls, and an election ends them. The last dial was to ${error}.`,
+    remedy: ({ datacenter, peer }) =>
+      advice`Let ${datacenter} reach the gateways of ${peer} at their -wan-address. A proxy or load balancer in between must pass TLS with any ALPN protocol.`,
+  }),
   'site.removed': problem({
     ...DIAL_FAILED,
     means: 'at a site: its hub has removed it',

@@ -14,6 +14,7 @@ import type { ByteStream, Clock, World } from '../../../world/world.ts';
 import type { Visited } from '../../gateway/onward.ts';
 import type { SiteHop } from '../../gateway/site-calls.ts';
 import { processOf } from '../../paths/resumptions.ts';
+import type { GatewayEndpoint } from '../../paths/topology.ts';
 import type { Tunnel } from '../../paths/tunnel.ts';
 import { LINK_LIMITS, LINK_RESUMPTION, NEW_STREAMS, RELAYED, STRANDED_MS } from '../limits.ts';
 import type { SiteArrival } from './rules.ts';
@@ -62,6 +63,8 @@ export class OpenSiteTunnels {
   readonly #streams: ResumableStreams;
   readonly #accounts = new Map<string, Account>();
   readonly #kept = new WeakMap<TunnelSession, Kept>();
+  /** At a site: the latest tunnel to each address of the hub. */
+  readonly #lastDialed = new Map<string, Tunnel>();
 
   constructor(world: Pick<World, 'clock' | 'random'>, datacenter: string, windows: WindowBudget) {
     this.#clock = world.clock;
@@ -110,6 +113,19 @@ export class OpenSiteTunnels {
   noteLeaving({ session }: Tunnel): void {
     const kept = this.#kept.get(session);
     if (kept !== undefined) kept.isLeaving = true;
+  }
+
+  /** The tunnels to `place` that work, and whose gateways are not shutting down. */
+  usableTo(place: string): readonly Tunnel[] {
+    return this.#tunnelsTo(place).flatMap((one) =>
+      works(one) && !one.isLeaving ? one.tunnel : [],
+    );
+  }
+
+  /** At a site: the ID of the gateway that has last answered at this endpoint, if connections may wait for it. */
+  findAwaitedAt({ text }: GatewayEndpoint): string | undefined {
+    const last = this.#lastDialed.get(text);
+    return last && this.#streams.has(processOf(last)) ? last.peer.id : undefined;
   }
 
   /** One working tunnel for each gateway of `place`, in rotation. */
@@ -193,6 +209,7 @@ export class OpenSiteTunnels {
     this.#kept.set(tunnel.session, kept);
     account.tunnels = [...account.tunnels, kept];
     if (this.kindOf(tunnel) !== 'hub') return kept;
+    this.#lastDialed.set(tunnel.endpoint?.text ?? '', tunnel);
     // A hub learns that a gateway of the site has restarted from the new key in the site's report.
     this.#streams.abortWith(processOf(tunnel), 'the other gateway has restarted', (session) => {
       const before = this.#kept.get(session);

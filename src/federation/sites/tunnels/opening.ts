@@ -10,6 +10,7 @@ import type { ByteStream, Random, World } from '../../../world/world.ts';
 import type { GatewayEndpoint } from '../../paths/topology.ts';
 import { greet, type Tunnel, type TunnelOwner, tlsOptions } from '../../paths/tunnel.ts';
 import { AcceptedOffer, challenge, dialHub } from '../handshake.ts';
+import { askingFor } from './passing.ts';
 import { siteGatewayId } from './rules.ts';
 
 /** The key of one process of a site's gateway. It is never written to a disk. */
@@ -24,15 +25,20 @@ export function createGatewayKey(random: Random): GatewayKey {
   return { keyPem: pem, publicKey: spki.toString('base64') };
 }
 
+/** `gateway` is the ID of the one that should answer, if several stand behind the endpoint. */
 export async function dialSiteTunnel(
   world: Pick<World, 'network' | 'clock'>,
   owner: TunnelOwner,
   own: { readonly site: string; readonly keyPem: string; readonly authority: string },
-  endpoint: GatewayEndpoint,
+  {
+    endpoint,
+    gateway,
+  }: { readonly endpoint: GatewayEndpoint; readonly gateway?: string | undefined },
 ): Promise<Tunnel> {
   const { datacenter, text, address } = endpoint;
   const place = { datacenter, authority: own.authority, addresses: [] };
-  const offer = await dialHub(world, own, place, text, SITE_TUNNEL_ALPN);
+  const protocols = [SITE_TUNNEL_ALPN, ...(gateway === undefined ? [] : [askingFor(gateway)])];
+  const offer = await dialHub(world, own, place, text, protocols);
   return greet(owner, offer.take(), { endpoint, from: address.host, proven: datacenter });
 }
 

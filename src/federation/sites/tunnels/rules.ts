@@ -36,6 +36,8 @@ export interface LinkedPlace {
   readonly keys: readonly string[];
   /** At a hub: the sites that it may call, because each of the two has asked for the other. */
   readonly partners: readonly string[];
+  /** At a hub: the services that it has lost by a suspension, although they are exported to it. */
+  readonly withheld?: readonly string[];
 }
 
 /** What a site's gateways need to dial its hub. */
@@ -103,6 +105,8 @@ export class SiteBoundary {
   readonly #own: OwnPlace;
   readonly #byName: ReadonlyMap<string, LinkedPlace>;
   readonly #byDomain: ReadonlyMap<string, LinkedPlace>;
+  /** The server names of the exports that suspended sites have lost. */
+  readonly #withheld: ReadonlySet<string>;
 
   constructor(rules: SiteRules, own: OwnPlace) {
     this.rules = rules;
@@ -110,6 +114,11 @@ export class SiteBoundary {
     this.#byName = new Map(rules.places.map((one) => [one.name, one]));
     const known = rules.places.filter(({ domain }) => domain !== '');
     this.#byDomain = new Map(known.map((one) => [one.domain.toLowerCase(), one]));
+    this.#withheld = new Set(
+      rules.places.flatMap(({ name, withheld = [] }) =>
+        withheld.map((service) => exportedName(service, name, own.trustDomain).toLowerCase()),
+      ),
+    );
   }
 
   placeNamed(name: string): LinkedPlace | undefined {
@@ -148,7 +157,8 @@ export class SiteBoundary {
     if (kind !== 'sibling' && isExportTo(from, serverName, trustDomain)) {
       const target = peerTargets?.get(serverName);
       const isExported = target !== undefined && !('addresses' in target);
-      return isExported && this.#byName.has(from) ? { ...call, to: undefined } : NOT_EXPORTED;
+      const local = { ...call, to: undefined };
+      return isExported && this.mayGoOn(local) ? local : NOT_EXPORTED;
     }
     const owner = kind === 'hub' ? undefined : this.ownerOf(serverName);
     if (owner === undefined) return NOT_EXPORTED;
@@ -158,11 +168,21 @@ export class SiteBoundary {
     return isOwnCall || isOfPartner ? { ...call, to: owner.name } : NOT_EXPORTED;
   }
 
+  /** The call that the servers bring through a link, if the name is that of an export to such a place. */
+  findLinkCall(serverName: string): SiteCall | undefined {
+    const from = serverName.slice(0, serverName.lastIndexOf(EXTERNAL)).split('.').at(-1) ?? '';
+    if (!this.#byName.has(from) || !isExportTo(from, serverName, this.#own.trustDomain))
+      return undefined;
+    return { from, to: undefined, serverName, visited: [], mayPassSibling: false };
+  }
+
   /** Whether an open call is still allowed. It goes on while the exports are being read again. */
   mayGoOn({ from, to, serverName }: SiteCall): boolean {
     const { datacenter, peerTargets } = this.#own;
-    if (to === undefined) return this.#byName.has(from) && peerTargets?.has(serverName) !== false;
-    return from === datacenter ? this.#byName.has(to) : this.#arePartners(from, to);
+    if (to !== undefined)
+      return from === datacenter ? this.#byName.has(to) : this.#arePartners(from, to);
+    const isExported = this.#byName.has(from) && peerTargets?.has(serverName) !== false;
+    return isExported && !this.#withheld.has(serverName);
   }
 
   #arePartners(site: string, other: string): boolean {

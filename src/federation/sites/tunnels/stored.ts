@@ -23,10 +23,11 @@ import { configEntries } from '../../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../../state/store/store.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
 import { GATEWAY_KIND, lanAddress, wanAddress } from '../../gateway-addresses.ts';
-import { dialsOut, SITE_TUNNELS_META } from '../../paths/marks.ts';
+import { dialsOut, NO_TUNNEL_META, SITE_TUNNELS_META } from '../../paths/marks.ts';
 import { shapeAmong } from '../../paths/stored.ts';
 import type { WriteCommand } from '../../replication/identity.ts';
 import { type Hub, hubIn, markOf, type Site, sitesIn } from '../records.ts';
+import { readSuspensions } from '../suspensions.ts';
 import { type DialedHub, type LinkedPlace, type SiteRules, usableKeys } from './rules.ts';
 
 /** The most gateways of its hub to which a site opens tunnels. */
@@ -72,6 +73,14 @@ export function listGatewayKeys(reader: StoreReader): readonly string[] {
   }));
   all.sort((a, b) => Number(a.isFailing) - Number(b.isFailing));
   return usableKeys(all.map(({ key }) => key)).toSorted();
+}
+
+/** At a site: why no gateway has a tunnel to the hub; `undefined` if one that runs may have one. */
+export function findTunnelFailure(reader: StoreReader): string | undefined {
+  const errors = listMarkedGateways(reader)
+    .filter(({ Checks }) => !Checks?.some(({ Status }) => Status === HEALTH_CRITICAL))
+    .map(({ Service }) => Service?.Meta?.[NO_TUNNEL_META]);
+  return errors.includes(undefined) ? undefined : errors[0];
 }
 
 /** At a hub: the public addresses of its gateways that take tunnels. `own` is that of this server's. */
@@ -149,6 +158,7 @@ function readSites(reader: StoreReader, sites: readonly Site[]): readonly Place[
     }),
   );
   const shape = shapeAmong(configEntries(reader, SHAPE_KIND).result);
+  const suspensions = readSuspensions(reader);
   return sites.map(({ name }) => {
     const { keys = [], wanted = [] } = admitted.get(name) ?? {};
     const partners = wanted.filter(
@@ -157,6 +167,7 @@ function readSites(reader: StoreReader, sites: readonly Site[]): readonly Place[
         admitted.get(other)?.wanted.includes(name) &&
         !areApart(shape, name, other),
     );
-    return { name, hasTunnels: admitted.has(name), keys, partners };
+    const { withheld = [] } = suspensions.get(name) ?? {};
+    return { name, hasTunnels: admitted.has(name), keys, partners, withheld };
   });
 }
