@@ -23,6 +23,7 @@ const ALTERNATING = new Set([
   'spoke',
   'starts',
   'tunnel',
+  'whole-call',
 ]);
 /** These import the code that they measure, so an earlier commit must run its own benchmark. */
 const IMPORTING = new Set([

@@ -6,14 +6,13 @@
  */
 
 import { once } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { setup as build } from '../interop/build.ts';
 import { NETWORK, pause, until } from '../interop/program.ts';
 import { Hosts, READY_MS } from '../interop/started-nodes.ts';
-import { cpuNs } from './gossip/usage.ts';
+import { cpuNs, listFamily } from './gossip/usage.ts';
 import { median } from './reads/samples.ts';
 
 const { values } = parseArgs({
@@ -47,13 +46,6 @@ async function download(port: number, megabytes: number): Promise<boolean> {
   socket.on('error', () => {}).write(`${megabytes}`);
   await new Promise((resolve) => socket.on('close', resolve));
   return received === megabytes * MEGABYTE.length;
-}
-
-function listFamily(pid: number): readonly number[] {
-  const children = readdirSync(`/proc/${pid}/task`).flatMap(
-    (task) => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').match(/\d+/g) ?? [],
-  );
-  return [pid, ...children.flatMap((child) => listFamily(Number(child)))];
 }
 
 /** The CPU time in ms of these servers alone, and with their children, while `job` runs. */

@@ -1,7 +1,7 @@
 /** Resource usage of processes, measured by the kernel in the same way for every program. */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { skipLoudly, until } from '../../interop/program.ts';
 
@@ -24,6 +24,19 @@ function scheduled(pid: number, column: number): number {
     sum += Number(readFileSync(`${folder}/${thread}/schedstat`, 'utf8').split(' ')[column]);
   }
   return sum;
+}
+
+/** A process and all its descendants. It leaves out those that end while they are listed. */
+export function listFamily(pid: number): readonly number[] {
+  try {
+    const children = readdirSync(`/proc/${pid}/task`).flatMap(
+      (task) => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').match(/\d+/g) ?? [],
+    );
+    return [pid, ...children.flatMap((child) => listFamily(Number(child)))];
+  } catch (error) {
+    if (existsSync(`/proc/${pid}`)) throw error;
+    return [];
+  }
 }
 
 /** Resident memory in MiB. */

@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { skipLoudly } from '../program.ts';
 
@@ -302,6 +302,14 @@ export function terraformProviderPeer(): Peer {
 export function dataplanePeer(): Peer {
   const path = process.env['CONSUL_DATAPLANE_BIN'];
   return path === undefined ? { missing: 'no program in CONSUL_DATAPLANE_BIN' } : { path };
+}
+
+/** The directory with `frps` and `frpc`, which no registry of the suite has. */
+export function frpPeer(): Peer {
+  const path = process.env['FRP_DIR'];
+  if (path === undefined) return { missing: 'no directory with frps and frpc in FRP_DIR' };
+  const lacking = ['frps', 'frpc'].find((program) => !existsSync(join(path, program)));
+  return lacking ? { missing: `${path} has no ${lacking}` } : { path: resolve(path) };
 }
 
 function consulIn(variable: string): Peer {
