@@ -7,13 +7,12 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
 import { encodeHeader, FLAG, FRAME, FrameParser, type YamuxHeader } from '../yamux/frames.ts';
 import { GREETING_BYTES_MAX, MESSAGE_BYTES_MAX } from './limits.ts';
 import { decodeMessage, decodeVisited, type TunnelMessage } from './messages.ts';
-import { append, flushOutput } from './output.ts';
-import { Pace } from './pace.ts';
+import type { Pace } from './pace.ts';
+import { FrameSender } from './sender.ts';
 import { type StreamCarrier, TunnelStream } from './stream.ts';
 import { GATEWAY_WINDOW_BYTES, WindowBudget } from './window-budget.ts';
 
@@ -37,17 +36,6 @@ const HEADER_BYTES = 12;
 const VISITED_BYTES_MAX = 4096;
 /** The most open streams of one tunnel. A further stream is reset. */
 const TUNNEL_STREAMS_MAX = 20_000;
-/**
- * A write of up to `SMALL_BYTES` is sent ahead of waiting transfers, as long as the limit of bytes
- * in flight is exceeded by less than `OVERDRAFT_BYTES`.
- */
-const SMALL_BYTES = 8 * 1024;
-const OVERDRAFT_BYTES = 256 * 1024;
-/**
- * The tunnel is closed if this much waits to be sent. It is twice the most data that may be in
- * flight, so only a peer that sends pings and never reads the answers gets there.
- */
-const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 const ID_MAX = 0xffff_fff0;
 
 /** `resumable`: the stream carries a connection of `resumable.ts`. Its first frame has the flag ACK. */
@@ -97,9 +85,9 @@ export class TunnelSession implements StreamCarrier {
   readonly remote: Endpoint;
   readonly #options: TunnelOptions;
   readonly #parser: FrameParser;
-  readonly #pace = new Pace();
+  readonly #sender: FrameSender;
+  readonly #pace: Pace;
   readonly #streams = new Map<number, TunnelStream>();
-  readonly #waiting = new Set<TunnelStream>();
   #target: Target;
   #nextId: number;
   readonly #windows: WindowBudget;
@@ -115,7 +103,6 @@ export class TunnelSession implements StreamCarrier {
   #wokeAtMs = 0;
   #timer: TimerId;
   #isSilent = false;
-  #isFlushDue = false;
   #isOver = false;
 
   constructor(options: TunnelOptions) {
@@ -131,13 +118,20 @@ export class TunnelSession implements StreamCarrier {
       payload: (part, last) => this.#payload(part, last),
     });
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
-    connection.copyWrites?.();
+    this.#sender = new FrameSender(connection, clock, {
+      sending: () => {
+        this.#hasWorked = true;
+        this.#wake();
+      },
+      stalled: () => this.close(new Error('the other side of the tunnel does not read')),
+    });
+    this.#pace = this.#sender.pace;
     connection.listen({
       data: (chunk) => this.#read(chunk),
       end: () => this.close(new Error('the other side has closed the tunnel')),
       closed: (error) => this.close(error ?? new Error('the tunnel was closed')),
     });
-    this.#ping();
+    this.#sender.ping();
   }
 
   /**
@@ -171,7 +165,7 @@ export class TunnelSession implements StreamCarrier {
   probe(): void {
     if (!this.#isResting || this.#isOver) return;
     this.#wake();
-    this.#ping();
+    this.#sender.ping();
   }
 
   /** `undefined` before the first ping is answered. */
@@ -200,12 +194,12 @@ export class TunnelSession implements StreamCarrier {
     const stream = this.#addStream(this.#nextId, use);
     this.#nextId += 2;
     const flags = use === 'resumable' ? FLAG.syn | FLAG.ack : FLAG.syn;
-    this.#send(FRAME.data, flags, stream.id, Buffer.from(visited.join(' '), 'latin1'));
+    this.#sender.send(FRAME.data, flags, stream.id, Buffer.from(visited.join(' '), 'latin1'));
     return stream;
   }
 
   send(message: TunnelMessage): void {
-    this.#send(FRAME.data, FLAG.none, 0, Buffer.from(JSON.stringify(message)));
+    this.#sender.send(FRAME.data, FLAG.none, 0, Buffer.from(JSON.stringify(message)));
   }
 
   close(error: Error): void {
@@ -215,8 +209,8 @@ export class TunnelSession implements StreamCarrier {
     this.#isOver = true;
     this.#parser.stop();
     clock.clearTimeout(this.#timer);
+    this.#sender.stop();
     for (const stream of [...this.#streams.values()]) stream.close(error);
-    flushOutput();
     connection.destroy();
     listener.closed(error);
   }
@@ -224,29 +218,20 @@ export class TunnelSession implements StreamCarrier {
   // The methods below are called by the streams of this session.
 
   offer(stream: TunnelStream, bytes: Uint8Array): number {
-    const { room } = this.#pace;
-    const isSmall = bytes.length <= SMALL_BYTES && room > -OVERDRAFT_BYTES;
-    const size = isSmall ? bytes.length : this.#waiting.size > 0 ? 0 : Math.min(bytes.length, room);
-    for (let at = 0; at < size; ) {
-      const end = Math.min(at + this.#pace.slice, size);
-      this.#sendData(stream, bytes.subarray(at, end));
-      at = end;
-    }
-    return Math.max(size, 0);
+    return this.#sender.offer(stream, bytes);
   }
 
   wait(stream: TunnelStream): void {
-    this.#waiting.add(stream);
-    this.#flushSoon();
+    this.#sender.wait(stream);
   }
 
   signal({ id }: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void {
-    this.#send(FRAME.windowUpdate, FLAG[what], id, granted);
+    this.#sender.send(FRAME.windowUpdate, FLAG[what], id, granted);
   }
 
   finished(stream: TunnelStream): void {
     this.#streams.delete(stream.id);
-    this.#waiting.delete(stream);
+    this.#sender.forget(stream);
   }
 
   // The methods below read the frames that arrive.
@@ -270,8 +255,9 @@ export class TunnelSession implements StreamCarrier {
     if (type !== FRAME.ping) this.#hasWorked = true;
     if (version !== 0 || type > FRAME.ping)
       this.#fail(`a frame of version ${version}, type ${type}`);
-    else if (type === FRAME.ping) this.#pinged(flags);
-    else if (type === FRAME.windowUpdate) this.#signalled(this.#streams.get(id), flags, length);
+    else if (type === FRAME.ping) {
+      if (!this.#sender.pinged(flags)) this.#fail('a stray answer');
+    } else if (type === FRAME.windowUpdate) this.#signalled(this.#streams.get(id), flags, length);
     else if (id === 0 || flags & FLAG.syn) this.#expectText(id, flags, length);
     else {
       // Data may still arrive for a stream that this side has reset. It is discarded.
@@ -280,12 +266,6 @@ export class TunnelSession implements StreamCarrier {
       this.#target = stream;
     }
     return !this.#isOver;
-  }
-
-  #pinged(flags: number): void {
-    if (flags & FLAG.syn) this.#send(FRAME.ping, FLAG.ack, 0, 0);
-    else if (!this.#pace.answered(this.#options.clock.monotonic())) this.#fail('a stray answer');
-    else if (this.#waiting.size > 0) this.#flushSoon();
   }
 
   #signalled(stream: TunnelStream | undefined, flags: number, granted: number): void {
@@ -328,7 +308,7 @@ export class TunnelSession implements StreamCarrier {
     const visited = this.#decoded(decodeVisited, text);
     if (visited === undefined) return;
     if (this.#streams.size >= TUNNEL_STREAMS_MAX) {
-      this.#send(FRAME.windowUpdate, FLAG.rst, id, 0);
+      this.#sender.send(FRAME.windowUpdate, FLAG.rst, id, 0);
       return;
     }
     this.#options.listener.opened(this.#addStream(id, use), visited, use);
@@ -354,56 +334,6 @@ export class TunnelSession implements StreamCarrier {
     this.close(new Error(`the other side of the tunnel has sent ${what}`));
   }
 
-  // The methods below send frames.
-
-  #send(type: number, flags: number, id: number, content: Uint8Array | number): void {
-    if (this.#isOver) return;
-    if (type !== FRAME.ping) {
-      this.#hasWorked = true;
-      this.#wake();
-    }
-    const { connection } = this.#options;
-    const length = typeof content === 'number' ? content : content.length;
-    append(connection, encodeHeader(type, flags, id, length));
-    if (typeof content !== 'number') append(connection, content);
-    this.#flushSoon();
-  }
-
-  #sendData({ id }: TunnelStream, part: Uint8Array): void {
-    this.#send(FRAME.data, FLAG.none, id, part);
-    this.#pace.sent(part.length);
-    if (this.#pace.isMarkDue) this.#ping();
-  }
-
-  #ping(): void {
-    this.#pace.marked(this.#options.clock.monotonic());
-    this.#send(FRAME.ping, FLAG.syn, 0, 0);
-  }
-
-  #flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    (this.#options.clock.afterMicrotasks ?? soon)(() => this.#flush());
-  }
-
-  /**
-   * Lets the waiting streams send in rotation. A stream that still has data afterwards goes to the
-   * end of the queue.
-   */
-  #flush(): void {
-    for (const stream of this.#waiting) {
-      const size = Math.min(this.#pace.room, this.#pace.slice);
-      if (size <= 0) break;
-      this.#waiting.delete(stream);
-      stream.takeTurn(size, (part) => this.#sendData(stream, part));
-    }
-    this.#isFlushDue = false;
-    flushOutput();
-    if (this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) {
-      this.close(new Error('the other side of the tunnel does not read'));
-    }
-  }
-
   // The methods below notice when the other end has stopped sending.
 
   #tick(): void {
@@ -417,7 +347,7 @@ export class TunnelSession implements StreamCarrier {
     }
     this.#quietTicks += 1;
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
-    if (this.#pace.ticked() && this.#pace.isMarkDue) this.#ping();
+    this.#sender.tick();
     const slowTicks = Math.floor((SILENT_ROUND_TRIPS * (this.#pace.roundTripMs ?? 0)) / TICK_MS);
     if (this.#quietTicks >= CLOSE_TICKS) {
       this.close(new Error(`no answer for ${(CLOSE_TICKS * TICK_MS) / 1000} s`));
@@ -425,7 +355,7 @@ export class TunnelSession implements StreamCarrier {
       if (!this.#isSilent) this.#setSilent(true);
     } else if (this.#quietTicks >= PING_TICKS[side] && !this.#pace.isWaiting) {
       this.#hasWorked = false;
-      this.#ping();
+      this.#sender.ping();
     }
   }
 

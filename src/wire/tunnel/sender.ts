@@ -1,0 +1,131 @@
+/**
+ * Sends the frames of one connection that carries many streams. It decides whose bytes leave when:
+ * small writes go at once, and transfers take turns within what `pace.ts` allows in flight.
+ */
+
+import { soon } from '../../world/microtask.ts';
+import type { ByteStream, Clock } from '../../world/world.ts';
+import { encodeHeader, FLAG, FRAME } from '../yamux/frames.ts';
+import { append, flushOutput } from './output.ts';
+import { Pace } from './pace.ts';
+import type { TunnelStream } from './stream.ts';
+
+/**
+ * A write of up to `SMALL_BYTES` is sent ahead of waiting transfers, as long as the limit of bytes
+ * in flight is exceeded by less than `OVERDRAFT_BYTES`.
+ */
+const SMALL_BYTES = 8 * 1024;
+const OVERDRAFT_BYTES = 256 * 1024;
+/**
+ * The connection must be closed if this much waits to be sent. It is twice the most data that may be
+ * in flight, so only a peer that sends pings and never reads the answers gets there.
+ */
+const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+
+export interface SenderListener {
+  /** Called before each frame that is no ping, with the ID of its stream. */
+  sending(id: number): void;
+  /** The other end does not read. */
+  stalled(): void;
+}
+
+export class FrameSender {
+  readonly pace = new Pace();
+  readonly #connection: ByteStream;
+  readonly #clock: Clock;
+  readonly #listener: SenderListener;
+  readonly #waiting = new Set<TunnelStream>();
+  #isFlushDue = false;
+  #isStopped = false;
+
+  constructor(connection: ByteStream, clock: Clock, listener: SenderListener) {
+    this.#connection = connection;
+    this.#clock = clock;
+    this.#listener = listener;
+    connection.copyWrites?.();
+  }
+
+  /** `content` is the payload of a data frame, or the number in the header of any other. */
+  send(type: number, flags: number, id: number, content: Uint8Array | number): void {
+    if (this.#isStopped) return;
+    if (type !== FRAME.ping) this.#listener.sending(id);
+    const length = typeof content === 'number' ? content : content.length;
+    append(this.#connection, encodeHeader(type, flags, id, length));
+    if (typeof content !== 'number') append(this.#connection, content);
+    this.#flushSoon();
+  }
+
+  ping(): void {
+    this.pace.marked(this.#clock.monotonic());
+    this.send(FRAME.ping, FLAG.syn, 0, 0);
+  }
+
+  /** Takes a ping of the other end, or its answer to one. Returns false if no ping was open. */
+  pinged(flags: number): boolean {
+    if (flags & FLAG.syn) this.send(FRAME.ping, FLAG.ack, 0, 0);
+    else if (!this.pace.answered(this.#clock.monotonic())) return false;
+    else if (this.#waiting.size > 0) this.#flushSoon();
+    return true;
+  }
+
+  /** Must be called twice a second, unless the pace is settled. */
+  tick(): void {
+    if (this.pace.ticked() && this.pace.isMarkDue) this.ping();
+  }
+
+  /** As `StreamCarrier.offer`. */
+  offer(stream: TunnelStream, bytes: Uint8Array): number {
+    const { room } = this.pace;
+    const isSmall = bytes.length <= SMALL_BYTES && room > -OVERDRAFT_BYTES;
+    const size = isSmall ? bytes.length : this.#waiting.size > 0 ? 0 : Math.min(bytes.length, room);
+    for (let at = 0; at < size; ) {
+      const end = Math.min(at + this.pace.slice, size);
+      this.#sendData(stream, bytes.subarray(at, end));
+      at = end;
+    }
+    return Math.max(size, 0);
+  }
+
+  wait(stream: TunnelStream): void {
+    this.#waiting.add(stream);
+    this.#flushSoon();
+  }
+
+  forget(stream: TunnelStream): void {
+    this.#waiting.delete(stream);
+  }
+
+  /** Writes the frames that were sent so far, and drops all later ones. */
+  stop(): void {
+    this.#isStopped = true;
+    flushOutput();
+  }
+
+  #sendData({ id }: TunnelStream, part: Uint8Array): void {
+    this.send(FRAME.data, FLAG.none, id, part);
+    this.pace.sent(part.length);
+    if (this.pace.isMarkDue) this.ping();
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    (this.#clock.afterMicrotasks ?? soon)(() => this.#flush());
+  }
+
+  /**
+   * Lets the waiting streams send in rotation. A stream that still has data afterwards goes to the
+   * end of the queue.
+   */
+  #flush(): void {
+    for (const stream of this.#waiting) {
+      const size = Math.min(this.pace.room, this.pace.slice);
+      if (size <= 0) break;
+      this.#waiting.delete(stream);
+      stream.takeTurn(size, (part) => this.#sendData(stream, part));
+    }
+    this.#isFlushDue = false;
+    flushOutput();
+    if (this.#connection.bufferedBytes > UNSENT_BYTES_MAX) this.#listener.stalled();
+  }
+}
