@@ -262,7 +262,7 @@ const TABLE = {
     paths: `
       .ci/ .github .gitignore CONTRIBUTING.md LICENSE biome.json tsconfig.json vitest.config.ts
       docs/internals/ docs/reference/ docs/concepts/ bench/ house/ mutation/ runs/ support/
-      long-files. places. subjects. on-shipped-node. simulation/mutants interop/peers/`,
+      long-files. places. subjects. simulation/mutants interop/peers/`,
   },
 } satisfies Readonly<Record<string, Subject>>;
 

@@ -1,5 +1,6 @@
 /** What `.ci/run`, `.ci/before-release`, `test:changed`, `test:subject` and `test:fresh` run. */
 
+import { NODE_LTS } from '../interop/peers/find.ts';
 import { plantedBugs } from '../simulation/mutants/bugs.ts';
 import type { Choice } from './choice.ts';
 import { isBeforeRelease } from './files.ts';
@@ -11,6 +12,7 @@ import {
   longStep,
   npmRun,
   ofKind,
+  onNode,
   processQueues,
   RAFT_SEEDS,
   raftStep,
@@ -43,6 +45,19 @@ const NO_OTHER_SKIPS = { MOBIUS_SKIPS: 'listed' };
 
 const allShort = (tests: readonly string[]): Step => ({ ...shortStep(tests), isWhole: true });
 
+/** The oldest line of Node that `engines` allows. */
+const NODE_OLDEST = 20;
+
+/** The same queues on the Node that the packages contain. */
+const shipped = (stage: Stage): Stage =>
+  stage.map((queue) => queue.map((step) => onNode(NODE_LTS, step)));
+
+/** The short tests on the present Node, as the README has them, and on the oldest if that is another. */
+function shortSteps(tests: readonly string[]): readonly Step[] {
+  const oldest = onNode(NODE_OLDEST, { ...allShort(tests), name: `Node ${NODE_OLDEST}` });
+  return [allShort(tests), ...(process.version.startsWith(`v${NODE_OLDEST}.`) ? [] : [oldest])];
+}
+
 export const CI_PARTS = ['check', 'short', 'long', 'simulations', 'processes'] as const;
 
 export function ciStages(parts: readonly string[], tests: readonly string[]): readonly Stage[] {
@@ -53,45 +68,50 @@ export function ciStages(parts: readonly string[], tests: readonly string[]): re
     // The types are checked on one core, so the peers are installed meanwhile.
     [[...inPart('check', CHECK), BUILD], inPart('processes', PEERS)],
     // Some short and long tests use real sockets and timers, so nothing runs beside them.
-    [[...inPart('short', allShort(tests)), ...inPart('long', longStep(usual))]],
-    [
+    [[...inPart('short', ...shortSteps(tests)), ...inPart('long', longStep(usual))]],
+    shipped([
       inPart('simulations', simulationStep(usual, 'first'), raftStep(RAFT_SEEDS)),
       ...inPart('processes', ...processQueues(usual, NO_OTHER_SKIPS)),
-    ],
+    ]),
   ];
 }
 
 export function releaseParts(tests: readonly string[], times: Times): Parts {
   const rest = tests.filter(isBeforeRelease);
   const prepared: Stage = [[BUILD], [PEERS]];
+  const packages = alone(DRILL_PACKAGES);
   const divided = (
     name: string,
     count: number,
     items: readonly string[],
     script: string,
-    before: readonly Stage[],
+    stagesOf: (step: Step) => readonly Stage[],
   ): Parts => {
     const parts = divide(items, count, times).map((share, at) => {
       const step = { name: `${name}-${at + 1}`, command: npmRun(script), items: share };
-      return [step.name, [...before, alone(step)]];
+      return [step.name, stagesOf(step)];
     });
     return Object.fromEntries(parts);
   };
   const bugs = plantedBugs().map(({ name }) => name);
-  const onNode26 = { ...allShort(tests), name: 'Node 26', command: npmRun('test:node26') };
+  const short = { ...allShort(tests), name: `Node ${NODE_LTS}` };
   const grown = { name: 'grown raft', command: npmRun('sim', '--grown') };
   return {
-    node26: [prepared, alone(onNode26)],
-    processes: [prepared, processQueues(rest, NO_OTHER_SKIPS)],
-    faults: [prepared, alone(faultStep(rest, NO_OTHER_SKIPS))],
-    simulations: [alone(simulationStep(tests, 'all'))],
-    raft: [[[raftStep(RAFT_SEEDS_BEFORE_RELEASE), grown]]],
-    sweep: [[[BUILD, { name: 'sweep', command: npmRun('sim:sweep') }]]],
+    node26: [prepared, shipped(alone(short))],
+    processes: [prepared, shipped(processQueues(rest, NO_OTHER_SKIPS))],
+    faults: [prepared, shipped(alone(faultStep(rest, NO_OTHER_SKIPS)))],
+    simulations: [shipped(alone(simulationStep(tests, 'all')))],
+    raft: [shipped([[raftStep(RAFT_SEEDS_BEFORE_RELEASE), grown]])],
+    sweep: [[[BUILD, onNode(NODE_LTS, { name: 'sweep', command: npmRun('sim:sweep') })]]],
     fuzz: [alone({ name: 'fuzz', command: npmRun('fuzz', '--seconds', '600') })],
-    ...divided('planted-bugs', PLANTED_BUG_PARTS, bugs, 'sim:mutants', []),
-    ...divided('drills', DRILL_PARTS, ofKind('drill', rest), 'test:drills', [
+    // The seeds that find the planted bugs are those of one line of Node.
+    ...divided('planted-bugs', PLANTED_BUG_PARTS, bugs, 'sim:mutants', (step) => [
+      alone(onNode(NODE_OLDEST, step)),
+    ]),
+    ...divided('drills', DRILL_PARTS, ofKind('drill', rest), 'test:drills', (step) => [
       prepared,
-      alone(DRILL_PACKAGES),
+      packages,
+      shipped(alone(step)),
     ]),
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Installs the peers that two runs of the suite side by side would install at the same time, or with
- * the same apt, and the Node of `npm run test:node26`.
+ * the same apt, and the Node that the packages contain.
  */
 
 import {
