@@ -9,12 +9,16 @@ import { createNodeRandom } from './random.ts';
 
 /** `workers`: how the processes are started that let joined streams use more cores. */
 export function createNodeWorld(workers?: WorkerSettings): World {
+  let disk: Promise<Disk> | undefined;
   let raftDisk: Promise<Disk> | undefined;
   return {
     clock: nodeClock,
     random: createNodeRandom(),
     network: loadedNetwork(workers),
-    disk: loadedDisk(async () => (await import('./disk.ts')).nodeDisk),
+    disk: loadedDisk(() => {
+      disk ??= loadDisk();
+      return disk;
+    }),
     raftDisk: () => {
       raftDisk ??= import('./disk-threads.ts').then(({ startThreadDisk }) => startThreadDisk());
       const started = raftDisk;
@@ -43,6 +47,13 @@ export function createNodeWorld(workers?: WorkerSettings): World {
     homeDirectory: process.env['HOME'] ?? '',
     isSupervised: process.env['MOBIUS_SUPERVISED'] === 'true',
   };
+}
+
+async function loadDisk(): Promise<Disk> {
+  const { nodeDisk } = await import('./disk.ts');
+  if (process.platform !== 'win32') return nodeDisk;
+  const { withSecretWarnings } = await import('./windows-secrets.ts');
+  return withSecretWarnings(nodeDisk, (text) => void process.stderr.write(text));
 }
 
 function variablesWith(prefix: string): Readonly<Record<string, string | undefined>> {

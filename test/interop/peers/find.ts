@@ -188,12 +188,18 @@ export function nodePeer(major: number): Peer {
   return fromConda(`nodejs=${major}`, join(INSTALLED, `nodejs-${major}`), 'node');
 }
 
-function fromConda(requirement: string, folder: string, program: string): Peer {
-  const path = join(folder, 'bin', program);
+/** A Node for Windows, from conda-forge. */
+export function windowsNodePeer(): Peer {
+  const folder = join(INSTALLED, 'nodejs-windows');
+  return fromConda('nodejs=22', folder, 'node.exe', '--platform=win-64');
+}
+
+function fromConda(requirement: string, folder: string, program: string, ...flags: string[]): Peer {
+  const path = join(folder, program.endsWith('.exe') ? '' : 'bin', program);
   if (existsSync(path)) return { path };
   if (onPath('micromamba') === null)
     return { missing: `${program} is not here, nor is micromamba` };
-  const from = ['--override-channels', '--channel=conda-forge'];
+  const from = ['--override-channels', '--channel=conda-forge', ...flags];
   return attempt(path, () =>
     run('micromamba', ['create', '--yes', `--prefix=${folder}`, ...from, requirement], tmpdir()),
   );

@@ -1,4 +1,4 @@
-// The bundle on Node's newest release with long-term support; all other tests run on the oldest.
+// The bundle on Node's newest release with long-term support, whichever Node runs the tests.
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
