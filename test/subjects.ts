@@ -233,7 +233,7 @@ const TABLE = {
     sample: 'simulation/backups/backup-stores',
   },
   sites: {
-    paths: `sites/ federation/sites/ server/sites/ simulation/sites/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
+    paths: `sites/ federation/sites/ server/sites/ simulation/sites/ simulation/idle/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
     names: `site federation-sites untrusted-sites lying-site fleet`,
     sample: 'simulation/sites/sites.',
     also: 'simulation/everything/pairs.test.ts',

@@ -62,7 +62,7 @@ import type { TunnelSettings } from './paths.ts';
 import { TunnelTable } from './tunnel.ts';
 
 /** Short enough for a NAT that forgets a flow after a minute, even if one ping is delayed. */
-const HEARTBEAT_MS = 25 * SECOND_MS;
+const HEARTBEAT_MS = 40 * SECOND_MS;
 /**
  * How long a call waits for a tunnel while the link already works. A sidecar gives a lone gateway five
  * seconds, and divides them among several.

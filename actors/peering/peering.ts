@@ -87,6 +87,7 @@ function sessionActor(deps: PeeringDeps) {
       { id: row.id, name: row.name, link: objectOf(stream.link), isFirst },
       {
         heard: () => tell({ type: 'peer.heard' }),
+        rested: () => tell({ type: 'peer.rested' }),
         progressed: (facts) => tell({ type: 'stream.progressed', facts }),
         terminated: () => tell({ type: 'peer.terminated' }),
         ended: (error) =>

@@ -4,6 +4,7 @@ import { fromCallback, fromPromise } from 'xstate';
 import {
   type DialOutcome,
   type LinkRow,
+  type SessionRequest,
   type SiteLinkContext,
   type SiteLinkEvent,
   siteLinkMachine,
@@ -17,7 +18,7 @@ import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.
 import { SiteReport } from '../../src/model/federation/site.ts';
 import { dialRound, type HubDialDeps } from '../../src/server/sites/dial.ts';
 import type { EndDeps } from '../../src/server/sites/end.ts';
-import { HubEnd } from '../../src/server/sites/hub-end.ts';
+import { askForReport, HubEnd } from '../../src/server/sites/hub-end.ts';
 import { SiteEnd } from '../../src/server/sites/site-end.ts';
 import type { ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
 import { soon } from '../../src/world/microtask.ts';
@@ -61,7 +62,7 @@ export function createSiteLinkActor(deps: SessionDeps) {
 }
 
 function sessionActor(deps: SessionDeps) {
-  return fromCallback<{ readonly type: string }, SiteLinkContext>(({ input, self, sendBack }) => {
+  return fromCallback<SessionRequest, SiteLinkContext>(({ input, self, sendBack, receive }) => {
     const { row, current } = input;
     if (current === null) throw new Error(`the link with ${row.name} has no connection`);
     const stopped = new AbortController();
@@ -72,13 +73,14 @@ function sessionActor(deps: SessionDeps) {
     const reported = (report: SiteReport): void => {
       if (!sameValue(report, told)) tell({ type: 'site.reported', told: report });
       told = report;
+      if (report.IsQuiet) link.allowRest();
     };
     const end = row.dials
       ? new SiteEnd(deps, row.name, current.address, (Details) =>
           reported(SiteReport.of({ Details })),
         )
       : new HubEnd(deps, row, current.address, reported);
-    const link = new SiteLink({
+    const link: SiteLink = new SiteLink({
       connection: objectOf(current.offer).take(),
       side: row.dials ? 'dialer' : 'acceptor',
       clock: deps.clock,
@@ -92,6 +94,10 @@ function sessionActor(deps: SessionDeps) {
         },
       },
     });
+    receive(({ type }) => {
+      if (type === 'probe') link.probe();
+      else if (end instanceof HubEnd && hasNews(deps, end)) askForReport({ link });
+    });
     setLink(deps, row.name, link);
     if (end instanceof SiteEnd)
       startSiteReports(deps, { end, link, parent: self._parent }, stopped.signal);
@@ -101,6 +107,16 @@ function sessionActor(deps: SessionDeps) {
       if (deps.links().get(row.name)?.link === link) setLink(deps, row.name, undefined);
     };
   });
+}
+
+/** If a record is damaged, the site's report gets that error, and is repeated until it is mended. */
+function hasNews({ log }: SiteLinkDeps, end: HubEnd): boolean {
+  try {
+    return end.hasNews();
+  } catch (error) {
+    log.debug('cannot read the news for a site', { error });
+    return true;
+  }
 }
 
 const NO_REPORT: LinkReport = { isOnline: false, address: '', fault: null, told: null };

@@ -5,7 +5,7 @@
  */
 
 import { fromCallback, fromPromise, setup } from 'xstate';
-import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
+import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { Hold, ShareOffer } from '../../src/model/kv/key-share.ts';
 import type {
   Fetched,
@@ -18,7 +18,7 @@ import { consentText } from '../../src/server/shares/view.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** How long a call waits for news. What holds a prefix up may end without any news of the source. */
-const WAIT_MS = { following: 60 * SECOND_MS, held: 5 * SECOND_MS };
+const WAIT_MS = { following: 30 * MINUTE_MS, held: 5 * SECOND_MS };
 /** A prefix that changes all the time is replicated at most twenty times a second. */
 const PACE_MS = 50;
 /** Short, because a call fails at no cost while the link to the source is down. */
@@ -39,6 +39,8 @@ export interface KeyReplicatorContext extends KeyReplicatorInput {
   readonly outcomes: readonly Outcome[];
   /** Whether a claim may be left that is tentative, or no longer offered. */
   readonly hasStaleClaims: boolean;
+  /** Whether the round has begun with a claim that is no longer offered. A gap may keep it from ending. */
+  readonly hasFormerClaims: boolean;
   readonly failures: number;
   readonly error: string;
 }
@@ -104,7 +106,9 @@ const beginRound = s.assign(({ event }) => {
   const offered = standings.map(({ offer }) => offer.Prefix);
   const hasStaleClaims =
     offered.length === 0 || claims.some((one) => !one.isSettled || !offered.includes(one.prefix));
-  return { seen: version, offered, queue: standings, outcomes: [], hasStaleClaims, error: '' };
+  const hasFormerClaims = claims.some(({ prefix }) => !offered.includes(prefix));
+  const round = { seen: version, offered, queue: standings, outcomes: [], error: '' };
+  return { hasStaleClaims, hasFormerClaims, ...round };
 });
 
 const lookAgain = s.assign(({ context, event }) => ({
@@ -153,6 +157,7 @@ export const keyReplicatorMachine = s.createMachine({
     queue: [],
     outcomes: [],
     hasStaleClaims: false,
+    hasFormerClaims: false,
     failures: 0,
     error: '',
   }),
@@ -164,9 +169,12 @@ export const keyReplicatorMachine = s.createMachine({
       tags: 'routine',
       invoke: {
         src: 'watch',
-        input: ({ context: { source, replica, seen, outcomes } }) => ({
+        input: ({ context: { source, replica, seen, outcomes, hasFormerClaims } }) => ({
           ...{ source, replica, seen, outcomes },
-          waitMs: WAIT_MS[outcomes.some(({ hold }) => hold !== '') ? 'held' : 'following'],
+          waitMs:
+            WAIT_MS[
+              hasFormerClaims || outcomes.some(({ hold }) => hold !== '') ? 'held' : 'following'
+            ],
         }),
         onDone: { target: 'choosing', actions: beginRound },
         onError: { target: 'backingOff', actions: [noteFailure, 'reportFailure'] },

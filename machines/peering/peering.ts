@@ -1,7 +1,8 @@
 /**
  * The life of one cluster peering, on the leader. The cluster that has redeemed the peering token
  * dials, and the other waits for it. The stream counts as open only while bytes of the peer arrive,
- * at least heartbeats. When either side deletes the peering, its imported services are removed.
+ * at least heartbeats, unless the link of a site carries and watches it. When either side deletes the
+ * peering, its imported services are removed.
  */
 
 import { fromCallback, fromPromise, setup } from 'xstate';
@@ -78,7 +79,7 @@ export type PeeringEvent =
   | { readonly type: 'stream.accepted'; readonly stream: OpenStream }
   | { readonly type: 'stream.progressed'; readonly facts: StreamActivity }
   | { readonly type: 'stream.ended'; readonly fault: PeerFault }
-  | { readonly type: 'peer.heard' }
+  | { readonly type: 'peer.heard' | 'peer.rested' }
   | { readonly type: 'peer.terminated' };
 
 /** The input of one dial. `worked` is the address of the last stream, which is tried first. */
@@ -276,7 +277,7 @@ export const peeringMachine = s.createMachine({
           initial: 'resting',
           states: {
             resting: {
-              description: 'Sends a heartbeat every 15 seconds.',
+              description: 'Sends a heartbeat every 15 seconds, if the peer needs one.',
               tags: 'routine',
               after: {
                 beat: {
@@ -295,8 +296,12 @@ export const peeringMachine = s.createMachine({
             heard: {
               description: 'Bytes of the peer have arrived within the last minute.',
               tags: 'routine',
-              on: { 'peer.heard': { target: 'heard', reenter: true } },
+              on: { 'peer.heard': { target: 'heard', reenter: true }, 'peer.rested': 'relying' },
               after: { silence: { target: '#peering.broken', actions: noteSilence } },
+            },
+            relying: {
+              description:
+                'The link of a site carries the stream, and ends it if the peer is lost.',
             },
           },
         },

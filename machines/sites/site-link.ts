@@ -23,6 +23,10 @@ const PAUSE = { firstMs: 250, mostMs: 4 * SECOND_MS };
 const REFUSED_MS = MINUTE_MS;
 /** How long a hub reports no fault for a site without a link, which may be dialing a new leader. */
 const GRACE_MS = 30 * SECOND_MS;
+/** The same after a link that has ended in silence, which has taken up to 45 s by itself. */
+const GRACE_AFTER_SILENCE_MS = 10 * SECOND_MS;
+/** How often a hub looks whether it has news for a site that reports only when it has some itself. */
+const REVIEW_MS = 30 * SECOND_MS;
 /** The least time between two links of one site, so that it cannot keep the hub busy with new ones. */
 const REST_MS = 200;
 /** A site dials again after this much silence. Its connections last if the old link returns first. */
@@ -55,12 +59,17 @@ export interface SiteLinkContext {
   /** How often a second link was refused while this one answered. */
   readonly rivals: number;
   readonly told: SiteReport | null;
+  /** Whether the last link was silent when it ended. */
+  readonly hasTimedOut: boolean;
 }
 
 export type SiteLinkEvent =
   | ({ readonly type: 'link.offered' } & Offer)
   | { readonly type: 'link.silent' | 'link.heard' | 'link.ended' }
   | { readonly type: 'site.reported'; readonly told: SiteReport };
+
+/** `probe`: find out whether the other end is still there. `review`: ask for a report if there is news. */
+export type SessionRequest = { readonly type: 'probe' | 'review' };
 
 export type DialOutcome = Offer | LinkFault;
 
@@ -79,7 +88,7 @@ const s = setup({
     /** Tries each gateway of the hub once. Its input is the number of failed rounds. */
     dial: fromPromise<DialOutcome, number>(() => new Promise(() => {})),
     /** Admits the current connection, and serves its streams. Stopping this actor closes the link. */
-    session: fromCallback<{ readonly type: string }, SiteLinkContext>(() => {}),
+    session: fromCallback<SessionRequest, SiteLinkContext>(() => {}),
   },
   actions: {
     publish: (_, _params: { readonly report: LinkReport }) => {},
@@ -87,6 +96,7 @@ const s = setup({
   },
   guards: {
     dials: ({ context }) => context.row.dials,
+    isHub: ({ context }) => !context.row.dials,
     isOpen: ({ event }) => 'offer' in outputOf<DialOutcome>(event),
   },
   delays: {
@@ -94,7 +104,8 @@ const s = setup({
       fault !== null && isLasting(fault)
         ? REFUSED_MS
         : doubledPauseMs(failures, PAUSE.firstMs, PAUSE.mostMs),
-    grace: GRACE_MS,
+    grace: ({ context }) => (context.hasTimedOut ? GRACE_AFTER_SILENCE_MS : GRACE_MS),
+    review: REVIEW_MS,
     rest: REST_MS,
     redial: REDIAL_MS,
     rivalGone: 2 * REFUSED_MS,
@@ -124,6 +135,8 @@ const noteDial = s.assign(({ context, event }) => {
     : { fault: outcome, failures: context.failures + 1 };
 });
 const countRival = s.assign(({ context }) => ({ rivals: context.rivals + 1 }));
+const probe = s.sendTo('session', { type: 'probe' });
+const review = s.sendTo('session', { type: 'review' });
 const failuresOf = ({ context }: With): number => context.failures;
 
 export const siteLinkMachine = s.createMachine({
@@ -137,6 +150,7 @@ export const siteLinkMachine = s.createMachine({
     failures: 0,
     rivals: 0,
     told: null,
+    hasTimedOut: false,
   }),
   on: { 'link.offered': { actions: refuse('later') } },
   initial: 'resting',
@@ -181,7 +195,7 @@ export const siteLinkMachine = s.createMachine({
     linked: {
       description:
         'The link is open, and carries calls, the peering and the connections of sidecars.',
-      entry: s.assign({ fault: null, failures: 0, rivals: 0, told: null }),
+      entry: s.assign({ fault: null, failures: 0, rivals: 0, told: null, hasTimedOut: false }),
       invoke: { id: 'session', src: 'session', input: ({ context }) => context },
       on: { 'link.ended': 'resting' },
       initial: 'heard',
@@ -192,21 +206,43 @@ export const siteLinkMachine = s.createMachine({
           on: {
             'link.silent': 'silent',
             'site.reported': { actions: [note, publish('online')] },
-            'link.offered': {
-              target: '.contested',
-              actions: [refuse('busy'), countRival, publish('online')],
-            },
           },
-          initial: 'alone',
+          type: 'parallel',
           states: {
-            alone: { description: 'No other host has dialed with the key of the site lately.' },
-            contested: {
-              description: 'Another host has dialed with the key of the site, and was refused.',
-              tags: 'trouble',
-              after: {
-                rivalGone: {
-                  target: 'alone',
-                  actions: [s.assign({ rivals: 0 }), publish('online')],
+            rivalry: {
+              description: 'Remembers whether another host has the key of the site.',
+              on: {
+                'link.offered': {
+                  target: '.contested',
+                  // The site itself may be dialing from a new address, while its old link still rests.
+                  actions: [refuse('busy'), probe, countRival, publish('online')],
+                },
+              },
+              initial: 'alone',
+              states: {
+                alone: { description: 'No other host has dialed with the key of the site lately.' },
+                contested: {
+                  description: 'Another host has dialed with the key of the site, and was refused.',
+                  tags: 'trouble',
+                  after: {
+                    rivalGone: {
+                      target: 'alone',
+                      actions: [s.assign({ rivals: 0 }), publish('online')],
+                    },
+                  },
+                },
+              },
+            },
+            news: {
+              description: 'A hub looks for what a quiet site does not know yet.',
+              initial: 'current',
+              states: {
+                current: {
+                  description: 'The site was asked to fetch all news up to the last look.',
+                  tags: 'routine',
+                  after: {
+                    review: { guard: 'isHub', target: 'current', reenter: true, actions: review },
+                  },
                 },
               },
             },
@@ -223,6 +259,10 @@ export const siteLinkMachine = s.createMachine({
               actions: s.assign({ fault: null, failures: 0, rivals: 0 }),
             },
             'link.offered': { target: '#site-link.linked', reenter: true, actions: note },
+            'link.ended': {
+              target: '#site-link.resting',
+              actions: s.assign({ hasTimedOut: true }),
+            },
           },
           initial: 'waiting',
           states: {

@@ -1,7 +1,8 @@
 /**
  * Decides when an untrusted site reports to its hub, for as long as one link is open: at once, after each
- * change that the hub must know, when the hub asks, and otherwise every 30 seconds. The answer brings the
- * hub's addresses, the site's partners, and the admission of its gateways.
+ * change that the hub must know, when the hub asks, and otherwise every 30 seconds. On a quiet link, a
+ * report that says nothing new is made but not sent. The answer brings the hub's addresses, the site's
+ * partners, and the admission of its gateways.
  */
 
 import { fromCallback, fromPromise, setup } from 'xstate';
@@ -45,7 +46,8 @@ const need = s.assign({ isNeeded: true });
 
 export const siteReportsMachine = s.createMachine({
   id: 'site-reports',
-  description: 'Reports to the hub of this site after each change, and every 30 seconds.',
+  description:
+    'Reports each change to the hub of this site, and looks for further ones every 30 seconds.',
   options: { maxIterations: 1000 },
   context: { isNeeded: false, isSilent: false, isFirst: true },
   invoke: { src: 'watch' },
@@ -58,7 +60,7 @@ export const siteReportsMachine = s.createMachine({
   initial: 'reporting',
   states: {
     reporting: {
-      description: 'Sends a report, and stores what the hub answers.',
+      description: 'Sends a report unless the hub knows it, and stores what the hub answers.',
       tags: 'routine',
       entry: s.assign({ isNeeded: false }),
       exit: s.assign({ isFirst: false }),

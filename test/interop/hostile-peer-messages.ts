@@ -100,7 +100,11 @@ export function hostileMessages(): readonly Case[] {
       ],
       [`${type} nested deeply`, /^(?!taken|ended)/, () => [resource(url, 'a', nested(1))]],
     ]),
-    ['100,000 heartbeats', /taken/, () => [repeated(frameOf({ heartbeat: {} }), 700_000)]],
+    [
+      '100,000 heartbeats',
+      /taken/,
+      () => [repeated(frameOf({ heartbeat: { IsWatched: false } }), 700_000)],
+    ],
     ['100,000 empty messages', /taken/, () => [repeated(framed(), 500_000)]],
     [
       '20,000 states of a service',

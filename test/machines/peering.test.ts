@@ -29,6 +29,7 @@ it('a peering that has ended has no stream, and only the side with the token dia
       { type: 'stream.progressed', facts: {} },
       { type: 'stream.ended', fault: FAULT },
       { type: 'peer.heard' },
+      { type: 'peer.rested' },
       { type: 'peer.terminated' },
       ...(OUTCOMES[String(value)] ?? []),
     ],

@@ -24,6 +24,8 @@ import type { Route } from './routes.ts';
 
 /** The pause between two looks for a tunnel. */
 const RETRY_MS = 200;
+/** If a tunnel has not answered this long after its rest, the link is tried beside it. */
+const DOUBT_MS = 1_000;
 
 export interface SiteHop {
   /** The ID of the gateway at the other end. */
@@ -69,18 +71,28 @@ export async function connectSiteCall(
 ): Promise<boolean> {
   const { sites, clock } = options;
   const { signal } = waiting;
-  if (await joinTunnel(options, call, waiting)) return true;
-  if (toServers === undefined || signal.aborted) return false;
-  const hops = hopsOf(options, toServers, waiting, 'carry');
-  if (typeof hops === 'string') return false;
-  const join: Waiting['join'] = (far, _, sentBytes) => waiting.join(far, sentBytes);
-  const viaServers: Waiting = { ...waiting, hops, use: 'resumable', join };
+  if (toServers === undefined) return joinTunnel(options, call, waiting);
+  // The link rests too, and would need as long again to find out that their line is dead.
+  let earlyTrial: Promise<boolean> | undefined;
+  const timer = clock.setTimeout(() => {
+    const early =
+      sites?.hopsFor(call).some(isUnheard) && throughServers(options, toServers, waiting);
+    if (early && !signal.aborted) earlyTrial = isAnswered(options, toServers, early);
+  }, DOUBT_MS);
+  const isJoined = await joinTunnel(options, call, waiting).finally(() =>
+    clock.clearTimeout(timer),
+  );
+  if (isJoined || signal.aborted) return isJoined;
+  const viaServers = throughServers(options, toServers, waiting);
+  if (viaServers === undefined) return false;
+  // If only the address has changed, a new tunnel is there before the old link is given up.
+  if (earlyTrial !== undefined && !(await earlyTrial)) return joinTunnel(options, call, waiting);
   // After a start or an outage, the link works a moment before the tunnels do. Programs open their
   // lasting connections just then, and those should not end at the next election.
   const patienceMs = sites?.patienceMs(call) ?? 0;
   if (patienceMs > 0) {
     // If the link does not deliver either, the site or its service is down, and the call fails at once.
-    if (!(await isAnswered(options, toServers, viaServers))) return false;
+    if (!(await (earlyTrial ?? isAnswered(options, toServers, viaServers)))) return false;
     for (const endMs = clock.monotonic() + patienceMs; clock.monotonic() < endMs; ) {
       if (await joinTunnel(options, call, waiting)) return true;
       await pauseUnless(signal, clock, RETRY_MS);
@@ -89,6 +101,16 @@ export async function connectSiteCall(
     sites?.noteCarrier(call, 'servers');
   }
   return connectOnward(options, toServers, viaServers);
+}
+
+function isUnheard({ tunnel: { session } }: SiteHop): boolean {
+  return session.workedAtMs !== session.heardAtMs;
+}
+
+function throughServers(options: Options, route: Route, waiting: WaitingCall): Waiting | undefined {
+  const hops = hopsOf(options, route, waiting, 'carry');
+  const join: Waiting['join'] = (far, _, sentBytes) => waiting.join(far, sentBytes);
+  return typeof hops === 'string' ? undefined : { ...waiting, hops, use: 'resumable', join };
 }
 
 async function joinTunnel({ sites, clock }: Options, call: SiteCall, waiting: WaitingCall) {

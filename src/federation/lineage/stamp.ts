@@ -13,13 +13,15 @@ import { RECENT_EPOCHS, STAMP_SERVERS_MAX, type Stamp } from '../../wire/lineage
 import { findLastRestoreMs } from '../members/records.ts';
 import { lineageIn } from '../replication/identity.ts';
 
-/** The tables whose loss matters. The catalog is left out, since agents fill it again by themselves. */
-const TABLES_OF_USERS = [
-  tables.kvsTable,
-  tables.tombstonesTable,
+/** With the next list, the tables whose loss matters. Agents fill the catalog again by themselves. */
+const TABLES_OF_DATA = [tables.kvsTable, tables.tombstonesTable, tables.preparedQueriesTable].map(
+  ({ name }) => name,
+);
+
+/** The tables that say who may do what. An older version of them may allow what was denied. */
+const TABLES_OF_RULES = [
   tables.configEntriesTable,
   tables.intentionsTable,
-  tables.preparedQueriesTable,
   tables.aclTokensTable,
   tables.aclPoliciesTable,
   tables.aclRolesTable,
@@ -71,8 +73,13 @@ export function readChosenAtMs(reader: StoreReader, datacenter: string): number 
 
 /** The index of the latest change that matters. It stands still while a datacenter is idle. */
 function readChangeIndex(reader: StoreReader): number {
+  return Math.max(readRulesIndex(reader), maxIndex(reader, ...TABLES_OF_DATA));
+}
+
+/** The index of the latest change that may be a removal or a denial. */
+export function readRulesIndex(reader: StoreReader): number {
   return ROWS_THAT_MATTER.flatMap((name) => reader.scan(tables.systemMetadataTable, name)).reduce(
     (highest, { ModifyIndex }) => Math.max(highest, ModifyIndex),
-    maxIndex(reader, ...TABLES_OF_USERS),
+    maxIndex(reader, ...TABLES_OF_RULES),
   );
 }

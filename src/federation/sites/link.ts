@@ -8,6 +8,7 @@
  */
 
 import { toError } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { CallStream } from '../../rpc/client/call-stream.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import type { ResumableStreams } from '../../wire/tunnel/resumable.ts';
@@ -25,6 +26,11 @@ const STREAM_KINDS = ['calls', 'peering', 'mesh', 'news'] as const;
 export type StreamKind = (typeof STREAM_KINDS)[number];
 
 const DIRECT = '_';
+/**
+ * The link watches an idle line for the site's tunnels too. After a change of address, they must be back
+ * before the hub gives up a connection to which it has just written, which takes 45 s.
+ */
+const HEARTBEAT_MS = 20 * SECOND_MS;
 
 export interface SiteLinkListener {
   /** `party` is `undefined` for a stream between the two ends themselves. */
@@ -53,6 +59,8 @@ export class SiteLink {
   readonly #resumable: SiteLinkOptions['resumable'];
   #newStreams = fullBucket(NEW_STREAMS);
   #calls = 0;
+  /** The connections that were opened after a rest, and when the link was heard before. */
+  #doubtful = { heardAtMs: 0, streams: [] as ByteStream[] };
 
   constructor({ connection, side, clock, listener, resumable }: SiteLinkOptions) {
     this.#resumable = resumable;
@@ -73,7 +81,10 @@ export class SiteLink {
           else if (kind !== 'mesh' || resumable === undefined) turnAway(stream);
           else resumable.streams.accept(resumable.peer, this.#session, stream, opened);
         },
-        silenceChanged: () => listener.silenceChanged(this.#session.isSilent),
+        silenceChanged: () => {
+          this.#resetDoubtful();
+          listener.silenceChanged(this.#session.isSilent);
+        },
         closed: (error) => listener.closed(error),
       },
     });
@@ -84,13 +95,27 @@ export class SiteLink {
     return this.#session.isSilent;
   }
 
+  /** From now on the link has only a slow heartbeat while nothing waits for an answer. */
+  allowRest(): void {
+    this.#session.allowRest(HEARTBEAT_MS);
+  }
+
+  /** Finds out within seconds whether the other end is still there. */
+  probe(): void {
+    this.#session.probe();
+  }
+
   open(kind: StreamKind, party = DIRECT): ByteStream | Error {
     // The last streams are kept for calls and peerings, so that connections cannot crowd them out.
     const most = LINK_LIMITS.streams - (kind === 'mesh' ? 4 * LINK_LIMITS.calls : 0);
     if (this.#session.streamCount >= most) return new Error(`the link carries ${most} connections`);
     const [head, resumable] = [[`${party}/${kind}`], this.#resumable];
     if (kind !== 'mesh' || resumable === undefined) return this.#session.open(head);
-    return resumable.streams.open(resumable.peer, this.#session, head);
+    const stream = resumable.streams.open(resumable.peer, this.#session, head);
+    const { heardAtMs, workedAtMs } = this.#session;
+    if (this.#doubtful.heardAtMs !== heardAtMs) this.#doubtful = { heardAtMs, streams: [] };
+    if (!(stream instanceof Error) && workedAtMs !== heardAtMs) this.#doubtful.streams.push(stream);
+    return stream;
   }
 
   /** Makes one call, and resolves with the bytes of its reply, which the caller must still check. */
@@ -125,6 +150,13 @@ export class SiteLink {
 
   close(reason: string): void {
     this.#session.close(new Error(reason));
+  }
+
+  /** A link that has died while it rested would have refused these, had it been watched closely. */
+  #resetDoubtful(): void {
+    const { heardAtMs, streams } = this.#doubtful;
+    for (const stream of streams.splice(0))
+      if (heardAtMs === this.#session.heardAtMs) stream.reset();
   }
 
   #hasRoom(): boolean {

@@ -77,7 +77,7 @@ export const LinkDetails = struct(
 );
 export type LinkDetails = TypeOf<typeof LinkDetails>;
 
-/** What a site tells its hub at intervals. The hub shows it as the site's own claim. */
+/** What a site tells its hub. The hub shows it as the site's own claim. */
 export const SiteReport = struct(
   {
     Servers: u64,
@@ -89,16 +89,19 @@ export const SiteReport = struct(
     Known: list(str),
     /** An earlier hub refuses this field, so it is sent only after `WantsDetails`. */
     Details: pointer(LinkDetails),
+    /** For a hub with the ability `quiet`: the site sends no routine reports, and lets the link rest. */
+    IsQuiet: bool,
   },
-  { omitEmpty: ['Details'] },
+  { omitEmpty: ['Details', 'IsQuiet'] },
 );
 export type SiteReport = TypeOf<typeof SiteReport>;
 
 /**
  * What a hub can do beyond release 1.0.0. A hub refuses fields that it does not know, so a site uses an
- * ability only after the hub has named it. `tunnels`: gateways carry the calls.
+ * ability only after the hub has named it. `tunnels`: gateways carry the calls. `quiet`: the hub asks for a
+ * report whenever its answer would be another, so the site need not send any that says nothing new.
  */
-export const HUB_ABILITIES = ['tunnels'] as const;
+export const HUB_ABILITIES = ['tunnels', 'quiet'] as const;
 
 /** The hub's answer to a report. */
 export const HubNews = struct(

@@ -1,7 +1,8 @@
 /**
  * Decides when the leader compares histories with each neighbour. The duty `lineage-watch` runs one
  * round every two seconds. A round calls the neighbours that have just connected, that lack our
- * latest changes, or that were last asked five minutes ago.
+ * latest changes, or that were last asked five minutes ago. The line of a site or a spoke may be
+ * metered, so these are called only about changes that concern them, and otherwise every six hours.
  *
  * It also notices a host that was resumed with its memory, deletes the records of former
  * neighbours, and notes who connects while changes are lost, for the plan of `accept-revert`.
@@ -9,14 +10,14 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
-import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
+import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import {
   isFormerNeighbour,
   readLostChanges,
   readNeighbour,
 } from '../../federation/lineage/records.ts';
 import { hasNews } from '../../federation/lineage/seen.ts';
-import { readChosenAtMs } from '../../federation/lineage/stamp.ts';
+import { readChosenAtMs, readRulesIndex } from '../../federation/lineage/stamp.ts';
 import { listGapWarnings } from '../../federation/lineage/warnings.ts';
 import type { OwnHost } from '../../federation/paths/own-host.ts';
 import type { WriteCommand } from '../../federation/replication/identity.ts';
@@ -40,6 +41,8 @@ const NEWS_MS = 15 * SECOND_MS;
 const AGAIN_MS = 4 * SECOND_MS;
 /** The pause without news, and for a neighbour whose release lacks the method. */
 const IDLE_MS = 5 * MINUTE_MS;
+/** The pause without news if either of the two is a site or a spoke. */
+const METERED_IDLE_MS = 6 * HOUR_MS;
 /**
  * A spoke is first asked this long after it has connected. A gateway may take 15 s to choose
  * between a spoke and its clone, and the history of the refused one must not become the known one.
@@ -167,22 +170,29 @@ async function visitNeighbours(
   const linked = deps.listPlaces().flatMap((place) => {
     const linkSinceMs = deps.findLink(place);
     if (linkSinceMs === undefined || isOnProbation(deps, place)) return [];
-    return isNeighbour(deps, place) ? { name: place.name, linkSinceMs } : [];
+    return isNeighbour(deps, place) ? { ...place, linkSinceMs } : [];
   });
   if (linked.length === 0) return new Map();
   const own = deps.peekStamp() ?? (await deps.makeStamp([]));
   if (own === undefined) return last;
-  const visits = linked.map(async ({ name, linkSinceMs }) => {
+  const view = deps.store.view();
+  // Shared keys bring their own stamp, and other keys are of no use to a site or a spoke.
+  const ofRules = { ...own, changeIndex: Math.min(own.changeIndex, readRulesIndex(view)) };
+  const dialsOut = onlyDialsOut(view, deps.datacenter);
+  const visits = linked.map(async ({ name, kind, linkSinceMs }) => {
     const before = last.get(name);
-    const isTold = before?.told !== undefined && !hasNews(before.told, own);
+    const isFar = kind === 'site' || kind === 'spoke';
+    const idleMs = isFar || kind === 'hub' || dialsOut ? METERED_IDLE_MS : IDLE_MS;
+    const isTold = before?.told !== undefined && !hasNews(before.told, isFar ? ofRules : own);
     const isDue =
       before?.linkSinceMs !== linkSinceMs ||
       deps.clock.monotonic() >= (isTold ? before.latestMs : before.earliestMs);
     if (!isDue) return [name, before] as const;
     const { isDone, pauseMs } = await visit(deps, name, isTold ? undefined : own, signal);
+    const told = isTold ? before.told : own;
     const nowMs = deps.clock.monotonic();
-    const times = { earliestMs: nowMs + pauseMs, latestMs: nowMs + IDLE_MS };
-    return [name, { linkSinceMs, told: isDone ? own : undefined, ...times }] as const;
+    const times = { earliestMs: nowMs + pauseMs, latestMs: nowMs + idleMs };
+    return [name, { linkSinceMs, told: isDone ? told : undefined, ...times }] as const;
   });
   return new Map(await Promise.all(visits));
 }

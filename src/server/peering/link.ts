@@ -35,6 +35,8 @@ export interface LinkListener {
 }
 
 interface Carrier {
+  /** Whether it notices a lost peer by itself, as the link of a site does. */
+  readonly isWatched?: true;
   write(frame: Uint8Array): boolean;
   /** Ends the stream in good order, after all that was written. */
   finish(): void;
@@ -56,6 +58,10 @@ export class PeerLink {
   constructor(address: string, carrier: Carrier) {
     this.address = address;
     this.#carrier = carrier;
+  }
+
+  get isWatched(): boolean {
+    return this.#carrier.isWatched === true;
   }
 
   get isWritable(): boolean {

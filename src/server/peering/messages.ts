@@ -83,6 +83,8 @@ const Response = message({
 export type Response = MessageValue<typeof Response>;
 
 const Empty = message({});
+/** `IsWatched`: the stream ends by itself if the peer is lost, so its sender needs no heartbeats. Consul has no such field. */
+const Heartbeat = message({ IsWatched: [100, proto.flag] });
 
 /** One message of the stream. Exactly one of its fields is set. */
 const StreamMessage = message({
@@ -90,7 +92,7 @@ const StreamMessage = message({
   request: [2, nested(Request)],
   response: [3, nested(Response)],
   terminated: [4, nested(Empty)],
-  heartbeat: [5, nested(Empty)],
+  heartbeat: [5, nested(Heartbeat)],
 });
 export type StreamMessage = MessageValue<typeof StreamMessage>;
 

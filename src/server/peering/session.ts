@@ -61,6 +61,8 @@ export interface SessionListener {
    * waits behind a large message.
    */
   heard(): void;
+  /** Both ends rely on what carries the stream, and send no more heartbeats. */
+  rested(): void;
   progressed(facts: StreamActivity): void;
   /** The peer has deleted the peering. */
   terminated(): void;
@@ -86,6 +88,7 @@ export class Session {
   #stall = { answers: -1, beats: 0 };
   #beats = 0;
   #isTerminated = false;
+  #isResting = false;
 
   constructor(deps: SessionDeps, start: SessionStart, listener: SessionListener) {
     const { id, name: peer, link, isFirst } = start;
@@ -126,6 +129,7 @@ export class Session {
       if (ResourceURL === RESOURCE.addresses && PeerID === '') continue;
       link.send(frameOf({ request: Request.of({ PeerID, ResourceURL }) }));
     }
+    if (link.isWatched) this.#sendHeartbeat();
     this.#closedRoutes.start();
     link.listen({
       message: (bytes) => {
@@ -142,11 +146,11 @@ export class Session {
   }
 
   /**
-   * Sends a heartbeat, and checks that the peer still acknowledges responses, which its own
-   * heartbeats do not prove.
+   * Sends a heartbeat if the peer needs one, and checks that it still acknowledges responses, which
+   * its own heartbeats do not prove.
    */
   beat(): void {
-    this.#start.link.send(frameOf({ heartbeat: {} }));
+    if (!this.#isResting) this.#sendHeartbeat();
     this.#importer.tryRootsAgain();
     this.#beats += 1;
     // The stream is restarted when a refused service may fit again. The protocol cannot ask for one
@@ -176,6 +180,11 @@ export class Session {
     else link.destroy();
   }
 
+  #sendHeartbeat(): void {
+    const { link } = this.#start;
+    link.send(frameOf({ heartbeat: { IsWatched: link.isWatched } }));
+  }
+
   #hear(): void {
     const nowMs = this.#deps.clock.monotonic();
     if (nowMs - this.#heardMs < HEARD_MS) return;
@@ -197,6 +206,10 @@ export class Session {
       this.#isTerminated = true;
       this.#listener.terminated();
     } else if (heartbeat !== null) {
+      if (heartbeat.IsWatched && this.#start.link.isWatched && !this.#isResting) {
+        this.#isResting = true;
+        this.#listener.rested();
+      }
       const sinceMs = Math.abs(this.#lastReceiveMs - (this.#lastHeartbeatMs ?? 0));
       if (sinceMs < HEARD_MS) return;
       this.#lastHeartbeatMs = this.#lastReceiveMs;

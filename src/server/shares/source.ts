@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { shortened } from '../../base/text/detached.ts';
 import { printable } from '../../base/text/printable.ts';
-import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
+import { MINUTE_MS, NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import {
   HOLDS,
   type KeyReplicaStatus,
@@ -33,8 +33,8 @@ import type { ShareChanges } from './owner.ts';
 import { isFor } from './patterns.ts';
 import { readableShares, type Share, sharesFor, sharesIn } from './records.ts';
 
-/** The longest that a replica waits for news. Both sides then know that the other is still there. */
-const PULL_WAIT_MS = 60 * SECOND_MS;
+/** The longest that a replica waits for news. The connection notices a lost end long before. */
+const PULL_WAIT_MS = 30 * MINUTE_MS;
 /** A waiting call is not woken when this server stops leading, so it looks this often. */
 const LOOK_EVERY_MS = 5 * SECOND_MS;
 /** A replica that has had no call under way for this long is told again that it has shares. */

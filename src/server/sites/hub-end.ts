@@ -64,6 +64,8 @@ const WANTED_MAX = 256;
 const PLACES_MAX = 8;
 const ADDRESSES_MAX = 16;
 
+type Asking = Pick<SiteReport, 'Wanted' | 'Known'>;
+
 export class HubEnd implements LinkServer {
   readonly #deps: EndDeps;
   readonly #site: string;
@@ -81,6 +83,8 @@ export class HubEnd implements LinkServer {
   #relays = fullBucket(RELAYED);
   /** The last that the site has sent, and the last that it was sent since. */
   #details: { readonly ofSite: LinkDetails; ofHub?: LinkDetails } | undefined;
+  /** The last report of a quiet site, and all that the answer to it was made from. */
+  #answered: { readonly asking: Asking; readonly news: unknown } | undefined;
 
   constructor(
     deps: EndDeps,
@@ -97,21 +101,20 @@ export class HubEnd implements LinkServer {
       this.#reports = bucket;
       if (sent.Details) this.#details = { ofSite: checkedDetails(site, sent.Details) };
       const told = cutToSize(sent, this.#details?.ofSite ?? null);
-      const news = newsFor(deps, site, told.Wanted, sent.Known);
+      const asking = { Wanted: told.Wanted, Known: sent.Known.slice(0, WANTED_MAX).map(excerpt) };
+      const news = this.#readNews(asking);
+      const { Places, Partners, RestoredAtMs, Tunnels } = news;
+      wakePartners(deps, site, Partners);
+      this.#answered = told.IsQuiet ? { asking, news } : undefined;
       reported(told);
-      const RestoredAtMs = findLastRestoreMs(deps.store.view(), deps.datacenter);
       const keys = told.Details?.Gateways?.Keys;
       if (told.Details) await admitGateways(deps, { name: site, key }, keys, told.Wanted);
       return {
-        ...news,
-        RestoredAtMs,
+        ...{ Places, Partners, RestoredAtMs, Tunnels },
         WantsDetails: told.Details === null,
         WantsSummary: told.Details === null,
         Abilities: told.Details === null ? HUB_ABILITIES : [],
-        Details: this.#newDetails(news),
-        Tunnels: keys
-          ? { Addresses: listTunnelAddresses(deps.store.view(), deps.wanAddress()) }
-          : null,
+        Details: this.#unlessSent(news.Details),
       };
     });
     this.#registry = new RpcRegistry([report, ...deps.registry.forSites()]);
@@ -127,17 +130,37 @@ export class HubEnd implements LinkServer {
     else turnAway(stream);
   }
 
+  /** Whether the site is quiet, and would get another answer if it reported now. */
+  hasNews(): boolean {
+    const last = this.#answered;
+    return last !== undefined && !sameValue(last.news, this.#readNews(last.asking));
+  }
+
+  #readNews({ Wanted, Known }: Asking) {
+    const { store, links, datacenter: hub, byDefault, wanAddress } = this.#deps;
+    const [reader, ofSite] = [store.view(), this.#details?.ofSite];
+    const Partners = findPartners(this.#deps, this.#site, Wanted, Known);
+    const Calls =
+      ofSite &&
+      callsForSite(
+        { reader, links: links(), hub, byDefault },
+        { name: this.#site, calls: ofSite.Calls },
+        Partners.map(({ Name }) => Name),
+      );
+    return {
+      Places: placesIn(reader, hub, wanAddress()),
+      Partners,
+      RestoredAtMs: findLastRestoreMs(reader, hub),
+      Details: Calls ? { Problems: [], Calls, Summary: null, Gateways: null } : null,
+      Tunnels: ofSite?.Gateways ? { Addresses: listTunnelAddresses(reader, wanAddress()) } : null,
+      // A restored snapshot may lack the admission of the site's gateways, which a report renews.
+      restores: reader.restores,
+    };
+  }
+
   /** A site that may have missed an answer sends its own details again, and so gets these again. */
-  #newDetails({ Partners }: Pick<HubNews, 'Partners'>): LinkDetails | null {
-    if (this.#details === undefined) return null;
-    const { store, links, datacenter: hub, byDefault } = this.#deps;
-    const Calls = callsForSite(
-      { reader: store.view(), links: links(), hub, byDefault },
-      { name: this.#site, calls: this.#details.ofSite.Calls },
-      Partners.map(({ Name }) => Name),
-    );
-    const details = { Problems: [], Calls, Summary: null, Gateways: null };
-    if (sameValue(details, this.#details.ofHub)) return null;
+  #unlessSent(details: LinkDetails | null): LinkDetails | null {
+    if (!details || !this.#details || sameValue(details, this.#details.ofHub)) return null;
     this.#details.ofHub = details;
     return details;
   }
@@ -210,7 +233,7 @@ export class HubEnd implements LinkServer {
 
 /** `Problems` of the result has the critical ones, as the site or else the hub has worded them. */
 function cutToSize(
-  { Servers, Problems: said, Wanted }: SiteReport,
+  { Servers, Problems: said, Wanted, IsQuiet }: SiteReport,
   Details: LinkDetails | null,
 ): SiteReport {
   const critical = Details?.Problems.filter(({ Health }) => Health === 'critical');
@@ -222,6 +245,7 @@ function cutToSize(
     Wanted: [...new Set(names.map(excerpt))],
     Known: [],
     Details,
+    IsQuiet,
   };
 }
 
@@ -232,32 +256,35 @@ function wantsToo({ links, store }: EndDeps, site: string, other: string): boole
 }
 
 /**
- * Answers a report, and wakes the sites that have waited for this one. A site that is offline cannot
- * say what it wants, so it stays a partner of those that had it. Others do not learn that it exists.
+ * A site that is offline cannot say what it wants, so it stays a partner of those that had it. Others do
+ * not learn that it exists.
  */
-function newsFor(
+function findPartners(
   deps: EndDeps,
   site: string,
   wanted: readonly string[],
   known: readonly string[],
-): Pick<HubNews, 'Places' | 'Partners'> {
+): HubNews['Partners'] {
   const { store, links, datacenter } = deps;
   const view = store.view();
-  const before = links().get(site)?.told?.Wanted ?? [];
-  const had = new Set(known.slice(0, WANTED_MAX));
-  const Partners = wanted.flatMap((Name) => {
+  const had = new Set(known);
+  return wanted.flatMap((Name) => {
     const other = siteNamed(view, Name);
     if (other === undefined || other.removed || other.hub !== datacenter) return [];
     const Key = markOf(other.key);
     const isPartner = links().get(Name)?.told ? wantsToo(deps, site, Name) : had.has(Key);
     return isPartner ? [{ Name, Key }] : [];
   });
-  for (const { Name } of Partners) if (!before.includes(Name)) askForReport(links().get(Name));
-  return { Places: placesIn(view, datacenter, deps.wanAddress()), Partners };
+}
+
+/** Wakes the sites that have waited for this one to ask for them. */
+function wakePartners({ links }: EndDeps, site: string, partners: HubNews['Partners']): void {
+  const before = links().get(site)?.told?.Wanted ?? [];
+  for (const { Name } of partners) if (!before.includes(Name)) askForReport(links().get(Name));
 }
 
 /** Makes a site report at once, so that it gets what is new. One without a link reports when it has one. */
-export function askForReport(end: LinkEnd | undefined): void {
+export function askForReport(end: Pick<LinkEnd, 'link'> | undefined): void {
   const news = end?.link?.open('news');
   if (news && !(news instanceof Error)) turnAway(news);
 }

@@ -84,6 +84,7 @@ export function peerLinkOver(
 ): PeerLink {
   const reader = new MessageReader(LIMITS.messageBytes);
   const link = new PeerLink(address, {
+    isWatched: true,
     write: (frame) => stream.write(frame),
     finish: () => stream.end(),
     abort: () => stream.destroy(),

@@ -63,6 +63,8 @@ export class SiteEnd implements LinkServer {
   #details: { readonly sent?: LinkDetails } | undefined;
   #sendsSummary = false;
   #abilities: readonly string[] = [];
+  /** All that went into the last report whose answer is stored. Absent unless the link is quiet. */
+  #settled: unknown;
   /** The address through which this link was dialed. */
   readonly #address: string;
   readonly #openedAtMs: number;
@@ -105,9 +107,13 @@ export class SiteEnd implements LinkServer {
     }
   }
 
-  /** Tells the hub how this site is, and stores the addresses, authorities and partners of the answer. */
+  /**
+   * Tells the hub how this site is, and stores the addresses, authorities and partners of the answer. On a
+   * quiet link, it sends nothing if the hub knows all that and has not asked.
+   */
   async report(link: SiteLink, Wanted: readonly string[], signal: AbortSignal): Promise<void> {
-    const { store, forwarder, raftApply } = this.#deps;
+    const { store, forwarder } = this.#deps;
+    if (this.hasNews) this.#settled = undefined;
     this.hasNews = false;
     const { Status } = await forwarder.call(OPERATOR_OWN_STATUS, DCSpecificRequest.zero(), signal);
     const lasting = await this.#problems.lasting(signal);
@@ -128,15 +134,21 @@ export class SiteEnd implements LinkServer {
     const critical = lasting
       .filter(({ Health }) => Health === 'critical')
       .map(({ Cause }) => Cause);
-    // Until the answer has come, it is not known what the hub has.
-    if (known) this.#details = {};
-    const report = encode(SiteReport, {
+    const said = {
       Servers: Status.Datacenters[0]?.Servers.length ?? 0,
       Problems: known ? [] : [...new Set([...critical.slice(0, SENTENCES_MAX), ...findings])],
-      Details: details && !sameValue(details, known?.sent) ? details : null,
       Wanted,
       Known: hubIn(store.view())?.partners.map(({ key }) => key) ?? [],
-    });
+      IsQuiet: this.#abilities.includes('quiet'),
+    };
+    const view = store.view();
+    const state = [said, details, hubIn(view), givenAddressIn(view), view.restores];
+    if (sameValue(state, this.#settled)) return;
+    // Until the answer has come, it is not known what the hub has.
+    this.#settled = undefined;
+    if (known) this.#details = {};
+    const Details = details && !sameValue(details, known?.sent) ? details : null;
+    const report = encode(SiteReport, { Details, ...said });
     const answer = await link.call(SITE_REPORT.name, report, {
       signal,
       timeoutMs: REPORT_LIMIT_MS,
@@ -148,8 +160,17 @@ export class SiteEnd implements LinkServer {
     if (news.WantsDetails) this.#abilities = news.Abilities;
     this.hasNews ||= news.WantsDetails;
     if (news.Details) this.#heard(news.Details);
+    if (signal.aborted) return;
+    await this.#storeNews(news, details);
+    if (!said.IsQuiet) return;
+    this.#settled = state;
+    link.allowRest();
+  }
+
+  async #storeNews(news: HubNews, details: LinkDetails | undefined): Promise<void> {
+    const { store, raftApply } = this.#deps;
     const before = hubIn(store.view());
-    if (before?.name !== this.#hub || signal.aborted) return;
+    if (before?.name !== this.#hub) return;
     const hub = withNews(before, news);
     if (!sameValue(hub, before)) await writeHub(raftApply, hub);
     if (news.Tunnels === null || !details?.Gateways) return;

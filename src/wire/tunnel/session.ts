@@ -163,9 +163,11 @@ export class TunnelSession implements StreamCarrier {
 
   /** Finds out within seconds whether the line of a resting session still works. */
   probe(): void {
-    if (!this.#isResting || this.#isOver) return;
-    this.#wake();
-    this.#sender.ping();
+    if (this.#isOver) return;
+    if (this.#isResting) {
+      this.#wake();
+      this.#sender.ping();
+    } else if (!this.#pace.isWaiting) this.#hasWorked = true;
   }
 
   /** `undefined` before the first ping is answered. */

@@ -12,7 +12,7 @@ import type {
 } from '../world.ts';
 import { type HostSelection, type LinkSettings, Links, selects } from './links.ts';
 import type { SeededRandom } from './random.ts';
-import { createTcpPair, type SimulatedStream } from './tcp.ts';
+import { createTcpPair, type Sent, type SimulatedStream } from './tcp.ts';
 import type { Due, Timeline } from './timeline.ts';
 import type { Trace } from './trace.ts';
 
@@ -66,6 +66,7 @@ export class Fabric {
   readonly trace: Trace;
   readonly random: SeededRandom;
   readonly links: Links;
+  readonly taps = new Set<(sent: Sent) => void>();
   readonly #stations: Station[] = [];
   readonly #byName = new Map<string, Station>();
   readonly #streams = new Set<SimulatedStream>();
@@ -292,6 +293,8 @@ export class Fabric {
     if (!route) return;
     const { links, random } = this;
     const there = route.station.name;
+    for (const tap of this.taps)
+      tap({ from: station.name, to: there, connection: undefined, content: datagram });
     const { loss, duplicate } = links.between(station.name, there);
     const anywhere = open.address === '0.0.0.0' || open.address === '::';
     const from = { address: anywhere ? route.source : open.address, port };

@@ -21,6 +21,7 @@ import { Fabric } from './fabric.ts';
 import { createHost, type HostOptions, type SimulatedHost } from './host.ts';
 import type { HostSelection, LinkSettings } from './links.ts';
 import { createSeededRandom, type SeededRandom } from './random.ts';
+import type { Sent } from './tcp.ts';
 import { Timeline } from './timeline.ts';
 import { Trace } from './trace.ts';
 
@@ -74,6 +75,8 @@ export interface SimulatedNetwork {
   reset(from: HostSelection, to: HostSelection, direction?: 'both' | 'there'): number;
   /** Open connections between two selections. */
   connections(from: HostSelection, to: HostSelection): number;
+  /** Shows `listener` all that any host sends from now on, write by write. */
+  tap(listener: (sent: Sent) => void): void;
   /** Gives a DNS name its addresses. */
   name(host: string, addresses: readonly string[]): void;
 }
@@ -189,6 +192,7 @@ function createControls(fabric: Fabric): SimulatedNetwork {
     },
     connections: (from, to) =>
       new Set([...fabric.streams(from, to), ...fabric.streams(to, from)]).size / 2,
+    tap: (listener) => void fabric.taps.add(listener),
     name: (host, addresses) => fabric.name(host, addresses),
   };
 }

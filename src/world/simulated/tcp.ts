@@ -28,12 +28,21 @@ export interface TcpPlace {
   readonly endpoint: Endpoint;
 }
 
+/** What a host hands to the network. `connection` is the same object for both ends, and absent for UDP. */
+export interface Sent {
+  readonly from: string;
+  readonly to: string;
+  readonly connection: object | undefined;
+  readonly content: Uint8Array | 'open' | 'end' | 'reset';
+}
+
 /** The part of the network that a stream uses. */
 interface TcpFabric {
   readonly timeline: Timeline;
   readonly trace: Trace;
   readonly random: SeededRandom;
   readonly links: Links;
+  readonly taps: ReadonlySet<(sent: Sent) => void>;
   opened(stream: SimulatedStream): void;
   closed(stream: SimulatedStream): void;
   /** When the process of a host resumes; in the past if it is not frozen. */
@@ -51,8 +60,8 @@ export function createTcpPair(
 ): { client: SimulatedStream; server: SimulatedStream } {
   const a = new SimulatedStream(fabric, client, server);
   const b = new SimulatedStream(fabric, server, client);
-  a.connect(b);
-  b.connect(a);
+  b.connect(a, a);
+  a.connect(b, a);
   return { client: a, server: b };
 }
 
@@ -65,6 +74,7 @@ export class SimulatedStream implements ByteStream {
   readonly #localText: string;
   readonly #remoteText: string;
   #peer!: SimulatedStream;
+  #client!: SimulatedStream;
   #listener: StreamListener | undefined;
   #paused = false;
   /** The process is frozen, and a call of `#thaw` is scheduled for when it resumes. */
@@ -108,8 +118,15 @@ export class SimulatedStream implements ByteStream {
     fabric.opened(this);
   }
 
-  connect(peer: SimulatedStream): void {
+  connect(peer: SimulatedStream, client: SimulatedStream): void {
     this.#peer = peer;
+    this.#client = client;
+    if (client === this) this.#tap('open');
+  }
+
+  #tap(content: Sent['content']): void {
+    for (const tap of this.#fabric.taps)
+      tap({ from: this.here.host, to: this.there.host, connection: this.#client, content });
   }
 
   /** Nothing that this end sends arrives before `atMs`, when the handshake is complete. */
@@ -136,6 +153,7 @@ export class SimulatedStream implements ByteStream {
 
   write(chunk: Uint8Array): boolean {
     if (this.#gone || this.#endAsked) return false;
+    this.#tap(chunk);
     this.#outbox.push(chunk);
     this.#waitingBytes += chunk.length;
     this.#flush();
@@ -249,6 +267,7 @@ export class SimulatedStream implements ByteStream {
     for (let repeatMs = REPEAT_MS; repeatMs < REPEAT_MAX_MS && random.chance(loss); repeatMs *= 2) {
       delayMs += repeatMs;
     }
+    if (typeof segment === 'string') this.#tap(segment);
     const bytes = typeof segment === 'string' ? 0 : segment.length;
     const leftMs = links.leftMs(this.here.host, this.there.host, bytes, timeline.nowMs);
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, leftMs + delayMs);

@@ -219,7 +219,7 @@ export class TlsStream implements ByteStream {
   }
 }
 
-function masked(bytes: Uint8Array): Uint8Array {
+export function masked(bytes: Uint8Array): Uint8Array {
   const result = new Uint8Array(bytes.length);
   for (let i = 0; i < bytes.length; i++) result[i] = (bytes[i] as number) ^ MASK;
   return result;

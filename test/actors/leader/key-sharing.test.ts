@@ -90,9 +90,9 @@ describe('a replicator', () => {
     expect(
       watches.map(({ atMs, MaxQueryTime, Seen }) => [atMs, MaxQueryTime, Seen !== '']),
     ).toEqual([
-      [0, 60e9, false],
-      [50, 60e9, true],
-      [150, 60e9, true],
+      [0, 1800e9, false],
+      [50, 1800e9, true],
+      [150, 1800e9, true],
     ]);
     expect(lines()).toEqual([
       ['info', 'replicating shared keys', P],
@@ -443,7 +443,7 @@ describe('the inspector', () => {
     const { shop, clock, watches, start, inspected } = federation(share('p/'));
     shop.follows('hub', settled('p/'));
     await start();
-    await clock.advance(61_000);
+    await clock.advance(1_801_000);
     const states = inspected().flatMap((one) => (one.type === '@mobius.state' ? one.state : []));
     expect([states, watches.length]).toEqual([['fetching', 'applying'], 3]);
   });

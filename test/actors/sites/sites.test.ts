@@ -83,6 +83,7 @@ describe('a link', () => {
           Problems: [],
           Wanted: [],
           Known: [],
+          IsQuiet: true,
           Details: {
             Calls: [],
             Problems: [],
@@ -101,6 +102,7 @@ describe('a link', () => {
           Problems: [],
           Wanted: [],
           Known: [],
+          IsQuiet: false,
           Details: { Calls: [], Problems: [], Summary: null, Gateways: null },
         },
       },
@@ -112,7 +114,7 @@ describe('a link', () => {
     expect([hub.peerLinks.length, shop.peerLinks.length]).toEqual([1, 1]);
   });
 
-  test('carries a report every 30 s, and the hub publishes only one that differs', async () => {
+  test('makes a report every 30 s, and the hub publishes only one that differs', async () => {
     const { hub, shop, clock, reportsAtMs } = await linked();
     const before = hub.ends;
     await clock.advance(30_000);
@@ -182,6 +184,7 @@ describe('a link', () => {
     shop.listeners.clear();
     connections[0]?.pause();
     Object.assign(connections[0] ?? {}, { write: () => true });
+    for (const end of [...hub.ends.values(), ...shop.ends.values()]) end.link?.probe();
     await clock.advance(4000);
     shop.peerLinks[0]?.[1].destroy();
     await shop.exports({ web: 'plant' }).clock.advance(2000);

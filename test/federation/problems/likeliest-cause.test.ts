@@ -53,7 +53,7 @@ it.each([
     Gateways: null,
     Summary: { Releases: [], Backup: null, Ports },
   };
-  const told = { Servers: 1, Problems: [], Wanted: [], Known: [], Details };
+  const told = { Servers: 1, Problems: [], Wanted: [], Known: [], IsQuiet: false, Details };
   const end: LinkEnd = {
     isOnline: true,
     address: '',

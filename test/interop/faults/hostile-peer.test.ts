@@ -90,7 +90,7 @@ async function asAcceptor(): Promise<Open> {
   return async () => {
     await expect.poll(() => streams.at(-1)?.closed, { timeout: 60_000 }).toBe(false);
     const stream = streams.pop() as Http2Stream;
-    stream.write(frameOf({ heartbeat: {} }));
+    stream.write(frameOf({ heartbeat: { IsWatched: false } }));
     return stream;
   };
 }
@@ -100,7 +100,10 @@ function played(stream: Http2Stream, frames: Iterable<Uint8Array>): Promise<stri
   const reader = new MessageReader(1 << 24);
   let refusal: string | undefined;
   stream.removeAllListeners('data').setMaxListeners(0);
-  const heartbeats = setInterval(() => stream.write(frameOf({ heartbeat: {} })), HEARTBEAT_MS);
+  const heartbeats = setInterval(
+    () => stream.write(frameOf({ heartbeat: { IsWatched: false } })),
+    HEARTBEAT_MS,
+  );
   return new Promise<string>((resolve) => {
     const ended = (): void => {
       stream.session?.destroy();

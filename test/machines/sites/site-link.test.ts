@@ -5,6 +5,7 @@ import { createActor, fromCallback, fromPromise } from 'xstate';
 import {
   type DialOutcome,
   type LinkRow,
+  type SessionRequest,
   type SiteLinkContext,
   siteLinkMachine,
 } from '../../../machines/sites/site-link.ts';
@@ -23,6 +24,7 @@ const told = SiteReport.of({ Servers: 3 });
 function linkOf(row: LinkRow, ...outcomes: readonly DialOutcome[]) {
   const clock = new ManualClock();
   const [effects, reports]: [string[], LinkReport[]] = [[], []];
+  const requests: string[] = [];
   let dials = 0;
   const machine = siteLinkMachine.provide({
     actors: {
@@ -30,7 +32,8 @@ function linkOf(row: LinkRow, ...outcomes: readonly DialOutcome[]) {
         effects.push(`dial at ${clock.monotonic()} after ${input}`);
         return outcomes[dials++] ?? LATER;
       }),
-      session: fromCallback<{ type: string }, SiteLinkContext>(({ input: { current } }) => {
+      session: fromCallback<SessionRequest, SiteLinkContext>(({ input: { current }, receive }) => {
+        receive(({ type }) => requests.push(type));
         effects.push(`open ${current?.offer.handle}`);
         return () => effects.push(`close ${current?.offer.handle}`);
       }),
@@ -46,7 +49,7 @@ function linkOf(row: LinkRow, ...outcomes: readonly DialOutcome[]) {
     const { isOnline, fault } = reports.at(-1) ?? {};
     return `${isOnline ? 'online' : 'offline'} ${fault?.id ?? ''}`.trim();
   };
-  return { clock, actor, effects, reports, offer, shown };
+  return { clock, actor, effects, reports, requests, offer, shown };
 }
 
 async function linkedHub() {
@@ -87,6 +90,24 @@ describe('the link at a hub', () => {
     expect(shown()).toBe('offline');
   });
 
+  test('reports a site as offline 10 s after its link has ended in silence', async () => {
+    const { clock, actor, shown } = await linkedHub();
+    actor.send({ type: 'link.silent' });
+    actor.send({ type: 'link.ended' });
+    await clock.advance(10_199);
+    expect(shown()).toBe('offline');
+    await clock.advance(1);
+    expect(shown()).toBe('offline site.offline');
+  });
+
+  test('looks for news every 30 s, and probes the link when a second one is offered', async () => {
+    const { clock, requests, offer } = await linkedHub();
+    await clock.advance(45_000);
+    offer(2);
+    await clock.advance(15_000);
+    expect(requests).toEqual(['review', 'probe', 'review']);
+  });
+
   test('is offline while it is silent, does not dial, and may then be replaced', async () => {
     const { clock, actor, effects, reports, offer, shown } = await linkedHub();
     actor.send({ type: 'site.reported', told });
@@ -113,9 +134,11 @@ describe('the link at a hub', () => {
   test('is shown as contested only until no rival has dialed for two minutes', async () => {
     const { clock, actor, offer } = await linkedHub();
     offer(2);
-    expect(actor.getSnapshot().value).toEqual({ linked: { heard: 'contested' } });
+    expect(actor.getSnapshot().value).toMatchObject({
+      linked: { heard: { rivalry: 'contested' } },
+    });
     await clock.advance(120_000);
-    expect(actor.getSnapshot().value).toEqual({ linked: { heard: 'alone' } });
+    expect(actor.getSnapshot().value).toMatchObject({ linked: { heard: { rivalry: 'alone' } } });
   });
 
   test('does not report a rival for ever because the link was silent meanwhile', async () => {

@@ -39,7 +39,11 @@ it('hears the parts of a message that is still on its way', () => {
 
 it('passes many messages on a few at a time, and the end after the last', async () => {
   const { simulation, seen, peer } = dialed();
-  peer?.data(Buffer.concat(Array.from({ length: 1_000 }, () => frameOf({ heartbeat: {} }))));
+  peer?.data(
+    Buffer.concat(
+      Array.from({ length: 1_000 }, () => frameOf({ heartbeat: { IsWatched: false } })),
+    ),
+  );
   peer?.ended({ 'grpc-status': '0' });
   expect(seen).toMatchObject({ messages: 64, isPaused: true, endedAfter: -1 });
   await simulation.run(100);

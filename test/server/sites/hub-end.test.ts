@@ -60,6 +60,17 @@ test('a site gets its peering and its exports under its own name, and cannot sen
   expect([hub.peerLinks[0]?.[0], accepted.length, news.far.destroyed]).toEqual([id, 1, true]);
 });
 
+test.each([true, false])('the hub finds news for a site if that is quiet: %s', async (IsQuiet) => {
+  const { hub, end, report } = hubEnd();
+  hub.end('plant', wanting('shop'));
+  await report({ Wanted: ['plant'], IsQuiet });
+  const found = [end.hasNews()];
+  keepApart(hub);
+  found.push(end.hasNews());
+  await report({ Wanted: ['plant'], IsQuiet });
+  expect([...found, end.hasNews()]).toEqual([false, IsQuiet, false]);
+});
+
 describe('the calls of a site', () => {
   test('reach only the methods for sites, under its proven name', async () => {
     const { end } = hubEnd();
@@ -173,8 +184,9 @@ describe('a report', () => {
         Problems: ['\\u001b', 'x'.repeat(301), 'c'],
         Wanted: numbered(254),
         Known: [],
+        IsQuiet: false,
       },
-      { Servers: 3, Problems: [], Wanted: [], Known: [], Details: null },
+      { Servers: 3, Problems: [], Wanted: [], Known: [], Details: null, IsQuiet: false },
     ]);
   });
 

@@ -224,7 +224,11 @@ export function notingLink(more: Partial<Pick<SiteLink, 'isSilent' | 'open' | 'c
     streams.push(far);
     return near;
   };
-  return { opened, streams, link: { isSilent: false, open, ...more } as unknown as SiteLink };
+  return {
+    opened,
+    streams,
+    link: { isSilent: false, open, allowRest: () => {}, ...more } as unknown as SiteLink,
+  };
 }
 
 export function helloFor(servername: string | null, ...alpn: readonly string[]): Uint8Array {

@@ -184,13 +184,34 @@ describe('a report', () => {
     await report();
     const sent = (Servers: number, Problems: string[], Known: string[]) => [
       ...['Site.Report', 15_000],
-      { Servers, Problems, Wanted: ['plant'], Known, Details: null },
+      { Servers, Problems, Wanted: ['plant'], Known, Details: null, IsQuiet: false },
     ];
     expect([end.hasNews, ...calls]).toEqual([
       false,
       sent(3, ['cause of b', 'old'], ['plant 1', 'store 1', 'unsettled 1']),
       sent(0, ['cause of a', 'cause of b', 'old'], ['new']),
     ]);
+  });
+
+  test.each([
+    [['quiet'], [2, 3, 4]],
+    [[], [4, 6, 8]],
+  ])('to a hub with the abilities %j is sent %j times', async (Abilities, expected) => {
+    const news = { WantsDetails: true, Abilities, Partners: [] };
+    const { shop, end, calls, report } = await reporting(news);
+    const countAfterTwo = async (): Promise<number> => {
+      await report();
+      await report();
+      return calls.length;
+    };
+    await report();
+    news.WantsDetails = false;
+    await report();
+    const counts = [await countAfterTwo()];
+    opening(end, 'news');
+    counts.push(await countAfterTwo());
+    shop.status.Datacenters = [];
+    expect([...counts, await countAfterTwo()]).toEqual(expected);
   });
 
   test('has details only for a hub that asks for them, and again only when they change', async () => {

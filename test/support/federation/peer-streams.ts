@@ -79,6 +79,7 @@ export class PlayedPeer {
         progressed: (facts) => {
           this.facts = facts;
         },
+        rested: () => {},
         terminated: () => {
           this.ended = 'terminated';
         },
