@@ -12,6 +12,7 @@ import { checkMachine } from './agent/check.ts';
 import { checksMachine } from './agent/checks.ts';
 import { coordinateSenderMachine } from './agent/coordinate-sender.ts';
 import { directoryUpkeepMachine } from './agent/directory-upkeep.ts';
+import { groupRestartMachine } from './agent/group-restart.ts';
 import { leaderReportMachine } from './agent/leader-report.ts';
 import { listenersMachine } from './agent/listeners.ts';
 import { localServicesMachine } from './agent/local-services.ts';
@@ -204,5 +205,6 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   pathMachine,
   laneMachine,
   rollingRestartMachine,
+  groupRestartMachine,
   demoMachine,
 ];

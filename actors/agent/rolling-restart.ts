@@ -2,7 +2,6 @@
 
 import { createActor, fromCallback, fromPromise, toPromise } from 'xstate';
 import {
-  LOOK_MS,
   type Look,
   type RollingRestartEvent,
   type RollingRestartInput,
@@ -29,12 +28,13 @@ export interface RollingRestartDeps {
 
 /** Resolves with the final state of the chart, and what it knew then. */
 export async function restartInTurn(deps: RollingRestartDeps, input: RollingRestartInput) {
+  const watching = { ...deps, lookMs: input.lookMs };
   const machine = rollingRestartMachine.provide({
     actors: {
       compare: fromPromise(() => deps.compare()),
       watch: fromCallback<RollingRestartEvent, { readonly node: string }>(({ input, sendBack }) => {
         const over = new AbortController();
-        void watch(deps, input.node, sendBack, over.signal);
+        void watch(watching, input.node, sendBack, over.signal);
         return () => over.abort();
       }),
     },
@@ -61,7 +61,7 @@ function failureEvent(error: unknown): RollingRestartEvent {
 }
 
 async function watch(
-  { look, clock }: RollingRestartDeps,
+  { look, clock, lookMs }: RollingRestartDeps & Pick<RollingRestartInput, 'lookMs'>,
   node: string,
   send: (event: RollingRestartEvent) => void,
   signal: AbortSignal,
@@ -73,6 +73,6 @@ async function watch(
     );
     if (signal.aborted) return;
     send(event);
-    await pauseUnless(signal, clock, LOOK_MS);
+    await pauseUnless(signal, clock, lookMs);
   }
 }

@@ -23,7 +23,7 @@ import { jobRunner } from '../agent/job-runner.ts';
 import { leaderReportSpecs } from '../agent/leader-report.ts';
 import { leavePools } from '../agent/leave.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
-import { isRestartOrdered } from '../agent/restart-order.ts';
+import { isRestartOrdered, type NextStart } from '../agent/restart-order.ts';
 import { agentAcls } from '../agent/route-acls.ts';
 import { child } from './child.ts';
 import { agentListeners } from './client-listeners.ts';
@@ -40,7 +40,8 @@ import { namesIn, type TreeParts } from './tree.ts';
 /** What the API and signals can do with the whole agent. */
 export interface AgentControl
   extends Pick<AgentFactsDeps, 'onLog' | 'leave'>,
-    Pick<ReloadDeps, 'readAgain' | 'planAccepted'> {
+    Pick<ReloadDeps, 'readAgain' | 'planAccepted'>,
+    Pick<NextStart, 'tryInstalled'> {
   readonly checkMove: MoveCheck | undefined;
   readonly checkReturn?: ReturnCheck | undefined;
   /** Stops all actors. */
@@ -96,13 +97,14 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     lostAddress: () => base.views.lostAddress,
     recordings: base.recordings,
   };
+  if (server) serverCode().serveAgentCalls(server, context);
   const listeners = await agentListeners(base, context, server?.endpoints, server?.peers);
   const coordinator = createAgentActor({
     base,
     events,
     services: () => [...local.services.view().services.values()].map(({ service }) => service),
     runJob: jobRunner(base, caller),
-    isRestartOrdered: () => isRestartOrdered(base, caller, control.readAgain),
+    isRestartOrdered: () => isRestartOrdered(base, caller, control),
     leave: () => leavePools(base, server?.consensus),
     handOver: () => handOver(base, server?.consensus),
     reconfigure: (read) => {

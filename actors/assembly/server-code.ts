@@ -13,6 +13,7 @@ export { refuseLogOfConsul } from '../raft/foreign-log.ts';
 export { serverCertificateSpecs } from '../server/server-certificate.ts';
 export { historyWriterSpec } from './history-parts.ts';
 export { serverParts } from './server-parts.ts';
+export { serveAgentCalls } from './site-agent-parts.ts';
 
 /** The state machine with its empty store, and the history that observes it. */
 export function serverState({

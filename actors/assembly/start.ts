@@ -8,6 +8,7 @@ import type { AgentEnding } from '../../machines/agent/agent.ts';
 import type { GatewayState } from '../../machines/gateway/own-gateway.ts';
 import type { AddressMove, MoveCheck, ReturnCheck } from '../../src/agent/host-address.ts';
 import { nodeIdOf } from '../../src/agent/identity.ts';
+import { tryInstalledProgram } from '../../src/agent/installed-program.ts';
 import type { Capture } from '../../src/agent/recording/capture.ts';
 import type { Recordings } from '../../src/agent/recording/flight-recorder.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
@@ -135,6 +136,8 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     onLog: listen,
     leave: () => askToLeave(bus),
     readAgain: request.readAgain,
+    // Not through the process for programs, which may have to be started from the installed files.
+    tryInstalled: () => tryInstalledProgram(world),
     planAccepted: request.planAccepted,
     checkMove: request.checkMove,
     checkReturn: request.checkReturn,

@@ -20,11 +20,11 @@ export const LOOK_MS = 500;
  * Just after a restart, autopilot and the catalog may still describe the earlier process. Autopilot
  * asks every 2 s, so a node must be healthy in all looks of 5 s.
  */
-export const HEALTHY_LOOKS = 10;
+const HEALTHY_MS = 5_000;
 
 export interface Look {
   readonly nodes: readonly RestartNode[];
-  /** The IDs of the passing checks of the node whose turn it is. */
+  /** The IDs of the passing checks of the node whose turn it is; in a site, also its open ports. */
   readonly passing: readonly string[];
 }
 
@@ -40,6 +40,8 @@ export interface RollingRestartInput {
   readonly pending: readonly string[];
   /** For each phase of each node. */
   readonly limitMs: number;
+  /** The pause between two looks. */
+  readonly lookMs: number;
 }
 
 export interface RollingRestartContext extends RollingRestartInput {
@@ -54,6 +56,11 @@ export interface RollingRestartContext extends RollingRestartInput {
 }
 
 type Context = RollingRestartContext;
+
+/** Between the first and the last of them, `HEALTHY_MS` pass. */
+export function healthyLooksNeeded({ lookMs }: Pick<RollingRestartInput, 'lookMs'>): number {
+  return Math.ceil(HEALTHY_MS / lookMs) + 1;
+}
 
 function lookOf(event: RollingRestartEvent): Look {
   return event.type === 'look.succeeded' ? event.look : { nodes: [], passing: [] };
@@ -102,7 +109,7 @@ const s = setup({
     input: {} as RollingRestartInput,
   },
   actors: {
-    /** Sends `look.succeeded` or `look.failed`, with pauses of `LOOK_MS`. */
+    /** Sends `look.succeeded` or `look.failed`, with pauses of `lookMs`. */
     watch: fromCallback<RollingRestartEvent, { readonly node: string }>(() => {}),
     /** Resolves with the difference as a clause, or with ''. Rejects if a server was not compared. */
     compare: fromPromise<string>(async () => ''),
@@ -126,7 +133,8 @@ const s = setup({
       return node?.Status !== 'alive' || node.Run !== context.run;
     },
     isBack: ({ context, event }) =>
-      lackOf(lookOf(event), context) === '' && context.healthyLooks + 1 >= HEALTHY_LOOKS,
+      lackOf(lookOf(event), context) === '' &&
+      context.healthyLooks + 1 >= healthyLooksNeeded(context),
   },
   delays: { limit: ({ context }) => context.limitMs, repeat: REPEAT_MS },
 });

@@ -113,6 +113,8 @@ export interface AgentApi {
   readonly connection: Connection;
   /** The value of `-datacenter`, which a suggested command must repeat to act in the same place. */
   readonly datacenter: string | undefined;
+  /** The same API for another datacenter, whose requests pass the client that `wrap` returns. */
+  via(datacenter: string, wrap: (client: CommandClient) => CommandClient): AgentApi;
   /** Whether the answers so far may lack what the token must not read. */
   mayBeFiltered(): boolean;
   /** The body of the answer to a described operation. */
@@ -224,7 +226,11 @@ export async function usingAgent<T>(
     denyByDefault: false,
     writes: new WriteOutcome(connection.url),
   };
-  const api = apiOf(client, connection, invocation.flags, seen);
+  const { flags } = invocation;
+  const api = apiOf(client, connection, seen, {
+    dc: flags.has('datacenter') ? flags.string('datacenter') : undefined,
+    stale: flags.has('stale') ? flags.bool('stale') : undefined,
+  });
   try {
     return await work(api);
   } catch (error) {
@@ -281,13 +287,16 @@ function blamesToken({ status, body }: HttpAnswer | UnexpectedStatusError): bool
   return status === FORBIDDEN && (body.length === 0 || isRefusal(body.toString()));
 }
 
-function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen: Seen): AgentApi {
+/** The parameters of every request. */
+type Common = { readonly dc: string | undefined; readonly stale: boolean | undefined };
+
+function apiOf(
+  client: CommandClient,
+  connection: Connection,
+  seen: Seen,
+  common: Common,
+): AgentApi {
   const { url, token } = connection;
-  const datacenter = flags.has('datacenter') ? flags.string('datacenter') : undefined;
-  const common: Query = {
-    dc: datacenter,
-    stale: flags.has('stale') ? flags.bool('stale') : undefined,
-  };
   /** Adds method and URL to the error of a failed request. */
   const told = async <Request extends HttpRequest, T>(
     request: Request,
@@ -300,7 +309,7 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
       seen.failure = !(error instanceof UnexpectedStatusError) || error.status === FORBIDDEN;
       seen.lacksToken = error instanceof UnexpectedStatusError && blamesToken(error);
       seen.isAbsent = ['ECONNREFUSED', 'ENOENT'].includes(codeOf(error) ?? '');
-      if (error instanceof UnexpectedStatusError) throw error;
+      if (error instanceof UnexpectedStatusError || error instanceof CommandError) throw error;
       const verb = `${request.method[0]}${request.method.slice(1).toLowerCase()}`;
       throw new Error(`${verb} "${url}${request.path}": ${dialText(error)}`, { cause: error });
     }
@@ -334,7 +343,8 @@ function apiOf(client: CommandClient, connection: Connection, flags: Flags, seen
     read: async (key, values, body) =>
       JSON.parse((await described(key, values, body)).toString('utf8')),
     connection,
-    datacenter,
+    datacenter: common.dc,
+    via: (dc, wrap) => apiOf(wrap(client), connection, seen, { ...common, dc }),
     mayBeFiltered: () => seen.denyByDefault || token !== '',
     get: (path, query = {}) => send('GET', path, query),
     put: (path, query = {}, body) => send('PUT', path, query, body),

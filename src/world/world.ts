@@ -378,4 +378,6 @@ export interface World {
   readonly homeDirectory?: string;
   /** `MOBIUS_SUPERVISED=true`: a service manager starts this program again when it fails. */
   readonly isSupervised?: boolean;
+  /** How that service manager would start it: the program as it is installed now, and its arguments. */
+  readonly nextStart?: () => Promise<Record<'program' | 'args', readonly string[]>>;
 }

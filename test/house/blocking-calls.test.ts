@@ -61,7 +61,9 @@ const EXCEPTIONS: readonly Exception[] = [
     'in the commands lock, ui, connect envoy and demo, whose own process is no agent',
   ],
   [/^src\/cli\/debug\/ring-text\.ts$/, /^gunzipSync$/, 'in the commands debug and inspect'],
+  [/^src\/cli\/debug\/site-files\.ts$/, /^gzipSync$/, 'in the command debug'],
   // They cannot wait for anything outside.
+  [/^src\/federation\/sites\/agent-body\.ts$/, /^g(un)?zipSync$/, 'at most 1 MiB, for an operator'],
   [node('direct/stream|false-ends'), /^(write|read)Sync$/, 'the socket is non-blocking'],
   [node('interfaces'), /^readFileSync$/, 'reads /proc/net, which is in memory'],
   [node('process-look'), /^readFileSync$/, 'reads /proc, which is in memory'],

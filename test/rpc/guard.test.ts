@@ -187,6 +187,8 @@ it('these methods need several rights at once', () => {
     'Operator.ServerMetrics: operator:read service:read-all node:read-all',
     'Secrets.Progress: operator:read acl:read',
     'Secrets.Rotate: operator:write acl:write keyring:write',
+    'Site.AskAgent: operator:write acl:write',
+    'Site.AskOwnAgent: operator:write acl:write',
     'Site.Call: operator:write acl:write',
     'Site.Remove: operator:write acl:write',
     'Traffic.ByProxy: service:read-all node:read-all',

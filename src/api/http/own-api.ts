@@ -6,6 +6,7 @@ import {
   UnexpectedStatusError,
 } from '../../wire/http/client.ts';
 import type { HttpContext } from './context.ts';
+import type { HttpAnswer } from './message.ts';
 import type { RouteTable } from './router.ts';
 import { serveRequest } from './serve.ts';
 
@@ -21,15 +22,15 @@ export interface OwnApi {
   readonly context: HttpContext;
 }
 
-/** Rejects when the response cannot be completed. */
-export async function askOwnApi(
+/** Never rejects. The body of the answer may still have to be read. */
+export async function serveOwnApi(
   { table, context }: OwnApi,
   { method, path, body: content = '' }: HttpRequest,
   token: string,
   signal: AbortSignal,
-): Promise<OwnAnswer> {
+): Promise<HttpAnswer> {
   const body = Buffer.from(content);
-  const answer = await serveRequest(
+  return serveRequest(
     {
       method,
       target: path,
@@ -47,6 +48,16 @@ export async function askOwnApi(
     context,
     { aclDefaultPolicy: 'allow' },
   );
+}
+
+/** Rejects when the response cannot be completed. */
+export async function askOwnApi(
+  api: OwnApi,
+  request: HttpRequest,
+  token: string,
+  signal: AbortSignal,
+): Promise<OwnAnswer> {
+  const answer = await serveOwnApi(api, request, token, signal);
   const headers = Object.entries(answer.headers).map(([name, value]) => [
     name.toLowerCase(),
     value,

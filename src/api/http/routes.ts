@@ -56,6 +56,7 @@ import { RECORDING_ROUTES } from './handlers/recording.ts';
 import { RESTART_ROUTES } from './handlers/restart.ts';
 import { SESSION_ROUTES } from './handlers/session.ts';
 import { SET_ADDRESS_ROUTES } from './handlers/set-address.ts';
+import { siteAgentRoutes } from './handlers/site-agent.ts';
 import { SNAPSHOT_ROUTES } from './handlers/snapshot.ts';
 import { STATUS_ROUTES } from './handlers/status.ts';
 import { TRAFFIC_ROUTES } from './handlers/traffic.ts';
@@ -69,6 +70,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...STATUS_ROUTES,
   ...OPERATOR_ROUTES,
   ...RESTART_ROUTES,
+  ...siteAgentRoutes(() => HTTP_ROUTE_TABLE),
   ...COMPARISON_ROUTES,
   ...MONITORING_ROUTES,
   ...PRIMARY_JOIN_ROUTES,

@@ -28,12 +28,22 @@ import {
   UsageError,
 } from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
+import {
+  describeUnasked,
+  inSite,
+  listSiteNodes,
+  SITE_FLAG,
+  serverFlag,
+  withAgentOrSite,
+} from '../in-site.ts';
 import { jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
 import { judged, look } from '../look.ts';
 import { UNSEEN, unseenMembers } from '../unseen-nodes.ts';
 
 /** Exit code of `members` when no member matches the wanted status. */
 const NO_MATCH = 2;
+/** Exit code of `reload` when a node of a site was not reached. */
+const SOME_ARE_LEFT = 2;
 
 const STATUS_NAMES = ['none', 'alive', 'leaving', 'left', 'failed'];
 
@@ -49,6 +59,8 @@ interface Member {
 
 const MEMBERS_FLAGS: readonly FlagSpec[] = [
   ...AGENT_FLAGS,
+  SITE_FLAG,
+  serverFlag('its leader'),
   { name: 'detailed', kind: 'bool', help: 'Print all tags.' },
   { name: 'filter', kind: 'string', help: 'List only members that match this filter expression.' },
   { name: 'segment', kind: 'string', help: 'Only this segment.', fallback: '_all' },
@@ -74,12 +86,13 @@ const MEMBERS = jsonForm('A list with one object for each member.', {
 /** The commands for the agent's membership in its pools. */
 export function clusterCommands(disk: Disk): readonly Command[] {
   const withApi: WithApi = (work) => withAgentApi(disk, work);
-  return [...poolCommands(withApi), ...agentCommands(withApi)];
+  const orSite: WithApi = (work) => withAgentOrSite(disk, work);
+  return [...poolCommands(withApi, orSite), ...agentCommands(withApi, orSite)];
 }
 
 type WithApi = <Result>(work: ApiWork<Result>) => Run<Result>;
 
-function poolCommands(withApi: WithApi): readonly Command[] {
+function poolCommands(withApi: WithApi, orSite: WithApi): readonly Command[] {
   return [
     {
       path: ['members'],
@@ -88,11 +101,11 @@ function poolCommands(withApi: WithApi): readonly Command[] {
       twin: { name: 'federation members', which: 'also lists the expelled nodes' },
       synopsis: 'Lists the members of the LAN or WAN pool',
       group: 'Federation',
-      examples: ['', '-wan'],
+      examples: ['', '-wan', '-datacenter=shop'],
       parameters: '',
       flags: MEMBERS_FLAGS,
       json: MEMBERS,
-      run: withApi(members),
+      run: orSite(members),
     },
     {
       path: ['join'],
@@ -156,7 +169,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
   ];
 }
 
-function agentCommands(withApi: WithApi): readonly Command[] {
+function agentCommands(withApi: WithApi, orSite: WithApi): readonly Command[] {
   return [
     {
       path: ['reload'],
@@ -164,14 +177,14 @@ function agentCommands(withApi: WithApi): readonly Command[] {
       json: 'answers with its exit code',
       synopsis: 'Makes the agent read its configuration and certificates again',
       group: 'Operate',
-      examples: [''],
+      explanation: `
+With -datacenter, the servers of that untrusted site reload, one after the
+other, up to the first that fails. Its client agents cannot be reached from
+the hub: they are named, and the exit code is then 2.`,
+      examples: ['', '-datacenter=shop'],
       parameters: '',
-      flags: AGENT_FLAGS,
-      run: withApi(async (api, _flags, terminal) => {
-        await attempt('Error reloading', () => api.send('PUT /v1/agent/reload'));
-        terminal.out('Configuration reload triggered\n');
-        return 0;
-      }),
+      flags: [...AGENT_FLAGS, SITE_FLAG, serverFlag('all')],
+      run: orSite(reload),
     },
     {
       path: ['event'],
@@ -218,6 +231,24 @@ The token needs a rule such as event "deploy" { policy = "write" }.`,
   ];
 }
 
+async function reload(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  const site = api.datacenter;
+  if (site === undefined || flags.has('node')) {
+    await attempt('Error reloading', () => api.send('PUT /v1/agent/reload'));
+    terminal.out('Configuration reload triggered\n');
+    return 0;
+  }
+  const { servers, others } = await attempt('Error reloading', () => listSiteNodes(api));
+  for (const node of servers) {
+    await attempt(`Error reloading ${node}`, () =>
+      inSite(api, site, node).send('PUT /v1/agent/reload'),
+    );
+    terminal.out(`Configuration reload triggered on ${node}\n`);
+  }
+  terminal.err(describeUnasked('Not reloaded', others));
+  return others.length === 0 ? 0 : SOME_ARE_LEFT;
+}
+
 async function members(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const pattern = statusPattern(flags.string('status') ?? '.*');
   const all = await attempt('Error retrieving members', () =>
@@ -230,8 +261,8 @@ async function members(api: AgentApi, flags: Flags, terminal: Terminal): Promise
   const shown = all
     .filter((member) => pattern.test(STATUS_NAMES[member.Status] ?? 'none'))
     .sort((a, b) => compareMembers(a, b));
-  if (all.length === 0) await warnIfHidden(api, terminal, ['node']);
-  const unseen = flags.bool('wan') ? [] : ((await unseenMembers(api)) ?? []);
+  if (all.length === 0 && api.datacenter === undefined) await warnIfHidden(api, terminal, ['node']);
+  const unseen = flags.bool('wan') ? [] : ((await unseenMembers(api, api.datacenter)) ?? []);
   for (const node of unseen) terminal.err(`Not listed: ${printable(node)} was ${UNSEEN}.\n`);
   if (wantsJson(flags)) printJson(terminal, MEMBERS, shown.map(memberJson));
   if (shown.length === 0) return NO_MATCH;

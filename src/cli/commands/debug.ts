@@ -8,13 +8,14 @@ import { NS_PER_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, attempt, usingAgent } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, attempt } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { DEFAULT_DATA_DIR } from '../connection.ts';
 import { type Collection, collectFromAgent, SCOPES, type Scope } from '../debug/from-agent.ts';
 import { declaredLog } from '../debug/live-log.ts';
 import { pack } from '../debug/pack.ts';
 import { ASSURANCE, Past } from '../debug/past.ts';
+import { inSite, SITE_FLAG, serverFlag, usingAgentOrSite } from '../in-site.ts';
 
 /** File names → paths that are captured once. */
 const STATIC: Readonly<Record<string, string>> = {
@@ -34,8 +35,12 @@ const ONLINE_FLAGS = [
   'http-addr',
   'token',
   'token-file',
+  'datacenter',
+  'node',
 ];
 const DEFAULT_SINCE = '24h';
+/** The line of a site may be metered. */
+const DEFAULT_SINCE_IN_SITE = '1h';
 const PROFILES: Readonly<Record<string, string>> = {
   'heap.prof': 'heap',
   'goroutine.prof': 'goroutine',
@@ -45,6 +50,8 @@ const PROFILES: Readonly<Record<string, string>> = {
 const DURATION_MIN_MS = 10_000;
 const INTERVAL_MIN_MS = 5_000;
 const PROTOCOL = 1;
+/** For one interval. */
+const SITE_LOG_BYTES_MAX = 16 * 1024 * 1024;
 
 type DebugWorld = Pick<World, 'clock' | 'disk'>;
 
@@ -67,16 +74,23 @@ does not wait for those unless -duration is given.
 -scope adds the recordings of the servers of the datacenter, or of all
 datacenters. For a node that no longer starts, use -offline.
 
+At a hub, -datacenter collects the archive of an untrusted site. To spare its
+line, the past then reaches back one hour, and nothing is waited for, unless
+-since or -duration is given.
+
 The archive has no token, key or stored value. It has names, addresses and
 settings.`,
     examples: [
       '-since=12h -scope=federation -output=incident',
       '-offline -data-dir=/var/lib/mobius',
       '-duration=1m -output=incident',
+      '-datacenter=shop -output=shop',
     ],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,
+      SITE_FLAG,
+      serverFlag('its leader'),
       {
         name: 'capture',
         kind: 'list',
@@ -110,7 +124,7 @@ settings.`,
         throw new CommandError('==> debug: Too many arguments provided, expected 0');
       }
       if (flags.bool('offline')) return collectOffline(flags, terminal, world);
-      return usingAgent({ flags, terminal, disk: world.disk }, async (api) => {
+      return usingAgentOrSite({ flags, terminal, disk: world.disk }, async (api) => {
         const stop = new AbortController();
         onInterrupt(() => stop.abort());
         const options = await optionsOf(api, flags, world, terminal).catch(async (cause) => {
@@ -119,7 +133,9 @@ settings.`,
             cause,
           });
         });
-        return collect({ api, terminal, world, signal: stop.signal }, options);
+        // An election must not change whose data these are.
+        const asked = options.isSite ? inSite(api, options.datacenter, options.node) : api;
+        return collect({ api: asked, terminal, world, signal: stop.signal }, options);
       });
     },
   };
@@ -128,7 +144,7 @@ settings.`,
 /** For an agent that does not answer, but has left a recording. */
 async function offlineHint(flags: Flags, { disk }: DebugWorld, cause: unknown): Promise<string> {
   const dataDir = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
-  const isAboutAgent = cause instanceof CommandError;
+  const isAboutAgent = cause instanceof CommandError && !flags.has('datacenter');
   const hasRing =
     isAboutAgent && (await disk.exists(`${dataDir}/${RING_DIRECTORY}`).catch(() => false));
   return hasRing ? `\nTo collect what ${dataDir} has recorded, add -offline.` : '';
@@ -155,7 +171,8 @@ async function collectOffline(flags: Flags, terminal: Terminal, world: DebugWorl
 }
 
 function spanOf(flags: Flags): number {
-  const spanMs = parseGoDurationMs(flags.string('since') ?? DEFAULT_SINCE) ?? Number.NaN;
+  const usual = flags.has('datacenter') ? DEFAULT_SINCE_IN_SITE : DEFAULT_SINCE;
+  const spanMs = parseGoDurationMs(flags.string('since') ?? usual) ?? Number.NaN;
   if (spanMs > 0) return spanMs;
   throw new UsageError('-since must be longer than 0, such as 12h');
 }
@@ -194,7 +211,9 @@ async function finish({ folder, archive }: Output, terminal: Terminal, world: De
   return 0;
 }
 
-interface Options extends Output, Pick<Collection, 'scope' | 'spanMs' | 'node' | 'datacenter'> {
+interface Options
+  extends Output,
+    Pick<Collection, 'scope' | 'spanMs' | 'node' | 'datacenter' | 'isSite'> {
   readonly version: string;
   readonly targets: readonly string[];
   readonly intervalMs: number;
@@ -217,7 +236,8 @@ async function optionsOf(
     throw new Error(`duration (${duration}) must be longer than interval (${interval})`);
   }
   const self = await attempt('error querying target agent', () => api.read('GET /v1/agent/self'));
-  const waits = !flags.has('since') || flags.has('duration') || flags.has('interval');
+  const isSite = api.datacenter !== undefined;
+  const waits = !(flags.has('since') || isSite) || flags.has('duration') || flags.has('interval');
   const usual = TARGETS.filter((target) => waits || !WATCHED.includes(target));
   let targets = flags.list('capture').length > 0 ? flags.list('capture') : usual;
   if (!targets.includes('past') && (flags.has('since') || flags.has('scope'))) {
@@ -228,6 +248,11 @@ async function optionsOf(
       throw new Error(`target not found: ${target}`);
     }
   }
+  if (isSite && targets.includes('pprof')) {
+    if (flags.has('capture'))
+      throw new Error('profiles are not text, and are not taken from a site');
+    targets = targets.filter((target) => target !== 'pprof');
+  }
   if (self.DebugConfig.EnableDebug !== true && targets.includes('pprof')) {
     terminal.err(
       '==> [WARN] Unable to capture pprof. Set enable_debug to true on target agent to enable ' +
@@ -235,9 +260,11 @@ async function optionsOf(
     );
     targets = targets.filter((target) => target !== 'pprof');
   }
-  const { Version: version, NodeName: node, Datacenter: datacenter } = self.Config;
+  const { Version: version, NodeName: node } = self.Config;
+  const datacenter = api.datacenter ?? self.Config.Datacenter;
   const output = await outputOf(flags, world);
-  return { version, node, datacenter, targets, intervalMs, durationMs, scope, spanMs, ...output };
+  const times = { intervalMs, durationMs, spanMs };
+  return { version, node, datacenter, isSite, targets, scope, ...times, ...output };
 }
 
 function durationText(ms: number): string {
@@ -356,7 +383,13 @@ async function logs(api: AgentApi, over: Promise<void>): Promise<string> {
   const stop = new AbortController();
   void over.then(() => stop.abort());
   try {
-    const take = async (chunk: Uint8Array): Promise<void> => void chunks.push(chunk);
+    let bytes = 0;
+    const take = async (chunk: Uint8Array): Promise<void> => {
+      bytes += chunk.length;
+      if (api.datacenter !== undefined && bytes > SITE_LOG_BYTES_MAX)
+        throw new CommandError(`the site has sent more than ${SITE_LOG_BYTES_MAX} bytes of log`);
+      chunks.push(chunk);
+    };
     await api.download('/v1/agent/monitor?loglevel=DEBUG&logjson=true', take, stop.signal);
   } catch (error) {
     if (!stop.signal.aborted) throw error;

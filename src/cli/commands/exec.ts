@@ -20,9 +20,11 @@ import {
 } from '../agent-api.ts';
 import { tinted } from '../colours.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { untrustedSites } from '../untrusted-sites.ts';
 
 /** Exit code if a program failed on some node, or a node stopped responding. */
 const FAILED_SOMEWHERE = 2;
+const SITES_MS = 10_000;
 const SESSION_TTL = '15s';
 const FILTERS = ['node', 'service', 'tag'] as const;
 
@@ -165,12 +167,24 @@ async function runJob(
     );
     terminal.out(`${counts.finished} / ${counts.acknowledged} node(s) completed / acknowledged\n`);
     say(`Completed in ${((world.clock.monotonic() - startedAt) / 1000).toFixed(2)} seconds`);
+    if (counts.acknowledged === 0 && !signal.aborted) await refuseIfSite(api);
     return exitCodeOf(counts);
   } finally {
     // The session ends first: after that, no node can write keys that would never be removed.
     await session.end();
     await kv.deleteTree(folder);
   }
+}
+
+/** In a datacenter, a job that no node takes is a success, as with Consul. */
+async function refuseIfSite(api: AgentApi): Promise<void> {
+  const name = api.datacenter?.toLowerCase();
+  if (!name) return;
+  const sites = await untrustedSites(api, SITES_MS);
+  if ('failure' in sites || !sites.names.includes(name)) return;
+  throw new CommandError(
+    `No node of the site ${name} has taken the job within -wait. A node runs programs only with disable_remote_exec = false in its own configuration. For a shell there, let the site expose its ssh.`,
+  );
 }
 
 function exitCodeOf({ acknowledged, finished, failed }: JobCounts): number {

@@ -1,6 +1,5 @@
 /** `operator restart`: restarts the nodes of a datacenter onto the release that each has installed. */
 
-import { restartInTurn } from '../../../actors/agent/rolling-restart.ts';
 import { unhealthyServers } from '../../../machines/agent/rolling-restart.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
@@ -8,30 +7,32 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import { counted } from '../../base/text/counted.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { NEEDS_SNAPSHOT } from '../../model/cluster/comparison.ts';
-import { OF_THE_LEADER } from '../../model/cluster/leader-checks.ts';
-import { releaseOf, releaseTags } from '../../model/cluster/release.ts';
-import { RESTART_REFUSED, type RestartNode } from '../../model/cluster/restart.ts';
+import type { RestartNode } from '../../model/cluster/restart.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
-import type { Clock, World } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-api.ts';
+import type { World } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
-import { CannotCompareError, describeState, requestComparison } from '../data-comparison.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
 import { firstUnreadable } from '../hidden-lists.ts';
+import { inSite, SITE_FLAG, siteOf } from '../in-site.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { GROUP_PLAN, restartGroup } from '../restart-group.ts';
+import {
+  inabilityOf,
+  namesOf,
+  nodesOf,
+  OWN_RELEASE,
+  type Restarting,
+  restartNodes,
+  SOME_ARE_LEFT,
+} from '../restart-nodes.ts';
 
-const PATH = '/v1/operator/restart';
-const ANSWER_LIMIT_MS = 15_000;
 const DEFAULT_LIMIT = '3m';
 const LIMIT_MIN_MS = 10_000;
 const LIMIT_MAX_MS = 86_400_000;
-const SOME_ARE_LEFT = 2;
 /** With fewer, the majority is gone while one server restarts. */
 const SERVERS_WITHOUT_PAUSE = 3;
-const ROLES_IN_ORDER = ['server', 'client', 'leader'];
-const OWN_RELEASE = releaseOf(releaseTags(''));
 
 const PLAN = jsonForm(
   'With -plan: a list with one object for each node, in the order of restarts.',
@@ -62,17 +63,30 @@ differ. Servers of an earlier release are compared only if the token has
 acl:write.
 
 Only a node of "mobius service install" can restart itself. The others are
-named, and the exit code is then 2.`,
-    examples: ['-plan', '', '-yes -outdated', '-node=east-2'],
+named, and the exit code is then 2. Before a node stops, it checks that the
+installed program starts and accepts its files. If not, it goes on running.
+
+At a hub, -datacenter restarts an untrusted site, and -group the sites of a
+group of the fleet's file: one first, and then four at a time, up to the first
+that does not return with its ports. A group is restarted with -outdated, so
+upgrade the hub first. A second run then takes only what is left, such as the
+sites that were offline.`,
+    examples: ['-plan', '', '-yes -outdated', '-node=east-2', '-datacenter=shop', '-group=shops'],
     parameters: '',
     flags: [
       { name: 'plan', kind: 'bool', help: 'Only print the nodes, their releases and their order.' },
       { name: 'yes', kind: 'bool', help: 'Do not ask.' },
       { name: 'node', kind: 'list', help: 'Restart only this node. May be repeated.' },
+      { ...SITE_FLAG, help: 'Restart the nodes of this untrusted site.' },
+      {
+        name: 'group',
+        kind: 'string',
+        help: "Restart the sites of this group of the fleet's file.",
+      },
       {
         name: 'outdated',
         kind: 'bool',
-        help: 'Leave out the nodes that run the release of this command.',
+        help: 'Leave out the nodes that run the release of this command. The default with -group.',
       },
       {
         name: 'timeout',
@@ -82,23 +96,29 @@ named, and the exit code is then 2.`,
       },
       ...AGENT_FLAGS,
     ],
-    json: PLAN,
-    run: withAgentApi(disk, (api, flags, terminal) => restart({ api, clock, flags, terminal })),
+    json: [PLAN, GROUP_PLAN],
+    run: withAgentApi(disk, (own, flags, terminal) => {
+      const [site, group] = [siteOf({ flags }), flags.string('group')];
+      const api = site === undefined ? own : inSite(own, site);
+      const session = { api, clock, flags, terminal, limitMs: limitOf(flags) };
+      if (wantsJson(flags) && !flags.bool('plan'))
+        throw new CommandError('-format=json requires -plan.');
+      if (group === undefined) return restart(session);
+      if (site !== undefined || flags.has('node'))
+        throw new UsageError(
+          '-group names whole sites, so it takes neither -datacenter nor -node.',
+        );
+      return restartGroup(session, group);
+    }),
   };
 }
 
-interface Session {
-  readonly api: AgentApi;
-  readonly clock: Clock;
+interface Session extends Restarting {
   readonly flags: Flags;
-  readonly terminal: Terminal;
 }
 
 async function restart(session: Session): Promise<number> {
   const { api, flags, terminal } = session;
-  const limitMs = limitOf(flags);
-  if (wantsJson(flags) && !flags.bool('plan'))
-    throw new CommandError('-format=json requires -plan.');
   const nodes = await nodesOf(api).catch(explained);
   const chosen = chosenOf(nodes, flags);
   const able = chosen.filter((node) => inabilityOf(node) === '');
@@ -110,12 +130,13 @@ async function restart(session: Session): Promise<number> {
   }));
   if (wantsJson(flags)) printJson(terminal, PLAN, planned);
   else terminal.out(planText(nodes, chosen, able));
-  if (able.length > 0) refuseIfUnsafe(nodes);
+  if (able.length > 0) refuseIfUnsafe(nodes, api.datacenter ?? false);
   if (flags.bool('plan')) return 0;
   if (able.length > 0) {
-    await refuseIfBlind(api);
+    // A site answers with a token of its own, which reads everything.
+    if (api.datacenter === undefined) await refuseIfBlind(api);
     await confirm(session, `Restart ${counted(able.length, 'node')}?`);
-    await restartAll(session, able, limitMs);
+    await restartAll(session, able);
   } else terminal.out('No node was restarted.\n');
   if (left.length === 0) return 0;
   terminal.err(`Not restarted, and left to you: ${namesOf(left)}.\n`);
@@ -127,19 +148,6 @@ function limitOf(flags: Flags): number {
   const ms = parseGoDurationMs(text) ?? 0;
   if (ms >= LIMIT_MIN_MS && ms <= LIMIT_MAX_MS) return ms;
   throw new CommandError(`-timeout must be between 10s and 24h, got ${printable(text)}`);
-}
-
-/** With a time limit, since the agent itself restarts meanwhile. */
-async function request(api: AgentApi, method: 'GET' | 'PUT', path: string, query: Query = {}) {
-  const { status, body } = await api.ask({ method, path, query, timeoutMs: ANSWER_LIMIT_MS });
-  if (status !== 200) throw new UnexpectedStatusError(status, body.toString('utf8'));
-  return body.toString('utf8');
-}
-
-async function nodesOf(api: AgentApi): Promise<readonly RestartNode[]> {
-  const nodes: readonly RestartNode[] = JSON.parse(await request(api, 'GET', PATH));
-  const rank = ({ Role }: RestartNode): number => ROLES_IN_ORDER.indexOf(Role);
-  return nodes.toSorted((a, b) => rank(a) - rank(b) || (a.Node < b.Node ? -1 : 1));
 }
 
 function explained(cause: unknown): never {
@@ -161,13 +169,6 @@ function chosenOf(nodes: readonly RestartNode[], flags: Flags): readonly Restart
     .filter(({ Release }) => !flags.bool('outdated') || Release !== OWN_RELEASE);
 }
 
-/** Why a node cannot be ordered to restart; '' if it can. */
-function inabilityOf({ Status, Release, Run }: RestartNode): string {
-  if (Status !== 'alive') return `its status in gossip is ${Status}`;
-  if (Release === '') return 'it runs Consul or an earlier release';
-  return Run === '' ? 'no service manager would start it again' : '';
-}
-
 function planText(
   nodes: readonly RestartNode[],
   chosen: readonly RestartNode[],
@@ -187,12 +188,12 @@ function planText(
   return `${columns([['Node', 'Role', 'Release', 'Plan'], ...rows])}\n\n${pauses ? warning : ''}`;
 }
 
-function refuseIfUnsafe(nodes: readonly RestartNode[]): void {
+function refuseIfUnsafe(nodes: readonly RestartNode[], datacenter: string | false): void {
   const unhealthy = unhealthyServers(nodes).map(printable);
   if (unhealthy.length > 0) {
     throw new CommandError(
       `Nothing was changed: these servers are not healthy, or do not vote yet: ${unhealthy.join(', ')}. ` +
-        '"mobius operator autopilot state" shows why.',
+        `${inSentence(mobius('operator autopilot state', { datacenter }))} shows why.`,
     );
   }
   const leader = nodes.find(({ Role }) => Role === 'leader');
@@ -222,26 +223,9 @@ async function refuseIfBlind(api: AgentApi): Promise<void> {
   );
 }
 
-async function restartAll(
-  { api, clock, terminal }: Session,
-  nodes: readonly RestartNode[],
-  limitMs: number,
-): Promise<void> {
-  const { ending, pending, waiting, restarted } = await restartInTurn(
-    {
-      clock,
-      look: async (node) => ({ nodes: await nodesOf(api), passing: await passingOf(api, node) }),
-      order: (node, run) => request(api, 'PUT', PATH, { node, run }),
-      compare: () => findDifference(api, terminal),
-      reportBeginning: (node) => terminal.out(`==> Restarting ${printable(node)}\n`),
-      reportReturn: ({ Node, Release }) =>
-        terminal.out(
-          `    ${printable(Node)} is healthy, and runs ${Release || 'an unknown release'}\n`,
-        ),
-      reportWaiting: (clause) => terminal.status?.(printable(clause)),
-    },
-    { pending: nodes.map(({ Node }) => Node), limitMs },
-  );
+async function restartAll(session: Session, nodes: readonly RestartNode[]): Promise<void> {
+  const { terminal } = session;
+  const { restarted, failure } = await restartNodes(session, nodes);
   terminal.out(`Restarted ${counted(restarted.length, 'node')}.\n`);
   const others = restarted.filter(({ Release }) => Release !== OWN_RELEASE);
   if (others.length > 0) {
@@ -249,53 +233,5 @@ async function restartAll(
       `Warning: this command is of ${OWN_RELEASE}, and another release is installed on ${namesOf(others)}.\n`,
     );
   }
-  if (ending === 'done') return;
-  if (ending === 'notEqual') {
-    const records = inSentence(mobius('operator raft compare', { records: true }));
-    const left =
-      pending.length === 0 ? '' : `\nLeft as they were: ${printable(pending.join(', '))}.`;
-    throw new CommandError(
-      `Stopped: the servers are not known to hold the same data: ${printable(waiting)}. Run ${records}.${left}`,
-    );
-  }
-  const [node, ...rest] = pending.map(printable);
-  const what = ending === 'notBack' ? 'has not come back healthy' : 'was not restarted';
-  const mend = waiting.startsWith(RESTART_REFUSED)
-    ? ' It still runs. Mend its configuration, and run the command again.'
-    : '';
-  const next =
-    ending === 'notBack' ? ' Read its log with "journalctl -u mobius" on its host.' : mend;
-  const untouched = rest.length === 0 ? '' : `\nLeft as they were: ${rest.join(', ')}.`;
-  throw new CommandError(`Stopped: ${node} ${what}: ${printable(waiting)}.${next}${untouched}`);
-}
-
-/** Resolves with '' if no server differs. What can never be compared in this run is only a warning. */
-async function findDifference(api: AgentApi, terminal: Terminal): Promise<string> {
-  const comparison = await requestComparison(api).catch((error: unknown) => {
-    if (!(error instanceof CannotCompareError)) throw error;
-    terminal.err(
-      'Warning: the data were not compared, since the agent or its servers run an earlier release.\n',
-    );
-  });
-  if (!comparison) return '';
-  const open = comparison.Servers.filter(({ State }) => !['equal', 'reference'].includes(State));
-  const clause = open.map((one) => `${printable(one.Node)} is ${describeState(one)}`).join('; ');
-  if (comparison.Result === 'different') return clause;
-  if (open.some(({ Reason }) => Reason !== NEEDS_SNAPSHOT)) throw new Error(clause);
-  if (open.length > 0) terminal.err(`Warning: ${clause}.\n`);
-  return '';
-}
-
-async function passingOf(api: AgentApi, node: string): Promise<readonly string[]> {
-  const checks: readonly { readonly CheckID: string; readonly Status: string }[] = JSON.parse(
-    await request(api, 'GET', `/v1/health/node/${encodeURIComponent(node)}`),
-  );
-  return checks
-    .filter(({ Status }) => Status === 'passing')
-    .map(({ CheckID }) => CheckID)
-    .filter((id) => !OF_THE_LEADER.test(id));
-}
-
-function namesOf(nodes: readonly RestartNode[]): string {
-  return nodes.map(({ Node }) => printable(Node)).join(', ');
+  if (failure !== undefined) throw failure;
 }

@@ -26,9 +26,10 @@ import { DEFAULT_DATA_DIR } from '../connection.ts';
 import { mendOrRefuse } from '../federated/damage.ts';
 import { raftRefusal } from '../federated/damage-remedy.ts';
 import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
+import { loadStoredPlan, printPlan } from '../federated/plan-only.ts';
 import type { StartOrder } from '../federated/prepare.ts';
 import { restoreIfAsked } from '../federated/restore-flags.ts';
-import { startFederated } from '../federated/start.ts';
+import { sourcesOf, startFederated } from '../federated/start.ts';
 import { apiOf, otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 import { withKeptLock } from '../kept-lock.ts';
@@ -124,11 +125,19 @@ start" with the same data directory starts it again.`,
       '-restore=east@east.example.com:8443 -address=10.2.0.12 -wan-address=west-2.example.com:8443',
     ],
     parameters: '',
-    flags: START_FLAGS,
+    flags: [
+      ...START_FLAGS,
+      {
+        name: 'plan',
+        kind: 'bool',
+        help: 'Check the files of the node, print its settings, and exit. The node may be running.',
+      },
+    ],
     async run(flags, terminal) {
       if (flags.rest.length > 0) terminal.err(strayWarning(flags, 0));
       const folder = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
       const order = { flags, terminal, folder };
+      if (flags.bool('plan')) return planOnly(surroundings, order);
       // A setup that fails removes the directory that it has made, which must be empty for that.
       if (!(await hasData(folder, surroundings.world))) return start(surroundings, order);
       // The thread for raft's files gets ready while the other files are checked.
@@ -138,6 +147,16 @@ start" with the same data directory starts it again.`,
       );
     },
   };
+}
+
+async function planOnly(surroundings: StartSurroundings, order: StartOrder): Promise<number> {
+  const { world, hostname, output } = surroundings;
+  const { flags, terminal, folder } = order;
+  const sources = sourcesOf(surroundings, { ...order, logging: logFlags(flags) });
+  const loaded = (await isFederated(flags, world.disk, folder))
+    ? await loadStoredPlan(world, folder, sources)
+    : await loadPlan(requestOf(flags, output), world, hostname);
+  return printPlan(world, terminal, loaded);
 }
 
 async function start(surroundings: StartSurroundings, order: StartOrder): Promise<number> {

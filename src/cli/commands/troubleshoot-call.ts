@@ -7,7 +7,16 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
 import { declaredCalls } from '../call-problems.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandError, UsageError } from '../command.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import {
+  describeUnasked,
+  inSite,
+  listSiteNodes,
+  SITE_FLAG,
+  serverFlag,
+  siteOf,
+  withAgentOrSite,
+} from '../in-site.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { asHost, calledName, sidecarsOf, targetText } from '../own-sidecars.ts';
 
@@ -17,6 +26,7 @@ const CALLS = jsonForm('A list with one object for each call.', {
   As: 'The caller.',
   Service: 'The service that it calls.',
   Datacenter: 'The datacenter that it names; empty for the nearest.',
+  Node: 'With -datacenter: the server that has tried it; otherwise empty.',
   Works: 'Whether all hops pass.',
   Hops: 'The hops in their order, each with Hop, OK, Text and Remedy.',
   Problem: 'What `mobius status` says would stop this call of `reach`; empty if nothing.',
@@ -35,38 +45,81 @@ intention and the gateway, and opens one connection to the service.
 
 Without an argument, it tries all ports of "reach". For another caller, give
 -as and a token with agent:write and that service's identity. The exit code
-is 2 if a call fails.`,
-    examples: ['', 'stock', '15432', '-as=web api.west'],
+is 2 if a call fails.
+
+At a hub, -datacenter lets the servers of an untrusted site try their calls.`,
+    examples: ['', 'stock', '15432', '-as=web api.west', '-datacenter=shop'],
     parameters: '[NAME[.DATACENTER] | PORT]',
     flags: [
       { name: 'as', kind: 'string', help: 'Name of the caller; by default that of `reach`.' },
       ...AGENT_FLAGS,
+      SITE_FLAG,
+      serverFlag('all'),
     ],
     json: CALLS,
-    run: asHost(disk, async (api, flags, terminal) => {
-      const tried = [];
-      const calls = await callsOf(api, flags);
-      const judged = calls.some((call) => 'Kind' in call) ? await declaredCalls(api) : [];
-      for (const call of calls) {
-        const asked = { service: call.Service, as: call.As, in: call.Datacenter };
-        const hops = (await api.read('GET /v1/agent/troubleshoot/{service}', asked)) ?? [];
-        const failed = hops.find(({ OK }) => !OK);
-        const ends = { Source: call.As, Service: call.Service, Place: call.Datacenter };
-        const { Cause = '' } = problemOfCall(judged ?? [], ends) ?? {};
-        tried.push({ ...call, Works: failed === undefined, Hops: hops, Problem: Cause });
-        if (wantsJson(flags)) continue;
-        const verdict = failed ? `fails at the ${failed.Hop}` : 'works';
-        terminal.out(`The call from ${call.As} to ${targetText(call)} ${verdict}.\n`);
-        const rows = hops.map(({ OK, Hop, Text }) => [OK ? '  ok' : '  FAILS', Hop, Text]);
-        terminal.out(`${columns(rows)}\n`);
-        if (failed !== undefined) terminal.out(`Remedy: ${printable(failed.Remedy)}\n`);
-        if (Cause !== '' && Cause !== failed?.Text)
-          terminal.out(`In the status: ${printable(Cause)}\n`);
-      }
-      if (wantsJson(flags)) printJson(terminal, CALLS, tried);
-      return tried.every(({ Works }) => Works) ? 0 : CALL_FAILS;
-    }),
+    run: (flags, terminal) =>
+      siteOf({ flags }) === undefined && !flags.has('node')
+        ? asHost(disk, tryOnHost)(flags, terminal)
+        : withAgentOrSite(disk, tryInSite)(flags, terminal),
   };
+}
+
+async function tryOnHost(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  const calls = await callsOf(api, flags);
+  return tryAll(api, [{ api, node: '', calls }], flags, terminal);
+}
+
+/** Without `-node`, each server tries its own ports. A call without a port is tried by the first. */
+async function tryInSite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  const named = flags.string('node');
+  const { servers, others } = named ? { servers: [named], others: [] } : await listSiteNodes(api);
+  const hosts: Host[] = [];
+  for (const node of servers) {
+    const own = inSite(api, api.datacenter ?? '', node);
+    hosts.push({ api: own, node, calls: await callsOf(own, flags) });
+  }
+  terminal.err(describeUnasked('Not tried from', others));
+  const withPorts = hosts.filter(({ calls }) => calls.some((call) => 'Kind' in call));
+  const able = hosts.filter(({ calls }) => calls.length > 0);
+  return tryAll(api, withPorts.length > 0 ? withPorts : able.slice(0, 1), flags, terminal);
+}
+
+interface Host {
+  readonly api: AgentApi;
+  /** Empty for the agent of the command. */
+  readonly node: string;
+  readonly calls: Awaited<ReturnType<typeof callsOf>>;
+}
+
+async function tryAll(api: AgentApi, hosts: readonly Host[], flags: Flags, terminal: Terminal) {
+  const all = hosts.flatMap((host) => host.calls.map((call) => ({ host, call })));
+  if (all.length === 0) {
+    throw new CommandError(
+      'No port of "reach" makes such a call. Name the service, and its caller with -as.',
+    );
+  }
+  const tried = [];
+  const judged = all.some(({ call }) => 'Kind' in call) ? await declaredCalls(api) : [];
+  for (const { host, call } of all) {
+    const asked = { service: call.Service, as: call.As, in: call.Datacenter };
+    const hops = (await host.api.read('GET /v1/agent/troubleshoot/{service}', asked)) ?? [];
+    const failed = hops.find(({ OK }) => !OK);
+    const ends = { Source: call.As, Service: call.Service, Place: call.Datacenter };
+    const { Cause = '' } = problemOfCall(judged ?? [], ends) ?? {};
+    const Works = failed === undefined;
+    tried.push({ ...call, Node: host.node, Works, Hops: hops, Problem: Cause });
+    if (wantsJson(flags)) continue;
+    const verdict = failed ? `fails at the ${failed.Hop}` : 'works';
+    const caller = host.node === '' ? call.As : `${call.As} on ${host.node}`;
+    terminal.out(`The call from ${caller} to ${targetText(call)} ${verdict}.\n`);
+    const rows = hops.map(({ OK, Hop, Text }) => [OK ? '  ok' : '  FAILS', Hop, Text]);
+    terminal.out(`${columns(rows)}\n`);
+    if (failed !== undefined) terminal.out(`Remedy: ${printable(failed.Remedy)}\n`);
+    if (Cause !== '' && Cause !== failed?.Text)
+      terminal.out(`In the status: ${printable(Cause)}\n`);
+  }
+  if (wantsJson(flags)) printJson(terminal, CALLS, tried);
+  return tried.every(({ Works }) => Works) ? 0 : CALL_FAILS;
 }
 
 async function callsOf(api: AgentApi, flags: Flags) {
@@ -82,8 +135,5 @@ async function callsOf(api: AgentApi, flags: Flags) {
   if (found.length > 0) return found;
   const called = calledName(which ?? '');
   const caller = As ?? reached.find(({ Service }) => Service === called.Service)?.As;
-  if (which !== undefined && caller !== undefined) return [{ As: caller, ...called }];
-  throw new CommandError(
-    'No port of "reach" makes such a call. Name the service, and its caller with -as.',
-  );
+  return which !== undefined && caller !== undefined ? [{ As: caller, ...called }] : [];
 }

@@ -5,14 +5,17 @@
 
 import { filesSince } from '../../agent/recording/ring.ts';
 import { withoutSecrets } from '../../agent/recording/scrub.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { Recording } from '../../model/cluster/recording.ts';
 import type { History } from '../../model/history/entry.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Clock } from '../../world/world.ts';
 import type { AgentApi, Query } from '../agent-api.ts';
+import { SITE_SERVERS_MAX } from '../in-site.ts';
 import { untrustedSites } from '../untrusted-sites.ts';
 import type { Past } from './past.ts';
+import { SiteFiles } from './site-files.ts';
 
 export const SCOPES = ['node', 'datacenter', 'federation'] as const;
 export type Scope = (typeof SCOPES)[number];
@@ -40,10 +43,15 @@ export interface Collection {
   /** Of the agent. */
   readonly node: string;
   readonly datacenter: string;
+  /** Whether that is a server of an untrusted site, which is asked through its hub. */
+  readonly isSite?: boolean;
   readonly progress: (text: string) => void;
+  /** Checks the recordings of a site. */
+  readonly siteFiles?: SiteFiles;
 }
 
 export async function collectFromAgent(collection: Collection): Promise<void> {
+  if (collection.isSite) return collectFromSite(collection);
   const { past, scope, node, datacenter } = collection;
   const known = await jsonAt<string[]>(collection, '/v1/catalog/datacenters').catch((error) => {
     past.lacks('The list of datacenters', error);
@@ -60,12 +68,24 @@ export async function collectFromAgent(collection: Collection): Promise<void> {
   ]);
 }
 
+/** A site is a federation of one datacenter. */
+async function collectFromSite(given: Collection): Promise<void> {
+  const { node, datacenter: dc } = given;
+  const scope = given.scope === 'node' ? 'node' : 'datacenter';
+  const collection = { ...given, scope, siteFiles: new SiteFiles(dc) } as const;
+  await addNode(collection, node, { dc, node });
+  if (scope === 'datacenter') await addDatacenter(collection, dc);
+  await addStatus(collection, []);
+  await addHistory(collection);
+}
+
 /** The words of an untrusted site do not belong among those of the servers that are trusted. */
 async function noteSites({ api, past }: Collection): Promise<void> {
   const sites = await untrustedSites(api, ANSWER_MS);
   if ('failure' in sites) return past.lacks('The list of untrusted sites', sites.failure);
   for (const name of sites.names) {
-    past.lacks(`The recordings of ${name}`, 'it is an untrusted site, so run "mobius debug" there');
+    const own = inSentence(mobius('debug', { datacenter: name }));
+    past.lacks(`The recordings of ${name}`, `it is an untrusted site, so run ${own}`);
   }
 }
 
@@ -73,7 +93,10 @@ async function addDatacenter(collection: Collection, dc: string): Promise<void> 
   const listed = await jsonAt<Recording>(collection, PATH, { dc }).catch((error: unknown) =>
     collection.past.lacks(`The recordings of ${dc}`, reasonOf(error)),
   );
-  for (const node of listed?.Servers ?? []) {
+  const servers = listed?.Servers ?? [];
+  if (collection.isSite && servers.length > SITE_SERVERS_MAX)
+    return collection.past.lacks(`The recordings of ${dc}`, `it lists ${servers.length} servers`);
+  for (const node of servers) {
     const isOwn = node === collection.node && dc === collection.datacenter;
     if (!isOwn) await addNode(collection, node, { dc, node });
   }
@@ -90,10 +113,18 @@ async function addNode(collection: Collection, node: string, query: Query): Prom
   if (Problem !== '') past.lacks(`The latest part of the recording of ${node}`, Problem);
   const files = Files.map((file) => ({ number: file.Number, beginMs: file.BeginMs }));
   await past.addNode({
-    origin: { node: Node, datacenter: Datacenter, release: Release, commit: Commit },
+    origin: {
+      node: Node,
+      datacenter: collection.isSite ? collection.datacenter : Datacenter,
+      release: Release,
+      commit: Commit,
+    },
     clock: listed.clock,
     files: filesSince(files, NowMs - spanMs),
-    read: (number) => bodyAt(collection, `${PATH}/${number}`, query),
+    async read(number) {
+      const content = await bodyAt(collection, `${PATH}/${number}`, query);
+      return collection.siteFiles?.check(content) ?? content;
+    },
   });
 }
 

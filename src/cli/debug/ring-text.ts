@@ -13,10 +13,11 @@ const TEXT_BYTES_MAX = 64 * 1024 * 1024;
 export function entriesOfFile(
   content: Uint8Array,
   unwanted?: RegExp,
+  bytesMax = TEXT_BYTES_MAX,
 ): ReadEntries & { readonly bytes: number } {
   try {
     const isCompressed = content[0] === 0x1f && content[1] === 0x8b;
-    const limits = { maxOutputLength: TEXT_BYTES_MAX, finishFlush: constants.Z_SYNC_FLUSH };
+    const limits = { maxOutputLength: bytesMax, finishFlush: constants.Z_SYNC_FLUSH };
     const text = isCompressed ? gunzipSync(content, limits) : Buffer.from(content);
     const lines = text.toString('utf8');
     return { ...entriesIn(unwanted ? lines.replace(unwanted, '') : lines), bytes: text.length };

@@ -125,12 +125,7 @@ async function run(
 ): Promise<RunEnd> {
   const { world, output, program } = surroundings;
   const { flags, terminal, folder } = order;
-  const given = {
-    paths: flags.list('config-file'),
-    defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
-    flags: withDns(order.logging, flags),
-    hostname: surroundings.hostname,
-  };
+  const given = sourcesOf(surroundings, order);
   const placement = await placeNode(world, prepared.node, given);
   const { settings, sources, loaded } = placement;
   if (!loaded.ok) throw new CommandError(planRefusal(loaded, world.network.interfaces()));
@@ -210,6 +205,15 @@ async function run(
   const failure = await beside;
   if (failure !== undefined) throw failure;
   return code;
+}
+
+export function sourcesOf({ output, hostname }: StartSurroundings, { flags, logging }: Order) {
+  return {
+    paths: flags.list('config-file'),
+    defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
+    flags: withDns(logging, flags),
+    hostname,
+  };
 }
 
 function withDns(settings: Fragment, flags: Order['flags']): Fragment {

@@ -44,7 +44,8 @@ export function effectAtSite(registry: () => RpcRegistry): Effect<SiteCall, unkn
       const { Op, Name: object } = namesOf(call);
       if (effect.command === undefined) return { Name, words: [call.Method, Op, object] };
       const asked = effect.command(request, undefined);
-      return asked && { Name, words: [asked.Name, ...(asked.words ?? [])] };
+      const once = asked?.once === undefined ? {} : { once: asked.once };
+      return asked && { Name, words: [asked.Name, ...(asked.words ?? [])], ...once };
     },
   };
 }

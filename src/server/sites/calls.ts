@@ -16,6 +16,7 @@ import type { SiteLinksView } from '../../federation/sites/view.ts';
 import { SiteCall } from '../../model/federation/site.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
 import {
+  isAboutSite,
   NO_LEADER,
   NO_PATH_TO_DATACENTER,
   NO_REMOTE_SERVER,
@@ -117,7 +118,15 @@ async function toSite(
     Token,
     ...waits,
   });
-  const answer = await deps.rpc().call(SITE_CALL, call, origin.signal);
+  const answer = await deps
+    .rpc()
+    .call(SITE_CALL, call, origin.signal)
+    .catch((cause: unknown) => {
+      const text = textOf(cause);
+      if (!text.includes(' lacks permission ') || isAboutSite(text)) throw cause;
+      const needs = `A call into the untrusted site ${name} needs "write" for operator and acl`;
+      throw new RpcError(`${text.replace(/\.$/, '')}. ${needs}`, { cause });
+    });
   try {
     return replyOfSite(name, method, answer.Body ?? new Uint8Array(0));
   } catch (cause) {

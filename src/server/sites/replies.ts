@@ -5,9 +5,8 @@
  */
 
 import { indentedLength } from '../../base/json/indent.ts';
-import { sentRemedy } from '../../base/shell/remedy.ts';
-import { printable } from '../../base/text/printable.ts';
 import { DATACENTER_SERIES_MAX } from '../../federation/metrics/scrape.ts';
+import { defused } from '../../federation/sites/defused.ts';
 import { weighed } from '../../model/config-entry/config-entry.ts';
 import type { ScrapedDatacenter } from '../../model/federation/metrics.ts';
 import type { HistoryPage } from '../../model/history/change.ts';
@@ -91,36 +90,6 @@ function chargeVersions(reader: MsgpackReader, { Changes }: HistoryPage): void {
 /** A site is one datacenter. With more, or a higher limit, it would decide how much is unpacked. */
 function ownMetrics(scraped: readonly ScrapedDatacenter[], Name: string) {
   return scraped.slice(0, 1).map((one) => ({ ...one, Name, SeriesMax: DATACENTER_SERIES_MAX }));
-}
-
-/**
- * Reports are printed to a terminal, with commands to copy. So those of a site lose their control
- * characters, and its remedies are marked as its own, and are no longer commands.
- */
-function defused(value: unknown, site: string): unknown {
-  if (typeof value === 'string') return printable(value);
-  if (Array.isArray(value)) return value.map((one) => defused(one, site));
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
-  const said = Object.entries(value).find(([key]) => /^remedy$/i.test(key))?.[1];
-  const remedy = typeof said === 'string' && said !== '' && quoteRemedy(site, printable(said));
-  const fields = Object.entries(value).map(([key, one]) => {
-    // A remedy without parts would be taken for that of an earlier release.
-    if (/^remedyParts$/i.test(key)) return [key, remedy ? sentRemedy([remedy]).RemedyParts : []];
-    return [printable(key), (/^remedy$/i.test(key) && remedy) || defused(one, site)];
-  });
-  return Object.fromEntries(fields);
-}
-
-/** The commands in it are shown only if a shell would take all their words as they are. */
-function quoteRemedy(site: string, text: string): string {
-  const pieces = text.split('"');
-  const isPlain =
-    pieces.length % 2 === 1 &&
-    !/[$`!\\]/.test(text) &&
-    pieces.every((piece, index) => index % 2 === 0 || /^[\w .,:=@/-]*$/.test(piece));
-  return isPlain || !text.includes('"mobius ')
-    ? `The untrusted site ${site} suggests, for its own hosts: ${text}`
-    : `The untrusted site ${site} suggests a command that is not safe to paste here. Run "mobius status" on one of its hosts.`;
 }
 
 /**

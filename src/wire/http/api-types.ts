@@ -194,6 +194,7 @@ export interface Operations {
   'PUT /v1/operator/federation/remove': { values: { dc?: Text; name?: Text; plan?: Flag; 'delete-tokens'?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/rotate': { values: { dc?: Text; parts?: Text; datacenters?: Text; plan?: Flag }; body: null; reply: Schemas['RotationPlan'] };
   'GET /v1/operator/federation/rotation': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RotationProgress'] };
+  'PUT /v1/operator/federation/site-agent': { values: { dc?: Text; node?: Text; verb?: Text; target?: Text; tail?: Text }; body: null; reply: null };
   'GET /v1/operator/federation/sites': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['SiteStatus'])[] };
   'GET /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: null; reply: readonly (Readonly<{ WAN: boolean; Datacenter: string; Segment: string; Messages?: Readonly<Record<string, string>> | null; Keys: Readonly<Record<string, number>> | null; PrimaryKeys: Readonly<Record<string, number>> | null; NumNodes: number; Error?: string }>)[] };
   'POST /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: Schemas['KeyringArgsInput']; reply: null };

@@ -46,6 +46,7 @@ export function createNodeWorld(workers?: WorkerSettings): World {
     awsVariables: variablesWith('AWS_'),
     homeDirectory: process.env['HOME'] ?? '',
     isSupervised: process.env['MOBIUS_SUPERVISED'] === 'true',
+    nextStart: async () => (await import('./own-program.ts')).nextStart(),
   };
 }
 

@@ -30,3 +30,17 @@ export function lastingExecutable(): string {
 export function runningExecutable(): string {
   return isSingleExecutable() ? lastingExecutable() : process.execPath;
 }
+
+/**
+ * The command line of this process, by the names with which it was started. `process.execPath` has its
+ * links resolved, and so may still be the former release.
+ */
+export function nextStart() {
+  const { argv0, execPath, execArgv, argv, env } = process;
+  const directories = (env['PATH'] ?? '').split(':').filter(isAbsolute);
+  const named = argv0.includes('/')
+    ? resolve(argv0)
+    : (directories.map((directory) => join(directory, argv0)).find(existsSync) ?? execPath);
+  const script = isSingleExecutable() ? [] : [...execArgv, ...ownScript()];
+  return { program: [named, ...script], args: argv.slice(2) };
+}

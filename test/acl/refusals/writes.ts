@@ -20,6 +20,7 @@ import {
   OPERATOR_STORE_ACCEPTANCE,
 } from '../../../src/rpc/methods/overview.ts';
 import { RESTART_REFUSE } from '../../../src/rpc/methods/restart.ts';
+import { SITE_ASK_AGENT, SITE_ASK_OWN_AGENT } from '../../../src/rpc/methods/site-agent.ts';
 import { SITE_CALL } from '../../../src/rpc/methods/sites.ts';
 import type { AclCluster } from '../../support/acl/acl-cluster.ts';
 
@@ -288,6 +289,8 @@ export function callsOnly(csr: string): readonly Call[] {
     [OPERATOR_REPORT_UNSAVED, { ...OPERATOR_REPORT_UNSAVED.request.zero(), Node: 'n1' }],
     [RESTART_REFUSE, { ...RESTART_REFUSE.request.zero(), Node: 'n1' }],
     [SITE_CALL, SITE_CALL.request.zero()],
+    [SITE_ASK_AGENT, SITE_ASK_AGENT.request.zero()],
+    [SITE_ASK_OWN_AGENT, SITE_ASK_OWN_AGENT.request.zero()],
     [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],
   ] as readonly unknown[] as readonly Call[];

@@ -2,27 +2,22 @@
 // writer and caller. A loop of the shell stands for each host's service manager, and a link for the
 // installed release. The later release is this build with another version in it.
 
-import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { MOBIUS_VERSION } from '../../../src/base/version.ts';
 import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { KeyWriter } from '../key-writer.ts';
 import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
+import { copyAsRelease, SUPERVISOR_LOOP } from './supervised.ts';
 
 const earlier = pathOr('a node of an earlier release', earlierMobiusPeer('18dcdde0'));
 const LATER = '9.9.9';
 const [SERVICE_PORT, REACH_PORT] = [20_000 + (process.pid % 5_000), 25_000 + (process.pid % 5_000)];
 const SERVERS = ['east-1', 'east-2', 'east-3'];
 const NAMES = [...SERVERS, 'app-1', 'app-2', 'west-1', 'old-1'];
-/** The node ends with its loop, which the test may kill. */
-const LOOP = `while :; do
-  MOBIUS_SUPERVISED=true setpriv --pdeathsig KILL "$0" installed/main.js start "$@"
-  [ $? = 75 ] || exit; sleep 1
-done`;
 
 const hosts = new Hosts();
 const first = hosts.host('east-1');
@@ -42,7 +37,7 @@ async function start(name: string, how: 'supervised' | string, ...more: readonly
   install(host, dirname(BUNDLE));
   const { lines } = host.launch(
     how === 'supervised'
-      ? ['sh', '-c', LOOP, process.execPath, ...flags]
+      ? ['sh', '-c', SUPERVISOR_LOOP, process.execPath, ...flags]
       : [process.execPath, how, 'start', ...flags],
   );
   await until(`the start of ${name}`, READY_MS, () =>
@@ -70,18 +65,7 @@ const asked = (url: string, options: RequestInit = {}): Promise<string> =>
   );
 
 beforeAll(async () => {
-  cpSync(dirname(BUNDLE), later, {
-    recursive: true,
-    filter: (path) => !/\.(cache|map|tar)$|packages$/.test(path),
-  });
-  for (const name of readdirSync(later, { recursive: true, encoding: 'utf8' })) {
-    if (!name.endsWith('.cjs')) continue;
-    const text = readFileSync(join(later, name), 'latin1');
-    writeFileSync(
-      join(later, name),
-      text.replace(`MOBIUS_VERSION="${MOBIUS_VERSION}"`, `MOBIUS_VERSION="${LATER}"`),
-    );
-  }
+  copyAsRelease(later, LATER);
   await new Promise<void>((resolve) => service.listen(SERVICE_PORT, '127.0.0.1', resolve));
   await start('east-1', 'supervised', '-datacenter=east');
   for (const name of SERVERS.slice(1))
@@ -153,7 +137,11 @@ test('it stops at a node that does not come back, and does not begin again', asy
   const plan = (await restart('-plan')).text;
   const broken = /^(east-[23]) +server/m.exec(plan)?.[1] ?? '';
   const leader = /^(\S+) +leader/m.exec(plan)?.[1] ?? '';
-  install(hosts.host(broken), hosts.host('empty').folder);
+  // This program passes the trial before the restart, and then fails to start.
+  const failing = hosts.host('failing').folder;
+  const script = `process.argv.includes('-plan') ? import(${JSON.stringify(BUNDLE)}) : process.exit(1)`;
+  writeFileSync(join(failing, 'main.js'), script);
+  install(hosts.host(broken), failing);
   const { code, text } = await restart(`-yes -timeout=30s -node=${broken} -node=${leader}`);
   expect(text).toContain(`Stopped: ${broken} has not come back healthy`);
   expect(text).toContain(`Left as they were: ${leader}.`);

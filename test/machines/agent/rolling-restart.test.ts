@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import {
-  HEALTHY_LOOKS,
+  healthyLooksNeeded,
+  LOOK_MS,
   type RollingRestartContext,
   type RollingRestartEvent,
   rollingRestartMachine,
@@ -38,7 +39,7 @@ const events: readonly RollingRestartEvent[] = [
 
 test('a node restarts only beside healthy servers, the leader last, and counts only when it is back', () => {
   modelTest(rollingRestartMachine, {
-    inputs: [{ pending: NAMES, limitMs: 60_000 }],
+    inputs: [{ pending: NAMES, limitMs: 60_000, lookMs: LOOK_MS }],
     events: (snapshot) => [
       ...events,
       ...resultsOf(snapshot, { compare: ['', 'b differs', new Error('b is away')] }),
@@ -71,7 +72,7 @@ test('a node restarts only beside healthy servers, the leader last, and counts o
           Run: expect.not.stringMatching(`${was?.run}`),
         });
         expect(seen?.passing).toEqual(expect.arrayContaining([...(was?.passing ?? [])]));
-        expect(was?.healthyLooks).toBe(HEALTHY_LOOKS - 1);
+        expect(was?.healthyLooks).toBe(healthyLooksNeeded({ lookMs: LOOK_MS }) - 1);
       }
     },
   });

@@ -30,6 +30,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'auto-config': 'needs agents that are set up with signed tokens instead of invitations',
   demo: 'starts real processes',
   'gossip-member': 'it is never an actor: a pool looks up its arrows for the rows of its table',
+  'group-restart': 'needs a service manager that starts the agents again',
   'rolling-restart': 'needs a service manager that starts the agents again',
 };
 

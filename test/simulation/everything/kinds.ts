@@ -58,6 +58,11 @@ const NO_FLEET: Exception = {
   line: 'no command refuses it',
 };
 
+const OWN_HOSTS: Exception = {
+  reason: 'only the agents of a site are asked from afar',
+  line: (place) => ['reload', `-datacenter=${place}`],
+};
+
 const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   admit: outside((place) => ['federation admit', place]),
   apart: outside((place, primary) => ['federation shape', `-apart=${place}:${primary}`]),
@@ -68,6 +73,7 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   deny: {},
   expel: {},
   expose: {},
+  fromHub: { hub: OWN_HOSTS, spoke: OWN_HOSTS, peer: OWN_HOSTS },
   goBack: {},
   joinDatacenter: { peer: { reason: 'a peer comes with the operation peer', line: inviteAsSite } },
   joinNode: {},

@@ -1,6 +1,7 @@
 /** A node on its host. It is started again whenever it ends, as systemd would. */
 
 import { SECOND_MS } from '../../../src/base/time.ts';
+import { RESTART_EXIT_CODE } from '../../../src/cli/service/unit.ts';
 import type { Datacenter, Scene } from './scene.ts';
 import { type Host, KILLED, type Outcome, type Process, type Undo } from './stage.ts';
 
@@ -26,6 +27,8 @@ export class Node implements NodePlan {
   readonly host: Host;
   readonly dataDir: string;
   isReady = false;
+  /** The number of its processes so far. */
+  starts = 0;
   /** When the last fault of its host began; 0 if it has had none. */
   troubledMs = 0;
   /** The last start that has failed by itself, unless one has succeeded since. */
@@ -101,7 +104,9 @@ export class Node implements NodePlan {
   }
 
   #launch(flags: readonly string[]): Process {
-    if (this.agentConfig === undefined) return this.host.start(flags);
+    this.starts += 1;
+    const how = this.datacenter.kind === 'site' ? 'supervised' : undefined;
+    if (this.agentConfig === undefined) return this.host.start(flags, how);
     if (this.host.startByHand === undefined)
       throw new Error('This stage runs only "mobius start".');
     return this.host.startByHand(flags, this.wanAddress);
@@ -110,7 +115,7 @@ export class Node implements NodePlan {
   async #keepRunning(): Promise<void> {
     for (let process = this.#process; process; process = await this.#start(this.#nextFlags)) {
       const outcome = await process.ended;
-      if (outcome.exit === 0 || outcome.exit === KILLED) continue;
+      if ([0, KILLED, RESTART_EXIT_CODE].includes(outcome.exit)) continue;
       if (this.refusal === undefined) this.#scene.say(`${this.name} ends: ${outcome.stderr}`);
       this.refusal = outcome;
       await this.#scene.stage.pause(RESTART_MS);

@@ -56,8 +56,8 @@ export interface Host {
   /** The directory for all files of this host. */
   readonly home: string;
   readonly files: Files;
-  /** Runs `mobius start` with these flags. A host runs one at a time. */
-  start(flags: readonly string[]): Process;
+  /** Runs `mobius start` with these flags. A host runs one at a time. A supervised one takes `operator restart`. */
+  start(flags: readonly string[], how?: 'supervised'): Process;
   /**
    * Runs `mobius agent` in place of `start`, and with `wanAddress` a mesh gateway beside it. Only the
    * simulator has this.

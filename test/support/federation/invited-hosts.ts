@@ -8,6 +8,7 @@ import { placeGateway } from '../../../src/cli/federated/gateway-place.ts';
 import { followingToken } from '../../../src/cli/federated/gateway-token.ts';
 import { loadNodePlan } from '../../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../../src/cli/federated/readiness.ts';
+import { settingsTable } from '../../../src/cli/settings-table.ts';
 import { readAgain } from '../../../src/config/reload.ts';
 import { type Invitation, readInvitation } from '../../../src/federation/joining/invitation.ts';
 import {
@@ -20,6 +21,7 @@ import { found, foundAgainIfEmpty, join } from '../../../src/federation/joining/
 import { isForNode } from '../../../src/model/federation/invitation.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import type { SimulatedHost, Simulation } from '../../../src/world/simulated/simulation.ts';
+import type { World } from '../../../src/world/world.ts';
 import { startSimulatedAgent } from '../agents/simulated-agent.ts';
 import { createSimulatedClient } from '../whole/agent-client.ts';
 
@@ -47,6 +49,8 @@ export class InvitedHost {
   reloads = false;
   /** The address that other datacenters dial. It can be changed before the host is set up. */
   wanAddress: string;
+  /** If set, a service manager starts the node again after `operator restart`. It has that program. */
+  installed: 'sound' | 'broken' | undefined;
   readonly #simulation: Simulation;
   readonly #address: string;
   readonly #dialsOut: boolean;
@@ -134,7 +138,7 @@ export class InvitedHost {
     const capture = recordings?.capture;
     const log = recordedLog(this.log, capture);
     const own = { plan, material: loaded.tls };
-    const agent = await startSimulatedAgent(world, log, own, {
+    const agent = await startSimulatedAgent(this.#supervised(world), log, own, {
       managed,
       ...(this.reloads && { readAgain: () => readAgain(load, loaded.settings) }),
       capture,
@@ -144,6 +148,8 @@ export class InvitedHost {
         : undefined,
     });
     recordings?.start();
+    if (this.installed)
+      void agent.ended.then(({ kind }) => kind === 'restarting' && this.#startAgain());
     const gone = new AbortController();
     setMaxListeners(1000, gone.signal);
     this.#running = { agent, gone };
@@ -221,6 +227,24 @@ export class InvitedHost {
     const atWork = () =>
       this.#running && { context: this.#running.agent.context, gone: this.#running.gone.signal };
     return createSimulatedClient(atWork, this.host.world.clock, token, options);
+  }
+
+  #supervised(world: World): World {
+    if (this.installed === undefined) return world;
+    const run = async () => {
+      const isSound = this.installed === 'sound';
+      const output = Buffer.from(
+        isSound ? settingsTable([]) : 'SyntaxError: Unexpected end of input',
+      );
+      return { code: isSound ? 0 : 1, timedOut: false, output, outputBytes: output.length };
+    };
+    const nextStart = async () => ({ program: ['mobius'], args: ['start'] });
+    return { ...world, isSupervised: true, nextStart, programs: { run } };
+  }
+
+  #startAgain(): void {
+    this.kill();
+    this.host.world.clock.setTimeout(() => void this.begin(), 1_000);
   }
 
   #place(datacenter: string) {

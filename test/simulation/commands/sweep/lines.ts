@@ -57,6 +57,7 @@ function serviceFile(port: number, ...checkIds: readonly string[]): string {
 
 export const DESK_FILES: Readonly<Record<string, string>> = {
   ...FILES,
+  '/data/shops.hcl': 'hub = "hub"\ngroup "shops" { sites = ["shop"] }\n',
   '/data/service.json': serviceFile(8080, 'alive', 'ready'),
   '/data/moved-service.json': serviceFile(8081, 'alive', 'ready', 'warm'),
 };
@@ -106,7 +107,14 @@ const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
     warns: 'payroll',
     steps: /List|primary-join/,
   },
+  'operator restart': {
+    before: ['apply -yes /data/shops.hcl'],
+    lines: ['-yes -datacenter=shop', '-yes -outdated=false -group=shops'],
+    changesNothing: true,
+    steps: /site-agent|Site\.|kv|KVS|federation\/sites/,
+  },
   reach: { lines: ['-as=till stock 15432', '-remove 15432'], leaves: PERMIT },
+  reload: { lines: ['-datacenter=shop'], changesNothing: true },
   'services register': { lines: ['/data/service.json', '/data/moved-service.json'] },
   'services deregister': { before: ['services register /data/service.json'] },
   'status accept': { lines: ['spare.server:west'] },

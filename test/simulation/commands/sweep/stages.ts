@@ -102,6 +102,7 @@ export async function buildFederation(lines: string, asked: 'client' | 'server')
   }
   if (/shop(?!\/)/.test(lines)) {
     const shop = new InvitedHost(simulation, 'shop-1', '10.1.0.13', 'dials out');
+    if (lines.includes('operator restart')) shop.installed = 'sound';
     await shop.join(await hub.invite(token, 'kind=site&name=shop'));
     await hub.until(token, '/v1/catalog/nodes?dc=shop');
   }

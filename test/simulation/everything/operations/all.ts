@@ -8,6 +8,7 @@ import { backUp } from './back-up.ts';
 import { deny } from './deny.ts';
 import { expel } from './expel.ts';
 import { expose } from './expose.ts';
+import { fromHub } from './from-hub.ts';
 import { goBack } from './go-back.ts';
 import { joinDatacenter, joinNode } from './join.ts';
 import { loseMajority } from './lose-majority.ts';
@@ -37,6 +38,7 @@ const BY_NAME = {
   deny,
   expel,
   expose,
+  fromHub,
   goBack,
   joinDatacenter,
   joinNode,

@@ -95,7 +95,7 @@ export class RealHost implements Host {
     };
   }
 
-  start(flags: readonly string[]): Process {
+  start(flags: readonly string[], how?: 'supervised'): Process {
     if (this.#node !== undefined) throw new Error(`${this.name} runs a node already`);
     this.#change(() => {
       this.#plugIn?.();
@@ -103,7 +103,8 @@ export class RealHost implements Host {
     });
     let tellReady = (_: boolean): void => {};
     const ready = new Promise<boolean>((resolve) => (tellReady = resolve));
-    const node = this.#launch(['start', ...flags], {}, (line) => {
+    const variables = how ? { MOBIUS_SUPERVISED: 'true' } : {};
+    const node = this.#launch(['start', ...flags], variables, (line) => {
       if (line.includes('"msg":"ready"')) tellReady(true);
     });
     this.#node = node;

@@ -5,6 +5,7 @@ import { applyCommand } from '../../../../src/cli/commands/apply.ts';
 import { backupCommands } from '../../../../src/cli/commands/backup.ts';
 import { clusterCommands } from '../../../../src/cli/commands/cluster.ts';
 import { configEntryCommands } from '../../../../src/cli/commands/config-entry.ts';
+import { debugCommand } from '../../../../src/cli/commands/debug.ts';
 import { exposeCommands } from '../../../../src/cli/commands/expose.ts';
 import { federationCommands } from '../../../../src/cli/commands/federation.ts';
 import { historyCommands } from '../../../../src/cli/commands/history.ts';
@@ -13,6 +14,7 @@ import { joinPrimaryCommands } from '../../../../src/cli/commands/join-primary.t
 import { kvCommands } from '../../../../src/cli/commands/kv.ts';
 import { kvShareCommands } from '../../../../src/cli/commands/kv-share.ts';
 import { compareCommand } from '../../../../src/cli/commands/operator-compare.ts';
+import { restartCommand } from '../../../../src/cli/commands/operator-restart.ts';
 import { peeringCommands } from '../../../../src/cli/commands/peering.ts';
 import { permitCommand } from '../../../../src/cli/commands/permit.ts';
 import { serviceCommands } from '../../../../src/cli/commands/services.ts';
@@ -35,6 +37,8 @@ export function commandsIn(world: World): readonly Command[] {
     permitCommand(disk),
     applyCommand(world),
     compareCommand(world),
+    restartCommand(world),
+    debugCommand(world, () => {}),
   ];
 }
 

@@ -73,8 +73,12 @@ export class HostInSimulator implements Host {
     };
   }
 
-  start(flags: readonly string[]): Process {
-    return this.#launch(startCommand, flags);
+  start(flags: readonly string[], how?: 'supervised'): Process {
+    const isSupervised = how !== undefined;
+    return this.#launch(
+      (around) => startCommand({ ...around, world: { ...around.world, isSupervised } }),
+      flags,
+    );
   }
 
   startByHand(flags: readonly string[], wanAddress: string | undefined): Process {

@@ -1,0 +1,118 @@
+/**
+ * The hub's end of the exchange in `model/federation/site-agent.ts`. The answer is a stranger's input: it
+ * goes on only as a limited text without control characters, and JSON only with the types of its route.
+ */
+
+import { textOf } from '../../../base/errors/text.ts';
+import { printable, printableLines } from '../../../base/text/printable.ts';
+import { unpackAgentBody } from '../../../federation/sites/agent-body.ts';
+import { defused } from '../../../federation/sites/defused.ts';
+import {
+  type AgentAnswer,
+  AgentRequest,
+  HUB_TOO_OLD,
+  pathOf,
+  SITE_NODE_HEADER,
+  SITE_TAIL_HEADER,
+  SITE_TOO_OLD,
+  useOf,
+} from '../../../model/federation/site-agent.ts';
+import { fitsSchema } from '../../../model/json/fits-schema.ts';
+import { schemaOf } from '../../../model/json/schema.ts';
+import { isAboutSite, isUnknownMethod, NO_PATH_TO_DATACENTER } from '../../../rpc/errors.ts';
+import { SITE_ASK_AGENT } from '../../../rpc/methods/site-agent.ts';
+import type { HttpContext } from '../context.ts';
+import type { AllRoutes } from '../inner-read.ts';
+import {
+  badRequest,
+  emptyAnswer,
+  type HttpAnswer,
+  HttpError,
+  type HttpRequest,
+  jsonAnswer,
+  textAnswer,
+} from '../message.ts';
+import { operationAt, routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
+import { text, withheld } from '../parameters.ts';
+import { given } from '../plain-operations.ts';
+
+const OK = 200;
+const FAILED = 500;
+const ERROR_LENGTH_MAX = 2_048;
+const NAME_LENGTH_MAX = 128;
+
+export function siteAgentRoutes(all: AllRoutes) {
+  return routesOf({
+    'PUT /v1/operator/federation/site-agent': {
+      says: 'Asks the agent of a server in an untrusted site, for `members`, `monitor`, `debug`, `reload`, `troubleshoot call` and `operator restart`.',
+      parameters: {
+        dc: text('The site.'),
+        node: text('One of its servers; by default its leader.'),
+        verb: text('`GET` or `PUT`.'),
+        target: withheld('The path and query of a request of those commands.'),
+        tail: withheld(`Continues a log: the header \`${SITE_TAIL_HEADER}\` of the last answer.`),
+      },
+      rpc: SITE_ASK_AGENT,
+      reply: ['application/json', 'text/plain'],
+      handler: (http, context) => askSite(all, http, context),
+    },
+  });
+}
+
+async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc }: HttpContext) {
+  const { query } = http;
+  const request = AgentRequest.of({
+    Datacenter: given(query.get('dc'), 'dc').toLowerCase(),
+    Node: query.get('node'),
+    Verb: query.get('verb'),
+    Target: query.get('target'),
+    Tail: query.get('tail'),
+    Token: tokenOf(http, agent),
+  });
+  const { Datacenter: site, Verb, Target } = request;
+  const found = useOf(request) && operationAt(all(), Verb, pathOf(Target));
+  if (!found) throw badRequest('verb and target name no request that is sent to a site');
+  const answer = await rpc.call(SITE_ASK_AGENT, request, http.signal).catch((error: unknown) => {
+    const said = textOf(error);
+    if (said.endsWith(NO_PATH_TO_DATACENTER) && !isAboutSite(said))
+      throw new HttpError(FAILED, `${said}: no untrusted site has the name ${printable(site)}`);
+    throw isUnknownMethod(said) ? earlierRelease(site, said) : error;
+  });
+  try {
+    return shown(site, answer, [found.operation.reply].flat()[0]);
+  } catch (cause) {
+    const why = printable(textOf(cause).slice(0, ERROR_LENGTH_MAX));
+    return textAnswer(FAILED, `the reply of the site ${site} is refused: ${why}`);
+  }
+}
+
+function earlierRelease(site: string, error: string): HttpError {
+  return new HttpError(
+    FAILED,
+    isAboutSite(error)
+      ? `a server of the site ${site} ${SITE_TOO_OLD}, which takes this command only on its own hosts. Run it there. Once you have installed a later release there and restarted its nodes, the command works from the hub`
+      : `the servers that were asked for ${site} run Consul or an earlier release, which ${HUB_TOO_OLD}. Upgrade them first`,
+  );
+}
+
+/** `content` is what the route answers with. Throws if the body is something else. */
+function shown(
+  site: string,
+  { Node, Status, Body, Tail }: AgentAnswer,
+  content: Parameters<typeof schemaOf>[0] | string | undefined,
+): HttpAnswer {
+  const body = unpackAgentBody(Body ?? new Uint8Array(0));
+  if (Status !== OK) {
+    // On one line, so that no part of it can pass for the words of the command.
+    const said = printable(body.slice(0, ERROR_LENGTH_MAX).trim().replace(/\s+/g, ' '));
+    return textAnswer(FAILED, `the site ${site} answers: ${said || `status ${Status}`}`);
+  }
+  const header = (value: string) => encodeURIComponent(printable(value.slice(0, NAME_LENGTH_MAX)));
+  const headers = { [SITE_NODE_HEADER]: header(Node), [SITE_TAIL_HEADER]: header(Tail) };
+  if (content === undefined) return emptyAnswer(OK, headers);
+  if (typeof content === 'string') return textAnswer(OK, printableLines(body), headers);
+  const value: unknown = JSON.parse(body);
+  if (!fitsSchema(value, schemaOf(content))) throw new Error('it is not what this request answers');
+  return jsonAnswer(JSON.stringify(defused(value, site)), headers);
+}
