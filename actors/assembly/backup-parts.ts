@@ -27,7 +27,7 @@ import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function backupDeps(
-  { plan, world, views }: Foundation,
+  { plan, world, views, lines }: Foundation,
   { store, raftApply }: ConsensusParts,
   { pool, router }: ServerRpcParts,
 ) {
@@ -37,7 +37,7 @@ export function backupDeps(
   const asKeeper = { keeperMebibytesMax, keeperDelayMs };
   const settings = { enabled, intervalMs, ageMaxMs, directory, recipients, s3, ...asKeeper };
   return {
-    ...{ settings, world, datacenter, dataDir, store, raftApply, pool },
+    ...{ settings, world, datacenter, dataDir, store, raftApply, pool, lines },
     node: plan.node.name,
     rpc: router.forwarder,
     router: () => router.view(),

@@ -11,6 +11,7 @@ import type { Own } from '../../src/base/views.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import type { LineCounts } from '../../src/federation/lines/counts.ts';
 import type { OwnHost } from '../../src/federation/paths/own-host.ts';
 import type { Warnings } from '../../src/federation/status/warnings.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
@@ -73,6 +74,8 @@ export interface Foundation {
   readonly memory?: ProcessMemory | undefined;
   /** A server shows them in the status of its federation. */
   readonly warnings: Warnings;
+  /** What a server has exchanged with sites and spokes. Like a metric, any actor may add to it. */
+  readonly lines: LineCounts;
   /** The agent's own tokens. */
   readonly tokens: AgentTokens;
   /** Applies to each answer that the agent keeps for `?cached`, DNS or proxies. */

@@ -39,6 +39,7 @@ export function siteParts(
   secrets: SecretsDeps | undefined,
 ): SiteParts {
   const { plan, world, views, bus, managed, tls } = base;
+  base.metrics.gauges(() => base.lines.listGauges());
   if (managed === undefined || secrets === undefined) return { duties: [], port: undefined };
   const asking = {
     ...secrets,
@@ -69,6 +70,7 @@ export function siteParts(
     diagnosisToken: () => diagnosisToken(base.tokens.secret('agent')),
     byDefault: intentionsDefault(given),
     publish: base.own('siteLinks'),
+    lineCounts: base.lines,
     memoryBytes: world.hostCores?.().memoryBytes,
     peeringOpened: (id, stream) => {
       if (!plan.connect.peering) return stream.destroy();

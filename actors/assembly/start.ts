@@ -17,6 +17,7 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { LineCounts } from '../../src/federation/lines/counts.ts';
 import { Warnings } from '../../src/federation/status/warnings.ts';
 import { RUN_BYTES } from '../../src/model/cluster/release.ts';
 import { isLoopback } from '../../src/model/ip.ts';
@@ -290,6 +291,7 @@ async function layFoundation({
     metrics,
     load: fsm && new LoadMeter(world.clock),
     warnings: new Warnings(),
+    lines: new LineCounts(world.clock, 'server'),
     tokens,
     fetches,
   };

@@ -71,7 +71,7 @@ export interface GatewayProcessDeps {
 
 export interface GatewayProcess extends Root {
   readonly counters: () => GatewayCounters;
-  readonly paths: () => Pick<Paths, 'reportOf' | 'tunnels' | 'limits'> | undefined;
+  readonly paths: () => Pick<Paths, 'reportOf' | 'tunnels' | 'limits' | 'lines'> | undefined;
   /** The working tunnels to untrusted sites, or to the hub. */
   readonly siteTunnels: () => readonly Tunnel[];
 }

@@ -17,6 +17,7 @@ import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
 import type { SitePaths } from '../../src/federation/gateway/site-calls.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { TrafficCounts } from '../../src/federation/gateway/traffic.ts';
+import { LineCounts } from '../../src/federation/lines/counts.ts';
 import type { Tunnel } from '../../src/federation/paths/tunnel.ts';
 import { createWindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
@@ -97,6 +98,7 @@ export function createGatewayActor(deps: GatewayDeps): {
       ...tunnels,
       world: fromOwnLoopback(tunnels.world, deps.own),
       parent: self,
+      lines: new LineCounts(world.clock, 'gateway'),
       windows: createWindowBudget(tunnels.world.hostCores?.().memoryBytes),
     };
     const forSites =

@@ -20,6 +20,13 @@ import type {
 import type { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
 import { addressText } from '../../src/federation/gateway/routes.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import {
+  createDirectCounter,
+  createLaneCounter,
+  type LineCounter,
+  listSenders,
+} from '../../src/federation/lines/beside-tunnels.ts';
+import type { LineCounts } from '../../src/federation/lines/counts.ts';
 import { Announcements } from '../../src/federation/paths/announcements.ts';
 import {
   chooseHops,
@@ -92,6 +99,7 @@ export interface PathsDeps extends TunnelSettings {
   readonly cores: JoinCores;
   /** The budget of the process for the windows of its tunnels. */
   readonly windows: WindowBudget;
+  readonly lines: LineCounts;
   /** Makes the proxy that forwards connections by these paths. */
   createProxy(paths: PathFinder): GatewayProxy;
 }
@@ -115,6 +123,8 @@ export class Paths implements PathFinder {
   readonly #early: PathsEvent[] = [];
   #actor: Actor<typeof pathsMachine> | undefined;
   #table: PathTable;
+  /** Made when it is needed after a change of the tunnels. */
+  #senders: ReadonlyMap<string, string> | undefined;
   #destinations: Destinations;
 
   constructor(deps: PathsDeps, snapshot: GatewaySnapshot) {
@@ -168,6 +178,10 @@ export class Paths implements PathFinder {
     return this.#tunnels.open;
   }
 
+  get lines(): Pick<LineCounts, 'listGauges'> {
+    return this.#deps.lines;
+  }
+
   reportOf(datacenter: string): PathReport | undefined {
     return this.#table.paths.get(datacenter)?.report;
   }
@@ -219,6 +233,18 @@ export class Paths implements PathFinder {
   overloaded(stream: ByteStream, cores: number): void {
     const tunnel = this.#tunnelOf(stream);
     if (tunnel !== undefined) this.#lanes.widen(tunnel, cores);
+  }
+
+  findLaneCounter(stream: ByteStream): LineCounter | undefined {
+    const place = this.#lanes.tunnelOf(stream)?.datacenter;
+    return place === undefined ? undefined : createLaneCounter(this.#deps.lines, place);
+  }
+
+  createDirectCounter(from: string): LineCounter {
+    return createDirectCounter(this.#deps.lines, () => {
+      this.#senders ??= listSenders(this.#tunnels.open, this.#table.topology.datacenter);
+      return this.#senders.get(from);
+    });
   }
 
   mayCall(from: string, address: Address): boolean {
@@ -398,11 +424,14 @@ export class Paths implements PathFinder {
     const { datacenter, error, endpoint, peer, session } = tunnel;
     const isNew = !this.#logged.has(tunnel);
     this.#logged.add(tunnel);
+    if (datacenter !== this.#table.topology.datacenter)
+      this.#deps.lines.countSession(datacenter, session.meter);
     if (!isNew || error !== undefined) {
       const number = this.#tunnels.numberOf(tunnel);
       this.#postToAdmission({ type: changeOf(tunnel), tunnel: number, datacenter });
     }
     this.#tunnels.changed(tunnel);
+    this.#senders = undefined;
     this.#resumptions.changed(tunnel);
     this.#lanes.changed(tunnel);
     const isServing = this.#actor?.getSnapshot().matches({ running: { dialing: 'active' } });

@@ -22,6 +22,7 @@ import type { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
 import type { Route } from '../../src/federation/gateway/routes.ts';
 import type { SiteHop, SitePaths } from '../../src/federation/gateway/site-calls.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import type { LineCounts } from '../../src/federation/lines/counts.ts';
 import { withProxy } from '../../src/federation/paths/far-dial.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 import {
@@ -79,6 +80,7 @@ export interface SiteTunnelsDeps extends SiteSettings, Pick<TunnelSettings, 'wor
   readonly post: Post<'gateway'>;
   readonly log: Log;
   readonly windows: WindowBudget;
+  readonly lines: Pick<LineCounts, 'countSession'>;
   proxy(): Pick<GatewayProxy, 'accept' | 'dropSiteCalls'>;
 }
 
@@ -362,6 +364,7 @@ export class SiteTunnels implements SitePaths {
 
   #changed(tunnel: Tunnel): void {
     const { session, datacenter: place, endpoint } = tunnel;
+    if (place !== this.#datacenter) this.#deps.lines.countSession(place, session.meter);
     if (session.isSilent || session.isOver) {
       // The line may have been dead for a whole heartbeat, so these callers should not wait for it.
       for (const [stream, heardAtMs] of [...(this.#doubtful.get(tunnel) ?? [])])

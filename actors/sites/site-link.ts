@@ -12,6 +12,7 @@ import {
 import { sameValue } from '../../src/base/same-value.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import type { Publish } from '../../src/base/views.ts';
+import type { LineCounts } from '../../src/federation/lines/counts.ts';
 import { dialFault } from '../../src/federation/sites/faults.ts';
 import { SiteLink } from '../../src/federation/sites/link.ts';
 import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
@@ -27,6 +28,7 @@ import { startSiteReports } from './site-reports.ts';
 
 export interface SiteLinkDeps extends EndDeps, HubDialDeps {
   readonly publish: Publish<SiteLinksView>;
+  readonly lineCounts?: Pick<LineCounts, 'countSession'>;
   /** The memory of the node, which the budget for the windows of all links follows. */
   readonly memoryBytes?: number | undefined;
 }
@@ -98,6 +100,7 @@ function sessionActor(deps: SessionDeps) {
       if (type === 'probe') link.probe();
       else if (end instanceof HubEnd && hasNews(deps, end)) askForReport({ link });
     });
+    deps.lineCounts?.countSession(row.name, link.meter);
     setLink(deps, row.name, link);
     if (end instanceof SiteEnd)
       startSiteReports(deps, { end, link, parent: self._parent }, stopped.signal);

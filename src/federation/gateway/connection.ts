@@ -24,6 +24,7 @@ import type { Log } from '../../world/log/log.ts';
 import { RACE_IS_OVER } from '../../world/race-hops.ts';
 import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
+import type { LineCounter } from '../lines/beside-tunnels.ts';
 import type { RelaySlot } from '../paths/relay-limits.ts';
 import type { SiteArrival, SiteCall } from '../sites/tunnels/rules.ts';
 import type { Candidates } from './candidates.ts';
@@ -135,6 +136,8 @@ export class Connection implements JoinListener, Caller {
   #uncount: (() => void) | undefined;
   /** The traffic counts of the local service that this connection is joined to, if any. */
   #tally: Tally | undefined;
+  /** Set if its bytes cross a spoke's line, but in no tunnel. */
+  #countOnLine: LineCounter | undefined;
   #over = false;
 
   constructor(
@@ -176,12 +179,14 @@ export class Connection implements JoinListener, Caller {
   forward(bytes: number): void {
     this.#options.counters.bytesForward += bytes;
     if (this.#tally) this.#tally.BytesSent += bytes;
+    this.#countOnLine?.(bytes);
     this.#slot?.count(bytes);
   }
 
   backward(bytes: number): void {
     this.#options.counters.bytesBackward += bytes;
     if (this.#tally) this.#tally.BytesReceived += bytes;
+    this.#countOnLine?.(bytes);
     this.#slot?.count(bytes);
   }
 
@@ -267,6 +272,10 @@ export class Connection implements JoinListener, Caller {
     const route = this.#options.routeFor(outcome.hello, this);
     if (typeof route === 'string') this.#refuse(route);
     else {
+      // The link of a site has another protocol, and is counted by the server that takes it.
+      const isOfServer = outcome.hello.alpn.some((protocol) => protocol.startsWith('consul/'));
+      if (isOfServer && !this.isTunneled && route.datacenter === undefined)
+        this.#countOnLine = this.#options.paths?.createDirectCounter?.(this.from);
       const call = this.#options.sites?.findCall(route, outcome.hello);
       if (call !== undefined) void this.#connectSiteCall(call, route);
       else void this.#connect(name, route, streamUseOf(outcome.hello.alpn));
@@ -403,7 +412,8 @@ export class Connection implements JoinListener, Caller {
 
   /** `sentBytes` is how many of the client's bytes `far` has already got. */
   #join(far: ByteStream, sentBytes = 0): void {
-    const { counters, network, cores } = this.#options;
+    const { counters, network, cores, paths } = this.#options;
+    this.#countOnLine ??= paths?.findLaneCounter?.(far) ?? paths?.findLaneCounter?.(this.#near);
     counters.proxied += 1;
     this.#over = true;
     const unsent = this.#reader?.bytes.subarray(sentBytes) ?? NO_BYTES;

@@ -8,6 +8,7 @@ import type { StreamUse } from '../../wire/tunnel/session.ts';
 import { addressTag, type GatewayNote, type PathOutcome } from '../../wire/wanfed/inquiry.ts';
 import { discard } from '../../world/join.ts';
 import type { ByteStream, Clock, Network } from '../../world/world.ts';
+import type { LineCounter } from '../lines/beside-tunnels.ts';
 import type { RelaySlot } from '../paths/relay-limits.ts';
 import type { Candidates } from './candidates.ts';
 import { connectResultOf } from './connect-result.ts';
@@ -69,6 +70,10 @@ export interface PathFinder {
   openStream(tunnel: number, to: string, visited: Visited, use: StreamUse): ByteStream | Error;
   /** The tunnel of this stream overloads the gateway, which may use so many cores. */
   overloaded(stream: ByteStream, cores: number): void;
+  /** What counts the bytes of this stream for its line, if it is in a lane. A tunnel counts its own. */
+  findLaneCounter?(stream: ByteStream): LineCounter | undefined;
+  /** The same for a connection that a server of another datacenter has dialed from this address. */
+  createDirectCounter?(from: string): LineCounter;
   /** Whether a client without a tunnel may be forwarded to this address of another datacenter. */
   mayCall(from: string, address: Address): boolean;
   /**

@@ -1,15 +1,17 @@
 /**
- * Computes the gauges of a gateway's tunnels, and of the connections and bytes that it relays for
- * each datacenter.
+ * Computes the gauges of a gateway's tunnels and of the bytes on their lines, and of the connections
+ * and bytes that it relays for each datacenter.
  */
 
 import type { GaugeValue } from '../../world/metrics/metrics.ts';
+import type { LineCounts } from '../lines/counts.ts';
 import type { RelayLimits } from './relay-limits.ts';
 import type { Tunnel } from './tunnel.ts';
 
 export interface PathFigures {
   readonly tunnels: readonly Tunnel[];
   readonly limits: Pick<RelayLimits, 'accounts'>;
+  readonly lines: Pick<LineCounts, 'listGauges'>;
 }
 
 export function pathGauges(paths: PathFigures | undefined): readonly GaugeValue[] {
@@ -29,6 +31,7 @@ export function pathGauges(paths: PathFigures | undefined): readonly GaugeValue[
       gauge('gateway.relayed.connections', datacenter, open),
       gauge('gateway.relayed.bytes', datacenter, bytes),
     ]),
+    ...(paths?.lines.listGauges() ?? []),
   ];
 }
 

@@ -11,6 +11,7 @@ import { toError } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { CallStream } from '../../rpc/client/call-stream.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
+import type { LineMeter } from '../../wire/tunnel/line-meter.ts';
 import type { ResumableStreams } from '../../wire/tunnel/resumable.ts';
 import { TunnelSession } from '../../wire/tunnel/session.ts';
 import { turnAway } from '../../world/join.ts';
@@ -89,6 +90,10 @@ export class SiteLink {
       },
     });
     resumable?.streams.resume(resumable.peer, this.#session);
+  }
+
+  get meter(): LineMeter {
+    return this.#session.meter;
   }
 
   get isSilent(): boolean {

@@ -17,12 +17,14 @@ import {
 } from '../../federation/backups/settings.ts';
 import type { BackupStore } from '../../federation/backups/store.ts';
 import { readNeighbour } from '../../federation/lineage/records.ts';
+import type { LineCounts } from '../../federation/lines/counts.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { guardedDisk, type Patience } from '../../world/guarded-disk.ts';
 import type { World } from '../../world/world.ts';
 import type { RaftApply } from '../endpoints/deps.ts';
 import { keeperAccess } from '../sites/keeper.ts';
+import { withCountedBackups } from './line-bytes.ts';
 import { shareStore } from './share.ts';
 
 export interface BackupDeps extends KeeperAccess {
@@ -35,6 +37,7 @@ export interface BackupDeps extends KeeperAccess {
   /** With it, an untrusted site reaches its hub. */
   readonly rpc?: RpcCaller;
   readonly raftApply: RaftApply;
+  readonly lines?: Pick<LineCounts, 'countBackup'>;
   /** Whether all servers can store system metadata; those of Consul 1.8 would crash. */
   readonly mayRecord: () => boolean;
   /** How long to wait for a disk that does not answer; `patient` if absent. */
@@ -94,7 +97,7 @@ export function storeNamed(deps: BackupDeps, name: string): BackupStore {
   const keeper = keeperOf(name);
   if (keeper !== undefined) {
     return keeperStore(
-      keeperAccess(deps, deps.store.view(), keeper),
+      withCountedBackups(keeperAccess(deps, deps.store.view(), keeper), deps.lines),
       keeper,
       recipientsOf(settings, orders),
     );

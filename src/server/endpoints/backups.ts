@@ -50,6 +50,7 @@ import { federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { recipientViolation } from '../../wire/age.ts';
 import type { TlsHandshake } from '../../world/world.ts';
+import { countBackupCall } from '../backups/line-bytes.ts';
 import { passOn, serveMirror } from '../backups/mirror.ts';
 import { absentServers, askServer, otherServers, serverNamed } from '../backups/other-servers.ts';
 import {
@@ -88,14 +89,17 @@ export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod
     serve(method.BACKUP_LIST, (query) => listAll({ ...deps, patience: 'brief' }, query)),
     serve(method.BACKUP_READ, (query, origin) => readPiece(deps, query, origin)),
     serve(method.BACKUP_KEEP, (request, { tls }) => {
-      if (tls && deps.isServerOf(tls, request.Owner)) return keep(deps, request);
+      if (tls && deps.isServerOf(tls, request.Owner))
+        return countBackupCall(deps.lines, request.Owner, request, keep(deps, request));
       const isOfSite = request.Op === 'remove' && siteNamed(deps.store.view(), request.Owner);
       if (isOfSite && tls && deps.isServerOf(tls, deps.datacenter)) return keep(deps, request);
       throw new RpcError('backups are kept only for a server whose certificate has its datacenter');
     }),
-    serve(SITE_KEEP, ({ Request }, origin) =>
-      keepForSite(deps, { ...Request, Owner: provenSite(origin) }, writingSites),
-    ),
+    serve(SITE_KEEP, ({ Request }, origin) => {
+      const Owner = provenSite(origin);
+      const reply = keepForSite(deps, { ...Request, Owner }, writingSites);
+      return countBackupCall(deps.lines, Owner, Request, reply);
+    }),
     serve(method.BACKUP_MIRROR, (request, { tls }) => {
       if (tls && deps.isServerOf(tls, deps.datacenter)) return serveMirror(deps, request);
       throw new RpcError(`kept backups are mirrored only to servers of ${deps.datacenter}`);

@@ -4,8 +4,6 @@
  */
 
 import { isRefusal } from '../../acl/errors.ts';
-import { textOf } from '../../base/errors/text.ts';
-import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import { DATACENTER_SERIES_MAX, packed, seriesMaxAmong } from '../../federation/metrics/scrape.ts';
 import {
   callGroups,
@@ -18,50 +16,27 @@ import {
   serverSeries,
   withinLimit,
 } from '../../federation/metrics/series.ts';
-import type { OverviewViews } from '../../federation/overview/datacenter-report.ts';
 import { judgedNodes } from '../../federation/overview/nodes.ts';
 import { releasesOf } from '../../federation/overview/releases.ts';
-import { namesOf, type StatusSources } from '../../federation/status/server-report.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { MetricsRequest, ScrapedDatacenter } from '../../model/federation/metrics.ts';
-import { isUnknownMethod } from '../../rpc/errors.ts';
-import { type RpcMethod, type ServedMethod, serve } from '../../rpc/method.ts';
+import { type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/monitoring.ts';
 import { OPERATOR_CALL_HEALTH } from '../../rpc/methods/overview.ts';
 import { TRAFFIC_BY_PROXY } from '../../rpc/methods/traffic.ts';
 import { nodeDump } from '../../state/store/index.ts';
-import type { LoadMeter } from '../../world/load/meter.ts';
-import type { Metrics } from '../../world/metrics/metrics.ts';
 import { inTurns, type Steps } from '../../world/turns.ts';
-import { within } from '../../world/within.ts';
 import { addedLoad, serverLoad } from '../load-report.ts';
-import type { Needs, ReadDeps } from './deps.ts';
-
-const SERVER_LIMIT_MS = 3 * SECOND_MS;
-/** Prometheus waits ten seconds for a scrape, unless it is configured otherwise. */
-const DATACENTER_LIMIT_MS = 6 * SECOND_MS;
-/** An earlier release logs an error for each call that it does not know, so it is not asked as often. */
-const EARLIER_MS = 2 * MINUTE_MS;
-const EARLIER = 'it runs Consul or an earlier release';
-
-interface MonitoringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'acls' | 'lanMembers'> {
-  /** Absent: these methods are not served. */
-  readonly monitoring?: { readonly metrics: Metrics; readonly load: LoadMeter };
-  readonly overview?: Pick<OverviewViews, 'lan' | 'startedMs'>;
-}
-
-/** A reply, or why there is none. */
-type Outcome<Reply> = { readonly reply: Reply } | { readonly error: string };
-
-interface Asking extends MonitoringDeps {
-  readonly status: StatusSources;
-  /** Never rejects. `peer` names who is asked. */
-  ask<Reply>(
-    peer: string,
-    limitMs: number,
-    call: (signal: AbortSignal) => Promise<Reply>,
-  ): Promise<Outcome<Reply>>;
-}
+import {
+  type Asking,
+  askServers,
+  DATACENTER_LIMIT_MS,
+  EARLIER,
+  type MonitoringDeps,
+  SERVER_LIMIT_MS,
+  sparingEarlier,
+} from './asking.ts';
+import { lineEndpoints } from './lines.ts';
 
 export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod[] {
   const { status, monitoring, clock, datacenter } = deps;
@@ -69,6 +44,7 @@ export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod
   const { metrics, load: meter } = monitoring;
   const asking: Asking = { ...deps, status, ask: sparingEarlier(deps) };
   return [
+    ...lineEndpoints(asking, metrics),
     serve(method.OPERATOR_SERVER_LOAD, () => {
       const tokens = deps.acls && deps.store.view();
       const members = deps.lanMembers?.() ?? [];
@@ -95,40 +71,6 @@ export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod
       ]);
     }),
   ];
-}
-
-function sparingEarlier({ clock }: MonitoringDeps): Asking['ask'] {
-  /** By peer: until when it is not asked. */
-  const earlier = new Map<string, number>();
-  return async (peer, limitMs, call) => {
-    for (const [name, untilMs] of earlier) if (untilMs <= clock.monotonic()) earlier.delete(name);
-    if (earlier.has(peer)) return { error: EARLIER };
-    try {
-      return { reply: await within(clock, limitMs, call) };
-    } catch (error) {
-      if (!isUnknownMethod(textOf(error))) return { error: textOf(error) };
-      earlier.set(peer, clock.monotonic() + EARLIER_MS);
-      return { error: EARLIER };
-    }
-  };
-}
-
-/** The answers of all servers of this datacenter, by their names. */
-function askServers<Request, Reply>(
-  { status, rpc, ask }: Asking,
-  asked: RpcMethod<Request, Reply>,
-  request: Request,
-): Promise<readonly (readonly [string, Outcome<Reply>])[]> {
-  const nodes = [...new Set([status.node, ...namesOf(status.servers('lan'))])].sort();
-  return Promise.all(
-    nodes.map(async (node) => {
-      const call = (signal: AbortSignal) =>
-        node === status.node
-          ? rpc.call(asked, request, signal)
-          : status.callServer(node, asked, request, signal);
-      return [node, await ask(`server ${node}`, SERVER_LIMIT_MS, call)] as const;
-    }),
-  );
 }
 
 function reasonOf(error: string): string {

@@ -188,6 +188,7 @@ export interface Operations {
   'GET /v1/operator/federation/invitations': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[] }>)[] };
   'PUT /v1/operator/federation/invitations': { values: { dc?: Text; kind?: Text; name?: Text; ttl?: Text }; body: null; reply: Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[]; Invitation: string; Servers: readonly (string)[] }> };
   'DELETE /v1/operator/federation/invitations': { values: { dc?: Text; id?: Text }; body: null; reply: Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[] }> };
+  'GET /v1/operator/federation/lines': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['PlaceLine'])[] };
   'GET /v1/operator/federation/members': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['RecordedNode'])[] };
   'GET /v1/operator/federation/progress': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
   'PUT /v1/operator/federation/promote': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ChangePlan'] };
@@ -396,6 +397,7 @@ export interface Schemas {
   KeySharing: Readonly<{ Datacenter: string; Shared: readonly (Schemas['KeyShareStatus'])[] | null; Received: readonly (Schemas['KeyReplicaStatus'])[] | null }>;
   KeyringArgsInput: Readonly<{ Key?: string | null; Token?: string | null; RelayFactor?: number | null; LocalOnly?: boolean | null }>;
   LeastRequestConfig: Readonly<{ ChoiceCount?: number }>;
+  LineCost: Readonly<{ Calls: number; Backups: number; Upkeep: number; Since: string }>;
   LinkStatus: Readonly<{ To: string; State: string; Node: string; Server?: string; Via?: string; Way?: string; Relays?: readonly (string)[] | null; RoundTripMs: number | null; LastSuccess?: string; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   Load: Readonly<{ Datacenter: string; Servers: readonly (Schemas['CountingServer'])[] | null; Total: Schemas['LoadFigures']; Tokens: readonly (Schemas['LoadRow'])[] | null; Nodes: readonly (Schemas['LoadRow'])[] | null; Operations: readonly (Schemas['LoadRow'])[] | null }>;
   LoadBalancer: Readonly<{ Policy?: string; RingHashConfig?: Schemas['RingHashConfig'] | null; LeastRequestConfig?: Schemas['LeastRequestConfig'] | null; HashPolicies?: readonly (Schemas['HashPolicy'])[] | null }>;
@@ -430,6 +432,7 @@ export interface Schemas {
   PeeringServiceMetaInput: Readonly<{ SNI?: readonly (string | null)[] | null; SpiffeID?: readonly (string | null)[] | null; Protocol?: string | null }>;
   PeeringServiceMetaOfAgent: Readonly<{ SNI?: readonly (string)[] | null; SpiffeID?: readonly (string)[] | null; Protocol?: string }>;
   PeeringServiceMetaStored: Readonly<{ SNI?: readonly (string)[] | null; SpiffeID?: readonly (string)[] | null; Protocol?: string }>;
+  PlaceLine: Readonly<{ Name: string; Kind: string; Counted: Schemas['LineCost'] | null; Gaps: readonly (string)[] | null }>;
   PreparedQuery: Readonly<{ ID: string; Name: string; Session: string; Token: string; Template: Schemas['QueryTemplateOptions']; Service: Schemas['ServiceQuery']; DNS: Schemas['QueryDNSOptions']; CreateIndex: number; ModifyIndex: number }>;
   PreparedQueryExecuteResponseStored: Readonly<{ Service: string; Nodes: readonly (Schemas['CheckServiceNodeStored'])[]; DNS: Schemas['QueryDNSOptionsStored']; Datacenter: string; PeerName?: string; Failovers: number; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
   PreparedQueryExplainResponse: Readonly<{ Query: Schemas['PreparedQuery']; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;

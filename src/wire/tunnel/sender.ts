@@ -25,6 +25,9 @@ const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 export interface SenderListener {
   /** Called before each frame that is no ping, with the ID of its stream. */
   sending(id: number): void;
+  /** Called for each frame, with the size of its payload, and after each write of frames. */
+  sent?(id: number, payloadBytes: number): void;
+  written?(): void;
   /** The other end does not read. */
   stalled(): void;
 }
@@ -52,6 +55,7 @@ export class FrameSender {
     const length = typeof content === 'number' ? content : content.length;
     append(this.#connection, encodeHeader(type, flags, id, length));
     if (typeof content !== 'number') append(this.#connection, content);
+    this.#listener.sent?.(id, typeof content === 'number' ? 0 : length);
     this.#flushSoon();
   }
 
@@ -126,6 +130,7 @@ export class FrameSender {
     }
     this.#isFlushDue = false;
     flushOutput();
+    this.#listener.written?.();
     if (this.#connection.bufferedBytes > UNSENT_BYTES_MAX) this.#listener.stalled();
   }
 }

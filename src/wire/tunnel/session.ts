@@ -10,6 +10,7 @@ import { textOf } from '../../base/errors/text.ts';
 import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
 import { encodeHeader, FLAG, FRAME, FrameParser, type YamuxHeader } from '../yamux/frames.ts';
 import { GREETING_BYTES_MAX, MESSAGE_BYTES_MAX } from './limits.ts';
+import { LineMeter } from './line-meter.ts';
 import { decodeMessage, decodeVisited, type TunnelMessage } from './messages.ts';
 import type { Pace } from './pace.ts';
 import { FrameSender } from './sender.ts';
@@ -83,6 +84,7 @@ export function encodeMessage(message: TunnelMessage): Buffer {
 export class TunnelSession implements StreamCarrier {
   readonly local: Endpoint;
   readonly remote: Endpoint;
+  readonly meter = new LineMeter();
   readonly #options: TunnelOptions;
   readonly #parser: FrameParser;
   readonly #sender: FrameSender;
@@ -123,6 +125,8 @@ export class TunnelSession implements StreamCarrier {
         this.#hasWorked = true;
         this.#wake();
       },
+      sent: (id, bytes) => this.#countFrame('sent', id, bytes),
+      written: () => this.meter.countWrite(),
       stalled: () => this.close(new Error('the other side of the tunnel does not read')),
     });
     this.#pace = this.#sender.pace;
@@ -244,6 +248,7 @@ export class TunnelSession implements StreamCarrier {
     this.#heardAtMs = this.#options.clock.monotonic();
     if (this.#isSilent) this.#setSilent(false);
     this.#parser.feed(chunk);
+    this.meter.countRead(chunk.length);
   }
 
   #frame({ version, type, flags, streamId: id, length }: YamuxHeader): boolean {
@@ -255,6 +260,7 @@ export class TunnelSession implements StreamCarrier {
       if (this.#isOver) return false;
     }
     if (type !== FRAME.ping) this.#hasWorked = true;
+    this.#countFrame('received', id, type === FRAME.data ? length : 0);
     if (version !== 0 || type > FRAME.ping)
       this.#fail(`a frame of version ${version}, type ${type}`);
     else if (type === FRAME.ping) {
@@ -334,6 +340,10 @@ export class TunnelSession implements StreamCarrier {
 
   #fail(what: string): void {
     this.close(new Error(`the other side of the tunnel has sent ${what}`));
+  }
+
+  #countFrame(direction: 'sent' | 'received', id: number, payloadBytes: number): void {
+    this.meter.countFrame(direction, HEADER_BYTES + payloadBytes, this.#streams.get(id)?.lineUse);
   }
 
   // The methods below notice when the other end has stopped sending.

@@ -9,6 +9,7 @@ import { cutError } from '../../world/cuts.ts';
 import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world/world.ts';
 import { pushJoined } from '../pieces.ts';
+import type { LineUse } from './line-meter.ts';
 import { WINDOW_FIRST, type WindowBudget } from './window-budget.ts';
 
 const WINDOW_MAX = 8 * 1024 * 1024;
@@ -69,6 +70,11 @@ export class TunnelStream implements ByteStream {
 
   get remote(): Endpoint {
     return this.#carrier.remote;
+  }
+
+  /** A stream without a budget carries a resumable connection, and only services have those. */
+  get lineUse(): LineUse {
+    return this.#budget === undefined ? 'calls' : 'servers';
   }
 
   get bufferedBytes(): number {

@@ -78,6 +78,24 @@ const FEDERATION: readonly MetricEntry[] = [
     'to',
     'The problems that an online site reports of itself; on the leader of its hub',
   ],
+  [
+    'line.bytes',
+    'gauge',
+    'to use process',
+    'Bytes of the tunnels and links to a place since the start of the process, both ways and with estimated headers; use is calls, or servers for backups and upkeep',
+  ],
+  [
+    'line.backup_bytes',
+    'gauge',
+    'to',
+    'Bytes of the backups that this server has exchanged with a place since its start; the rest of the use servers is upkeep',
+  ],
+  [
+    'line.counted_seconds',
+    'gauge',
+    'process',
+    'For how long the server or the gateway has counted those bytes',
+  ],
   ['leader.replication.<kind>.status', 'gauge', '', "Consul's name of federation.copy.current"],
   ['leader.replication.<kind>.index', 'gauge', '', "Consul's name of federation.copy.index"],
   [

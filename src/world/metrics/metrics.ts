@@ -108,6 +108,11 @@ export class Metrics {
     this.#families.push(read);
   }
 
+  /** The gauges of `gauges` that have these names, without prefix, and whatever the filter allows. */
+  readGauges(names: readonly string[]): readonly GaugeValue[] {
+    return this.#families.flatMap((read) => read()).filter(({ name }) => names.includes(name));
+  }
+
   /** Registers a counter that its owner keeps as a plain number. `collect` records its growth. */
   total(name: string, read: () => number, labels?: Labels): void {
     const record = this.recorder('counters', name, labels);

@@ -32,6 +32,8 @@ export const SHARED_VALUES: Reasons = {
   Warnings:
     'each actor sets the warnings under its own name, and that wakes nobody; they are read for the ' +
     'status and its checks, before the status tries a disk again, and for the plan of a consent to a revert',
+  LineCounts:
+    'like metrics, links, tunnels and backups only add their bytes, which are read as gauges',
   // Not shared: the analysis tells objects apart only by their class.
   Fsm: 'a repair and a restore each fill a second one; only the actor fsm changes that of the server',
   FailingHops: 'a gateway, a sidecar, the links of sites and their port each have their own',

@@ -28,6 +28,11 @@ test.skipIf(!CHROMIUM)('the page shows a site in each view of places, and remove
   const shows = (name: string) => expect.poll(() => row(name).first().innerText(), WAIT);
 
   await page.getByLabel('Sites and peers of hub').getByRole('link', { name: 'shop' }).waitFor();
+  const line = page.getByLabel('Bytes on the lines').getByRole('row').filter({ hasText: 'shop' });
+  await expect
+    .poll(() => line.innerText(), WAIT)
+    .toMatch(/shop\s+0\s+([\d.]+ kB\s+){3}\d+ (s|min)/);
+  expect(await flawsOf(page, 'lines')).toEqual([]);
   await visit(page, 'backups');
   await shows('shop').toMatch(/shop\s+site[\s\S]* ago, in hub/);
   await visit(page, 'keys/prices/');

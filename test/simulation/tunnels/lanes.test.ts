@@ -54,6 +54,21 @@ test.each(['hub-1', 'shop-1'] as const)(
   },
 );
 
+test('the bytes of lanes count for the line, as those of the tunnel do', LIMIT, async () => {
+  const { lab, calls } = await overloaded(1, 'hub-1');
+  for (const { send } of calls) send(PERIOD);
+  await lab.simulation.run(12 * SECOND_MS);
+  for (const gateway of ['hub-1', 'shop-1']) {
+    const gauges = lab.gateway(gateway).process?.paths()?.lines.listGauges() ?? [];
+    const counted = gauges.find(
+      ({ labels }) => labels['use'] === 'calls' && labels['to'] !== 'plant',
+    );
+    const ratio = (counted?.value ?? 0) / (2 * PERIOD * calls.length);
+    expect(ratio).toBeGreaterThan(1);
+    expect(ratio).toBeLessThan(1.15);
+  }
+});
+
 test('lanes take new connections for as long as the overload lasts', LIMIT, async () => {
   const { lab } = await overloaded(1, 'hub-1');
   for (let minute = 0; minute < 6; minute++) {

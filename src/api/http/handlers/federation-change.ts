@@ -6,10 +6,12 @@ import {
   ChangeProgress,
   ChangeRequest,
 } from '../../../model/federation/federation-change.ts';
+import { PlaceLine } from '../../../model/federation/line.ts';
 import { SiteStatus } from '../../../model/federation/site.ts';
 import { list } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import * as method from '../../../rpc/methods/federation-change.ts';
+import { LINE_LIST } from '../../../rpc/methods/lines.ts';
 import { SITE_LIST } from '../../../rpc/methods/sites.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
@@ -73,6 +75,11 @@ export const FEDERATION_CHANGE_ROUTES = routesOf({
     says: 'Lists the untrusted sites; at a site, it shows the link to the hub.',
     rpc: SITE_LIST,
     reply: list(jsonOf(SiteStatus)),
+  }),
+  'GET /v1/operator/federation/lines': ask({
+    says: 'Lists the bytes on the line of each site and spoke; there, only those of its own line.',
+    rpc: LINE_LIST,
+    reply: list(jsonOf(PlaceLine)),
   }),
   'GET /v1/operator/federation/progress': ask({
     says: 'Shows how far a promotion or a removal has come.',

@@ -19,6 +19,7 @@ import { acceptAll, Problems } from '../../parts/problems.tsx';
 import { Failure, Loaded, Loading } from '../../parts/states.tsx';
 import { hrefWith } from '../../shell/address.ts';
 import { Changes } from './changes.tsx';
+import { Lines } from './lines.tsx';
 import { Links } from './links.tsx';
 import { Sites } from './sites.tsx';
 import { type Federation, type Path, pathFor, pathsOf, problemsOf } from './status.ts';
@@ -49,6 +50,7 @@ export function View() {
       <Loaded live={links}>
         {(status) => <Links status={status} paths={paths} places={overview.value?.Sites ?? []} />}
       </Loaded>
+      <Lines expectsLines={overview.value?.Sites?.some(({ Kind }) => Kind === 'site') === true} />
       <Changes version={overview.value?.Problems?.map(({ Key }) => Key).join() ?? ''} />
     </Page>
   );
