@@ -2,19 +2,19 @@
  * What an idle untrusted site costs its hub, beside an idle spoke. Three hubs of `start` run at the same
  * time: one alone, one with spokes, and one with sites. Each shares one key with all that have joined it.
  * A figure is that of a hub with its child processes, less that of the lone hub, for each member.
+ * `idle-places` has what such places cost themselves.
  *
  *     npm run bench -- idle-sites [--members 5] [--settle 90] [--seconds 120]
  *
  * `--settle` is how many seconds they are left alone before the measurement.
  */
 
-import { spawnSync } from 'node:child_process';
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { setup as build } from '../interop/build.ts';
 import { NETWORK, pause, until } from '../interop/program.ts';
 import { Hosts, READY_MS } from '../interop/started-nodes.ts';
-import { cpuNs, PacketCount, residentMib, wakeUps } from './gossip/usage.ts';
+import { cpuNs, listFamily, residentMib, wakeUps } from './gossip/usage.ts';
 
 const { values } = parseArgs({
   options: {
@@ -26,7 +26,6 @@ const { values } = parseArgs({
 const [MEMBERS, SECONDS] = [Number(values.members), Number(values.seconds)];
 const hosts = new Hosts();
 
-/** Each hub has a port of its own, by which its packets are counted. */
 async function hubWith(group: number, members: number, invitation: string) {
   const [hub, address, port] = [hosts.host(`hub-${group}`), `${NETWORK}.${group}`, 8440 + group];
   const gateway = `${address}.1:${port}`;
@@ -46,27 +45,18 @@ async function hubWith(group: number, members: number, invitation: string) {
     await until(`the price in all members of hub ${group}`, READY_MS, areCurrent);
   };
   await allFollow(1);
-  return { pid: child.pid ?? 0, port, allFollow };
+  return { pid: child.pid ?? 0, allFollow };
 }
 
-function withChildren(pid: number): readonly number[] {
-  const listed = spawnSync('pgrep', ['-P', `${pid}`], { encoding: 'utf8' });
-  if (listed.error) throw listed.error;
-  const children = listed.stdout.match(/\d+/g) ?? [];
-  return [pid, ...children.flatMap((child) => withChildren(Number(child)))];
-}
-
-async function idleCost({ pid, port }: Awaited<ReturnType<typeof hubWith>>) {
-  const pids = withChildren(pid);
+async function idleCost({ pid }: Awaited<ReturnType<typeof hubWith>>) {
+  const pids = listFamily(pid);
   const sum = (read: (one: number) => number) => pids.reduce((all, one) => all + read(one), 0);
-  const packets = await PacketCount.begin(NETWORK);
   const [beganNs, woken] = [sum(cpuNs), sum(wakeUps)];
   await pause(SECONDS * 1_000);
   return new Map([
     ['CPU, ms a second', (sum(cpuNs) - beganNs) / 1e6 / SECONDS],
     ['Wake-ups a second', (sum(wakeUps) - woken) / SECONDS],
     ['Resident MiB', sum(residentMib)],
-    ["Bytes a second at the gateway's port", ((await packets?.end(port)) ?? Number.NaN) / SECONDS],
   ]);
 }
 

@@ -16,6 +16,7 @@ const ALTERNATING = new Set([
   'catalog',
   'everyday',
   'history',
+  'idle-places',
   'large-writes',
   'reads',
   'recorder',

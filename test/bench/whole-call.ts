@@ -16,16 +16,15 @@
  */
 
 import { cpus, loadavg } from 'node:os';
-import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setup as build } from '../interop/build.ts';
-import { BUNDLE } from '../interop/program.ts';
 import { startService, untilAnswered } from './places/caller.ts';
 import {
   type Carrier,
   findFrp,
   findNode,
   findSsh,
+  listBuilds,
   listPlaces,
   type Route,
   startMobius,
@@ -137,11 +136,9 @@ function printTables(titles: readonly string[], subjects: Subject[], outcomes: r
 build();
 await withNetworks(async (createNetwork) => {
   const node = findNode();
-  const other = process.env['MOBIUS_BENCH_OTHER'];
-  const builds = Object.entries({ mobius: BUNDLE, ...(other && { 'other build': other }) });
   const started = await Promise.all([
-    ...builds.map(([title, bundle]) =>
-      setUp(title, createNetwork([node.path, resolve(bundle)]), startMobius),
+    ...listBuilds().map(([title, bundle]) =>
+      setUp(title, createNetwork([node.path, bundle]), startMobius),
     ),
     ...peers.map(([title, find]) => {
       const carrier = find();

@@ -53,6 +53,16 @@ export async function runCaller<Work extends keyof Results>(
   throw new Error(`the caller at ${entrance.place.name} has ended after ${seconds} s: ${lines[0]}`);
 }
 
+/** Opens a connection that then stays silent. Resolves with what checks that it still answers. */
+export async function holdSession(entrance: Entrance): Promise<() => Promise<void>> {
+  const { child, ended, lines } = await untilPrinted(launch(entrance, 'session'), 'ready');
+  return async () => {
+    child.kill('SIGUSR1');
+    if ((await ended).code === 0) return;
+    throw new Error(`The silent session at ${entrance.place.name} is lost: ${lines.at(-1)}`);
+  };
+}
+
 /** Rejects with the last error if no call gets through in time. */
 export async function untilAnswered(entrance: Entrance): Promise<void> {
   for (const endMs = Date.now() + READY_MS; ; await pause(RETRY_MS)) {

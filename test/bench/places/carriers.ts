@@ -2,9 +2,9 @@
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { frpPeer, NODE_LTS, nodePeer, pathOr, presentPeer } from '../../interop/peers/find.ts';
-import type { Program } from '../../interop/program.ts';
+import { BUNDLE, type Program } from '../../interop/program.ts';
 import { SERVICE_PORT } from './caller.ts';
 import { HUB, type Network, type Place, untilPrinted } from './network.ts';
 
@@ -46,26 +46,44 @@ export function findNode(): { readonly path: string; readonly version: string } 
   return { path, version: execFileSync(path, ['--version'], { encoding: 'utf8' }).trim() };
 }
 
+/** The title and the program of this build, and of the one in `MOBIUS_BENCH_OTHER`. */
+export function listBuilds(): readonly (readonly [title: string, bundle: string])[] {
+  const other = process.env['MOBIUS_BENCH_OTHER'];
+  return Object.entries({
+    mobius: resolve(BUNDLE),
+    ...(other && { 'other build': resolve(other) }),
+  });
+}
+
 function writeIn({ host }: Place, name: string, lines: readonly string[]): string {
   const path = join(host.folder, name);
   writeFileSync(path, `${lines.join('\n')}\n`);
   return path;
 }
 
-export const startMobius: Carrier = async (network, routes) => {
-  const hub = network.place(HUB);
+/** Starts the hub, and lets these places join it. `flags` has further flags for some of them. */
+export async function startFederation(
+  network: Network,
+  names: readonly PlaceName[],
+  flags: Partial<Record<PlaceName, string>> = {},
+) {
   const start = async (name: PlaceName, flag: string) => {
     const { host, address } = network.place(name);
     const isOpen = name === HUB || KINDS[name] === 'datacenter';
     const wan = isOpen ? ` -wan-address=${address}:8443` : '';
-    return [name, await host.start(`${flag} -node=${name}-1 -address=${address}${wan}`)] as const;
+    const all = `${flag} -node=${name}-1 -address=${address}${wan} ${flags[name] ?? ''}`;
+    return [name, await host.start(all)] as const;
   };
   const programs = [await start(HUB, `-datacenter=${HUB}`)];
-  for (const name of listPlaces(routes).filter((one) => one !== HUB)) {
+  for (const name of names.filter((one) => one !== HUB)) {
     const trust = KINDS[name] === 'site' ? '-untrusted ' : '';
-    const invitation = await hub.host.output(`federation invite ${trust}${name}`);
+    const invitation = await network.place(HUB).host.output(`federation invite ${trust}${name}`);
     programs.push(await start(name, `-join=${invitation}`));
   }
+  return programs;
+}
+
+export async function openPorts(network: Network, routes: readonly Route[]): Promise<void> {
   for (const name of new Set(routes.map(({ to }) => to))) {
     const callers = routes
       .filter(({ to }) => to === name)
@@ -75,6 +93,11 @@ export const startMobius: Carrier = async (network, routes) => {
   }
   for (const { from, to, port } of routes)
     await network.place(from).host.output(`reach -as=till echo-${to}.${to} ${port}`);
+}
+
+export const startMobius: Carrier = async (network, routes) => {
+  const programs = await startFederation(network, listPlaces(routes));
+  await openPorts(network, routes);
   return programs;
 };
 
