@@ -49,6 +49,7 @@ import { siteTunnelsMachine } from './gateway/site-tunnels.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
 import { memberMachine } from './gossip/member.ts';
 import { poolMachine } from './gossip/pool.ts';
+import { addressMovesMachine } from './leader/address-moves.ts';
 import { autopilotMachine } from './leader/autopilot.ts';
 import { backupMachine } from './leader/backup.ts';
 import { backupStoreMachine } from './leader/backup-store.ts';
@@ -180,6 +181,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   sitesMachine,
   siteLinkMachine,
   siteReportsMachine,
+  addressMovesMachine,
   retryJoinMachine,
   floodJoinerMachine,
   federationSupportMachine,

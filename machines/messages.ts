@@ -64,6 +64,7 @@ export const STATE_REPORTS: ReadonlySet<string> = new Set([
   'closed-ports.changed',
   'contact.changed',
   'coordinates.changed',
+  'former-ports.changed',
   'gateway-snapshot.changed',
   'gateway.open',
   'gateway.wanted',

@@ -13,8 +13,10 @@ import type { Message } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { sameValue } from '../../src/base/same-value.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { createAgentClient } from '../../src/federation/gateway/agent-client.ts';
+import type { Address } from '../../src/federation/gateway/instances.ts';
 import { pathGauges, siteTunnelGauges } from '../../src/federation/paths/metrics.ts';
 import { reportedTrust } from '../../src/federation/paths/trust-report.ts';
 import type { SiteRules } from '../../src/federation/sites/tunnels/rules.ts';
@@ -81,6 +83,7 @@ class GatewayRunner {
   #beganMs: number | undefined;
   /** Gives the rules for sites to the gateway's watch. */
   #sitesChanged: ((rules: SiteRules | undefined) => void) | undefined;
+  #tellFormerPorts: (() => void) | undefined;
   #lastCall = 0;
   #isDraining = false;
 
@@ -100,6 +103,7 @@ class GatewayRunner {
     if (siteRulesIn(wanted) ?? siteRulesIn(this.#wanted))
       soon(() => this.#sitesChanged?.(siteRulesIn(this.#wanted)));
     this.#wanted = wanted;
+    soon(() => this.#tellFormerPorts?.());
     // The first message has waited for the start of this process.
     this.#beganMs ??= clock.monotonic() - wanted.uptimeMs - Math.max(0, clock.now() - wanted.atMs);
   }
@@ -138,7 +142,7 @@ class GatewayRunner {
 
   #start(first: Wanted, actor: AnyActorRef, opened: () => void): GatewayProcess {
     const { log, reports, world: given } = this.#deps;
-    const { localDials, dialsOut, ...settings } = first.settings;
+    const { localDials, dialsOut, former: _, ...settings } = first.settings;
     const { clock, network } = given;
     const connectTcp: Network['connectTcp'] = (to) =>
       network.connectTcp(dialedLocally(localDials, to));
@@ -158,6 +162,14 @@ class GatewayRunner {
       reports.delivered(letter);
       if (letter.message.type === 'gateway.opened') opened();
     });
+    let told: readonly Address[] = [];
+    this.#tellFormerPorts = () => {
+      const listenAt = (this.#wanted ?? first).settings.former.flatMap((one) => one.listenAt);
+      if (sameValue(listenAt, told) || this.gateway === undefined) return;
+      told = listenAt;
+      bus.postFor('gateway-runner').send('gateway', { type: 'former-ports.changed', listenAt });
+    };
+    soon(() => this.#tellFormerPorts?.());
     return startGatewayProcess({
       ...{ ...settings, world, log, bus },
       inspect: reports.below(actor),

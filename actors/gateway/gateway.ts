@@ -8,6 +8,7 @@ import { gatewayMachine } from '../../machines/gateway/gateway.ts';
 import type { Post } from '../../machines/routes.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
+import { FormerPorts } from '../../src/federation/gateway/former-ports.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import type { MeshClient } from '../../src/federation/gateway/mesh-reads.ts';
 import { isIpv4Loopback, type PathFinder } from '../../src/federation/gateway/onward.ts';
@@ -135,6 +136,7 @@ export function createGatewayActor(deps: GatewayDeps): {
     proxy = made.proxy;
   };
   let listeners: readonly Listener[] = [];
+  const former = new FormerPorts(world.network, log, (stream) => proxy.accept(stream));
   let shown = '';
   const logic = gatewayMachine.provide({
     actions: {
@@ -178,6 +180,7 @@ export function createGatewayActor(deps: GatewayDeps): {
       },
       announceRelay: (_, { address }) =>
         deps.post.send('gateway-registration', { type: 'relay.changed', address }),
+      listenAtFormer: (_, { listenAt }) => former.listenAt(listenAt),
       closeListeners: () => {
         for (const listener of listeners) void listener.close();
         listeners = [];

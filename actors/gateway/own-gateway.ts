@@ -13,6 +13,7 @@ import { sameValue } from '../../src/base/same-value.ts';
 import { readLoneStamps } from '../../src/federation/lineage/records.ts';
 import { removedOthers } from '../../src/federation/members/barred.ts';
 import { expulsionsIn, membersIn } from '../../src/federation/members/records.ts';
+import { isRetired } from '../../src/federation/moves/former-addresses.ts';
 import type { OwnHost } from '../../src/federation/paths/own-host.ts';
 import { progressReader } from '../../src/federation/paths/progress.ts';
 import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
@@ -25,7 +26,7 @@ import type { HttpClient } from '../../src/wire/http/client.ts';
 import type { LogProgress } from '../../src/wire/tunnel/messages.ts';
 import { soon } from '../../src/world/microtask.ts';
 import { child } from '../assembly/child.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import { type Foundation, STORE_LIMIT } from '../assembly/foundation.ts';
 import { memberFacts } from '../assembly/peer-checks.ts';
 import { followStore } from '../federation/store-watch.ts';
 import { OpenCalls } from '../processes/api-calls.ts';
@@ -49,10 +50,18 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
   const publish = base.own('gateway');
   const calls = new OpenCalls();
   let told: TrustReport | undefined;
-  const tell = (settings: GatewaySettings | null, when: 'always' | 'if changed'): void => {
+  let toldFormer: GatewaySettings['former'] | undefined;
+  const tell = (given: GatewaySettings | null, when: 'always' | 'if changed'): void => {
+    if (given === null) return;
     const trust = trustIn(store.view(), base, host, progress);
-    if (settings === null || (when === 'if changed' && sameValue(trust, told))) return;
-    told = trust;
+    const kept = listKeptFormers(store.view(), base);
+    const former = given.former.filter(({ sinceMs }) =>
+      kept.some((one) => one.sinceMs === sinceMs),
+    );
+    const settings = { ...given, former };
+    if (!sameValue(former, toldFormer)) forgetRetired(base, kept);
+    else if (when === 'if changed' && sameValue(trust, told)) return;
+    [told, toldFormer] = [trust, former];
     post.send('gateway-runner', {
       type: 'gateway.wanted',
       ...{ settings, trust: new Concealed(trust), uptimeMs: host.uptimeMs(), atMs: clock.now() },
@@ -61,7 +70,10 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
   const logic = ownGatewayMachine.provide({
     actors: {
       upkeep: fromCallback(({ sendBack }) => {
-        const read = (reader: StoreReader) => trustIn(reader, base, host);
+        const read = (reader: StoreReader) => [
+          trustIn(reader, base, host),
+          listKeptFormers(reader, base),
+        ];
         const changed = (): void => soon(() => sendBack({ type: 'store.changed' }));
         const stop = followStore(store, read, changed);
         const stopLooking = progress && watchProgress(clock, progress, () => told, changed);
@@ -92,6 +104,23 @@ export function ownGatewaySpec(base: Foundation, deps: OwnGatewayDeps): ChildSpe
     },
   });
   return child('own-gateway', logic, { shutdownMs: 1_000 });
+}
+
+/** The former addresses in the node's record that are not retired. */
+function listKeptFormers(reader: StoreReader, { managed }: Foundation) {
+  return (managed?.record.formerAddresses ?? []).filter(
+    ({ wanAddress: address, sinceMs }) => !isRetired(reader, { address, sinceMs }),
+  );
+}
+
+function forgetRetired({ managed, bus }: Foundation, kept: ReturnType<typeof listKeptFormers>) {
+  if (kept.length === (managed?.record.formerAddresses ?? []).length) return;
+  const changes = new Concealed({ formerAddresses: kept.length === 0 ? undefined : kept });
+  // The owner of the files repeats a write that fails, and `status` names it until then.
+  bus
+    .postFor('own-gateway')
+    .ask('node-directory', { type: 'record.store', changes }, STORE_LIMIT)
+    .catch(() => {});
 }
 
 /** The gateway uses the agent's certificate, and refuses the same hosts as the server's RPC port. */

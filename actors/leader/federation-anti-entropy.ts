@@ -7,6 +7,7 @@ import {
 } from '../../machines/leader/federation-anti-entropy.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import { readStandIns } from '../../src/federation/moves/former-addresses.ts';
 import { identityConflict } from '../../src/federation/replication/conflict.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import type { CheckServiceNode } from '../../src/model/catalog/catalog.ts';
@@ -85,12 +86,16 @@ async function readOwn(
       (reader) => {
         const record = federationState(reader, deps.datacenter);
         const gateways = serviceDumpByKind(reader, GATEWAY_KIND);
+        const standIns = readStandIns(reader, deps.datacenter);
         // A primary that is refused may lack the record. It needs it to reach this datacenter.
         const isRefused = identityConflict(reader, deps) !== null;
         const refusedAt = isRefused ? systemMetadata(reader, ROWS.followed.name).index : 0;
         return {
-          index: Math.max(record.index, gateways.index, refusedAt),
-          result: { record: isRefused ? null : record.result, gateways: gateways.result },
+          index: Math.max(record.index, gateways.index, standIns.index, refusedAt),
+          result: {
+            record: isRefused ? null : record.result,
+            gateways: [...gateways.result, ...standIns.result],
+          },
         };
       },
     );

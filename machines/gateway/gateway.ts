@@ -18,6 +18,7 @@ export type GatewayEvent =
   | { readonly type: 'listeners.failed'; readonly error: Error }
   /** From the child `paths`: the relay at which this gateway can be reached, if it only dials out. */
   | { readonly type: 'relay.changed'; readonly address: Address | undefined }
+  | { readonly type: 'former-ports.changed'; readonly listenAt: readonly Address[] }
   | { readonly type: 'drain.finished' }
   | { readonly type: 'shutdown' };
 
@@ -28,6 +29,8 @@ export interface GatewayInput {
 
 export interface GatewayContext extends GatewayInput {
   readonly endpoints: readonly Endpoint[];
+  /** Where the gateway listens for its former addresses, while it is open. */
+  readonly formerAt: readonly Address[];
 }
 
 const s = setup({
@@ -43,6 +46,8 @@ const s = setup({
     /** Logs the endpoints, and sends them to the registration. */
     announce: (_, _params: { readonly endpoints: readonly Endpoint[] }) => {},
     announceRelay: (_, _params: { readonly address: Address | undefined }) => {},
+    /** Opens those of these listeners that are not open, and closes other former ones. */
+    listenAtFormer: (_, _params: { readonly listenAt: readonly Address[] }) => {},
     closeListeners: () => {},
     drain: (_, _params: { readonly timeoutMs: number }) => {},
     /** Throws; the supervisor decides what follows. */
@@ -63,6 +68,15 @@ const keepEndpoints = s.assign(({ event }) =>
   event.type === 'listeners.opened' ? { endpoints: event.endpoints } : {},
 );
 
+const keepFormer = s.assign(({ event }) =>
+  event.type === 'former-ports.changed' ? { formerAt: event.listenAt } : {},
+);
+
+const listenAtFormer = {
+  type: 'listenAtFormer',
+  params: ({ context }: { readonly context: GatewayContext }) => ({ listenAt: context.formerAt }),
+} as const;
+
 /** The snapshot, from the one event that carries it. */
 function snapshotIn(event: GatewayEvent): GatewaySnapshot {
   if (event.type === 'gateway-snapshot.changed') return event.snapshot;
@@ -72,9 +86,10 @@ function snapshotIn(event: GatewayEvent): GatewaySnapshot {
 export const gatewayMachine = s.createMachine({
   id: 'gateway',
   description: 'Runs the built-in mesh gateway, from its first routes to its last connection.',
-  context: ({ input }) => ({ ...input, endpoints: [] }),
+  context: ({ input }) => ({ ...input, endpoints: [], formerAt: [] }),
   initial: 'waiting',
   on: {
+    'former-ports.changed': { actions: keepFormer },
     'relay.changed': {
       actions: { type: 'announceRelay', params: ({ event }) => ({ address: event.address }) },
     },
@@ -109,11 +124,13 @@ export const gatewayMachine = s.createMachine({
     },
     open: {
       description: 'The gateway accepts connections, and forwards them by its latest routes.',
-      entry: {
-        type: 'announce',
-        params: ({ context }) => ({ endpoints: context.endpoints }),
-      },
+      entry: [
+        listenAtFormer,
+        { type: 'announce', params: ({ context }) => ({ endpoints: context.endpoints }) },
+      ],
+      exit: { type: 'listenAtFormer', params: { listenAt: [] } },
       on: {
+        'former-ports.changed': { actions: [keepFormer, listenAtFormer] },
         // A snapshot without servers is applied too: connections to removed servers are refused.
         'gateway-snapshot.changed': { actions: route },
         shutdown: 'draining',

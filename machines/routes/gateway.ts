@@ -15,6 +15,8 @@ export interface GatewayMessages {
   'gateway.opened': { readonly endpoints: readonly Endpoint[] };
   /** The gateway does not listen, because its token may not read the servers. */
   'gateway.blocked': Record<never, never>;
+  /** Where the gateway is to listen for the addresses that it has left, and that are not retired. */
+  'former-ports.changed': { readonly listenAt: readonly Address[] };
   /** The relay at which a gateway that only dials out can be reached; `undefined`: at none. */
   'relay.changed': { readonly address: Address | undefined };
   /** The gateway of an untrusted site has made the key with which it proves itself to the hub. */
@@ -24,6 +26,12 @@ export interface GatewayMessages {
 }
 
 export const GATEWAY_ROUTES = [
+  {
+    from: 'gateway-runner',
+    type: 'former-ports.changed',
+    to: 'gateway',
+    why: 'a gateway that has moved listens at its former address until that is retired',
+  },
   {
     from: 'proxy-watch',
     type: 'gateway-snapshot.changed',

@@ -75,6 +75,7 @@ export const NODE_ROUTES = [
   { from: 'secrets-keeper', type: 'record.store', to, why: 'replaced tokens and gossip keys' },
   { from: 'secrets-keeper', type: 'ring.store', to, why: 'which gossip keys are up to date' },
   { from: 'secrets-keeper', type: 'token.store', to, why: 'replaced tokens that have a file' },
+  { from: 'own-gateway', type: 'record.store', to, why: 'a former address was retired' },
   { from: 'own-host', type: 'record.store', to, why: 'this host was found to be a second copy' },
   {
     from: 'node-directory',

@@ -14,8 +14,16 @@ import type { LocalDial } from '../../src/world/local-dials.ts';
 import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 
+/** An address that the gateway has left, and where it listens only for that one. */
+interface FormerListeners {
+  readonly address: string;
+  readonly sinceMs: number;
+  readonly listenAt: readonly Address[];
+}
+
 export interface GatewaySettings {
   readonly listenAt: readonly Address[];
+  readonly former: readonly FormerListeners[];
   /** All addresses that reach this gateway. */
   readonly own: readonly Address[];
   /** The networks whose connections may begin with a PROXY header. */
@@ -30,7 +38,7 @@ export interface OwnGatewayMessages {
   'gateway.open': { readonly settings: GatewaySettings };
   /** Starts the process, which then loads its code while the agent waits for a leader. */
   'gateway.prepare': Record<never, never>;
-  /** The gateway should run. Of a later message, only `trust` counts. */
+  /** The gateway should run. Of a later message, only `trust` and the `former` addresses count. */
   'gateway.wanted': {
     readonly settings: GatewaySettings;
     readonly trust: Concealed<TrustReport>;

@@ -27,6 +27,7 @@ const SHOWING = [
   ...['status', 'federation status', 'federation explain', 'federation sites', 'troubleshoot'],
   ...['members', 'info', 'monitor', 'ui', 'catalog health', 'config read', 'kv shares'],
   ...['operator autopilot state', 'operator raft compare -records', 'peering list', 'peering read'],
+  'federation former-addresses',
   'federation members',
 ];
 

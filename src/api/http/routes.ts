@@ -30,6 +30,7 @@ import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_ROTATE_ROUTES } from './handlers/federation-rotate.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
+import { FORMER_ADDRESS_ROUTES } from './handlers/former-addresses.ts';
 import { HEALTH_ROUTES } from './handlers/health.ts';
 import { HISTORY_ROUTES } from './handlers/history.ts';
 import { INTENTION_ROUTES } from './handlers/intentions.ts';
@@ -105,6 +106,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...OVERVIEW_ROUTES,
   ...ACCESS_ROUTES,
   ...SET_ADDRESS_ROUTES,
+  ...FORMER_ADDRESS_ROUTES,
   ...CHANGE_LOG_ROUTES,
   ...HISTORY_ROUTES,
   ...FEDERATION_CHANGE_ROUTES,

@@ -4,6 +4,7 @@ import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
 import { federationChangeCommands } from './federation-change.ts';
 import { federationExplainCommand } from './federation-explain.ts';
+import { formerAddressCommands } from './federation-former-addresses.ts';
 import { invitationCommands } from './federation-invite.ts';
 import { memberCommands } from './federation-members.ts';
 import { federationRotateCommand } from './federation-rotate.ts';
@@ -17,6 +18,7 @@ export function federationCommands(world: World): readonly Command[] {
     federationStatusCommand(world),
     federationExplainCommand(world.disk),
     federationAddressCommand(world),
+    ...formerAddressCommands(world.disk),
     federationShapeCommand(world.disk),
     ...invitationCommands(world),
     ...memberCommands(world),

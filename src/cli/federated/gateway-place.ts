@@ -4,11 +4,13 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import type { Address } from '../../federation/gateway/instances.ts';
 import { hasGateway, type NodeRecord } from '../../federation/joining/node-folder.ts';
+import type { FormerAddress } from '../../federation/moves/former-addresses.ts';
 import { isUnspecified } from '../../world/addresses.ts';
 import { codeOf } from '../../world/errors.ts';
 import { checkFreePort } from '../../world/free-port.ts';
@@ -25,8 +27,12 @@ const ADDRESS_WAIT = { limitMs: 20 * SECOND_MS, pauseMs: SECOND_MS / 2 };
 
 export type AddressOptions = Pick<
   NodeRecord,
-  'address' | 'wanAddress' | 'dialsOut' | 'gatewayAddress' | 'proxyProtocolFrom'
+  'address' | 'wanAddress' | 'dialsOut' | 'gatewayAddress' | 'proxyProtocolFrom' | 'formerAddresses'
 >;
+
+/** `listenAt` has only the listeners that the present address does not need too. */
+type FormerPlace = FormerAddress & { readonly listenAt: readonly Address[] };
+type BindPlan = { readonly addresses: Pick<AgentPlan['addresses'], 'bind' | 'advertiseLan'> };
 
 export interface GatewayPlace {
   readonly listenAt: readonly Address[];
@@ -42,6 +48,7 @@ export interface GatewayPlace {
    * cannot listen.
    */
   readonly failures: readonly string[];
+  readonly former: readonly FormerPlace[];
 }
 
 /** `-gateway-address` with the port that applies; its host is '' if it has none. */
@@ -94,57 +101,117 @@ async function checkListener(network: Network, { host, port }: Address, flag: st
   try {
     await checkFreePort(network, { address: host, port });
   } catch (error) {
-    const remedy =
-      codeOf(error) === 'EADDRNOTAVAIL'
-        ? `-${flag} must be an address of this host. Behind NAT, the public one belongs in -wan-address.`
-        : 'The gateway needs that port: choose one that is free, and above 1023. Put it in ' +
-          '-wan-address, or forward the public port to it and name it with -gateway-address=:PORT.';
     // The error gets no `cause`, because its code would select the remedies for the agent's own
     // ports and directory.
-    throw new CommandError(`${textOf(error)}\n${remedy}`);
+    throw new CommandError(`${textOf(error)}\n${listenerRemedy(codeOf(error), flag)}`);
   }
+}
+
+function listenerRemedy(code: string | undefined, flag: string): string {
+  if (code === 'EADDRNOTAVAIL') {
+    return `-${flag} must be an address of this host. Behind NAT, the public one belongs in -wan-address.`;
+  }
+  const privileged =
+    code === 'EACCES'
+      ? ` A lower port needs root, or CAP_NET_BIND_SERVICE, which ${inSentence(mobius('service install'))} grants.`
+      : '';
+  return (
+    'The gateway needs that port: choose one that is free, and above 1023. Put it in ' +
+    `-wan-address, or forward the public port to it and name it with -gateway-address=:PORT.${privileged}`
+  );
 }
 
 /**
  * The gateway listens on the node's address, for its own datacenter, and on that of
  * `-gateway-address`, or else on those of `-wan-address` that this host has.
  */
-export async function placeGateway(
+async function chooseHosts(
   world: Pick<World, 'network' | 'clock'>,
-  {
-    addresses: { bind, advertiseLan },
-  }: { readonly addresses: Pick<AgentPlan['addresses'], 'bind' | 'advertiseLan'> },
+  { addresses: { bind, advertiseLan } }: BindPlan,
   options: AddressOptions,
-): Promise<GatewayPlace> {
-  const { network } = world;
-  const { wanAddress, proxyProtocolFrom: proxySenders = [] } = options;
+) {
+  const { wanAddress } = options;
   const { host: desired, port } = desiredListener(options);
-  const advertised = (await hasAddress(network, advertiseLan)) ? [advertiseLan] : [];
+  const advertised = (await hasAddress(world.network, advertiseLan)) ? [advertiseLan] : [];
   const named = [...new Set([bind, ...advertised, desired])].filter((at) => !isUnspecified(at));
   const isEverywhere = named.length === 0 || (desired !== '' && isUnspecified(desired));
-  const hosts = isEverywhere ? [desired || '0.0.0.0'] : named;
-  for (const host of hosts) await checkListener(network, { host, port }, 'gateway-address');
-  const more =
+  const needed = isEverywhere ? [desired || '0.0.0.0'] : named;
+  const ofName =
     desired === '' && !isEverywhere && wanAddress !== ''
       ? await ownAddressesOf(world, wanAddress)
       : [];
+  const more = ofName.filter((one) => !needed.includes(one));
+  return { port, needed, more, local: advertised[0] ?? named[0] ?? '127.0.0.1' };
+}
+
+/** Tries each host, and returns the listeners that can be opened and the errors of the others. */
+async function tryListeners(network: Network, hosts: readonly string[], port: number) {
+  const free: Address[] = [];
   const failures: string[] = [];
-  for (const address of more.filter((one) => !hosts.includes(one))) {
-    await checkFreePort(network, { address, port }).then(
-      () => hosts.push(address),
-      // This is no reason to fail: the program that has the port may be the one that forwards to
-      // the gateway.
+  for (const host of hosts) {
+    await checkFreePort(network, { address: host, port }).then(
+      () => free.push({ host, port }),
       (error) => failures.push(textOf(error)),
     );
   }
+  return { free, failures };
+}
+
+export async function placeGateway(
+  world: Pick<World, 'network' | 'clock'>,
+  plan: BindPlan,
+  options: AddressOptions,
+): Promise<GatewayPlace> {
+  const { network } = world;
+  const { wanAddress, proxyProtocolFrom: proxySenders = [], formerAddresses = [] } = options;
+  const { port, needed, more, local } = await chooseHosts(world, plan, options);
+  for (const host of needed) await checkListener(network, { host, port }, 'gateway-address');
+  // A failure is no reason to end: the program that has the port may be the one that forwards to the
+  // gateway.
+  const { free, failures } = await tryListeners(network, more, port);
+  const listenAt = [...needed.map((host) => ({ host, port })), ...free];
+  const former: FormerPlace[] = [];
+  for (const { sinceMs, ...before } of formerAddresses) {
+    const place = await placeFormer(world, plan, { ...options, ...before }, listenAt);
+    former.push({ address: before.wanAddress, sinceMs, ...place });
+  }
   return {
-    listenAt: hosts.map((host) => ({ host, port })),
-    lan: { host: advertiseLan, port },
+    listenAt,
+    lan: { host: plan.addresses.advertiseLan, port },
     wanAddress,
-    local: { host: advertised[0] ?? named[0] ?? '127.0.0.1', port },
+    local: { host: local, port },
     proxySenders,
     failures,
+    former,
   };
+}
+
+/** Where the gateway has listened for a former address. Nothing here may keep the node from starting. */
+async function placeFormer(
+  world: Pick<World, 'network' | 'clock'>,
+  plan: BindPlan,
+  options: AddressOptions,
+  present: readonly Address[],
+): Promise<Pick<FormerPlace, 'listenAt' | 'error'>> {
+  const { port, needed, more } = await chooseHosts(world, plan, options);
+  const taken = present.filter((one) => one.port === port).map(({ host }) => host);
+  // A port cannot be open on all interfaces beside a listener on one of them.
+  const isOwn = (host: string): boolean =>
+    taken.some((one) => one === host || isUnspecified(one) || isUnspecified(host));
+  const [first, second] = [
+    await tryListeners(
+      world.network,
+      needed.filter((host) => !isOwn(host)),
+      port,
+    ),
+    await tryListeners(
+      world.network,
+      more.filter((host) => !isOwn(host)),
+      port,
+    ),
+  ];
+  const error = first.failures[0] ?? second.failures[0] ?? '';
+  return { listenAt: [...first.free, ...second.free], error };
 }
 
 /**

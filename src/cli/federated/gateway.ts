@@ -9,13 +9,14 @@ import { makeRegistration } from '../../federation/gateway/registration.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
 import { STARTED_META } from '../../federation/gateway-addresses.ts';
 import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
+import { formerAddressMeta } from '../../federation/moves/former-addresses.ts';
 import { isUnspecified } from '../../world/addresses.ts';
 import type { World } from '../../world/world.ts';
 import type { GatewayPlace } from './gateway-place.ts';
 
 /** The agent must have been started with a `gatewayClient`. The gateway stops with it. */
 export function openOwnGateway(world: World, agent: RunningAgent, place: GatewayPlace): void {
-  const { listenAt, lan, local, wanAddress, proxySenders } = place;
+  const { listenAt, lan, local, wanAddress, proxySenders, former } = place;
   const listeners = listenAt.map(addressText);
   const address = addressText(lan);
   const request = {
@@ -29,15 +30,20 @@ export function openOwnGateway(world: World, agent: RunningAgent, place: Gateway
     deregisterAfter: '6h',
   };
   const registration = makeRegistration(request, world.network.interfaces());
-  const specific = listenAt.filter(({ host }) => !isUnspecified(host));
+  const kept = former.filter(({ error }) => error === '');
+  const specific = [...listenAt, ...kept.flatMap((one) => one.listenAt)].filter(
+    ({ host }) => !isUnspecified(host),
+  );
+  const published = [wanAddress, ...kept.map((one) => one.address)];
   const settings = {
     listenAt,
-    own: [lan, ...specific, ...(wanAddress === '' ? [] : [splitHostPort(wanAddress)])],
+    former: former.map(({ address, sinceMs, listenAt }) => ({ address, sinceMs, listenAt })),
+    own: [lan, ...specific, ...published.filter(Boolean).map(splitHostPort)],
     proxySenders,
     dialsOut: wanAddress === '',
     registration: {
       ...registration,
-      Meta: { ...registration.Meta, [STARTED_META]: '1' },
+      Meta: { ...registration.Meta, [STARTED_META]: '1', ...formerAddressMeta(former) },
       Check: { ...registration.Check, TCP: addressText(local) },
     },
     localDials: world.localDials ?? [],

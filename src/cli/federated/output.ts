@@ -44,7 +44,9 @@ function gatewayText({ gateway }: StartedFederatedNode): string | undefined {
   if (gateway === undefined) return undefined;
   const listeners = gateway.listenAt.map(({ host, port }) => joinHostPort(host, port));
   const far = gateway.wanAddress && `for other datacenters ${gateway.wanAddress}`;
-  return `${listeners.join(' and ')}, ${far || 'only dials out to other datacenters'}`;
+  const kept = gateway.former.flatMap(({ address, error }) => (error === '' ? address : []));
+  const former = kept.length > 0 ? `, and until retired ${kept.join(' and ')}` : '';
+  return `${listeners.join(' and ')}, ${far || 'only dials out to other datacenters'}${former}`;
 }
 
 export function federatedWelcome(facts: StartedFederatedNode): string {

@@ -33,6 +33,7 @@ import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError, type Terminal } from '../command.ts';
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
+import { formerAddressesAfter } from './former-addresses.ts';
 import { type AddressOptions, awaitAddress, checkAddresses } from './gateway-place.ts';
 import { moveAtStart } from './new-address.ts';
 import { mayRetreat, withoutLackingAddresses } from './site-address.ts';
@@ -249,6 +250,7 @@ async function applyFlags(
   await checkAddresses(network, used);
   return writeNodeRecord(files, node, {
     ...options,
+    ...formerAddressesAfter(record, options.wanAddress, world.clock.now()),
     certificateLifeMs: certificateLifeOf(flags) ?? record.certificateLifeMs,
   });
 }

@@ -41,6 +41,7 @@ import { inspectAddress } from '../inspect-flags.ts';
 import { obstacleInSettings } from '../moved-settings.ts';
 import { reportReadyStatus } from '../readiness.ts';
 import { raftRefusal } from './damage-remedy.ts';
+import { warnOfClosedFormers } from './former-addresses.ts';
 import { openOwnGateway } from './gateway.ts';
 import { type GatewayPlace, placeGateway, withLocalDials } from './gateway-place.ts';
 import { followingToken } from './gateway-token.ts';
@@ -137,6 +138,7 @@ async function run(
   const node = await writeNodeRecord(files, prepared.node, {
     api: apiOf(plan),
     paths,
+    isUnpublished: undefined,
     ...(flags.bool('take-over') && !prepared.isRepeated && takeOverAt(world.clock.now())),
   });
   const log = openLogOf(surroundings, plan);
@@ -144,6 +146,7 @@ async function run(
   for (const error of gateway?.failures ?? []) {
     log.warn('the gateway cannot listen on -wan-address', { error });
   }
+  warnOfClosedFormers(log, plan.datacenter, gateway);
   // Warnings that the node's own settings cause are dropped: the operator can act only on those
   // about files.
   const { warnings: ofOwn } =

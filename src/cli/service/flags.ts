@@ -50,7 +50,9 @@ const STORED: Readonly<Record<string, (flags: Flags, record: NodeRecord) => bool
 export function storedByFlags(record: NodeRecord): Partial<NodeRecord> {
   const { address, wanAddress, dialsOut, gatewayAddress, proxyProtocolFrom, certificateLifeMs } =
     record;
-  return { address, wanAddress, dialsOut, gatewayAddress, proxyProtocolFrom, certificateLifeMs };
+  const { formerAddresses, isUnpublished } = record;
+  const ofGateway = { wanAddress, dialsOut, gatewayAddress, formerAddresses, isUnpublished };
+  return { address, ...ofGateway, proxyProtocolFrom, certificateLifeMs };
 }
 
 /** The given flags that change what the node has stored. Throws if one is malformed. */

@@ -45,6 +45,19 @@ export const NodeRecord = z.object({
    * or `wanAddress`.
    */
   gatewayAddress: z.optional(z.string()),
+  /**
+   * The values that `wanAddress` and `gatewayAddress` had before a move, and the time of that move. The
+   * gateway listens there too, until the address is retired.
+   */
+  formerAddresses: z.optional(
+    z.readonly(
+      z.array(
+        z.object({ wanAddress: z.string(), gatewayAddress: z.string(), sinceMs: z.number() }),
+      ),
+    ),
+  ),
+  /** Set until a gateway could listen at a new `wanAddress`. Nobody can have learned it before. */
+  isUnpublished: z.optional(z.literal(true)),
   /** The networks that may send the gateway a PROXY protocol header. */
   proxyProtocolFrom: z.optional(z.readonly(z.array(z.string()))),
   /** The URL of the HTTP API at the last start. */

@@ -75,20 +75,21 @@ export class LinkRefused extends Error {
   }
 }
 
-/** Dials one gateway of `place`. Resolves when the hub has admitted the link. */
-export async function dialHub(
-  { network, clock }: Pick<World, 'network' | 'clock'>,
-  own: { readonly site: string; readonly keyPem: string; readonly seen?: SeenHub | null },
-  place: HubPlace,
+type DialWorld = Pick<World, 'network' | 'clock'>;
+type Hub = Pick<HubPlace, 'datacenter' | 'authority'>;
+
+async function connectToHub(
+  { network }: DialWorld,
+  place: Hub,
   address: string,
-  alpn: readonly string[] = [SITE_ALPN],
-): Promise<LinkOffer> {
+  alpn: readonly string[],
+) {
   const plain = await network.connectTcp({
     ...splitHostPort(address),
     timeoutMs: CONNECT_MS,
     ifResolverFails: 'last-addresses',
   });
-  const stream = await network.tlsClient(plain, {
+  return network.tlsClient(plain, {
     caPem: [place.authority],
     verify: 'name',
     servername: `server.${place.datacenter}.${DOMAIN}`,
@@ -98,6 +99,24 @@ export async function dialHub(
     minVersion: 'TLSv1.3',
     handshakeTimeoutMs: HANDSHAKE_MS,
   });
+}
+
+/** Resolves if a server of `place` proves its name at this address. It opens no link. */
+export async function tryHub(world: DialWorld, place: Hub, address: string): Promise<void> {
+  const stream = await connectToHub(world, place, address, [SITE_ALPN]);
+  await receiveMessage(stream, SiteChallenge, limits(world.clock)).finally(() => stream.destroy());
+}
+
+/** Dials one gateway of `place`. Resolves when the hub has admitted the link. */
+export async function dialHub(
+  world: DialWorld,
+  own: { readonly site: string; readonly keyPem: string; readonly seen?: SeenHub | null },
+  place: HubPlace,
+  address: string,
+  alpn: readonly string[] = [SITE_ALPN],
+): Promise<LinkOffer> {
+  const { clock } = world;
+  const stream = await connectToHub(world, place, address, alpn);
   try {
     const { Nonce } = await receiveMessage(stream, SiteChallenge, limits(clock));
     const certificate = stream.tls?.peer?.der;

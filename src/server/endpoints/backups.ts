@@ -20,6 +20,7 @@ import {
 import { addProofKeys, proofKeysIn, signerIn } from '../../federation/backups/signing.ts';
 import type { BackupSource } from '../../federation/backups/store.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
+import { isPresentGateway } from '../../federation/moves/former-addresses.ts';
 import { dialsOut } from '../../federation/paths/marks.ts';
 import { placesIn } from '../../federation/sites/places.ts';
 import { hubIn, siteNamed } from '../../federation/sites/records.ts';
@@ -142,7 +143,7 @@ function statusOf({
           ?.places.find((one) => one.datacenter === keeper)
           ?.addresses.map((at) => `${keeper}@${at}`) ??
         gatewaysOf(keeper)
-          .filter(carriesServers)
+          .filter((gateway) => carriesServers(gateway) && isPresentGateway(gateway))
           .filter((gateway) => !dialsOut(gateway.Service) || !own.includes(wanAddress(gateway)))
           .map((gateway) => `${keeper}@${wanAddress(gateway)}`),
     ),

@@ -5,6 +5,7 @@ import { RightsWatch } from '../../rpc/changed-rights.ts';
 import { guarded } from '../../rpc/guard.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
 import { CONNECT_CA_SIGN } from '../../rpc/methods/connect-ca.ts';
+import { formerAddressEndpoints } from '../moves/methods.ts';
 import { isConsulServerAsking } from '../peering/beside-consul.ts';
 import { namingUsers } from '../quota/users.ts';
 import { explainEndpoints } from './acl/explain.ts';
@@ -63,6 +64,7 @@ const GROUPS = [
   federationStatusEndpoints,
   overviewEndpoints,
   setAddressEndpoints,
+  formerAddressEndpoints,
   changeLogEndpoints,
   historyEndpoints,
   internalEndpoints,

@@ -7,6 +7,7 @@ import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
 import { CONFLICTS } from '../../federation/joining/options.ts';
+import { isPresentGateway } from '../../federation/moves/former-addresses.ts';
 import type { InvitationKind } from '../../model/federation/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
@@ -61,7 +62,7 @@ export function primaryGateways(host: Host): readonly string[] {
   const { deps, node } = host;
   const primary = primaryOf(host);
   const stored = (federationState(deps.store.view(), primary).result?.MeshGateways ?? [])
-    .filter(carriesServers)
+    .filter((one) => carriesServers(one) && isPresentGateway(one))
     .map(wanAddress);
   const own = primary === deps.datacenter ? [node.record.wanAddress] : [];
   const atJoin =

@@ -80,6 +80,7 @@ export async function invite(
     expiresAtMs: Math.min(nowMs + lifeMs, untilMs),
     wrongTries: 0,
     maker,
+    ...(!isForNode(kind) && { addresses }),
   };
   await storeInvitation(deps.raftApply, record);
   const pin = pinOf(host.authority.certPem);

@@ -34,6 +34,8 @@ export interface InvitationRecord {
   readonly wrongTries: number;
   /** Who has made the invitation. Earlier releases did not record that. */
   readonly maker?: Maker;
+  /** The gateways that the invitation of a datacenter or a site names. 1.0.0 did not record them. */
+  readonly addresses?: readonly string[];
   /** Why it was revoked, as the end of a sentence. */
   readonly revoked?: string;
   /** The host that has redeemed the invitation. `keyHash` is the SHA-256 of its public key. */

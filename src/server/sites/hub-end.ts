@@ -18,6 +18,7 @@ import { FEDERATION_META, wanAddress } from '../../federation/gateway-addresses.
 import { trustedAuthorities } from '../../federation/joining/access.ts';
 import { nameViolation } from '../../federation/joining/invitation.ts';
 import { findLastRestoreMs } from '../../federation/members/records.ts';
+import { listAnnouncedFormers } from '../../federation/moves/former-addresses.ts';
 import { dialsOut } from '../../federation/paths/marks.ts';
 import { shapeAmong } from '../../federation/paths/stored.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
@@ -301,7 +302,8 @@ export function placesIn(reader: StoreReader, own: string, ownAddress: string): 
       const stored = (federationState(reader, Datacenter).result?.MeshGateways ?? [])
         .filter(({ Service }) => Service?.Meta?.[FEDERATION_META] === '1' && !dialsOut(Service))
         .map(wanAddress);
-      const all = new Set([...stored, Datacenter === own ? ownAddress : '']);
+      const more = Datacenter === own ? [ownAddress, ...listAnnouncedFormers(reader)] : [];
+      const all = new Set([...stored, ...more]);
       const Addresses = [...all].filter(Boolean).sort().slice(0, ADDRESSES_MAX);
       return { Datacenter, Addresses, certPem };
     })

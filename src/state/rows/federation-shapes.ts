@@ -214,3 +214,20 @@ export const HubGateways = z.object({
   admitted: TEXTS,
   linkedAtMs: z.number(),
 });
+
+/** What each place has answered about the new `address` of a gateway. `mark` is a digest of a site's key. */
+export const AddressConfirmations = z.object({
+  answers: z.readonly(
+    z.array(
+      z.object({
+        address: z.string(),
+        name: z.string(),
+        mark: z.string(),
+        state: z.enum(['reaches', 'stored', 'unreachable']),
+        error: z.string(),
+      }),
+    ),
+  ),
+});
+
+export const RetiredAddress = z.object({});

@@ -62,6 +62,7 @@ export const StoredInvitation = z.object({
   maker: z.exactOptional(
     z.object({ accessorId: z.string(), secretHash: z.string(), datacenters: TEXTS }),
   ),
+  addresses: z.exactOptional(TEXTS),
   revoked: z.exactOptional(z.string()),
   used: z.exactOptional(z.object({ node: z.string(), keyHash: z.string() })),
   granted: z.exactOptional(z.literal(true)),

@@ -212,6 +212,20 @@ export const ROWS = {
     onSnapshotRestore: 'present',
     forgottenOn: 'new-servers',
   }),
+  /** In a hub that moves: which of its callers have the new address. They are asked again without it. */
+  addressConfirmations: row('upkeep-address-confirmations', federation.AddressConfirmations, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'present',
+    forgottenOn: 'new-servers',
+  }),
+  /** The former addresses of gateways that were retired. The name of the row says it all. */
+  retiredAddresses: rows('upkeep-retired-address-', federation.RetiredAddress, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'present',
+    forgottenOn: 'new-servers',
+  }),
   /** The warnings that operators have accepted, by their keys. */
   acceptances: rows('upkeep-accepted-', federation.StoredAcceptance, {
     isSecret: false,

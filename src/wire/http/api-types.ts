@@ -185,6 +185,7 @@ export interface Operations {
   'PUT /v1/operator/federation/admit': { values: { dc?: Text; name?: Text; plan?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/expel': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ExpelPlan'] };
   'GET /v1/operator/federation/expel': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
+  'GET /v1/operator/federation/former-addresses': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['FormerAddressStatus'])[] };
   'GET /v1/operator/federation/invitations': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[] }>)[] };
   'PUT /v1/operator/federation/invitations': { values: { dc?: Text; kind?: Text; name?: Text; ttl?: Text }; body: null; reply: Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[]; Invitation: string; Servers: readonly (string)[] }> };
   'DELETE /v1/operator/federation/invitations': { values: { dc?: Text; id?: Text }; body: null; reply: Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[] }> };
@@ -193,6 +194,7 @@ export interface Operations {
   'GET /v1/operator/federation/progress': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
   'PUT /v1/operator/federation/promote': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/remove': { values: { dc?: Text; name?: Text; plan?: Flag; 'delete-tokens'?: Flag }; body: null; reply: Schemas['ChangePlan'] };
+  'PUT /v1/operator/federation/retire-address': { values: { dc?: Text; address?: Text; force?: Flag }; body: null; reply: Schemas['Retirement'] };
   'PUT /v1/operator/federation/rotate': { values: { dc?: Text; parts?: Text; datacenters?: Text; plan?: Flag }; body: null; reply: Schemas['RotationPlan'] };
   'GET /v1/operator/federation/rotation': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RotationProgress'] };
   'PUT /v1/operator/federation/site-agent': { values: { dc?: Text; node?: Text; verb?: Text; target?: Text; tail?: Text }; body: null; reply: null };
@@ -359,6 +361,7 @@ export interface Schemas {
   FederationStateStored: Readonly<{ Datacenter: string; MeshGateways?: readonly (Schemas['CheckServiceNodeStored'])[] | null; UpdatedAt: string; PrimaryModifyIndex: number; CreateIndex: number; ModifyIndex: number }>;
   FederationStatus: Readonly<{ Healthy: boolean; Summary: string; Datacenter: string; Time: string; Primary: string; Findings: readonly (Schemas['Finding'])[] | null; Warnings: readonly (Schemas['Finding'])[] | null; Datacenters: readonly (Schemas['DatacenterStatus'])[] | null }>;
   Finding: Readonly<{ Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
+  FormerAddressStatus: Readonly<{ Address: string; Node: string; MovedTo: string; Since: string; Error?: string; MayGo: boolean; Followers: readonly (Schemas['MoveFollower'])[] | null }>;
   GatewayService: Readonly<{ Gateway: Schemas['ServiceName']; Service: Schemas['ServiceName']; GatewayKind: string; Port?: number; Protocol?: string; Hosts?: readonly (string)[] | null; CAFile?: string; CertFile?: string; KeyFile?: string; SNI?: string; FromWildcard?: boolean; CreateIndex: number; ModifyIndex: number }>;
   GatewayStatus: Readonly<{ ID: string; Node: string; Address: string; WANAddress: string; DialsOut?: boolean; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   HTTPHeaderModifiers: Readonly<{ Add?: Readonly<Record<string, string>> | null; Set?: Readonly<Record<string, string>> | null; Remove?: readonly (string)[] | null }>;
@@ -413,6 +416,7 @@ export interface Schemas {
   MeshGatewayConfigInput: Readonly<{ Mode?: string | null }>;
   MeshGatewayConfigOfAgent: Readonly<{ Mode?: string }>;
   MeshGatewayConfigStored: Readonly<{ Mode?: string }>;
+  MoveFollower: Readonly<{ Name: string; Kind: string; State: string; NeedsFormer: boolean; Error?: string }>;
   Node: Readonly<{ ID: string; Node: string; Address: string; Datacenter: string; TaggedAddresses: Readonly<Record<string, string>> | null; Meta: Readonly<Record<string, string>> | null; Locality?: Schemas['Locality'] | null; PeerName?: string; CreateIndex: number; ModifyIndex: number }>;
   NodeInfoStored: Readonly<{ ID: string; Node: string; Address: string; PeerName?: string; TaggedAddresses: Readonly<Record<string, string>> | null; Meta: Readonly<Record<string, string>> | null; Services: readonly (Schemas['NodeServiceStored'])[]; Checks: readonly (Schemas['HealthCheckStored'])[] }>;
   NodeInput: Readonly<{ ID?: string | null; Node?: string | null; Address?: string | null; Datacenter?: string | null; TaggedAddresses?: Readonly<Record<string, string | null>> | null; Meta?: Readonly<Record<string, string | null>> | null; Locality?: Schemas['LocalityInput'] | null; PeerName?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
@@ -465,6 +469,7 @@ export interface Schemas {
   RestartNode: Readonly<{ Node: string; ID: string; Role: string; Status: string; Release: string; Run: string; Healthy: boolean }>;
   RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ChangedNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
   RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
+  Retirement: Readonly<{ Known: boolean; Retired: boolean; Stranded: readonly (Schemas['MoveFollower'])[] | null }>;
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
   RotationPlan: Readonly<{ Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; NotReplaced: readonly (string)[] | null; Progress: Schemas['RotationProgress'] | null; ManagementToken: string }>;
   RotationProgress: Readonly<{ ID: string; Phase: string; Parts: readonly (string)[] | null; Datacenters: readonly (string)[] | null; Waiting: string; Absent: readonly (string)[] | null; NotReplaced: readonly (string)[] | null }>;

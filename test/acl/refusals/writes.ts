@@ -183,6 +183,7 @@ const OPERATOR: readonly Write[] = [
   ['DELETE /v1/operator/raft/peer?address=10.0.0.2:8300'],
   ['PUT /v1/operator/autopilot/configuration', {}],
   ['PUT /v1/operator/primary-join?primary=dc1', {}],
+  ['PUT /v1/operator/federation/retire-address?address=127.0.0.1:8443'],
   ['PUT /v1/operator/federation/address?name=dc2&address=127.0.0.1:8443'],
   ['PUT /v1/operator/raft/repair?node=own&from=other'],
   ['PUT /v1/operator/restart?node=own&run=00000000'],

@@ -30,13 +30,23 @@ describe('gateway', () => {
         opened,
         { type: 'listeners.failed', error: new Error('in use') },
         { type: 'relay.changed', address: undefined },
+        { type: 'former-ports.changed', listenAt: [] },
+        { type: 'former-ports.changed', listenAt: [{ host: '127.0.0.1', port: 443 }] },
         { type: 'drain.finished' },
         { type: 'shutdown' },
       ),
-      key: (context: GatewayContext) => context.endpoints.length,
+      key: (context: GatewayContext) => [context.endpoints.length, context.formerAt.length],
       invariant: (step) => {
         // The gateway takes calls only once it knows a server, and ends only when they have drained.
         if (did(step, 'openListeners')) expect(step.event).toEqual(known);
+        // The former ports are open as last told while the gateway is, and at no other time.
+        const opening = step.effects.findLast(({ type }) => type === 'listenAtFormer');
+        const isOpen = step.snapshot.matches('open');
+        const listenAt = isOpen ? step.snapshot.context.formerAt : [];
+        const isTold = isOpen && step.event.type === 'former-ports.changed';
+        if (opening || isTold || isOpen !== step.before.matches('open')) {
+          expect(opening?.params).toEqual({ listenAt });
+        }
         const hasEnded = step.snapshot.matches('closed') && !step.before.matches('waiting');
         if (hasEnded) expect(step.event.type).toBe('drain.finished');
       },
@@ -55,9 +65,9 @@ describe('gateway', () => {
     expect(trace).toEqual([
       'gateway-snapshot.changed: waiting []',
       'gateway-snapshot.changed: opening [applyRoutes openListeners]',
-      'listeners.opened: open [announce]',
+      'listeners.opened: open [listenAtFormer announce]',
       'gateway-snapshot.changed: open [applyRoutes]',
-      'shutdown: draining [closeListeners drain]',
+      'shutdown: draining [listenAtFormer closeListeners drain]',
       'drain.finished: closed []',
     ]);
   });

@@ -89,6 +89,7 @@ it.each([
   ['Restart.Order', 'operator restart', ' node', { Node: 'node' }],
   ['Operator.PrimaryJoin', 'join-primary', ' primary', {}],
   ['Operator.FederationSetAddress', 'federation set-address', ' name address', {}],
+  ['Operator.RetireAddress', 'federation retire-address', ' address', {}],
   ['KeyShare.Set', 'kv share', ' prefix shop', { Key: 'prefix' }],
   ['KeyShare.Delete', 'kv unshare', ' prefix shop', { Key: 'prefix' }],
   ['Invitation.InviteNode', 'federation invite', ' kind name', {}],
@@ -109,7 +110,7 @@ it.each([
 ] as const)(
   '%s is recorded as "%s", with only its own words',
   async (method, Name, words, guarded) => {
-    expect(await recorded(method, ALL)).toMatchObject([
+    expect(await recorded(method, ALL, { Retired: true })).toMatchObject([
       {
         Kind: 'command',
         Name,

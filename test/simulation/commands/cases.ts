@@ -26,6 +26,7 @@ export const ELSEWHERE: Readonly<Record<string, string>> = {
   debug: 'it reads for minutes',
   exec: 'it runs programs',
   'federation accept-revert': 'it needs a host on an old image',
+  'federation retire-address': 'it needs a hub that has moved, as the sweep builds one',
   'federation set-address': 'it needs two datacenters that have lost each other',
   keyring: 'the slow gossip of these hosts can miss its time limit',
   leave: 'it stops the agent',

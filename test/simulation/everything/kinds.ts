@@ -78,6 +78,11 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   joinDatacenter: { peer: { reason: 'a peer comes with the operation peer', line: inviteAsSite } },
   joinNode: {},
   loseMajority: {},
+  moveHub: {
+    spoke: NO_ADDRESS,
+    site: NO_ADDRESS,
+    peer: { reason: 'a peer learns new addresses over its peering', line: setAddress },
+  },
   peer: {
     hub: NO_PEERING,
     spoke: NO_PEERING,

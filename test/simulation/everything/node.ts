@@ -29,6 +29,8 @@ export class Node implements NodePlan {
   isReady = false;
   /** The number of its processes so far. */
   starts = 0;
+  /** The port of its gateway, which changes when the hub moves. */
+  wanPort = GATEWAY_PORT;
   /** When the last fault of its host began; 0 if it has had none. */
   troubledMs = 0;
   /** The last start that has failed by itself, unless one has succeeded since. */
@@ -55,7 +57,7 @@ export class Node implements NodePlan {
   }
 
   get wanAddress(): string | undefined {
-    return this.wanName && `${this.wanName}:${GATEWAY_PORT}`;
+    return this.wanName && `${this.wanName}:${this.wanPort}`;
   }
 
   /** The flags that say where the node is, for its first start. */

@@ -29,7 +29,7 @@ test('a gateway whose port is taken says why, and listens once it is free', asyn
   const lan = { host: address, port: 8443 };
   const listening = host.world.network.listenTcp({ address, port: 8443 }, (one) => one.destroy());
   const other = await simulation.settle(listening);
-  const place = { listenAt: [lan], lan, local: lan, proxySenders: [], failures: [] };
+  const place = { listenAt: [lan], lan, local: lan, proxySenders: [], failures: [], former: [] };
   openOwnGateway(host.world, agent, { ...place, wanAddress: `${address}:8443` });
   await simulation.run(30 * SECOND_MS);
   expect(agent.gateway()).toEqual({ kind: 'failed', reason: expect.stringContaining('in use') });

@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import { openFlightRecorder, recordedLog } from '../../../actors/flight-recorder.ts';
+import { formerAddressesAfter } from '../../../src/cli/federated/former-addresses.ts';
 import { openOwnGateway } from '../../../src/cli/federated/gateway.ts';
 import { placeGateway } from '../../../src/cli/federated/gateway-place.ts';
 import { followingToken } from '../../../src/cli/federated/gateway-token.ts';
@@ -15,6 +16,7 @@ import {
   hasGateway,
   ManagedNode,
   NodeFolder,
+  writeNodeRecord,
 } from '../../../src/federation/joining/node-folder.ts';
 import { nodeSettings } from '../../../src/federation/joining/settings.ts';
 import { found, foundAgainIfEmpty, join } from '../../../src/federation/joining/setup.ts';
@@ -102,6 +104,16 @@ export class InvitedHost {
 
   async join(invitation: Invitation): Promise<void> {
     await this.#simulation.settle(this.redeem(invitation));
+    await this.start();
+  }
+
+  /** Starts the node again as `start -wan-address` does. */
+  async moveTo(wanAddress: string): Promise<void> {
+    await this.stop();
+    const node = await this.#simulation.settle(ManagedNode.open(this.files));
+    if (node === undefined) throw new Error(`${this.name} has not joined`);
+    const former = formerAddressesAfter(node.record, wanAddress, this.host.world.clock.now());
+    await this.#simulation.settle(writeNodeRecord(this.files, node, { wanAddress, ...former }));
     await this.start();
   }
 

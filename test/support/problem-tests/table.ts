@@ -77,6 +77,7 @@ export const PRODUCED_IN: KindsBy = {
     node.maintenance node.offline node.stopped peering.ended peering.service-failing
     calls.denied datacenter.offline service.degraded`,
   'simulation/federation/new-address.test.ts': 'address.lost',
+  'simulation/federation/hub-moves.test.ts': 'gateway.former-closed gateway.moved gateway.moving',
   'simulation/sites/callers.test.ts': 'calls.misnamed',
   'simulation/sites/printed-remedies.test.ts': 'peering.inactive site.link site.not-hub',
   'simulation/sites/quiet-calls.test.ts': `
@@ -121,6 +122,8 @@ export const NOT_CURED: KindsBy = {
     token.unknown token.unset`,
   '`interop/drills/remedies-under-start.drill.ts` follows the printed remedy with real processes.':
     'address.wrong-wan gateway.token-rules',
+  '`simulation/federation/hub-moves.test.ts` runs the printed commands on hosts that can be restarted with other flags.':
+    'gateway.former-closed gateway.moved',
   'The command starts or restarts a process, which a simulated operator cannot do from a command line.': `
     address.lost address.no-wan gateway.agent-away gateway.none gateway.proxy-header gateway.token-unknown
     proxy.closes proxy.silent release.behind route.other-datacenter server.cloned spare.gateway

@@ -12,6 +12,7 @@ import {
   newGatewayToken,
   startGatewayRemedy,
 } from '../remedies.ts';
+import { listed } from '../words.ts';
 import { PREDICATES, RESULT } from './paths.ts';
 
 const OF_GATEWAY = {
@@ -42,6 +43,15 @@ function registrationRemedy({ owner, node, id, isStarted }: Values<typeof REGIST
   if (isStarted) return advice`Restart ${printable(node)}, and ${restart}.`;
   const remove = runAt({ datacenter: owner, node }, mobius('services deregister', { id }));
   return advice`If it is no gateway of yours, run ${remove} on ${printable(node)}. Otherwise ${restart}.`;
+}
+
+/** The gateway on `node` has left `former` for `address`. */
+const MOVED = { datacenter: 'name', node: 'node', former: 'name', address: 'name' } as const;
+const BEHIND = { behind: 'texts', total: 'count' } as const;
+const OF_MOVE = { health: 'warning', follows: [], heeds: 'nothing' } as const;
+
+function hasMoved({ datacenter, node, former, address }: Values<typeof MOVED>): string {
+  return `The gateway of ${node} in ${datacenter} has moved from ${former} to ${address}`;
 }
 
 export const GATEWAY_PROBLEMS = {
@@ -166,5 +176,32 @@ export const GATEWAY_PROBLEMS = {
     cause: (one) =>
       `${publishes(one)}, although ${one.owner} only dials out. Gateways that have a tunnel to ${one.owner} prefer that.`,
     remedy: registrationRemedy,
+  }),
+  'gateway.moving': problem({
+    ...OF_MOVE,
+    means:
+      'a gateway [has moved](../operate/move-a-hub.md), and its former address is still needed',
+    fields: { ...MOVED, ...BEHIND },
+    cause: (one) =>
+      `${hasMoved(one)}. The former address is still needed by ${listed(one.behind, one.total)}.`,
+    remedy: ({ datacenter, former }) =>
+      advice`Keep ${former} reachable. A place that is off learns the new address when it returns. ${runAt({ datacenter }, mobius('federation former-addresses'))} lists all places, and says why one cannot reach the new address.`,
+  }),
+  'gateway.moved': problem({
+    ...OF_MOVE,
+    means: 'a gateway has moved, and its former address may go',
+    fields: MOVED,
+    cause: (one) => `${hasMoved(one)}. All places have the new address, so the former one may go.`,
+    remedy: ({ datacenter, former }) =>
+      advice`Run ${runAt({ datacenter }, mobius('federation retire-address', {}, former))}.`,
+  }),
+  'gateway.former-closed': problem({
+    ...OF_MOVE,
+    means: 'a gateway has moved, and cannot keep its former address open for those who need it',
+    fields: { ...MOVED, ...BEHIND, error: 'text' },
+    cause: (one) =>
+      `${hasMoved(one)}, and cannot listen at the former address: ${one.error}. That is still needed by ${listed(one.behind, one.total)}.`,
+    remedy: ({ datacenter, node, former, address }) =>
+      advice`Free that port and restart ${node}, or forward ${former} to the gateway. Otherwise each place that knows no other gateway needs ${mobius('federation set-address', {}, datacenter, address)} on one of its own hosts.`,
   }),
 };

@@ -23,6 +23,7 @@ import { configEntries } from '../../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../../state/store/store.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
 import { GATEWAY_KIND, lanAddress, wanAddress } from '../../gateway-addresses.ts';
+import { listAnnouncedFormers } from '../../moves/former-addresses.ts';
 import { dialsOut, NO_TUNNEL_META, SITE_TUNNELS_META } from '../../paths/marks.ts';
 import { shapeAmong } from '../../paths/stored.ts';
 import type { WriteCommand } from '../../replication/identity.ts';
@@ -86,7 +87,7 @@ export function findTunnelFailure(reader: StoreReader): string | undefined {
 /** At a hub: the public addresses of its gateways that take tunnels. `own` is that of this server's. */
 export function listTunnelAddresses(reader: StoreReader, own: string): readonly string[] {
   const open = listMarkedGateways(reader).filter(({ Service }) => !dialsOut(Service));
-  const all = new Set([...open.map(wanAddress), own]);
+  const all = new Set([...open.map(wanAddress), own, ...listAnnouncedFormers(reader)]);
   return [...all].filter(Boolean).sort().slice(0, ADDRESSES_MAX);
 }
 

@@ -81,6 +81,7 @@ const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
   'federation expel': { asks: 'server' },
   'federation remove': { asks: 'server' },
   'federation promote': { lines: ['-yes west'] },
+  'federation retire-address': { lines: ['-force 10.1.0.11:8443'] },
   'federation shape': { lines: ['-relays=hub', '-through=hub:west', '-reset'] },
   'force-leave': { changesNothing: true },
   'history undo': {

@@ -86,7 +86,8 @@ function invitedNode(invited: InvitedHost): StageNode {
 
 /**
  * A hub of `start` with the client agent `app-1`, whose calls all cross the network. The datacenter
- * `west` and the site `shop` are there only if the command lines name them.
+ * `west` and the site `shop` are there only if the command lines name them. For `retire-address`
+ * the hub has moved to port 443, and an open invitation still needs the former one.
  */
 export async function buildFederation(lines: string, asked: 'client' | 'server'): Promise<Stage> {
   const simulation = createSimulation({ seed: 1 });
@@ -105,6 +106,12 @@ export async function buildFederation(lines: string, asked: 'client' | 'server')
     if (lines.includes('operator restart')) shop.installed = 'sound';
     await shop.join(await hub.invite(token, 'kind=site&name=shop'));
     await hub.until(token, '/v1/catalog/nodes?dc=shop');
+  }
+  if (lines.includes('retire-address')) {
+    await hub.invite(token, 'kind=site&name=kiosk');
+    await hub.moveTo('10.1.0.11:443');
+    const path = '/v1/operator/federation/former-addresses';
+    await hub.until(token, path, (text) => text.includes('kiosk'));
   }
   const client = new InvitedHost(simulation, 'app-1', '10.1.0.14', 'none');
   await client.join(await hub.invite(token, 'kind=client&name=app-1'));

@@ -13,6 +13,7 @@ import { problemsAt, type Shown, textOfProblems } from './status.ts';
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
   'federation rotate': ['-yes'],
   'federation set-address': [],
+  'federation retire-address': [],
   'backup now': [],
   'operator join-primary': [],
 };

@@ -12,6 +12,7 @@ import { fromHub } from './from-hub.ts';
 import { goBack } from './go-back.ts';
 import { joinDatacenter, joinNode } from './join.ts';
 import { loseMajority } from './lose-majority.ts';
+import { moveHub } from './move-hub.ts';
 import { peer } from './peer.ts';
 import { promote } from './promote.ts';
 import { promoteByForce } from './promote-by-force.ts';
@@ -43,6 +44,7 @@ const BY_NAME = {
   joinDatacenter,
   joinNode,
   loseMajority,
+  moveHub,
   peer,
   promote,
   promoteByForce,

@@ -1,0 +1,84 @@
+/**
+ * Decides when the leader of a hub asks its sites and the other datacenters whether they have followed
+ * the move of a gateway. It rests while no gateway has a former address, which is nearly always.
+ */
+
+import { fromCallback, fromPromise, setup } from 'xstate';
+import { SECOND_MS } from '../../src/base/time.ts';
+import { outputOf } from '../invoked.ts';
+
+/** A round sends nothing for places that have answered, are offline or must wait. */
+const ROUND_MS = 2 * SECOND_MS;
+const RETRY_MS = 10 * SECOND_MS;
+
+export type AddressMovesEvent = { readonly type: 'moves.changed'; readonly isMoving: boolean };
+
+/** When each open question may be asked again. */
+type Pauses = ReadonlyMap<string, { readonly untilMs: number; readonly linkedAtMs?: number }>;
+
+interface Context {
+  readonly isMoving: boolean;
+  readonly pauses: Pauses;
+}
+
+const s = setup({
+  types: { context: {} as Context, events: {} as AddressMovesEvent },
+  actors: {
+    /** Sends `moves.changed` at once, and after each change. */
+    storeWatch: fromCallback(() => {}),
+    /** Asks those that are due, stores their answers, and retires what nobody needs. */
+    round: fromPromise<Pauses, Pauses>(() => new Promise(() => {})),
+  },
+  actions: { announceFailure: (_, _params: { readonly error: unknown }) => {} },
+  guards: {
+    isMoving: ({ context }) => context.isMoving,
+    isSettled: ({ context }) => !context.isMoving,
+  },
+  delays: { round: ROUND_MS, retry: RETRY_MS },
+});
+
+export const addressMovesMachine = s.createMachine({
+  id: 'address-moves',
+  description: 'Finds out which sites and datacenters have followed the move of a gateway.',
+  options: { maxIterations: 1000 },
+  context: { isMoving: false, pauses: new Map() },
+  invoke: { src: 'storeWatch' },
+  on: { 'moves.changed': { actions: s.assign(({ event }) => ({ isMoving: event.isMoving })) } },
+  initial: 'settled',
+  states: {
+    settled: {
+      description: 'No gateway has a former address, so nobody is asked.',
+      entry: s.assign({ pauses: new Map() }),
+      always: { guard: 'isMoving', target: 'asking' },
+    },
+    asking: {
+      description: 'Asks the places that have not confirmed the new address.',
+      tags: 'routine',
+      invoke: {
+        id: 'round',
+        src: 'round',
+        input: ({ context }) => context.pauses,
+        onDone: {
+          target: 'pausing',
+          actions: s.assign(({ event }) => ({ pauses: outputOf<Pauses>(event) })),
+        },
+        onError: {
+          target: 'failed',
+          actions: { type: 'announceFailure', params: ({ event }) => ({ error: event.error }) },
+        },
+      },
+    },
+    pausing: {
+      description: 'Waits for places that return, or are due again.',
+      tags: 'routine',
+      always: { guard: 'isSettled', target: 'settled' },
+      after: { round: 'asking' },
+    },
+    failed: {
+      description: 'The answers could not be stored, and are asked for again.',
+      tags: 'trouble',
+      always: { guard: 'isSettled', target: 'settled' },
+      after: { retry: 'asking' },
+    },
+  },
+});

@@ -1,0 +1,220 @@
+/**
+ * One round in which the leader of a hub asks its sites and the other datacenters whether they have
+ * followed a move. It stores their answers, so that a shop which has answered by day counts at night.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { sameValue } from '../../base/same-value.ts';
+import { printable } from '../../base/text/printable.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import { wanAddress } from '../../federation/gateway-addresses.ts';
+import {
+  listMoves,
+  listRegisteredMoves,
+  retirementRow,
+} from '../../federation/moves/former-addresses.ts';
+import { placesIn } from '../../federation/sites/places.ts';
+import type { SiteLinksView } from '../../federation/sites/view.ts';
+import { FederationStateQuery } from '../../model/federation/federation-state.ts';
+import { AddressTrial, AddressTrialReply } from '../../model/federation/former-address.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
+import type { RpcCaller } from '../../rpc/method.ts';
+import { FEDERATION_STATE_GET } from '../../rpc/methods/federation-state.ts';
+import { OPERATOR_TRY_ADDRESS } from '../../rpc/methods/former-addresses.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { systemMetadataEntries } from '../../state/store/read/small-tables.ts';
+import { decode, encode } from '../../wire/msgpack/schema.ts';
+import type { Needs } from '../endpoints/deps.ts';
+import { excerpt } from '../peering/faults.ts';
+import {
+  type Confirmation,
+  confirmationKey,
+  type Dialer,
+  listDialers,
+  listFollowers,
+  readConfirmations,
+} from './followers.ts';
+
+/** Longer than a dial and a handshake at the other end may take. */
+const ANSWER_MS = 30 * SECOND_MS;
+/** A place that fails to reach the new address, or to answer, is asked again after this time. */
+const AGAIN_MS = 60 * SECOND_MS;
+/** A site of 1.0.0 reports every 30 s, and each answer has the addresses. */
+const ONE_REPORT_MS = 45 * SECOND_MS;
+/** Each trial is a new connection to the leader, which admits only so many strangers at once. */
+const AT_ONCE = 16;
+
+export interface AskingDeps extends Needs<'store' | 'raftApply' | 'clock' | 'datacenter' | 'log'> {
+  readonly rpc: RpcCaller;
+  readonly links: () => SiteLinksView;
+  /** A token that may read federation states in other datacenters. Sites never get it. */
+  readonly token: () => string;
+}
+
+export interface Pause {
+  /** By the monotonic clock. */
+  readonly untilMs: number;
+  /** For a site of 1.0.0: since when the link that has answered is online. */
+  readonly linkedAtMs?: number;
+}
+
+/** The questions that are not to be repeated yet, by `confirmationKey`. */
+export type Pauses = ReadonlyMap<string, Pause>;
+
+interface Question {
+  readonly dialer: Dialer;
+  readonly address: string;
+  readonly key: string;
+}
+
+interface Outcome {
+  readonly answer?: Pick<Confirmation, 'state' | 'error'>;
+  readonly pause?: Pause;
+}
+
+const STORED: Outcome = { answer: { state: 'stored', error: '' } };
+
+export async function askFollowers(
+  deps: AskingDeps,
+  before: Pauses,
+  signal: AbortSignal,
+): Promise<Pauses> {
+  const { store, datacenter, clock } = deps;
+  const view = store.view();
+  const known = readConfirmations(view);
+  const questions = [...new Set(listMoves(view).map(({ to }) => to))].flatMap((address) =>
+    listDialers(view, datacenter).map((dialer) => {
+      return { dialer, address, key: confirmationKey(address, dialer) };
+    }),
+  );
+  const open = questions.filter(({ key }) => !['reaches', 'stored'].includes(stateOf(known, key)));
+  const due = open.filter(({ key }) => (before.get(key)?.untilMs ?? 0) <= clock.monotonic());
+  const outcomes = new Map<string, Outcome>();
+  const work = async (): Promise<void> => {
+    for (let next = due.pop(); next !== undefined && !signal.aborted; next = due.pop()) {
+      outcomes.set(next.key, await ask(deps, next, before.get(next.key), signal));
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  signal.throwIfAborted();
+  const answers = questions.flatMap(({ dialer: { name, mark }, address, key }) => {
+    const answer = outcomes.get(key)?.answer ?? known.get(key);
+    return answer ? { address, name, mark, state: answer.state, error: answer.error } : [];
+  });
+  if (!sameValue(answers, [...known.values()])) {
+    await writeRecord(deps.raftApply, ROWS.addressConfirmations, { answers });
+  }
+  await retireUnneeded(deps);
+  await forgetRetirements(deps);
+  return new Map(
+    open.flatMap(({ key }) => {
+      const pause = outcomes.has(key) ? outcomes.get(key)?.pause : before.get(key);
+      return pause ? [[key, pause] as const] : [];
+    }),
+  );
+}
+
+function stateOf(known: ReadonlyMap<string, Confirmation>, key: string): string {
+  return known.get(key)?.state ?? '';
+}
+
+async function ask(
+  deps: AskingDeps,
+  question: Question,
+  last: Pause | undefined,
+  signal: AbortSignal,
+): Promise<Outcome> {
+  const { dialer } = question;
+  try {
+    if (dialer.kind === 'site') return await askSite(deps, question, last, signal);
+    if (dialer.kind === 'spoke') return await askSpoke(deps, question, signal);
+    return await askDatacenter(deps, question, signal);
+  } catch (error) {
+    // The status names the place as unconfirmed, and has the reason why its link is down.
+    deps.log.debug('cannot ask whether a place has the new address', { to: dialer.name, error });
+    return { pause: { untilMs: deps.clock.monotonic() + AGAIN_MS / 4 } };
+  }
+}
+
+function outcomeOf({ clock }: AskingDeps, { IsStored, Error: error }: AddressTrialReply): Outcome {
+  if (!IsStored) return { pause: { untilMs: clock.monotonic() + AGAIN_MS / 12 } };
+  if (error === '') return { answer: { state: 'reaches', error: '' } };
+  return {
+    answer: { state: 'unreachable', error: printable(excerpt(error)) },
+    pause: { untilMs: clock.monotonic() + AGAIN_MS },
+  };
+}
+
+async function askSite(
+  deps: AskingDeps,
+  { dialer: { name }, address }: Question,
+  last: Pause | undefined,
+  signal: AbortSignal,
+): Promise<Outcome> {
+  const end = deps.links().get(name);
+  if (!end?.isOnline || end.link === undefined || end.told === null) return {};
+  const trial = AddressTrial.of({ Datacenter: name, Name: deps.datacenter, Address: address });
+  try {
+    const body = encode(AddressTrial, trial);
+    const limits = { signal, timeoutMs: ANSWER_MS };
+    const reply = await end.link.call(OPERATOR_TRY_ADDRESS.name, body, limits);
+    return outcomeOf(deps, decode(AddressTrialReply, reply));
+  } catch (error) {
+    if (!isUnknownMethod(textOf(error))) throw error;
+    // A site of 1.0.0 cannot say what it has. It has the address once its link has lasted for a report.
+    if (last?.linkedAtMs === end.sinceMs) return STORED;
+    return { pause: { untilMs: deps.clock.monotonic() + ONE_REPORT_MS, linkedAtMs: end.sinceMs } };
+  }
+}
+
+async function askSpoke(deps: AskingDeps, question: Question, signal: AbortSignal) {
+  const { dialer, address: Address } = question;
+  const trial = { Datacenter: dialer.name, Name: deps.datacenter, Address, Token: deps.token() };
+  try {
+    const reply = await deps.rpc.call(OPERATOR_TRY_ADDRESS, AddressTrial.of(trial), signal);
+    return outcomeOf(deps, reply);
+  } catch (error) {
+    if (!isUnknownMethod(textOf(error))) throw error;
+    return askDatacenter(deps, question, signal);
+  }
+}
+
+/** A datacenter that can be dialed is told each further address, so it need not try this one. */
+async function askDatacenter(deps: AskingDeps, { dialer, address }: Question, signal: AbortSignal) {
+  const query = { Datacenter: deps.datacenter, TargetDatacenter: dialer.name, Token: deps.token() };
+  const { State } = await deps.rpc.call(
+    FEDERATION_STATE_GET,
+    FederationStateQuery.of(query),
+    signal,
+  );
+  const isStored = State?.MeshGateways?.some((one) => wanAddress(one) === address);
+  return isStored ? STORED : outcomeOf(deps, { IsStored: false, Error: '' });
+}
+
+/**
+ * Retires the addresses about which an operator has nothing to decide: nobody needs them, and either
+ * their port is closed, or all callers are datacenters that can be dialed and told.
+ */
+async function retireUnneeded({ store, raftApply, datacenter, clock, log }: AskingDeps) {
+  const view = store.view();
+  const hasOnlyDatacenters =
+    listDialers(view, datacenter).every(({ kind }) => kind === 'datacenter') &&
+    placesIn(view, datacenter, []).length === 0;
+  for (const move of listMoves(view).filter(({ error }) => hasOnlyDatacenters || error !== '')) {
+    if (listFollowers(view, datacenter, move, clock.now()).some((one) => one.NeedsFormer)) continue;
+    await writeRecord(raftApply, retirementRow(move), {});
+    log.info('retired a former address that nobody needs', { address: move.address });
+  }
+}
+
+/** A gateway no longer registers a retired address after its next start, which makes the row useless. */
+async function forgetRetirements({ store, raftApply }: AskingDeps): Promise<void> {
+  const view = store.view();
+  const { prefix, at } = ROWS.retiredAddresses;
+  const registered = listRegisteredMoves(view).map((move) => retirementRow(move).name);
+  for (const { Key } of systemMetadataEntries(view).result) {
+    if (!Key.startsWith(prefix) || registered.includes(Key)) continue;
+    await writeRecord(raftApply, at(Key.slice(prefix.length)), null);
+  }
+}
