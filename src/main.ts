@@ -13,6 +13,7 @@ import { writeFilesWhole } from './world/node/file-output.ts';
 import { createNodeWorld } from './world/node/node-world.ts';
 import { isSingleExecutable, ownScript } from './world/node/own-program.ts';
 import type { ProcessEnd } from './world/node/process-end.ts';
+import { openStandardStream } from './world/node/standard-stream.ts';
 
 /** A short command waits for its reader, such as a pager. One that opens a log replaces this. */
 let end: ProcessEnd = {
@@ -38,7 +39,10 @@ process.on('SIGUSR1', () => {});
 // `src/build.mjs` builds the program of this word.
 const world = createNodeWorld({ args: [...ownScript(), 'forwarding-worker'] });
 
-const terminal = createProcessTerminal(process);
+// A copy of the object would read `ask`, and with it open the standard input.
+const terminal = Object.assign(createProcessTerminal(process), {
+  openStream: () => openStandardStream(process),
+});
 
 function onSignals(interrupted: () => void): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupted);
@@ -126,7 +130,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
     return [validateCommand(world, hostname(), process.env['CONSUL_INTRO_TOKEN'])];
   },
   async () => (await import('./cli/commands/federation.ts')).federationCommands(world),
-  async () => (await import('./cli/commands/expose.ts')).exposeCommands(world.disk),
+  async () => (await import('./cli/commands/expose.ts')).exposeCommands(world),
   async () => [(await import('./cli/commands/apply.ts')).applyCommand(world)],
   async () => [(await import('./cli/commands/permit.ts')).permitCommand(world.disk)],
   async () => (await import('./cli/commands/history.ts')).historyCommands(world),

@@ -5,6 +5,7 @@
 
 import type { ArgumentKind, FlagSpec, Flags } from '../config/flag-syntax.ts';
 import type { AgentAddress, HttpClient } from '../wire/http/client.ts';
+import type { StandardStream } from '../world/stream-types.ts';
 
 export type CommandClient = Pick<HttpClient, 'request' | 'stream' | 'upload' | 'close'>;
 
@@ -25,6 +26,8 @@ export interface Terminal {
   readonly ask?: ((question: string) => Promise<string>) | undefined;
   /** Reads standard input to its end, for commands that accept `-`. */
   readInput(): Promise<Buffer>;
+  /** Standard input and output as one stream, in place of `out` and `readInput`. Only a process has it. */
+  openStream?(): StandardStream;
   /** Set by `runCommandLine` for a command that only reads, which may then use the diagnosis token. */
   readonly onlyReads?: boolean;
   /** The client with which a command calls its agent; by default one over HTTP. Simulations set it. */

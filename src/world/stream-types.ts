@@ -52,6 +52,19 @@ export interface ByteStream {
   copyWrites?(): void;
 }
 
+/** The standard input and output of a process, for a command that passes bytes through. */
+export interface StandardStream extends Pick<ByteStream, 'write' | 'pause' | 'resume'> {
+  /** Whether a person types the input. */
+  readonly isTerminal: boolean;
+  /** `closed` is called only for a failure of either half. `hungUp` replaces the death by SIGHUP. */
+  listen(
+    listener: Required<Omit<StreamListener, 'closed'>> & { closed(error: Error): void },
+    hungUp: () => void,
+  ): void;
+  /** Ends the output. Resolves when all that was written has left the process. */
+  end(): Promise<void>;
+}
+
 /** The result of a TLS handshake. */
 export interface TlsHandshake {
   /** Negotiated ALPN protocol; `null` when none was. */

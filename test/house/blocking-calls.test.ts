@@ -39,6 +39,7 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('log-file'), /Sync$/, 'for the first file at the start, and later in the thread'],
   [node('launcher'), /Sync$/, 'at the start; and 5 s later, once a release, to save compiled code'],
   [node('packed-launcher'), /^writeFileSync$/, 'at the exit of a trial run of the packaging'],
+  [node('standard-stream'), /^(fstat|close|open)Sync$/, 'once, when a command ends its output'],
   [node('standard-outputs'), /^fstatSync$/, 'once, when the log is opened'],
   [
     node('file-output'),

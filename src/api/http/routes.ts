@@ -13,6 +13,7 @@ import { AGENT_HEALTH_ROUTES } from './handlers/agent-health.ts';
 import { AGENT_INSIGHT_ROUTES } from './handlers/agent-insight.ts';
 import { AGENT_SERVICE_ROUTES } from './handlers/agent-services.ts';
 import { BACKUP_ROUTES } from './handlers/backups.ts';
+import { CALL_ACCESS_ROUTES } from './handlers/call-access.ts';
 import { CATALOG_ROUTES } from './handlers/catalog.ts';
 import { CATALOG_SUM_ROUTES } from './handlers/catalog-sums.ts';
 import { CHANGE_LOG_ROUTES } from './handlers/change-log.ts';
@@ -105,6 +106,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...FEDERATION_STATUS_ROUTES,
   ...OVERVIEW_ROUTES,
   ...ACCESS_ROUTES,
+  ...CALL_ACCESS_ROUTES,
   ...SET_ADDRESS_ROUTES,
   ...FORMER_ADDRESS_ROUTES,
   ...CHANGE_LOG_ROUTES,

@@ -16,15 +16,16 @@ import { problemOfCall } from '../../model/federation/declared-calls.ts';
 import { isUnknownMethod, PEERING_DISABLED } from '../../rpc/errors.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
-import type { Disk } from '../../world/world.ts';
+import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
 import { declaredCalls, problemText } from '../call-problems.ts';
 import { CHANGED, difference, nothingToRemove, ONLY_SHOWN } from '../changes.ts';
 import { columns } from '../columns.ts';
-import { type Change, type Command, CommandError, UsageError } from '../command.ts';
+import { type Change, type Command, CommandError, type Run, UsageError } from '../command.ts';
 import { formatted, jsonForm } from '../json-output.ts';
 import { judged, type Look, look } from '../look.ts';
 import {
+  asHost,
   calledName,
   type Reported,
   reportingAsHost,
@@ -43,6 +44,7 @@ import {
   watchCallers,
   withCallers,
 } from '../service-commands.ts';
+import { stdioCallCode } from '../stdio-call.lazy.ts';
 
 type Made = ReplyOf<'PUT /v1/agent/expose/{service}'>;
 
@@ -81,7 +83,8 @@ const MADE = jsonForm('After a new one, one object.', {
   Denied: 'Of "reach": whether no intention allows the call yet.',
 });
 
-export function exposeCommands(disk: Disk): readonly Command[] {
+export function exposeCommands(world: World): readonly Command[] {
+  const { disk } = world;
   return [
     {
       path: ['expose'],
@@ -141,7 +144,7 @@ operator:write, which the data directory of a server gives.`,
     },
     {
       path: ['reach'],
-      does: ADDS_REMOVES_OR_LISTS,
+      does: { ...ADDS_REMOVES_OR_LISTS, readsSecrets: (flags) => flags.isOn('stdio') },
       everyday: { typed: 'NAME PORT', to: 'Open a local port that leads to a service' },
       synonyms: ['forward', 'tunnel', 'dial', 'call'],
       synopsis: 'Makes a port of this host lead to a service, in any datacenter',
@@ -159,12 +162,18 @@ the name in -as must have been given to the host by "mobius permit".
 With IP:PORT it listens on that address, and all that reach it can call. With
 an absolute path it listens on a unix socket, for all users who may enter its
 directory. Both need operator:write, which the data directory of a server
-gives.`,
+gives.
+
+With -stdio it opens no port. It makes one call, and joins that to its own
+standard input and output, as a ProxyCommand of ssh does. It exits with 0 when
+both sides have ended their data, and with 1 if the call is refused or cut off.
+It grants nothing, so a host without the management token needs a permit.`,
       examples: [
         '-as=till stock 15432',
         '-as=till stock 0.0.0.0:15432',
         '-as=till stock /run/till/stock.sock',
         '-as=till stock.plant 15432',
+        '-stdio -as=admin ssh.shop-1',
         '',
         '-remove 15432',
       ],
@@ -172,17 +181,49 @@ gives.`,
       argumentKind: 'several',
       flags: [
         { name: 'as', kind: 'string', help: 'Name of the caller, by which intentions decide.' },
+        {
+          name: 'stdio',
+          kind: 'bool',
+          help: 'Make one call over standard input and output, in place of PORT.',
+        },
         removeFlag('Close PORT or SOCKET, or all ports that lead to NAME.'),
         ...AGENT_FLAGS,
       ],
       json: [REACHED, MADE],
-      run: reportingAsHost(disk, async (api, flags) => {
-        const mode = modeOf(flags, 'as', ['PORT'], ['NAME', 'PORT']);
-        if (mode === 'list') return { text: await listReached(api, flags), ...ONLY_SHOWN };
-        return mode === 'add' ? reach(api, flags) : unreach(api, flags);
-      }),
+      run: (flags, terminal) =>
+        (flags.bool('stdio') ? callingOnce(world) : reportingAsHost(disk, changePorts))(
+          flags,
+          terminal,
+        ),
     },
   ];
+}
+
+async function changePorts(api: AgentApi, flags: Flags): Promise<Reported> {
+  const mode = modeOf(flags, 'as', ['PORT'], ['NAME', 'PORT']);
+  if (mode === 'list') return { text: await listReached(api, flags), ...ONLY_SHOWN };
+  return mode === 'add' ? reach(api, flags) : unreach(api, flags);
+}
+
+function callerIn(flags: Flags): string {
+  const name = flags.string('as') ?? '';
+  if (name !== '') return name;
+  throw new UsageError('Name the caller with -as: intentions decide by that name.');
+}
+
+function callingOnce(world: World): Run<Change> {
+  return asHost(world.disk, async (api, flags, terminal) => {
+    const other = ['remove', 'json', 'format'].find((name) => flags.has(name));
+    if (other !== undefined) throw new UsageError(`-${other} cannot be given with -stdio.`);
+    const [name, port] = flags.rest;
+    if (name === undefined || port !== undefined) {
+      throw new UsageError('With -stdio, give only NAME or NAME.DATACENTER.');
+    }
+    const call = { As: callerIn(flags), ...calledName(name) };
+    const near = terminal.openStream?.();
+    if (near === undefined) throw new CommandError('-stdio needs a standard input and output.');
+    return { ...ONLY_SHOWN, exitCode: await stdioCallCode().callOverStdio(world, api, call, near) };
+  });
 }
 
 function portOf(text: string): number {
@@ -302,8 +343,7 @@ async function expose(api: AgentApi, flags: Flags): Promise<Reported> {
 }
 
 async function reach(api: AgentApi, flags: Flags): Promise<Reported> {
-  const As = flags.string('as') ?? '';
-  if (As === '') throw new UsageError('Name the caller with -as: intentions decide by that name.');
+  const As = callerIn(flags);
   const [name = '', place = ''] = flags.rest;
   const { Port, Host } = placeIn(place);
   const body = JSON.stringify({ As, ...calledName(name), Host });

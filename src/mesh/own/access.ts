@@ -173,6 +173,33 @@ export async function sidecarAccess(
   return made;
 }
 
+/**
+ * The token for a single call as `service`: the caller's if that may, or else that of a permit which the
+ * host has already. Unlike `sidecarAccess`, this grants nothing.
+ */
+export async function findCallToken(
+  host: Host,
+  { token, may, isAgent }: SidecarCaller,
+  service: string,
+  agentToken: string,
+): Promise<string> {
+  if (may === undefined || may.allows('service:write', service)) return token;
+  if (!isAgent && !may.allows('acl:write')) {
+    throw new RpcError(`Permission denied: this needs service:write on ${service}`);
+  }
+  try {
+    return (await fetchHostToken(host, service, agentToken)).SecretID;
+  } catch (cause) {
+    if (!textOf(cause).includes(NO_PERMIT)) throw cause;
+    const { Datacenter: datacenter, Node } = useOf(host, service);
+    const permit = inSentence(mobius('permit', { datacenter }, Node, service));
+    throw new RpcError(
+      `Permission denied: ${Node} may not use the name ${service}. Run ${permit} on a server, and then this command again.`,
+      { cause },
+    );
+  }
+}
+
 async function onceLinked<T>(clock: Clock, call: () => Promise<T>): Promise<T> {
   const untilMs = clock.monotonic() + PATIENCE_MS;
   for (;;) {

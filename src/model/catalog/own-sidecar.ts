@@ -156,5 +156,13 @@ export const MadeSidecar = record('MadeSidecar', {
 });
 export type MadeSidecar = TypeOf<typeof MadeSidecar>;
 
+export const CallAccess = record('CallAccess', {
+  /** The secret of the host's permit; empty if the token of the request may make the call. */
+  Token: str,
+  Datacenter: str,
+  /** Whether that names a site, a hub or a cluster peer. */
+  IsPeer: bool,
+});
+
 export const CallHop = record('CallHop', { Hop: str, OK: bool, Text: str, ...REMEDY_FIELDS });
 export type CallHop = TypeOf<typeof CallHop>;

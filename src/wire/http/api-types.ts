@@ -52,6 +52,7 @@ export interface Operations {
   'PUT /v1/acl/token/{accessor}/clone': { values: { accessor: string; dc?: Text }; body: Schemas['ACLTokenInput']; reply: Schemas['ACLToken'] };
   'GET /v1/acl/tokens': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; policy?: Text; role?: Text; authmethod?: Text; servicename?: Text }; body: null; reply: readonly (Schemas['ACLTokenListStub'])[] };
   'PUT /v1/acl/update': { values: { dc?: Text }; body: Schemas['ACLInput']; reply: Readonly<{ ID: string }> };
+  'GET /v1/agent/call-access/{service}': { values: { service: string; as?: Text; in?: Text }; body: null; reply: Schemas['CallAccess'] };
   'PUT /v1/agent/check/deregister/{id}': { values: { id: string }; body: null; reply: null };
   'PUT /v1/agent/check/fail/{id}': { values: { id: string; note?: Text }; body: null; reply: null };
   'PUT /v1/agent/check/pass/{id}': { values: { id: string; note?: Text }; body: null; reply: null };
@@ -298,6 +299,7 @@ export interface Schemas {
   CAConfiguration: Readonly<{ Provider: string; Config: Readonly<Record<string, unknown>> | null; State: Readonly<Record<string, string>> | null; ForceWithoutCrossSigning: boolean; CreateIndex: number; ModifyIndex: number }>;
   CAConfigurationInput: Readonly<{ Provider?: string | null; Config?: Readonly<Record<string, unknown>> | null; State?: Readonly<Record<string, string | null>> | null; ForceWithoutCrossSigning?: boolean | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   CARoot: Readonly<{ ID: string; Name: string; SerialNumber: number; SigningKeyID: string; ExternalTrustDomain: string; NotBefore: string; NotAfter: string; RootCert: string; IntermediateCerts: readonly (string)[] | null; Active: boolean; RotatedOutAt?: string; PrivateKeyType: string; PrivateKeyBits: number; CreateIndex: number; ModifyIndex: number }>;
+  CallAccess: Readonly<{ Token: string; Datacenter: string; IsPeer: boolean }>;
   CallHealth: Readonly<{ Source: string; Service: string; Place: string; PeerDecides: boolean; Problem: Schemas['Problem'] | null }>;
   CallHop: Readonly<{ Hop: string; OK: boolean; Text: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null }>;
   Calls: Readonly<{ SeenBy: string; Source: string; SourceDatacenter: string; Destination: string; DestinationDatacenter: string; Connections: number; Open: number; Refused: number; BytesSent: number; BytesReceived: number; Reason: string }>;

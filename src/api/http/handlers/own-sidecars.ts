@@ -1,10 +1,10 @@
 /** `/v1/agent/expose`, `/v1/agent/reach`: the sidecars that the agent runs itself. */
 
-import { createHash, timingSafeEqual } from 'node:crypto';
-import { isAnonymous, isKnownCaller } from '../../../acl/known-caller.ts';
+import { isKnownCaller } from '../../../acl/known-caller.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
+  findCallToken,
   holdsWithin,
   intentionsTo,
   type SidecarCaller,
@@ -70,6 +70,7 @@ import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
+import { callerOf, SIDECAR_RIGHTS } from './own-sidecar-callers.ts';
 import { type Granted, takeBackPermit } from './own-sidecar-leftovers.ts';
 import { onBehalfOf, sidecarNotes } from './own-sidecar-notes.ts';
 import {
@@ -158,27 +159,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
         handler: (http, context, name) => troubleshoot(all, http, context, name),
       },
     },
-    { rights: { says: 'acl:write, agent:write on this node, or the token of the agent' } },
-  );
-}
-
-/** A right for a service is not enough: these routes open ports of the host, and connect to them. */
-async function callerOf(http: HttpRequest, { acls, agent }: HttpContext): Promise<SidecarCaller> {
-  const token = tokenOf(http, agent);
-  if (acls === undefined) return { token };
-  const may = await acls.resolve(token);
-  const digest = (secret: string) => createHash('sha256').update(secret).digest();
-  // The default token may be the same one, and then proves nothing.
-  const isAgent =
-    !isAnonymous(requestToken(http)) &&
-    timingSafeEqual(digest(token), digest(acls.tokens.secret('agent')));
-  if (isAgent || may.allows('acl:write') || may.allows('agent:write', agent.own.node)) {
-    return { token, may, isAgent };
-  }
-  throw new HttpError(
-    403,
-    `Permission denied: this needs agent:write on ${agent.own.node}, or acl:write. ` +
-      'On a host of "start", run the command without a token, as a user who can read the data directory.',
+    SIDECAR_RIGHTS,
   );
 }
 
@@ -459,7 +440,12 @@ async function troubleshoot(
   );
   const sidecar = ports[0] ?? own[0];
   if (sidecar !== undefined) requireControl(caller, sidecar);
-  const client = ownApiClient({ table: all(), context }, sidecar?.token ?? caller.token);
+  const agentToken = context.acls?.tokens.secret('agent') ?? '';
+  // Without a permit, the first hop fails with the caller's token, and names the remedy.
+  const token =
+    sidecar?.token ??
+    (await findCallToken(context, caller, As, agentToken).catch(() => caller.token));
+  const client = ownApiClient({ table: all(), context }, token);
   const hops = await walkCall(
     { world, client, ...context.agent.own, byDefault: intentionsDefault(context) },
     {

@@ -30,10 +30,11 @@ export function commandsIn(world: World): readonly Command[] {
   return [
     ...[backupCommands, federationCommands, historyCommands].flatMap((of) => of(world)),
     ...[kvShareCommands, tlsCommands, troubleshootCommands].flatMap((of) => of(world)),
-    ...[configEntryCommands, exposeCommands, intentionCommands].flatMap((of) => of(disk)),
+    ...[configEntryCommands, intentionCommands].flatMap((of) => of(disk)),
     ...[joinPrimaryCommands, kvCommands, peeringCommands].flatMap((of) => of(disk)),
     ...[clusterCommands, snapshotCommands, statusCommands].flatMap((of) => of(disk)),
     ...serviceCommands(world, 'host'),
+    ...exposeCommands(world),
     permitCommand(disk),
     applyCommand(world),
     compareCommand(world),
