@@ -8,7 +8,7 @@ import { tell } from '../tell.ts';
 /** `restart` rejects for a site that is not back. Resolves with what the chart knew at its end. */
 export async function restartSites(
   pending: readonly string[],
-  restart: (site: string) => Promise<void>,
+  restart: (site: string) => Promise<{ readonly isProof: boolean }>,
 ) {
   const machine = groupRestartMachine.provide({
     actions: {
@@ -17,7 +17,7 @@ export async function restartSites(
         void Promise.resolve(site)
           .then(restart)
           .then(
-            () => tell(self, { type: 'site.returned', site }),
+            ({ isProof }) => tell(self, { type: 'site.returned', site, isProof }),
             (error: unknown) => tell(self, { type: 'site.failed', site, error: textOf(error) }),
           ),
     },

@@ -5,8 +5,9 @@
  *     trying → spreading → done
  *        └─────────┴→ stopping → stopped
  *
- * One site goes first and alone, so that a bad release closes one shop at most. After the first failure,
- * no further site is begun.
+ * One site goes first and alone, so that a bad release closes one shop at most. A site in which nothing
+ * new was installed shows nothing, so the next one goes alone too. After the first failure, no further
+ * site is begun.
  */
 
 import { setup } from 'xstate';
@@ -14,7 +15,8 @@ import { setup } from 'xstate';
 export const SITES_AT_A_TIME = 4;
 
 export type GroupRestartEvent =
-  | { readonly type: 'site.returned'; readonly site: string }
+  /** `isProof`: it now runs what the command is to bring, and not the release that it had. */
+  | { readonly type: 'site.returned'; readonly site: string; readonly isProof: boolean }
   | { readonly type: 'site.failed'; readonly site: string; readonly error: string };
 
 export interface GroupRestartInput {
@@ -41,6 +43,7 @@ const s = setup({
   },
   guards: {
     isFinished: ({ context }) => context.pending.length + context.restarting.length === 0,
+    isProof: ({ event }) => event.type === 'site.returned' && event.isProof,
     isIdle: ({ context }) => context.restarting.length === 0,
     hasRoom: ({ context }) =>
       context.pending.length > 0 && context.restarting.length < SITES_AT_A_TIME,
@@ -71,13 +74,16 @@ export const groupRestartMachine = s.createMachine({
   initial: 'trying',
   states: {
     trying: {
-      description: 'The first site restarts alone.',
+      description: 'Sites restart alone, until one has returned with the new release.',
       always: [
         { guard: 'isFinished', target: 'done' },
         { guard: 'isIdle', actions: [takeNext, restartTaken] },
       ],
       on: {
-        'site.returned': { target: 'spreading', actions: noteOutcome },
+        'site.returned': [
+          { guard: 'isProof', target: 'spreading', actions: noteOutcome },
+          { actions: noteOutcome },
+        ],
         'site.failed': { target: 'stopped', actions: noteOutcome },
       },
     },

@@ -80,7 +80,7 @@ export async function restartGroup(session: Session, group: string): Promise<num
 
 /** Resolves with the sites that are back with another release than that of the command. */
 async function restartAll(session: Session, due: readonly SitePlan[]): Promise<readonly string[]> {
-  const { api, terminal } = session;
+  const { api, flags, terminal } = session;
   const unchanged: string[] = [];
   const { returned, errors, pending } = await restartSites(
     due.map(({ Site }) => Site),
@@ -92,6 +92,10 @@ async function restartAll(session: Session, due: readonly SitePlan[]): Promise<r
       );
       if (failure !== undefined) throw failure;
       if (restarted.some(({ Release }) => Release !== OWN_RELEASE)) unchanged.push(site);
+      const isUpgraded = restarted.some(({ Node, Release }) =>
+        nodes.some((before) => before.Node === Node && before.Release !== Release),
+      );
+      return { isProof: isUpgraded || !takesOnlyOutdated(flags) };
     },
   );
   terminal.out(

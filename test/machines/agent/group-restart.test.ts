@@ -13,7 +13,8 @@ test('one site goes first, a few follow at a time, and none begins after a failu
     inputs: [{ pending: SITES }, { pending: [] }],
     events: ({ context }) =>
       context.restarting.flatMap((site: string) => [
-        { type: 'site.returned', site } as const,
+        { type: 'site.returned', site, isProof: true } as const,
+        { type: 'site.returned', site, isProof: false } as const,
         { type: 'site.failed', site, error: site } as const,
       ]),
     key: ({ pending, restarting, errors }: GroupRestartContext) => [
@@ -21,11 +22,13 @@ test('one site goes first, a few follow at a time, and none begins after a failu
       restarting,
       errors.length,
     ],
-    invariant: ({ before, snapshot }) => {
+    invariant: ({ before, snapshot, event }) => {
       const [was, is]: GroupRestartContext[] = [before.context, snapshot.context];
       const { pending = [], restarting = [], returned = [], errors = [] } = is ?? {};
       expect([...pending, ...restarting, ...returned, ...errors].sort()).toEqual(SITES);
       expect(restarting.length).toBeLessThanOrEqual(returned.length === 0 ? 1 : SITES_AT_A_TIME);
+      if (before.matches('trying') && restarting.length > 1)
+        expect(event).toMatchObject({ isProof: true });
       if (errors.length > 0) expect(pending).toEqual(was?.pending);
       if (snapshot.status === 'done') expect(restarting).toEqual([]);
       expect(snapshot.matches('done')).toBe(returned.length === SITES.length);
