@@ -15,7 +15,6 @@ export function moveDuties(
   rpc: ServerRpcParts,
   given: PortDeps,
 ): readonly ChildSpec[] {
-  if (base.managed === undefined) return [];
   const { store, raftApply, clock, datacenter } = given;
   const primary = () => given.replication()?.primary ?? datacenter;
   const trial = addressTrialEndpoint({ store, datacenter, world: base.world, primary });

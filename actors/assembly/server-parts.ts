@@ -76,7 +76,6 @@ import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { lineageParts, withAuthorityWatch } from './lineage-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { expelledPeers, membersParts } from './members-parts.ts';
-import { moveDuties } from './move-parts.ts';
 import { pathWatchSpec, withFarDials } from './path-parts.ts';
 import { type PeeringParts, peeringParts } from './peering-parts.ts';
 import { wanParts } from './pools.ts';
@@ -185,7 +184,6 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const barrier = withFounding(deps, primary.barrierFor('leader-duties'));
   const peering = peeringParts(base, raft, deps);
   const sites = siteParts(base, raft, rpc, deps, secrets.deps);
-  const moves = moveDuties(base, rpc, deps);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -242,7 +240,6 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...peering.duties,
         shares.duty,
         ...sites.duties,
-        ...moves,
         lineage.duty,
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
         federationChecksDuty({

@@ -1,4 +1,4 @@
-/** Untrusted sites on a server of `start`: the duty of the leader, the way in at the port, and warnings. */
+/** Untrusted sites on a server of `start`: the duties of the leader, the way in at the port, and warnings. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { diagnosisToken } from '../../src/acl/diagnosis.ts';
@@ -23,6 +23,7 @@ import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { PortDeps } from './endpoint-deps.ts';
 import type { Foundation } from './foundation.ts';
+import { moveDuties } from './move-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export interface SiteParts {
@@ -103,5 +104,5 @@ export function siteParts(
     },
   });
   base.warnings.derive('unknown-sites', port.listWarnings, 'leader');
-  return { duties: [child('sites', logic)], port };
+  return { duties: [child('sites', logic), ...moveDuties(base, rpc, given)], port };
 }

@@ -50,7 +50,7 @@ export function warnOfClosedFormers(log: Log, datacenter: string, place?: Gatewa
     log.warn('the gateway cannot keep its former address open', {
       address,
       error,
-      remedy: `Sites and spokes that know only that address stay offline, and "mobius status" names them. Free the port and restart this node, or run ${inSentence(tell)} in each of them.`,
+      remedy: `Sites and spokes that know only that address stay offline, and "mobius status" names them. Free the port or let this node bind it, and restart the node. Or run ${inSentence(tell)} in each of them.`,
     });
   }
 }

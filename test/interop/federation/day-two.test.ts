@@ -47,6 +47,13 @@ federation('two single servers', (lab) => {
 
   test('find each other after both have moved while they were off', async () => {
     await Promise.all([lab.kill('east-1'), lab.kill('west-1')]);
+    // A gateway keeps its former address open, so the hosts must really lose theirs.
+    const lost = ['east-1', 'west-1'].map((host) => lab.wanAddress(host).split(':')[0]).join();
+    const rule = `ip daddr { ${lost} } tcp dport 8443 reject with tcp reset`;
+    await lab.output(
+      'east-1',
+      `nft 'table ip moved { chain out { type filter hook output priority 0; ${rule}; }; }'`,
+    );
     await Promise.all(
       ['east-1', 'west-1'].map((host) =>
         lab.start(host, `-wan-address=${lab.wanAddress(host, 2)}`),

@@ -151,6 +151,9 @@ test('a new name that leads nowhere loses nobody, and can be taken back', LIMIT,
     [OLD]: 'plant unreachable, shop unreachable',
     'eats.example:8443': 'plant unreachable, shop unreachable',
   });
+  const { Problems } = JSON.parse((await east.run('status -json', token)).stdout);
+  const keys = Problems.map(({ Key }: { readonly Key: string }) => Key);
+  expect(keys.filter((key: string) => key.startsWith('gateway.moving'))).toHaveLength(2);
   simulation.network.name('hq.example', ['10.1.0.11']);
   const done = 'plant reaches, shop reaches';
   await expectFollowers({ [OLD]: done, 'eats.example:8443': done });

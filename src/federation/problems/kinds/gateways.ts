@@ -48,7 +48,7 @@ function registrationRemedy({ owner, node, id, isStarted }: Values<typeof REGIST
 /** The gateway on `node` has left `former` for `address`. */
 const MOVED = { datacenter: 'name', node: 'node', former: 'name', address: 'name' } as const;
 const BEHIND = { behind: 'texts', total: 'count' } as const;
-const OF_MOVE = { health: 'warning', follows: [], heeds: 'nothing' } as const;
+const OF_MOVE = { health: 'warning', follows: [], heeds: 'nothing', event: ['former'] } as const;
 
 function hasMoved({ datacenter, node, former, address }: Values<typeof MOVED>): string {
   return `The gateway of ${node} in ${datacenter} has moved from ${former} to ${address}`;
@@ -202,6 +202,6 @@ export const GATEWAY_PROBLEMS = {
     cause: (one) =>
       `${hasMoved(one)}, and cannot listen at the former address: ${one.error}. That is still needed by ${listed(one.behind, one.total)}.`,
     remedy: ({ datacenter, node, former, address }) =>
-      advice`Free that port and restart ${node}, or forward ${former} to the gateway. Otherwise each place that knows no other gateway needs ${mobius('federation set-address', {}, datacenter, address)} on one of its own hosts.`,
+      advice`Free that port or let ${node} bind it, and restart that node. Or forward ${former} to the gateway. Otherwise each place that knows no other gateway needs ${mobius('federation set-address', {}, datacenter, address)} on one of its own hosts.`,
   }),
 };
