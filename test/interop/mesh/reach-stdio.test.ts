@@ -31,7 +31,7 @@ const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex
 /** With `pipes`, a shell puts real pipes in place of the sockets that Node gives a child, as ssh does. */
 function call(flags = '-as=admin ssh.shop', at: Host = hub, how: 'sockets' | 'pipes' = 'sockets') {
   const words = [process.execPath, BUNDLE, 'reach', '-stdio', ...flags.split(' ')];
-  const piped = ['bash', '--norc', '-c', 'exec "$@" < <(exec cat) > >(exec cat)', '-', ...words];
+  const piped = ['bash', '--norc', '-c', 'exec < <(cat) > >(cat); exec "$@"', '-', ...words];
   const [program = '', ...args] = how === 'pipes' ? piped : words;
   const child = spawn(program, args, { cwd: at.folder, env: { PATH: process.env['PATH'] } });
   const [out, err]: [Buffer[], Buffer[]] = [[], []];
