@@ -234,7 +234,7 @@ const TABLE = {
   },
   sites: {
     paths: `sites/ federation/sites/ server/sites/ simulation/sites/ simulation/idle/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
-    names: `site federation-sites untrusted-sites lying-site fleet`,
+    names: `site federation-sites untrusted-sites lying-site fleet shops`,
     sample: 'simulation/sites/sites.',
     also: 'simulation/everything/pairs.test.ts',
   },
