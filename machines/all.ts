@@ -83,6 +83,7 @@ import { ownSidecarsMachine } from './mesh/own-sidecars.ts';
 import { proxyStreamMachine } from './mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from './mesh/proxy-streams.ts';
 import { proxyWatchMachine } from './mesh/proxy-watch.ts';
+import { sharedConnectionMachine } from './mesh/shared-connection.ts';
 import { peeringMachine } from './peering/peering.ts';
 import { peeringsMachine } from './peering/peerings.ts';
 import { alpnListenerMachine } from './port/alpn-listener.ts';
@@ -163,6 +164,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   alpnListenerMachine,
   connectionMachine,
   connectProxyMachine,
+  sharedConnectionMachine,
   ownSidecarsMachine,
   declaredPortsMachine,
   proxyStreamsMachine,

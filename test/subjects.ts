@@ -175,7 +175,7 @@ const TABLE = {
   mesh: {
     paths: `
       mesh/ model/api-gateway/ model/config-entry/ model/discovery-chain/ model/envoy/
-      model/intention/ vectors/xds/ simulation/mesh/ interop/mesh/ interop/consul/connect-proxy
+      model/intention/ wire/calls/ vectors/xds/ simulation/mesh/ interop/mesh/ interop/consul/connect-proxy
       interop/consul/discovery-chains interop/consul/mesh interop/entries/`,
     names: `
       config-entry connect- discovery-chain intention envoy expose permit sidecar own-sidecar

@@ -5,6 +5,7 @@ import type { SupervisorInput } from '../../machines/supervisor.types.ts';
 import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { ProxyRegistration } from '../../src/mesh/proxy/registration.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
+import { createWindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { trafficCores } from '../../src/world/traffic-cores.ts';
 import type { World } from '../../src/world/world.ts';
@@ -39,7 +40,8 @@ export function startConnectProxyProcess(deps: ConnectProxyProcessDeps): Root {
     source,
     post,
     cores: trafficCores(world, log.child('proxy')),
-    registers: registration !== undefined,
+    windows: createWindowBudget(world.hostCores?.().memoryBytes),
+    registersAs: registration?.ID,
   });
   const input: SupervisorInput = {
     children: [

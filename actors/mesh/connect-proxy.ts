@@ -1,6 +1,6 @@
 /** Binds a built-in sidecar proxy to its agent, its listeners and their connections. */
 
-import { type AnyEventObject, fromCallback } from 'xstate';
+import { type AnyActorRef, type AnyEventObject, fromCallback } from 'xstate';
 import { connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
 import type { Post } from '../../machines/routes.ts';
 import { reportTraffic } from '../../src/federation/gateway/traffic.ts';
@@ -9,12 +9,14 @@ import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
 import { envoyEntries } from '../../src/mesh/proxy/needs-envoy.ts';
 import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
+import type { WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { World } from '../../src/world/world.ts';
 import { tell } from '../tell.ts';
+import { createLifeStarter } from './shared-connection.ts';
 
 /** The shortest time between two reports of a failed call to the agent. */
 const MISS_PAUSE_MS = 1_000;
@@ -28,8 +30,10 @@ export interface ConnectProxyDeps {
   readonly source: string | ProxySettings;
   /** The sidecars of one process share its workers. */
   readonly cores: JoinCores;
-  /** Whether a registration waits for the public listener. */
-  readonly registers: boolean;
+  /** They also share its memory for calls whose readers pause. */
+  readonly windows: WindowBudget;
+  /** The ID of the registration that waits for the public listener, if there is one. */
+  readonly registersAs?: string | undefined;
   /** Set for a sidecar that the agent runs: its name in messages to the agent. */
   readonly key?: string;
 }
@@ -50,7 +54,13 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
     missedAtMs = nowMs;
     deps.post.send('own-sidecars', { type: 'sidecar.missed', key: deps.key });
   };
-  const proxy = new ConnectProxy({ world, log, agent, cores, needsEnvoy, missedService });
+  let actor: AnyActorRef | undefined;
+  const proxy = new ConnectProxy({
+    ...{ world, log, agent, cores, needsEnvoy, missedService },
+    windows: deps.windows,
+    id: typeof source === 'string' ? source : deps.registersAs,
+    startLife: createLifeStarter(() => actor, log),
+  });
   const warn = limitedWarnings(log, world.clock);
   /** The listeners that were logged last, as JSON. */
   let shown = '';
@@ -82,7 +92,8 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
       }),
     },
     actions: {
-      useIdentity: (_, { identity }) => {
+      useIdentity: ({ self }, { identity }) => {
+        actor = self;
         log.info('received certificate and roots');
         proxy.use(identity);
       },
@@ -98,7 +109,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
         log.info(`proxy for ${settings.service} listens`, addressesOf(open));
         void envoyEntries(agent, settings.service).then(needsEnvoy);
         const inbound = open.filter((one) => one.settings.kind === 'inbound');
-        if (inbound.length === 0 || !deps.registers) return;
+        if (inbound.length === 0 || deps.registersAs === undefined) return;
         const endpoints = inbound.map(({ endpoint }) => endpoint);
         deps.post.send('gateway-registration', { type: 'gateway.opened', endpoints });
       },

@@ -12,6 +12,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
+import { createWindowBudget, type WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import { dialedLocally } from '../../src/world/local-dials.ts';
 import { soon } from '../../src/world/microtask.ts';
@@ -57,6 +58,7 @@ class SidecarRunner {
   readonly #parent: AnyActorRef;
   readonly #post: Post<'sidecar-runner'>;
   readonly #cores: JoinCores;
+  readonly #windows: WindowBudget;
   readonly #running = new Map<string, Running>();
   #lastCall = 0;
 
@@ -64,6 +66,7 @@ class SidecarRunner {
     this.#deps = deps;
     this.#parent = parent;
     this.#cores = trafficCores(deps.world, deps.log.child('sidecar'));
+    this.#windows = createWindowBudget(deps.world.hostCores?.().memoryBytes);
     this.#post = deps.bus.postFor('sidecar-runner');
   }
 
@@ -96,7 +99,7 @@ class SidecarRunner {
       source,
       post: bus.postFor('connect-proxy'),
       cores: this.#cores,
-      registers: false,
+      windows: this.#windows,
       key,
     });
     const actor = createActor(logic, { id: `connect-proxy ${id}`, parent: this.#parent });

@@ -57,6 +57,11 @@ const EXCEPTIONS: readonly Exception[] = [
   [file('federation/lineage/unknown-sites'), /^#claims$/, 'a time and a key, by a valid name'],
   [file('federation/links/faults'), /^TIME_TEXTS$/, 'the text of a time'],
   [file('federation/overview/refusals'), /^#pairs$/, 'the texts of reported calls are cut'],
+  [
+    file('mesh/proxy/shared/callers'),
+    /^#closed$/,
+    'a number, and the URI of a verified certificate',
+  ],
   [file('model/unknown-fields'), /^logged$/, 'the names are cut'],
   [file('server/shares/feed'), /^#sent$/, 'two numbers, by a digest'],
   [file('state/store/packed/packed-tree'), /^#ranges$/, 'two numbers, by a short prefix'],

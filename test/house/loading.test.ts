@@ -35,7 +35,7 @@ const OF_OTHER_CHILDREN: Readonly<Record<string, RegExp>> = {
   'actors/processes/program-runner.ts':
     /^(actors|machines)\/(gateway|mesh)\/|^src\/(federation|mesh|model|wire)\//,
   'actors/mesh/sidecar-runner.ts':
-    /^(actors|machines)\/gateway\/|^src\/(wire\/tunnel|federation\/problems)\//,
+    /^(actors|machines)\/gateway\/|^src\/(wire\/tunnel\/(session|messages|resumable|lane)|federation\/problems\/)/,
   'actors/gateway/gateway-runner.ts':
     /^src\/mesh\/(proxy|xds)\/|^actors\/mesh\/(sidecar-runner|connect-proxy)/,
   'src/cli/worker-main.ts': /^src\/(federation|mesh|model)\//,

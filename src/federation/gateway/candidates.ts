@@ -22,7 +22,7 @@ const NOTE_BYTES = 64;
  * Multiples of this number, modulo 1, spread connections evenly over any weights, without a short
  * cycle.
  */
-const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
+export const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 interface Penalty {
   readonly until: number;

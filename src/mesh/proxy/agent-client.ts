@@ -53,7 +53,7 @@ export const peerRootsAnswer = z.array(
 const decisionAnswer = z.object({ Authorized: z.boolean(), Reason: z.string() });
 
 const TOO_MANY_REQUESTS = 429;
-const UNREPORTED: Outages = { read: () => {}, failed: () => {} };
+export const UNREPORTED: Outages = { read: () => {}, failed: () => {} };
 
 /**
  * Whether the agent has refused a request. That needs a change by the operator, whereas other

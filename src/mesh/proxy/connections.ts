@@ -1,7 +1,7 @@
 /**
  * The data path of a built-in proxy. An inbound connection needs a certificate of the mesh and the
  * agent's permission, and goes on to the local service without TLS. `dialer.ts` opens the outbound
- * ones.
+ * ones. A call that arrives in a shared connection is authorized and counted like any other.
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -15,17 +15,21 @@ import { readIdentity } from '../../model/ca/identity.ts';
 import { DENIED_MARK, PEER_PLACE } from '../../model/catalog/traffic.ts';
 import type { PeerRoots } from '../../model/peering/peering.ts';
 import { fingerprintsOf } from '../../wire/tls/configurator.ts';
+import type { TunnelStream } from '../../wire/tunnel/stream.ts';
 import { cutError, logCut } from '../../world/cuts.ts';
 import { TlsError } from '../../world/errors.ts';
 import { turnAway } from '../../world/join.ts';
 import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
-import type { ByteStream, World } from '../../world/world.ts';
+import type { ByteStream, TlsHandshake, World } from '../../world/world.ts';
 import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
+import { DialQueue } from './dial-queue.ts';
 import type { UpstreamDialer } from './dialer.ts';
 import { handshakesFor } from './handshakes.ts';
-import type { InboundSettings, ListenerSettings, UpstreamSettings } from './settings.ts';
+import type { ListenerSettings, UpstreamSettings } from './settings.ts';
+import { SharedCall } from './shared/call.ts';
+import type { SharedCaller, SharedCallers, Terms } from './shared/callers.ts';
 
 /** Fixed texts, since anybody can present a certificate. Such a caller is counted without a name. */
 const CERTIFICATE_REFUSALS: Partial<Record<TlsError['failure'], string>> = {
@@ -33,7 +37,7 @@ const CERTIFICATE_REFUSALS: Partial<Record<TlsError['failure'], string>> = {
   untrusted: 'the certificate of the caller is signed by an unknown authority',
 };
 
-/** The most open connections of one proxy. Further ones are reset at once. */
+/** The most open calls of one proxy. Further ones are reset at once. */
 const CONNECTIONS_MAX = 20_000;
 const PEER_GONE = 'the site or peer of its caller may no longer call this service';
 const MIN_VERSION = 'TLSv1.2';
@@ -43,18 +47,29 @@ export interface ConnectionsOptions {
   readonly log: Log;
   readonly agent: Pick<ProxyAgentClient, 'authorize'>;
   readonly dialer: Pick<UpstreamDialer, 'dial'>;
+  readonly callers: SharedCallers;
   readonly traffic: TrafficCounts;
   readonly cores: JoinCores;
   /** Called when the local service has not accepted a call that was allowed. */
   readonly missedService?: () => void;
 }
 
-/** The two streams of one proxied connection: that of the client, and that to the service. */
-type Pair = readonly [near: ByteStream, far: ByteStream];
+/** One call that is ready to be joined. */
+interface Pair {
+  /** The stream of the client, and that to the service. */
+  readonly near: ByteStream;
+  readonly far: ByteStream;
+  /** The handshake of the caller, if the call is inbound. */
+  readonly tls?: TlsHandshake | undefined;
+  /** Called if this process is overloaded, and the call is among its heavy ones. */
+  readonly overloaded?: () => void;
+}
 
 export class ProxyConnections {
   readonly #options: ConnectionsOptions;
   readonly #warn: LimitedWarnings;
+  /** Handshakes limit how fast other calls reach the agent and the service. Shared ones wait here. */
+  readonly #arrivals: DialQueue;
   readonly #open = new Set<Joined>();
   /** The trust domain of each open connection that a service of a peer or a site has made. */
   readonly #fromPeers = new Map<Joined, string>();
@@ -70,10 +85,25 @@ export class ProxyConnections {
   constructor(options: ConnectionsOptions) {
     this.#options = options;
     this.#warn = limitedWarnings(options.log, options.world.clock);
+    this.#arrivals = new DialQueue(options.world.clock);
   }
 
   /** Connects an accepted stream with its destination. Failures are logged. */
-  async accept(stream: ByteStream, { service, identity, listener }: Acceptance): Promise<void> {
+  accept(stream: ByteStream, acceptance: Acceptance): Promise<void> {
+    const { identity, listener } = acceptance;
+    return this.#serve(stream, acceptance, () =>
+      listener.kind === 'inbound'
+        ? this.#inbound(stream, { ...acceptance, listener })
+        : this.#outbound(stream, identity, listener),
+    );
+  }
+
+  /** `connect` resolves with `undefined` if the stream turns out to be no call for this service. */
+  async #serve(
+    stream: ByteStream,
+    { service, identity, listener }: Acceptance,
+    connect: () => Promise<Pair | undefined>,
+  ): Promise<void> {
     if (this.#open.size + this.#opening >= CONNECTIONS_MAX) {
       this.#warn('connection refused: too many', '', { limit: CONNECTIONS_MAX });
       turnAway(stream);
@@ -82,12 +112,10 @@ export class ProxyConnections {
     const era = this.#era;
     this.#opening += 1;
     try {
-      const pair =
-        listener.kind === 'inbound'
-          ? await this.#inbound(stream, service, identity, listener)
-          : await this.#outbound(stream, identity, listener);
+      const pair = await connect();
+      if (pair === undefined) return;
       if (era === this.#era) this.#join(pair, listener, identity);
-      else for (const one of pair) turnAway(one);
+      else for (const one of [pair.near, pair.far]) turnAway(one);
     } catch (error) {
       // A client that closes before the handshake is not logged, because TCP health checks do that
       // at intervals.
@@ -100,10 +128,11 @@ export class ProxyConnections {
       if (doubt && listener.kind === 'inbound') {
         countRefusal(this.#options.traffic.of('service', '', ''), doubt);
       }
-      const subject = listener.kind === 'inbound' ? service : listener.name;
-      const text =
-        listener.kind === 'inbound' ? 'refused a connection' : `cannot connect to ${subject}`;
-      this.#warn(text, `${subject} ${textOf(error)}`, { reason: textOf(error) });
+      if (listener.kind === 'upstream') this.#reportUnreached(listener, identity, error);
+      else
+        this.#warn('refused a connection', `${service} ${textOf(error)}`, {
+          reason: textOf(error),
+        });
     } finally {
       this.#opening -= 1;
     }
@@ -129,13 +158,35 @@ export class ProxyConnections {
     for (const one of [...this.#open]) one.destroy();
   }
 
-  #join([near, far]: Pair, { kind }: ListenerSettings, identity: ProxyIdentity): void {
-    const tally =
-      kind === 'inbound'
-        ? this.#tally('service', near, identity)
-        : this.#tally('caller', far, identity);
-    countConnection(tally);
+  #reportUnreached(upstream: UpstreamSettings, identity: ProxyIdentity, error: unknown): void {
+    const [{ name, nearest }, reason] = [upstream, textOf(error)];
+    const datacenter = upstream.datacenter || (nearest ? '' : identity.datacenter);
+    countRefusal(this.#options.traffic.of('caller', name, datacenter), reason);
+    this.#warn(`cannot connect to ${name}`, `${name} ${reason}`, { reason });
+  }
+
+  #join({ near, far, tls, overloaded }: Pair, settings: ListenerSettings, identity: ProxyIdentity) {
+    // A shared call counts only once it is taken: it may yet fail, or go to another datacenter.
+    let tally: Pick<Tally, 'BytesSent' | 'BytesReceived' | 'Open'> = {
+      BytesSent: 0,
+      BytesReceived: 0,
+      Open: 0,
+    };
+    const count = (counted: Tally): void => {
+      countConnection(counted);
+      counted.BytesSent += tally.BytesSent;
+      tally = counted;
+    };
+    if (settings.kind === 'inbound') count(this.#tally('service', tls, identity));
+    else if (!(far instanceof SharedCall)) count(this.#tally('caller', far.tls, identity));
+    else {
+      far.settled = (error) => {
+        if (error === undefined) count(this.#tally('caller', far.tls, identity));
+        else this.#reportUnreached(settings, identity, error);
+      };
+    }
     const listener: JoinListener = {
+      overloaded: () => overloaded?.(),
       forward: (bytes) => {
         tally.BytesSent += bytes;
       },
@@ -152,8 +203,8 @@ export class ProxyConnections {
     const { world, cores } = this.#options;
     const joined: Joined = world.network.join(near, far, listener, cores);
     this.#open.add(joined);
-    const { uris: [uri = ''] = [], rootFingerprint = '' } = near.tls?.peer ?? {};
-    const peer = kind === 'inbound' ? callingPeer(identity, uri, rootFingerprint) : '';
+    const { uris: [uri = ''] = [], rootFingerprint = '' } = tls?.peer ?? {};
+    const peer = settings.kind === 'inbound' ? callingPeer(identity, uri, rootFingerprint) : '';
     const domain = identity.peers?.find(({ PeerName }) => PeerName === peer)?.TrustDomain;
     if (domain === undefined) return;
     this.#fromPeers.set(joined, domain);
@@ -164,7 +215,11 @@ export class ProxyConnections {
   /**
    * The traffic counts for the service at the other end, which the certificate of its proxy names.
    */
-  #tally(seenBy: 'caller' | 'service', { tls }: ByteStream, { peers }: ProxyIdentity): Tally {
+  #tally(
+    seenBy: 'caller' | 'service',
+    tls: TlsHandshake | undefined,
+    { peers }: ProxyIdentity,
+  ): Tally {
     const uri = tls?.peer?.uris?.[0] ?? '';
     const other = readIdentity(uri);
     // A peer's datacenter may have the name of one of this federation.
@@ -173,15 +228,15 @@ export class ProxyConnections {
     return this.#options.traffic.of(seenBy, other?.name ?? '', place);
   }
 
-  async #inbound(
-    stream: ByteStream,
-    service: string,
-    identity: ProxyIdentity,
-    { service: to, serviceSocket, connectTimeoutMs, handshakeTimeoutMs }: InboundSettings,
-  ): Promise<Pair> {
-    const { agent, cores, world } = this.#options;
+  async #inbound(stream: ByteStream, terms: Terms): Promise<Pair | undefined> {
+    const { callers, cores, world } = this.#options;
+    const { identity, listener } = terms;
     const { leaf, rootsPem, peers = [] } = identity;
-    const near = await handshakesFor(world.network, cores, serviceSocket).tlsServer(stream, {
+    const { serviceSocket, handshakeTimeoutMs } = listener;
+    const era = this.#era;
+    const shared = await callers.protocolFor(stream, terms);
+    const handshakes = handshakesFor(world.network, shared ? undefined : cores, serviceSocket);
+    const near = await handshakes.tlsServer(stream, {
       caPem:
         peers.length === 0 ? rootsPem : [...rootsPem, ...peers.flatMap(({ RootPEMs }) => RootPEMs)],
       identity: leaf,
@@ -189,30 +244,81 @@ export class ProxyConnections {
       minVersion: MIN_VERSION,
       handshakeTimeoutMs,
       closeNotify: 'required',
+      ...(shared && { alpn: [shared] }),
     });
-    try {
-      const uri = near.tls?.peer?.uris?.[0];
+    const { tls } = near;
+    return this.#orRefuse(near, tls, identity, async () => {
+      const uri = tls?.peer?.uris?.[0];
       if (uri === undefined) throw new Error('the client certificate has no URI');
-      const serial = colonHex(near.tls?.peer?.serialNumber ?? '');
-      const peer = callingPeer(identity, uri, near.tls?.peer?.rootFingerprint ?? '');
-      const { Authorized: allowed, Reason: reason } = await agent.authorize(
-        service,
-        uri,
-        serial,
-        peer,
-      );
-      if (!allowed) throw new Error(`${uri} is denied: ${reason}`);
-      const far = serviceSocket
-        ? world.network.connectUnix(serviceSocket)
-        : world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs, use: 'join-tls' });
-      far.catch(() => this.#options.missedService?.());
-      return [near, await far];
+      const peer = callingPeer(identity, uri, tls?.peer?.rootFingerprint ?? '');
+      if (shared === undefined) {
+        await this.#authorize({ ...terms, tls, peer });
+        return { near, far: await this.#connectService(terms), tls };
+      }
+      if (era !== this.#era) turnAway(near);
+      else {
+        callers.adopt(near, { ...terms, peer }, (call, caller) => {
+          void this.#serve(call, caller, () => this.#inboundShared(call, caller));
+        });
+      }
+      return undefined;
+    });
+  }
+
+  #inboundShared(near: TunnelStream, caller: SharedCaller): Promise<Pair | undefined> {
+    const { connection, identity, tls } = caller;
+    const connect = async (): Promise<Pair | undefined> => {
+      if (!(await this.#options.callers.admits(caller))) return void connection.decline(near);
+      await this.#authorize(caller).catch((error: unknown) => {
+        // A caller that is not allowed must not keep a connection.
+        connection.retire('a call was refused');
+        throw error;
+      });
+      // The caller has given up, as after an outage that has delayed the opening.
+      if (near.isClosed) return undefined;
+      const far = await this.#connectService(caller);
+      connection.take(near);
+      return { near, far, tls, overloaded: () => connection.noteOverload() };
+    };
+    return this.#orRefuse(near, tls, identity, () => this.#arrivals.run(connect));
+  }
+
+  /** Resets and counts an inbound call that cannot be connected. */
+  async #orRefuse(
+    near: ByteStream,
+    tls: TlsHandshake | undefined,
+    identity: ProxyIdentity,
+    connect: () => Promise<Pair | undefined>,
+  ): Promise<Pair | undefined> {
+    try {
+      return await connect();
     } catch (error) {
-      const tally = this.#tally('service', near, identity);
+      const tally = this.#tally('service', tls, identity);
       countRefusal(tally, textOf(error).replace(/^\S+ is denied/, DENIED_MARK));
       turnAway(near);
       throw error;
     }
+  }
+
+  async #authorize({ service, tls, peer }: Pick<SharedCaller, 'service' | 'tls' | 'peer'>) {
+    const { uris: [uri = ''] = [], serialNumber = '' } = tls?.peer ?? {};
+    const decision = await this.#options.agent.authorize(
+      service,
+      uri,
+      colonHex(serialNumber),
+      peer,
+    );
+    if (!decision.Authorized) throw new Error(`${uri} is denied: ${decision.Reason}`);
+  }
+
+  #connectService({ listener }: Terms): Promise<ByteStream> {
+    const { network } = this.#options.world;
+    const { service, serviceSocket, connectTimeoutMs: timeoutMs } = listener;
+    const far = serviceSocket
+      ? network.connectUnix(serviceSocket)
+      : network.connectTcp({ host: service.host, port: service.port, timeoutMs, use: 'join-tls' });
+    far.catch(() => this.#options.missedService?.());
+    return far;
   }
 
   async #outbound(
@@ -221,10 +327,10 @@ export class ProxyConnections {
     upstream: UpstreamSettings,
   ): Promise<Pair> {
     try {
-      return [near, await this.#options.dialer.dial(upstream, identity)];
+      const far = await this.#options.dialer.dial(upstream, identity);
+      if (!(far instanceof SharedCall)) return { near, far };
+      return { near, far, overloaded: () => far.noteOverload() };
     } catch (error) {
-      const datacenter = upstream.datacenter || (upstream.nearest ? '' : identity.datacenter);
-      countRefusal(this.#options.traffic.of('caller', upstream.name, datacenter), textOf(error));
       turnAway(near);
       throw error;
     }

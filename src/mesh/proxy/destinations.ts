@@ -49,6 +49,8 @@ export interface Destination {
   readonly connectTimeoutMs?: number;
   readonly isLocal: boolean;
   readonly throughGateways?: boolean;
+  /** Differs between targets of one server name that gateways would lead to other instances. */
+  readonly route?: string;
   /** The link to the target's datacenter is down, so the hops are the last known ones. */
   readonly isCutOff?: boolean;
   /** Why the target has no address to dial, for the error message. */
@@ -96,6 +98,7 @@ function chainDestinations(
       ...(!resolver.Default && { connectTimeoutMs: resolver.ConnectTimeout / NS_PER_MS }),
       isLocal: target.Datacenter === own,
       ...(gatewayDatacenter(target, own) !== undefined && { throughGateways: true }),
+      route: `${target.MeshGateway.Mode} ${target.Subset.OnlyPassing} ${target.Subset.Filter} ${target.Peer}`,
       ...(upstream.cutOff?.has(target.ID) && { isCutOff: true }),
       lack: lackOf(target, way, own),
     };
@@ -140,7 +143,8 @@ function queryDestination({ instances, remote }: QueryUpstream, own: string): De
     const { Datacenter: datacenter, Service: service, SNI: serverName } = remote.target;
     const gateways = usableHops(gatewayPath(remote.gateways));
     const hops = gateways.map((one) => ({ ...placeOf(one, own), datacenter, service }));
-    return { hops, serverName, isLocal: false, lack: `no mesh gateway leads to ${datacenter}` };
+    const lack = `no mesh gateway leads to ${datacenter}`;
+    return { hops, serverName, isLocal: false, throughGateways: true, lack };
   }
   const hops = instances
     .filter((one) => weightOf(one, false) > 0)

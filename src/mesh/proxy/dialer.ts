@@ -4,6 +4,8 @@
  *
  * If an address stays silent, the next one is dialed beside it. The first handshake that
  * succeeds closes the others before they can be completed, so the service gets one connection.
+ *
+ * Between two built-in sidecars, a call takes a connection that is already open: see `shared/pool.ts`.
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -12,9 +14,10 @@ import { FailingHops } from '../../federation/gateway/failing-hops.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
 import { identityUri, readIdentity } from '../../model/ca/identity.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import { TlsError } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
 import type { JoinCores } from '../../world/join-types.ts';
-import { RACE_IS_OVER, raceHops } from '../../world/race-hops.ts';
+import { RACE_IS_OVER, raceHops, type Winner } from '../../world/race-hops.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import type { Destination, Hop } from './destinations.ts';
@@ -22,7 +25,11 @@ import { DialQueue } from './dial-queue.ts';
 import { handshakesFor } from './handshakes.ts';
 import { NearestUpstream } from './nearest.ts';
 import type { UpstreamSettings } from './settings.ts';
-import { ProxyUpstream } from './upstream.ts';
+import { type Carrier, SharedCall } from './shared/call.ts';
+import { DialedConnection } from './shared/dialed.ts';
+import { type Dialing, dialOwn } from './shared/pool.ts';
+import type { ConnectionPools } from './shared/pools.ts';
+import { type IsShared, ProxyUpstream } from './upstream.ts';
 
 /** Addresses of one target that are tried for one connection. */
 const ATTEMPTS_MAX = 3;
@@ -32,6 +39,8 @@ export interface DialerOptions {
   readonly agent: Pick<AgentHttp, 'lookUp'>;
   /** Absent: this process encrypts every connection. */
   readonly cores?: JoinCores;
+  /** Absent: each call gets a connection of its own. */
+  readonly pools?: ConnectionPools;
   /**
    * Called with the settings that only an Envoy would apply. It is called repeatedly with the same
    * ones.
@@ -39,10 +48,18 @@ export interface DialerOptions {
   readonly needsEnvoy: (parts: readonly string[]) => void;
 }
 
-/** What one connection has tried so far. */
-interface Dial {
-  readonly settings: UpstreamSettings;
+/** What one call asks for. */
+interface Wish {
   readonly identity: ProxyIdentity;
+  /** Absent if the call needs a connection of its own. */
+  readonly pools: ConnectionPools | undefined;
+  /** The cores that may encrypt such a connection. Absent: only this process. */
+  readonly cores: JoinCores | undefined;
+}
+
+/** What one connection has tried so far. */
+interface Dial extends Wish {
+  readonly settings: UpstreamSettings;
   readonly tried: Set<string>;
   readonly problems: string[];
 }
@@ -52,6 +69,7 @@ interface Attempt {
   readonly handshakes: ReturnType<typeof handshakesFor>;
   /** The time limit, which includes the TLS handshake. */
   readonly timeoutMs: number;
+  readonly alpn: readonly string[];
   /** Aborts when another address has won. */
   readonly over: AbortSignal;
 }
@@ -81,24 +99,40 @@ export class UpstreamDialer {
     return upstream;
   }
 
-  dial(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
-    const queue = this.#queues.get(settings) ?? new DialQueue(this.#options.world.clock);
-    this.#queues.set(settings, queue);
-    return queue.run(() =>
-      settings.nearest ? this.#dialNearest(settings, identity) : this.#dialIn(settings, identity),
+  /** Resolves with the stream of one call. A `SharedCall` has not been answered yet. */
+  async dial(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
+    const { world, pools, cores } = this.#options;
+    const first = await this.#findCarrier(settings, { identity, pools, cores });
+    if (!(first instanceof DialedConnection)) return first;
+    // The call is joined with its caller by then, and so must stay in this process.
+    return new SharedCall(world.clock, first, (kind) =>
+      this.#findCarrier(settings, {
+        identity,
+        pools: kind === 'any' ? pools : undefined,
+        cores: undefined,
+      }),
     );
   }
 
-  async #dialNearest(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
+  #findCarrier(settings: UpstreamSettings, wish: Wish): Promise<Carrier> {
+    const queue = this.#queues.get(settings) ?? new DialQueue(this.#options.world.clock);
+    this.#queues.set(settings, queue);
+    return queue.run(() =>
+      settings.nearest ? this.#dialNearest(settings, wish) : this.#dialIn(settings, wish),
+    );
+  }
+
+  async #dialNearest(settings: UpstreamSettings, wish: Wish): Promise<Carrier> {
+    const { identity } = wish;
     const { agent, world } = this.#options;
     const upstream = (place: UpstreamSettings) => this.upstream(place, identity);
     const deps = { agent, clock: world.clock, own: identity.datacenter, upstream };
     const nearest = this.#nearest.get(settings) ?? new NearestUpstream(deps, settings);
     this.#nearest.set(settings, nearest);
     const failures: string[] = [];
-    for await (const place of nearest.candidates(world.random.float())) {
+    for await (const place of nearest.candidates(world.random.float(), sharingOf(wish))) {
       try {
-        const far = await this.#dialIn(place, identity);
+        const far = await this.#dialIn(place, wish);
         nearest.succeeded(place);
         return far;
       } catch (error) {
@@ -109,11 +143,12 @@ export class UpstreamDialer {
     throw new Error((failures.length > 0 ? failures : none).join('; '));
   }
 
-  async #dialIn(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
+  async #dialIn(settings: UpstreamSettings, wish: Wish): Promise<Carrier> {
+    const { identity, pools, cores } = wish;
     const upstream = this.upstream(settings, identity);
     const share = this.#options.world.random.float();
-    const dial: Dial = { settings, identity, tried: new Set(), problems: [] };
-    const first = await this.#dialAny(await upstream.destinations(share), dial);
+    const dial: Dial = { settings, identity, pools, cores, tried: new Set(), problems: [] };
+    const first = await this.#dialAny(await upstream.destinations(share, sharingOf(wish)), dial);
     if (first !== undefined) return first;
     const latest = await upstream.latestDestinations(share);
     const second = await this.#dialAny(latest, dial);
@@ -124,19 +159,20 @@ export class UpstreamDialer {
     throw new Error(problems.join('; ') || 'it is in a partition, which is not supported');
   }
 
-  async #dialAny(
-    destinations: readonly Destination[],
-    dial: Dial,
-  ): Promise<ByteStream | undefined> {
+  async #dialAny(destinations: readonly Destination[], dial: Dial): Promise<Carrier | undefined> {
     for (const destination of destinations) {
-      const far = await this.#dialTarget(destination, dial);
+      const far = await this.#dialTarget(destination, dial, destinations.at(-1));
       if (far !== undefined) return far;
     }
     return undefined;
   }
 
-  async #dialTarget(destination: Destination, dial: Dial): Promise<ByteStream | undefined> {
-    const { clock, random, network } = this.#options.world;
+  async #dialTarget(
+    destination: Destination,
+    dial: Dial,
+    last: Destination | undefined,
+  ): Promise<Carrier | undefined> {
+    const { clock, random } = this.#options.world;
     const {
       hops,
       serverName = '',
@@ -150,34 +186,63 @@ export class UpstreamDialer {
       return !dial.tried.has(key) && dial.tried.add(key);
     });
     if (untried.length === 0) return undefined;
-    const timeoutMs = Math.ceil(connectTimeoutMs / chosen.length);
-    const handshakes = handshakesFor(network, this.#options.cores, dial.settings.socket?.path);
+    const { identity, pools } = dial;
+    const dialing: Dialing = {
+      destination,
+      identity,
+      hops: untried,
+      hasFailover: destination !== last,
+      timeoutMs: connectTimeoutMs,
+      race: ({ hops: some, timeoutMs: allMs }, alpn) =>
+        this.#race(some, destination, dial, { timeoutMs: Math.ceil(allMs / chosen.length), alpn }),
+    };
+    const outcome = await (pools?.obtain(dialing) ?? dialOwn(dialing));
+    if (!Array.isArray(outcome)) return outcome;
+    dial.problems.push(...outcome.map(({ message }) => message));
+    return undefined;
+  }
+
+  async #race(
+    hops: readonly Hop[],
+    destination: Destination,
+    dial: Dial,
+    { timeoutMs, alpn }: Pick<Attempt, 'timeoutMs' | 'alpn'>,
+  ): Promise<Winner<Hop> | Error[]> {
+    const { clock, network } = this.#options.world;
+    const { serverName = '' } = destination;
+    // A shared connection must stay in this process.
+    const cores = alpn.length === 0 ? dial.cores : undefined;
+    const handshakes = handshakesFor(network, cores, dial.settings.socket?.path);
     // A worker could complete a second handshake before it gets the order to close it.
-    const mayOverlap = untried.length > 1 && handshakes === network;
+    const mayOverlap = hops.length > 1 && handshakes === network;
+    const connect = (hop: Hop, attempt: Attempt): Promise<ByteStream> =>
+      this.#connect(hop, destination, dial, attempt).catch((error: unknown) => {
+        // A service that speaks the mesh's TLS itself may refuse a client that lacks its protocols.
+        const isRefusedOffer = error instanceof TlsError && error.failure === 'no-protocol';
+        if (!isRefusedOffer || attempt.alpn.length === 0) throw error;
+        return connect(hop, { ...attempt, alpn: [] });
+      });
     const outcome = await raceHops({
       clock,
-      hops: untried,
+      hops,
       headStartMs: (hop) => (mayOverlap ? this.#failing.headStartMs(serverName, hop) : Infinity),
       attempt: (hop, over) =>
-        this.#connect(hop, destination, dial, { handshakes, timeoutMs, over }).catch((cause) => {
+        connect(hop, { handshakes, timeoutMs, alpn, over }).catch((cause) => {
           if (!over.aborted) this.#candidates.failed(hop, clock.monotonic());
           return new Error(`${addressText(hop)}: ${textOf(cause)}`, { cause });
         }),
     });
-    if (Array.isArray(outcome)) {
-      dial.problems.push(...outcome.map(({ message }) => message));
-      return undefined;
-    }
+    if (Array.isArray(outcome)) return outcome;
     this.#candidates.succeeded(outcome.hop);
     this.#failing.recordWinner(serverName, outcome);
-    return outcome.stream;
+    return outcome;
   }
 
   async #connect(
     hop: Hop,
     { serverName: servername, trust }: Destination,
     { identity: { leaf, rootsPem } }: Dial,
-    { handshakes, timeoutMs, over }: Attempt,
+    { handshakes, timeoutMs, alpn, over }: Attempt,
   ): Promise<ByteStream> {
     const { clock, network } = this.#options.world;
     const untilMs = clock.monotonic() + timeoutMs;
@@ -200,6 +265,7 @@ export class UpstreamDialer {
       ...(servername !== undefined && { servername }),
       verify: 'chain',
       resumes: true,
+      ...(alpn.length > 0 && { alpn }),
       closeNotify: 'required',
       minVersion: 'TLSv1.2',
       handshakeTimeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonic())),
@@ -211,6 +277,10 @@ export class UpstreamDialer {
     discard(far);
     throw new Error(problem);
   }
+}
+
+function sharingOf({ pools }: Wish): IsShared | undefined {
+  return pools && ((destination) => pools.isReady(destination));
 }
 
 /**

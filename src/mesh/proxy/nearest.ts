@@ -10,7 +10,7 @@ import { RecentReads } from '../../wire/http/recent-reads.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Destination } from './destinations.ts';
 import type { UpstreamSettings } from './settings.ts';
-import type { ProxyUpstream } from './upstream.ts';
+import { type IsShared, type ProxyUpstream, SHARED_RENEWAL_MS } from './upstream.ts';
 
 /**
  * For so long, a datacenter that had no instance or failed a call is asked only if no other serves.
@@ -32,6 +32,8 @@ export class NearestUpstream {
   readonly #passedOverAtMs = new WeakMap<UpstreamSettings, number>();
   /** The settings for each datacenter, nearest first. */
   #places: readonly UpstreamSettings[] = [];
+  /** The datacenter that has taken the last call. */
+  #last: UpstreamSettings | undefined;
 
   constructor(deps: NearestDeps, settings: UpstreamSettings) {
     this.#deps = deps;
@@ -63,11 +65,16 @@ export class NearestUpstream {
    * Yields the datacenters to try for one connection. When the caller asks for the next one, the
    * previous one counts as failed.
    */
-  async *candidates(share: number): AsyncGenerator<UpstreamSettings> {
+  async *candidates(share: number, isShared?: IsShared): AsyncGenerator<UpstreamSettings> {
     const { clock, own, upstream } = this.#deps;
     await this.#reads.refresh();
     const untried = new Set(this.#places);
-    const promising = this.#places.filter(
+    const shared = isShared && (await this.#sharedPlace(share, isShared));
+    if (shared !== undefined && untried.delete(shared)) {
+      yield shared;
+      this.#passedOverAtMs.set(shared, clock.monotonic());
+    }
+    const promising = [...untried].filter(
       (place) =>
         clock.monotonic() - (this.#passedOverAtMs.get(place) ?? -Infinity) >= PASSED_OVER_MS,
     );
@@ -75,7 +82,7 @@ export class NearestUpstream {
     let rest: readonly Promise<readonly Destination[]>[] | undefined;
     for (const [at, place] of promising.entries()) {
       const found = await (rest?.[at] ?? recent(place));
-      const serves = found.some(({ hops, isCutOff }) => hops.length > 0 && !isCutOff);
+      const serves = found.some(takesCalls);
       if (serves && untried.delete(place)) yield place;
       // Reading the local datacenter is cheap, and its instances take the calls as soon as they can.
       if (!serves && place.datacenter === own) continue;
@@ -94,5 +101,32 @@ export class NearestUpstream {
 
   succeeded(place: UpstreamSettings): void {
     this.#passedOverAtMs.delete(place);
+    this.#last = place;
   }
+
+  /**
+   * The distant datacenter of the last call, if it has a shared connection and no nearer one is known to
+   * serve. The nearer ones are then read beside the call.
+   */
+  async #sharedPlace(share: number, isShared: IsShared): Promise<UpstreamSettings | undefined> {
+    const { clock, own, upstream } = this.#deps;
+    const last = this.#last;
+    if (last === undefined || last.datacenter === own || !this.#places.includes(last))
+      return undefined;
+    const [first] = upstream(last).knownDestinations(share, SHARED_RENEWAL_MS);
+    if (first === undefined || !takesCalls(first) || !isShared(first)) return undefined;
+    for (const place of this.#places.slice(0, this.#places.indexOf(last))) {
+      const found =
+        place.datacenter === own
+          ? await upstream(place).destinations(share)
+          : upstream(place).knownDestinations(share, PASSED_OVER_MS);
+      const passedMs = clock.monotonic() - (this.#passedOverAtMs.get(place) ?? -Infinity);
+      if (passedMs >= PASSED_OVER_MS && found.some(takesCalls)) return undefined;
+    }
+    return last;
+  }
+}
+
+function takesCalls({ hops, isCutOff }: Destination): boolean {
+  return hops.length > 0 && !isCutOff;
 }

@@ -10,21 +10,34 @@ import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
 import { type DialerOptions, UpstreamDialer } from './dialer.ts';
 import { type OpenedListeners, ProxyListeners } from './listeners.ts';
 import type { ProxySettings } from './settings.ts';
+import { type CallersDeps, SharedCallers } from './shared/callers.ts';
+import { ConnectionPools } from './shared/pools.ts';
+
+const STOPS = 'the sidecar stops';
+
+type ProxyOptions = Omit<ConnectionsOptions, 'dialer' | 'traffic' | 'callers'> &
+  Omit<DialerOptions, 'pools'> &
+  CallersDeps;
 
 export class ConnectProxy {
   readonly traffic = new TrafficCounts();
   readonly #connections: ProxyConnections;
   readonly #dialer: UpstreamDialer;
   readonly #listeners: ProxyListeners;
+  readonly #pools: ConnectionPools;
+  readonly #callers: SharedCallers;
   #identity: ProxyIdentity | undefined;
   #service = '';
 
-  constructor(options: Omit<ConnectionsOptions, 'dialer' | 'traffic'> & DialerOptions) {
-    this.#dialer = new UpstreamDialer(options);
+  constructor(options: ProxyOptions) {
+    this.#pools = new ConnectionPools(options);
+    this.#callers = new SharedCallers(options);
+    this.#dialer = new UpstreamDialer({ ...options, pools: this.#pools });
     this.#connections = new ProxyConnections({
       ...options,
       dialer: this.#dialer,
       traffic: this.traffic,
+      callers: this.#callers,
     });
     this.#listeners = new ProxyListeners(options.world.network, (stream, listener) => {
       const identity = this.#identity;
@@ -33,16 +46,18 @@ export class ConnectProxy {
     });
   }
 
-  /** Sets certificate and roots for new connections. Open ones end only if their peer has gone. */
+  /** Sets certificate and roots for new calls. Open ones end only if their peer has gone. */
   use(identity: ProxyIdentity): void {
     if (identity.peers !== undefined) this.#connections.keepPeers(identity.peers);
     this.#identity = identity;
+    this.#callers.use(identity);
   }
 
   /** Opens and closes listeners until they are those of the settings. */
   async follow({ service, listeners }: ProxySettings): Promise<OpenedListeners> {
     this.#service = service;
     const opened = await this.#listeners.set(listeners);
+    this.#callers.follow(opened.open.map(({ settings }) => settings));
     const identity = this.#identity;
     // Upstreams are read at once, so that they can be reached even if the agent stops.
     for (const { settings } of opened.open) {
@@ -65,6 +80,8 @@ export class ConnectProxy {
   close(): void {
     this.#identity = undefined;
     this.#connections.destroy();
+    this.#pools.close(STOPS);
+    this.#callers.close(STOPS);
     void this.#listeners.set([]);
   }
 }

@@ -32,7 +32,7 @@ import { isRefusal, peerRootsAnswer } from './agent-client.ts';
 
 type Instances = readonly ServiceInstance[];
 
-const USUAL_GATEWAY = 'mesh-gateway';
+export const USUAL_GATEWAY = 'mesh-gateway';
 
 const chainInput = inputOf(CompiledDiscoveryChain);
 const place = z.looseObject({ Partition: z.optional(z.string()) });

@@ -3,6 +3,7 @@
  * as the configuration of an Envoy, but reads over HTTP, and only when a connection needs it.
  */
 
+import { MINUTE_MS } from '../../base/time.ts';
 import { Upstream } from '../../model/catalog/catalog.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import type { Clock } from '../../world/world.ts';
@@ -12,6 +13,15 @@ import { type Destination, destinationsOf } from './destinations.ts';
 import { envoyPartsOf } from './needs-envoy.ts';
 import { UPSTREAM_CONNECT_TIMEOUT_MS, type UpstreamSettings } from './settings.ts';
 import { HttpUpstreamReads } from './upstream-reads.ts';
+
+/**
+ * While calls take a shared connection, its far end says whether the instance is healthy. The distant
+ * catalog is then read only this often, and only beside a call.
+ */
+export const SHARED_RENEWAL_MS = 5 * MINUTE_MS;
+
+/** Whether a call to this destination would find a shared connection. */
+export type IsShared = (destination: Destination) => boolean;
 
 export interface ProxyUpstreamDeps {
   readonly agent: Pick<AgentHttp, 'lookUp'>;
@@ -53,14 +63,21 @@ export class ProxyUpstream {
 
   /**
    * The destinations for a new connection, from answers that are at most two seconds old, or else
-   * from the last ones.
+   * from the last ones. A distant catalog is not waited for if it cannot change where the call goes.
    */
-  async destinations(share: number): Promise<readonly Destination[]> {
+  async destinations(share: number, isShared?: IsShared): Promise<readonly Destination[]> {
     const { near, far } = this.#reads;
-    const farRead = far.refresh();
     await near.refresh();
     const known = this.#destinations(share);
-    if (known[0]?.isLocal && known[0].hops.length > 0) return known;
+    const [first, fallback] = known;
+    if (first !== undefined && isShared?.(first) && !first.isCutOff) {
+      far.renew(first.isLocal ? undefined : SHARED_RENEWAL_MS);
+      return known;
+    }
+    const farRead = far.refresh();
+    // The gateways of the target's datacenter choose a healthy instance themselves.
+    const isOnlyRoute = isShared !== undefined && first?.throughGateways && fallback === undefined;
+    if ((first?.isLocal || isOnlyRoute) && first.hops.length > 0) return known;
     // The second call waits for the targets that a new chain has added.
     await Promise.all([farRead, far.refresh()]);
     // The answer of a query in another datacenter adds a chain, and that adds its targets.
@@ -68,6 +85,12 @@ export class ProxyUpstream {
       await near.refresh();
       await far.refresh();
     }
+    return this.#destinations(share);
+  }
+
+  /** The destinations by the last answers, however old. Those of the age `renewalMs` are read again. */
+  knownDestinations(share: number, renewalMs: number): readonly Destination[] {
+    this.#reads.far.renew(renewalMs);
     return this.#destinations(share);
   }
 

@@ -10,7 +10,7 @@ import type { Clock } from '../../world/world.ts';
 const REPEAT_MS = 1_000;
 /** Up to this age, an answer is used while the next one is under way. */
 const USABLE_MS = 2_000;
-/** How long after its start a read is waited for. */
+/** How long after its start a read is waited for, by default. */
 const PATIENCE_MS = 2_000;
 
 export interface RecentRead<Answer> {
@@ -28,10 +28,12 @@ interface Followed {
 
 export class RecentReads {
   readonly #clock: Clock;
+  readonly #patienceMs: number;
   readonly #followed = new Set<Followed>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, patienceMs = PATIENCE_MS) {
     this.#clock = clock;
+    this.#patienceMs = patienceMs;
   }
 
   /** Asks at once, and again when `refresh` finds the answer old. Returns what ends this. */
@@ -55,10 +57,16 @@ export class RecentReads {
   /** Repeats the old reads. Resolves when all are recent or overdue, also those that answers add. */
   async refresh(): Promise<void> {
     const nowMs = this.#clock.monotonic();
-    for (const one of this.#followed) if (nowMs - one.endedAtMs >= REPEAT_MS) this.#start(one);
+    this.renew();
     await this.#waitFor(({ endedAtMs, pending }) =>
       nowMs - endedAtMs >= USABLE_MS ? pending?.overdue : undefined,
     );
+  }
+
+  /** Repeats the reads whose answers have this age, and waits for none. */
+  renew(ageMs = REPEAT_MS): void {
+    const nowMs = this.#clock.monotonic();
+    for (const one of this.#followed) if (nowMs - one.endedAtMs >= ageMs) this.#start(one);
   }
 
   /** Resolves when the reads under way have ended. For callers that the last answers have failed. */
@@ -82,7 +90,7 @@ export class RecentReads {
       followed.pending = undefined;
     });
     const overdue = new Promise<void>((resolve) => {
-      const timer = clock.setTimeout(() => resolve(), PATIENCE_MS);
+      const timer = clock.setTimeout(() => resolve(), this.#patienceMs);
       void ended.then(() => {
         clock.clearTimeout(timer);
         resolve();

@@ -22,7 +22,12 @@ const OVERDRAFT_BYTES = 256 * 1024;
  */
 const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 
-export interface SenderListener {
+export interface SenderOptions {
+  /**
+   * Set to write the frames of all sockets that are read in one pass of the event loop together. By
+   * default, those of each read are written at once.
+   */
+  readonly gathers?: true;
   /** Called before each frame that is no ping, with the ID of its stream. */
   sending(id: number): void;
   /** Called for each frame, with the size of its payload, and after each write of frames. */
@@ -36,26 +41,26 @@ export class FrameSender {
   readonly pace = new Pace();
   readonly #connection: ByteStream;
   readonly #clock: Clock;
-  readonly #listener: SenderListener;
+  readonly #options: SenderOptions;
   readonly #waiting = new Set<TunnelStream>();
   #isFlushDue = false;
   #isStopped = false;
 
-  constructor(connection: ByteStream, clock: Clock, listener: SenderListener) {
+  constructor(connection: ByteStream, clock: Clock, options: SenderOptions) {
     this.#connection = connection;
     this.#clock = clock;
-    this.#listener = listener;
+    this.#options = options;
     connection.copyWrites?.();
   }
 
   /** `content` is the payload of a data frame, or the number in the header of any other. */
   send(type: number, flags: number, id: number, content: Uint8Array | number): void {
     if (this.#isStopped) return;
-    if (type !== FRAME.ping) this.#listener.sending(id);
+    if (type !== FRAME.ping) this.#options.sending(id);
     const length = typeof content === 'number' ? content : content.length;
     append(this.#connection, encodeHeader(type, flags, id, length));
     if (typeof content !== 'number') append(this.#connection, content);
-    this.#listener.sent?.(id, typeof content === 'number' ? 0 : length);
+    this.#options.sent?.(id, typeof content === 'number' ? 0 : length);
     this.#flushSoon();
   }
 
@@ -114,7 +119,8 @@ export class FrameSender {
   #flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    (this.#clock.afterMicrotasks ?? soon)(() => this.#flush());
+    if (this.#options.gathers) this.#clock.setTimeout(() => this.#flush(), 0);
+    else (this.#clock.afterMicrotasks ?? soon)(() => this.#flush());
   }
 
   /**
@@ -130,7 +136,7 @@ export class FrameSender {
     }
     this.#isFlushDue = false;
     flushOutput();
-    this.#listener.written?.();
-    if (this.#connection.bufferedBytes > UNSENT_BYTES_MAX) this.#listener.stalled();
+    this.#options.written?.();
+    if (this.#connection.bufferedBytes > UNSENT_BYTES_MAX) this.#options.stalled();
   }
 }

@@ -81,6 +81,15 @@ export class TunnelStream implements ByteStream {
     return this.#unsentBytes;
   }
 
+  get isClosed(): boolean {
+    return this.#life !== 'open';
+  }
+
+  /** Whether both ends have sent all their bytes. The reader may not have taken them yet. */
+  get isComplete(): boolean {
+    return this.#incoming !== 'open' && this.#outgoing === 'ended';
+  }
+
   listen(listener: StreamListener): void {
     this.#listener = listener;
     this.#paused = true;

@@ -193,6 +193,7 @@ export class Fabric {
         wanted: () => open && station.process === caller,
         opened: (stream) => {
           cancel();
+          if (options.use === 'join' || options.use === 'join-tls') stream.keepAlive();
           resolve(stream);
         },
         refused,
@@ -230,7 +231,7 @@ export class Fabric {
     repeatMs: number,
     dial: {
       wanted(): boolean;
-      opened(stream: ByteStream): void;
+      opened(stream: SimulatedStream): void;
       refused(code: string): void;
     },
   ): void {

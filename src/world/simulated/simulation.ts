@@ -178,10 +178,13 @@ function createControls(fabric: Fabric): SimulatedNetwork {
     partition: (from, to, direction = 'both') => {
       links.cut(from, to);
       if (direction === 'both') links.cut(to, from);
+      for (const end of [...fabric.streams(from, to), ...fabric.streams(to, from)])
+        end.suspectPath();
     },
     isolate: (host) => {
       links.cut(host, '*');
       links.cut('*', host);
+      for (const end of [...fabric.streams(host), ...fabric.streams('*', host)]) end.suspectPath();
     },
     heal: () => links.heal(),
     reset: (from, to, direction = 'both') => {

@@ -21,6 +21,9 @@ const REPEAT_MAX_MS = 10_000;
 /** A sender whose segments are not acknowledged gives up after this time. */
 const TCP_GIVE_UP_MS = 60_000;
 
+/** The keepalive of a proxy's sockets, as in `node/direct/sockets.ts`. */
+const KEEPALIVE = { idleMs: 15_000, probeMs: 5_000, probes: 9 } as const;
+
 /** The host and address of one end of a connection. */
 export interface TcpPlace {
   /** Host name, for links and cuts. */
@@ -104,6 +107,8 @@ export class SimulatedStream implements ByteStream {
   #gone = false;
   #vanished = false;
   #isSilenced = false;
+  #keepalive: 'off' | 'on' | 'probing' = 'off';
+  #heardAtMs = 0;
   #closedTold = false;
   #turnScheduled = false;
 
@@ -195,6 +200,7 @@ export class SimulatedStream implements ByteStream {
   /** The host lost power: this end disappears without notifying the peer or the listener. */
   vanish(): void {
     this.#vanished = true;
+    this.#peer.suspectPath();
     this.#forget();
   }
 
@@ -202,6 +208,39 @@ export class SimulatedStream implements ByteStream {
   silence(): void {
     this.#isSilenced = true;
     this.#peer.#isSilenced = true;
+    this.suspectPath();
+    this.#peer.suspectPath();
+  }
+
+  /** Turns keepalive on at both ends. */
+  keepAlive(): void {
+    for (const end of [this, this.#peer]) {
+      end.#keepalive = 'on';
+      end.#heardAtMs = this.#fabric.timeline.nowMs;
+    }
+  }
+
+  /** The path may have broken. Probes are simulated only from now on, and until one is answered. */
+  suspectPath(): void {
+    if (this.#keepalive !== 'on') return;
+    this.#keepalive = 'probing';
+    const { timeline } = this.#fabric;
+    const idleMs = (timeline.nowMs - this.#heardAtMs) % KEEPALIVE.idleMs;
+    timeline.after(KEEPALIVE.idleMs - idleMs, () => this.#probe(0));
+  }
+
+  #probe(failed: number): void {
+    const { timeline, links } = this.#fabric;
+    if (this.#gone) return;
+    if (!this.#cut() && !links.isCut(this.there.host, this.here.host)) {
+      this.#keepalive = 'on';
+      this.#heardAtMs = timeline.nowMs;
+      // An end that has closed in good order has its last segments still on their way.
+      const isLost = this.#peer.#vanished || this.#peer.#error !== undefined;
+      if (isLost) this.fail(systemError('ECONNRESET', `read tcp ${this.#path()}`));
+    } else if (failed < KEEPALIVE.probes || this.#unacknowledgedSinceMs !== undefined) {
+      timeline.after(KEEPALIVE.probeMs, () => this.#probe(failed + 1));
+    } else this.fail(systemError('ETIMEDOUT', `read tcp ${this.#path()}`));
   }
 
   /** The process was killed: the system closes the stream, and the listener is not called. */
@@ -346,6 +385,7 @@ export class SimulatedStream implements ByteStream {
   }
 
   #receive(segment: Segment): void {
+    this.#heardAtMs = this.#fabric.timeline.nowMs;
     if (this.#gone) {
       // This end is closed: the host answers data with a reset.
       if (typeof segment !== 'string') this.#send('reset');

@@ -37,6 +37,8 @@ export const SHARED_VALUES: Reasons = {
   // Not shared: the analysis tells objects apart only by their class.
   Fsm: 'a repair and a restore each fill a second one; only the actor fsm changes that of the server',
   FailingHops: 'a gateway, a sidecar, the links of sites and their port each have their own',
+  CallSession:
+    'each belongs to one shared connection; the analysis takes it for the carrier of any stream',
   ChoiceSet: 'each followed list has its own, which only that list changes',
   MeteredCall:
     'each one counts a single request, and only the conversation of that request changes it',
@@ -48,7 +50,6 @@ export const SHARED_VALUES: Reasons = {
   Tunnel: PART_OF_PATHS,
   TunnelSession: PART_OF_PATHS,
   TunnelStream: PART_OF_PATHS,
-  ResumableConnection: PART_OF_PATHS,
   ResumableStreams: PART_OF_PATHS,
   WindowBudget: PART_OF_PATHS,
   LaneEnd: PART_OF_PATHS,

@@ -164,7 +164,8 @@ test.each(seeds([1], [2, 3]))(
     };
     for (const [fault, lost] of Object.entries(faults)) {
       network.partition('hub-1', lost, simulation.random.float() < 0.5 ? 'both' : 'there');
-      await simulation.run(50 * SECOND_MS);
+      // Within this minute, keepalive ends the idle shared connections whose path is cut.
+      await simulation.run(60 * SECOND_MS);
       await calls.judge(fault, 8);
       for (const at of [spoke, west]) await scene.json(at, 'GET', '/v1/catalog/nodes?dc=hub&stale');
       network.heal();

@@ -31,11 +31,14 @@ interface Party {
 /** Connections to services that return what they get. Each sends numbered lines, and checks them. */
 class Sessions {
   readonly #scene: SiteScene;
-  readonly #ports = new Map<string, { from: InvitedHost; port: number }>();
+  readonly #portsEach: number;
+  readonly #ports: { text: string; from: InvitedHost; port: number }[] = [];
   #open: { text: string; sent: string; echoed: string; isOpen: boolean; send(): void }[] = [];
 
-  constructor(scene: SiteScene) {
+  /** The sessions of one port share a connection, so only several ports use several gateways. */
+  constructor(scene: SiteScene, portsEach = 1) {
     this.#scene = scene;
+    this.#portsEach = portsEach;
   }
 
   async serve({ host }: Party): Promise<void> {
@@ -55,11 +58,11 @@ class Sessions {
       const callers = parties.filter((one) => one !== to);
       const exposed = { Port: SERVICE_PORT, Allow: callers.map(({ name }) => `till@${name}`) };
       await scene.json(to.host, 'PUT', `/v1/agent/expose/db-${to.name}`, exposed, to.token);
-      for (const from of callers) {
-        const port = 9000 + this.#ports.size;
+      for (const from of callers.flatMap((one) => Array<Party>(this.#portsEach).fill(one))) {
+        const port = 9000 + this.#ports.length;
         const body = { As: 'till', Service: `db-${to.name}`, Datacenter: to.name };
         await scene.json(from.host, 'PUT', `/v1/agent/reach/${port}`, body, from.token);
-        this.#ports.set(`${from.name} to ${to.name}`, { from: from.host, port });
+        this.#ports.push({ text: `${from.name} to ${to.name}`, from: from.host, port });
       }
     }
     return this;
@@ -68,7 +71,7 @@ class Sessions {
   /** Opens connections on each port as soon as it works, in place of the former ones. */
   async open(count = 2): Promise<void> {
     this.#open = [];
-    for (const [text, { from, port }] of this.#ports) {
+    for (const { text, from, port } of this.#ports) {
       for (let made = 0; made < count; made += 1)
         await this.#scene.eventually(() => this.#connect(text, from, port));
     }
@@ -184,7 +187,7 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
         const invitation = await shop.host.invite(shop.token, `kind=server&name=${name}`);
         await scene.host(name, 'dials out').join(invitation);
       }
-      const sessions = await new Sessions(scene).link(hub, shop, plant);
+      const sessions = await new Sessions(scene, 2).link(hub, shop, plant);
       await sessions.open(4);
       for (const party of [hub, shop, hub]) {
         await elect(scene, party);
@@ -243,11 +246,11 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
       }
     }
 
-    // A call on a line that has died unnoticed fails within seconds, and the next one at once.
+    // A call on a line that has died unnoticed fails within the time limit of a dial, and the next one at once.
     await simulation.run(5 * SECOND_MS);
     network.partition('shop-1', 'hub-1');
     await simulation.run(5 * SECOND_MS);
-    for (const limitMs of [4 * SECOND_MS, SECOND_MS]) {
+    for (const limitMs of [5 * SECOND_MS, SECOND_MS]) {
       const beganMs = simulation.nowMs;
       expect(await scene.call(shop.host, 9000)).toBe('');
       expect(simulation.nowMs - beganMs).toBeLessThan(limitMs);

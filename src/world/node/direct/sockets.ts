@@ -10,10 +10,11 @@ import { DirectStream } from './stream.ts';
 
 /**
  * Node's default is ten probes a second apart, so an idle connection could end in an outage of 10 s.
- * These last longer than the 40 s for which a connection waits for its tunnel.
+ * These last longer than the 40 s for which a connection waits for its tunnel. With the 15 s before
+ * the first, they find a dead connection that two sidecars share within a minute.
  */
 const PROBE_SECONDS = 5;
-const PROBES = 10;
+const PROBES = 9;
 
 /** Takes over the connections of a server that listens. */
 export function acceptDirectly(

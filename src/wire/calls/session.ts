@@ -1,0 +1,258 @@
+/**
+ * Carries the calls of one shared connection as streams. It has the frames, windows and pace of a
+ * tunnel, but only the dialer opens streams, the acceptor answers each opening, and nothing is sent
+ * while no call sends. Invalid input ends this session, and affects nothing else.
+ */
+
+import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
+import { FrameSender } from '../tunnel/sender.ts';
+import { type StreamCarrier, TunnelStream } from '../tunnel/stream.ts';
+import { GATEWAY_WINDOW_BYTES, WindowBudget } from '../tunnel/window-budget.ts';
+import { FLAG, FRAME, FrameParser, type YamuxHeader } from '../yamux/frames.ts';
+import { CALL_MESSAGE_BYTES_MAX, type CallMessage, decodeCallMessage } from './messages.ts';
+
+const TICK_MS = 500;
+const ID_MAX = 0xffff_fff0;
+/** The acceptor answers an opening within this time, unless a frame of the call does so earlier. */
+export const ANSWER_DELAY_MS = 200;
+
+/**
+ * The flags of the window update that answers an opening. Any other frame of the stream says `taken`.
+ *
+ * - `received`: the opening has arrived, and another answer follows.
+ * - `taken`: the call may have reached the service.
+ * - `declined`: it has not, and never will. The caller may send it elsewhere.
+ */
+const ANSWERS = { received: FLAG.syn, taken: FLAG.ack, declined: FLAG.syn | FLAG.rst } as const;
+export type Answer = keyof typeof ANSWERS;
+
+export interface CallListener {
+  message(message: CallMessage): void;
+  /** Only of the acceptor. */
+  opened?(stream: TunnelStream): void;
+  /** Called before each frame that this end sends, with the ID of its stream. */
+  sending?(id: number): void;
+  /** Only of the dialer. Called for each frame of a stream, before the stream gets it. */
+  answered?(id: number, answer: Answer): void;
+  /** Called after each chunk that has arrived. */
+  heard?(): void;
+  closed(error: Error): void;
+}
+
+export interface CallSessionOptions {
+  readonly connection: ByteStream;
+  readonly clock: Clock;
+  /** The budget of the process, on which the windows of the streams draw. */
+  readonly windows: WindowBudget;
+  readonly listener: CallListener;
+}
+
+export class CallSession implements StreamCarrier {
+  readonly local: Endpoint;
+  readonly remote: Endpoint;
+  /** When bytes last arrived, by the monotonic clock. */
+  heardAtMs: number;
+  /** The ID of the newest stream. They count from 1. */
+  lastId = 0;
+  readonly #options: CallSessionOptions;
+  readonly #parser: FrameParser;
+  readonly #sender: FrameSender;
+  readonly #windows: WindowBudget;
+  readonly #streams = new Map<number, TunnelStream>();
+  /** Where the payload of the current frame goes: to a stream, into a message, or nowhere. */
+  #target: TunnelStream | { readonly text: Buffer; filled: number } | undefined;
+  #timer: TimerId | undefined;
+  #life: 'open' | 'draining' | 'ended' | 'closed' = 'open';
+
+  constructor(options: CallSessionOptions) {
+    const { connection, clock, listener } = options;
+    this.#options = options;
+    this.local = connection.local;
+    this.remote = connection.remote;
+    this.heardAtMs = clock.monotonic();
+    this.#windows = new WindowBudget(GATEWAY_WINDOW_BYTES, options.windows);
+    this.#parser = new FrameParser({
+      frame: (header) => this.#frame(header),
+      payload: (part, last) => this.#payload(part, last),
+    });
+    this.#sender = new FrameSender(connection, clock, {
+      gathers: true,
+      sending: (id) => listener.sending?.(id),
+      stalled: () => this.close(new Error('the other sidecar does not read')),
+    });
+    connection.lendChunks?.();
+    connection.listen({
+      data: (chunk) => this.#read(chunk),
+      end: () => this.close(new Error('the other sidecar has closed the connection')),
+      closed: (error) => this.close(error ?? new Error('the connection was closed')),
+    });
+  }
+
+  get streamCount(): number {
+    return this.#streams.size;
+  }
+
+  /** Whether a ping has not been answered yet. */
+  get awaitsPong(): boolean {
+    return this.#sender.pace.isWaiting;
+  }
+
+  /** Opens a stream, to which bytes may be written at once; `undefined` if none can be opened any more. */
+  open(): TunnelStream | undefined {
+    if (this.lastId >= ID_MAX) this.drain();
+    if (this.#life !== 'open') return undefined;
+    const stream = this.#addStream(this.lastId + 1);
+    this.#sender.send(FRAME.windowUpdate, FLAG.syn, stream.id, 0);
+    return stream;
+  }
+
+  answer(id: number, answer: Answer): void {
+    this.#sender.send(FRAME.windowUpdate, ANSWERS[answer], id, 0);
+    if (answer === 'declined') this.#streams.get(id)?.close();
+  }
+
+  send(message: CallMessage): void {
+    this.#sender.send(FRAME.data, FLAG.none, 0, Buffer.from(JSON.stringify(message)));
+  }
+
+  ping(): void {
+    this.#sender.ping();
+  }
+
+  /** Ends the connection in good order after its last stream. */
+  drain(): void {
+    if (this.#life === 'open') this.#life = 'draining';
+    if (this.#life !== 'draining' || this.#streams.size > 0) return;
+    this.#life = 'ended';
+    this.#sender.stop();
+    this.#options.connection.end();
+  }
+
+  close(error: Error): void {
+    if (this.#life === 'closed') return;
+    const { connection, clock, listener } = this.#options;
+    this.#life = 'closed';
+    this.#parser.stop();
+    this.#sender.stop();
+    if (this.#timer !== undefined) clock.clearTimeout(this.#timer);
+    // A stream that has sent and received all still has its last bytes to give to a slow reader.
+    for (const stream of [...this.#streams.values()]) if (!stream.isComplete) stream.close(error);
+    connection.destroy();
+    listener.closed(error);
+  }
+
+  // The methods below are called by the streams of this session.
+
+  offer(stream: TunnelStream, bytes: Uint8Array): number {
+    return this.#sender.offer(stream, bytes);
+  }
+
+  wait(stream: TunnelStream): void {
+    this.#sender.wait(stream);
+  }
+
+  signal({ id }: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void {
+    this.#sender.send(FRAME.windowUpdate, FLAG[what], id, granted);
+  }
+
+  finished(stream: TunnelStream): void {
+    this.#streams.delete(stream.id);
+    this.#sender.forget(stream);
+    if (this.#life === 'draining') this.drain();
+  }
+
+  // The methods below read the frames that arrive.
+
+  #read(chunk: Uint8Array): void {
+    this.heardAtMs = this.#options.clock.monotonic();
+    this.#parser.feed(chunk);
+    if (this.#life === 'closed') return;
+    this.#options.listener.heard?.();
+    if (this.#timer === undefined) this.#tickLater();
+  }
+
+  /** Only a pace that a transfer has raised needs a timer. */
+  #tickLater(): void {
+    if (this.#sender.pace.isSettled) return;
+    this.#timer = this.#options.clock.setTimeout(() => {
+      this.#timer = undefined;
+      this.#sender.tick();
+      this.#tickLater();
+    }, TICK_MS);
+  }
+
+  #frame({ version, type, flags, streamId: id, length }: YamuxHeader): boolean {
+    this.#target = undefined;
+    if (version !== 0 || type > FRAME.ping) {
+      this.#fail(`a frame of version ${version}, type ${type}`);
+    } else if (type === FRAME.ping) {
+      if (!this.#sender.pinged(flags)) this.#fail('a stray answer');
+    } else if (id === 0) this.#expectMessage(type, length);
+    else if (id > this.lastId) this.#takeOpening(type, flags, id);
+    else {
+      this.#options.listener.answered?.(id, answerOf(flags));
+      this.#pass(this.#streams.get(id), type, flags, length);
+    }
+    return this.#life !== 'closed';
+  }
+
+  /** Frames may still arrive for a stream that this side has reset. They are discarded. */
+  #pass(stream: TunnelStream | undefined, type: number, flags: number, length: number): void {
+    if (stream === undefined) return;
+    if (type === FRAME.data) {
+      if (stream.accepts(length)) this.#target = stream;
+      else this.#fail(`more than stream ${stream.id} has allowed`);
+    } else if (flags & FLAG.rst) stream.close(new Error('connection reset'));
+    else if (flags & FLAG.fin) stream.remoteEnded();
+    else stream.granted(length);
+  }
+
+  #takeOpening(type: number, flags: number, id: number): void {
+    const { listener } = this.#options;
+    const isNext = type === FRAME.windowUpdate && flags === FLAG.syn && id === this.lastId + 1;
+    if (!isNext || listener.opened === undefined) this.#fail(`a frame of the unknown stream ${id}`);
+    else listener.opened(this.#addStream(id));
+  }
+
+  #addStream(id: number): TunnelStream {
+    const stream = new TunnelStream(this, id, this.#windows);
+    this.lastId = id;
+    this.#streams.set(id, stream);
+    return stream;
+  }
+
+  #expectMessage(type: number, length: number): void {
+    if (type !== FRAME.data || length === 0 || length > CALL_MESSAGE_BYTES_MAX) {
+      this.#fail(`a message of ${length} bytes`);
+    } else this.#target = { text: Buffer.allocUnsafe(length), filled: 0 };
+  }
+
+  #payload(part: Buffer, last: boolean): void {
+    const target = this.#target;
+    if (target === undefined || target instanceof TunnelStream) {
+      target?.receive(part);
+      return;
+    }
+    target.filled += part.copy(target.text, target.filled);
+    const message = last ? this.#decoded(target.text) : undefined;
+    if (message !== undefined) this.#options.listener.message(message);
+  }
+
+  #decoded(text: Buffer): CallMessage | undefined {
+    try {
+      return decodeCallMessage(text);
+    } catch (cause) {
+      this.#fail('a malformed message', { cause });
+      return undefined;
+    }
+  }
+
+  #fail(what: string, options?: ErrorOptions): void {
+    this.close(new Error(`the other sidecar has sent ${what}`, options));
+  }
+}
+
+function answerOf(flags: number): Answer {
+  if (flags === ANSWERS.declined) return 'declined';
+  return flags === ANSWERS.received ? 'received' : 'taken';
+}

@@ -1,0 +1,80 @@
+/**
+ * Goal: a new call takes one round trip of each line that it crosses, also after a long pause, and a
+ * download or a paused reader beside it delays it little.
+ */
+
+import { expect, test } from 'vitest';
+import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
+import { seeds } from '../../../support/seeds.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../../support/world/repeatable.ts';
+import { CallScene, type Port } from './calls.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const TRIP_MS = 200;
+
+test.each(seeds([1], [2, 3]))('a new call takes one round trip a line, seed %i', async (seed) => {
+  const calls = await CallScene.of(seed);
+  const { hub } = calls.scene;
+  const west = await calls.place('west', 'datacenter');
+  const spoke = await calls.place('spoke', 'spoke');
+  const shop = await calls.place('shop', 'site');
+  const plant = await calls.place('plant', 'site');
+  for (const far of [west, spoke, shop, plant]) calls.slowLine(far, TRIP_MS);
+  await calls.expose(hub, 'till', 'till@shop');
+  await calls.expose(shop, 'till@hub', 'till@plant');
+  const ports: Record<string, Port> = {
+    'datacenter to datacenter': await calls.reach(west, 'hub'),
+    'spoke to hub': await calls.reach(spoke, 'hub'),
+    'spoke to the nearest': await calls.reach(spoke, 'hub', ''),
+    'site to hub': await calls.reach(shop, 'hub'),
+    'hub to site': await calls.reach(hub, 'shop'),
+    'site to site': await calls.reach(plant, 'shop'),
+  };
+  const fewest = Object.fromEntries(Object.keys(ports).map((way) => [way, 1]));
+  const trips = async (): Promise<Record<string, number>> => {
+    const counted: Record<string, number> = {};
+    for (const [way, port] of Object.entries(ports)) {
+      const { by, tookMs } = await calls.call(port);
+      counted[way] = by === '' ? Infinity : Math.ceil(tookMs / TRIP_MS - 0.1);
+    }
+    return counted;
+  };
+  await calls.simulation.run(10 * SECOND_MS);
+  await trips();
+  for (const pauseMs of [0, 3 * SECOND_MS, 15 * MINUTE_MS]) {
+    await calls.simulation.run(pauseMs);
+    expect(await trips(), `after ${pauseMs} ms`).toEqual({ ...fewest, 'site to site': 2 });
+  }
+  calls.expectNoneTwice();
+});
+
+test.each(seeds([1], [2]))('transfers leave small calls quick, seed %i', async (seed) => {
+  const BYTES_PER_MS = 1_000;
+  const calls = await CallScene.of(seed);
+  const { simulation, scene } = calls;
+  const places = [await calls.place('west', 'datacenter'), await calls.place('shop', 'site')];
+  await calls.expose(scene.hub, 'till', 'till@shop');
+  for (const place of places) {
+    calls.slowLine(place, TRIP_MS, BYTES_PER_MS);
+    const port = await calls.reach(place, 'hub');
+    await calls.series(port, 4, SECOND_MS);
+    const [paused, download] = await simulation.settle(
+      Promise.all([calls.connect(port), calls.connect(port)]),
+    );
+    let bytes = 0;
+    download.listen({ data: (chunk) => (bytes += chunk.length) });
+    paused.listen({ data: () => paused.pause() });
+    for (const stream of [paused, download]) stream.write(Buffer.from('get 1000000000\n'));
+    await simulation.run(8 * SECOND_MS);
+
+    const before = { bytes, atMs: simulation.nowMs };
+    const small = await calls.series(port, 20, SECOND_MS / 2);
+    expect(Math.max(...small.map(({ tookMs }) => tookMs)), place.name).toBeLessThan(2 * TRIP_MS);
+    // Behind the sidecars' pace, that of a tunnel must not slow the transfer further.
+    const rate = (bytes - before.bytes) / (simulation.nowMs - before.atMs);
+    expect(rate, place.name).toBeGreaterThan(0.9 * BYTES_PER_MS);
+    for (const stream of [paused, download]) stream.reset();
+  }
+});
