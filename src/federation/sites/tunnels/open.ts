@@ -187,7 +187,8 @@ export class OpenSiteTunnels {
 
   /** Ends the connections that wait for one gateway of `place` while another one works. */
   endStranded(place: string): void {
-    const beforeMs = this.#clock.monotonic() - STRANDED_MS;
+    // The review comes exactly this long after a change, and rounding must not make it too early.
+    const beforeMs = this.#clock.monotonic() - STRANDED_MS + 1;
     const steady = this.#tunnelsTo(place).filter(
       (one) => works(one) && one.changedAtMs <= beforeMs,
     );
