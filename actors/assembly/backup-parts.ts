@@ -82,6 +82,10 @@ export function backupParts(
       deps.node,
       registeredSidecars(views.local).filter(({ Origin }) => Origin === ''),
     );
-  const duty = { ...deps, consensus, lanMembers, sidecars, inviting, log: log.child('backups') };
+  const maySkip = () => allUnderstand(views.lan, datacenter, 'ft_bak');
+  const duty = {
+    ...{ ...deps, consensus, lanMembers, sidecars, inviting, maySkip },
+    log: log.child('backups'),
+  };
   return { children, duties: [backupDuty(duty)] };
 }

@@ -1,13 +1,16 @@
 /** Binds the charts of one backup to their steps in `src/server/backups`, and to the stores. */
 
 import { fromPromise } from 'xstate';
-import { type BackupInput, backupMachine } from '../../machines/leader/backup.ts';
+import { backupMachine } from '../../machines/leader/backup.ts';
 import { backupStoreMachine, verifiedEntries } from '../../machines/leader/backup-store.ts';
+import type { PreparedBackup } from '../../machines/leader/backups.ts';
 import { writeLedger } from '../../src/federation/backups/ledger.ts';
 import { ordersIn, resultIn } from '../../src/federation/backups/records.ts';
 import { LOCAL, storeNames } from '../../src/federation/backups/settings.ts';
 import type { BackupStore } from '../../src/federation/backups/store.ts';
+import { checkStores } from '../../src/server/backups/checking.ts';
 import * as steps from '../../src/server/backups/making.ts';
+import type { Finding, PlannedStore } from '../../src/server/backups/plan.ts';
 import { prune } from '../../src/server/backups/retention.ts';
 import { outgoingDirectory, storeNamed } from '../../src/server/backups/stores.ts';
 import { withTimeLimits } from '../../src/server/backups/time-limits.ts';
@@ -15,14 +18,13 @@ import { withTimeLimits } from '../../src/server/backups/time-limits.ts';
 type Open = (store: string) => BackupStore;
 
 /** The stores that the settings and the orders name now. */
-export function backupInput({ settings, store: state }: steps.MakingDeps): BackupInput {
+export function planStores({ settings, store: state }: steps.MakingDeps): readonly PlannedStore[] {
   const view = state.view();
-  const stores = storeNames(settings, ordersIn(view)).map((store) => ({
+  return storeNames(settings, ordersIn(view)).map((store) => ({
     store,
     newest: resultIn(view)?.stores.find(({ Store }) => Store === store)?.Name ?? '',
     hasOwnRetention: store === 's3' && settings.s3.retention === 'bucket',
   }));
-  return { stores };
 }
 
 /** The clients of the stores. Each serves one backup, so the next one reads its credentials again. */
@@ -45,6 +47,22 @@ class StoreClients {
   }
 }
 
+/** Returns the test of whether the backup after the one that begins now is due, and so has to wait. */
+function watchNextBackup({ world, settings }: steps.MakingDeps, reasons: () => string) {
+  const [beganMs, before] = [world.clock.monotonic(), reasons()];
+  return () => reasons() !== before || world.clock.monotonic() - beganMs >= settings.intervalMs;
+}
+
+/** The check of the stores that precedes a backup. `reasons` is as for `createBackupActor`. */
+export function createCheckActor(deps: steps.MakingDeps, reasons: () => string) {
+  return fromPromise<readonly Finding[], PreparedBackup>(({ input, signal }) => {
+    const isNextDue = watchNextBackup(deps, reasons);
+    return checkStores({ ...deps, signal }, input, (name) =>
+      withTimeLimits(storeNamed(deps, name), name, deps.world.clock, isNextDue),
+    );
+  });
+}
+
 /**
  * Tests replace `open`, to put faults between a backup and its stores. `reasons` changes when an
  * order or a change of members calls for another backup.
@@ -55,15 +73,13 @@ export function createBackupActor(
   reasons = (): string => '',
 ): typeof backupMachine {
   const { clock } = deps.world;
-  let began = { atMs: 0, reasons: '' };
-  const isNextDue = (): boolean =>
-    reasons() !== began.reasons || clock.monotonic() - began.atMs >= deps.settings.intervalMs;
+  let isNextDue = (): boolean => false;
   const clients = new StoreClients((name) => withTimeLimits(open(name), name, clock, isNextDue));
   return backupMachine.provide({
     actors: {
       take: fromPromise(async ({ signal }) => {
         clients.forget();
-        began = { atMs: clock.monotonic(), reasons: reasons() };
+        isNextDue = watchNextBackup(deps, reasons);
         return steps.takeBackup({ ...deps, signal }, clients.of(LOCAL));
       }),
       verify: fromPromise(({ input, signal }) =>

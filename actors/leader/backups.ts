@@ -34,17 +34,23 @@ import type { StoreReader } from '../../src/state/store/view.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
-import { backupInput, createBackupActor } from './backup.ts';
+import { createBackupActor, createCheckActor, planStores } from './backup.ts';
 
 export interface BackupDutyDeps extends MakingDeps, Pick<SetupDeps, 'lanMembers'> {
   readonly log: Log;
   /** The sidecars that `expose` and `reach` have set up on this server. */
   readonly sidecars: () => HostSidecars | null;
   readonly inviting: InvitingSetup | undefined;
+  /** Whether all servers know that an old backup of unchanged data is current. */
+  readonly maySkip: () => boolean;
 }
 
 export function backupDuty(deps: BackupDutyDeps): ChildSpec {
   const { store, log } = deps;
+  const reasons = (): string => {
+    const view = store.view();
+    return `${ordersIn(view).ordered} ${digestOf(deps, view)}`;
+  };
   const logic = backupsMachine.provide({
     actors: {
       look: fromPromise(async () => situationOf(deps)),
@@ -59,13 +65,18 @@ export function backupDuty(deps: BackupDutyDeps): ChildSpec {
         }),
       ),
       prepare: fromPromise(() => prepare(deps)),
-      backup: createBackupActor(deps, undefined, () => {
-        const view = store.view();
-        return `${ordersIn(view).ordered} ${digestOf(deps, view)}`;
-      }),
+      check: createCheckActor(deps, reasons),
+      backup: createBackupActor(deps, undefined, reasons),
       record: fromPromise(({ input }) => record(deps, input)),
     },
     actions: {
+      announceFaults: (_, findings) => {
+        for (const { store: place, fault: error } of findings.filter(({ fault }) => fault !== ''))
+          log.warn('a store has lost its newest backup, and gets a new one', {
+            store: place,
+            error,
+          });
+      },
       announceFailure: (_, { error, isRepeated }) => {
         // Raft logs its own failures, and the next leader makes the backup.
         const isKnown = error instanceof ConsensusError || isRepeated;
@@ -120,17 +131,27 @@ async function prepare(deps: BackupDutyDeps): Promise<PreparedBackup> {
   if (deps.inviting !== undefined) await keepSetup(deps, deps.inviting);
   await keepSidecars(deps, deps.sidecars());
   const view = deps.store.view();
-  return { served: ordersIn(view).ordered, digest: digestOf(deps, view), ...backupInput(deps) };
+  const [served, digest] = [ordersIn(view).ordered, digestOf(deps, view)];
+  return { served, digest, stores: planStores(deps), maySkip: deps.maySkip() };
 }
 
-async function record(deps: BackupDutyDeps, { served, digest, stores }: FinishedBackup) {
+async function record(deps: BackupDutyDeps, { served, digest, stores: results }: FinishedBackup) {
   const { store, world, log } = deps;
   const before = resultIn(store.view());
-  for (const { Store: place, Name: name, Error: error, Warning } of stores) {
+  // A store that has failed keeps its newest backup, and so the time at which that was current.
+  const stores = results.map((one) => {
+    const earlier = before?.stores.find(
+      ({ Store, Name }) => Store === one.Store && Name === one.Name,
+    );
+    return { ...one, CurrentMs: one.CurrentMs || (earlier?.CurrentMs ?? 0) };
+  });
+  for (const { Store: place, Name: name, Error: error, Warning, CurrentMs } of stores) {
     const isRepeated = before?.stores.some((one) => one.Store === place && one.Error === error);
     const saved =
       Warning === UNVERIFIED ? 'backup saved, but not verified' : 'backup saved and verified';
-    if (error === '') log.info(saved, { store: place, name });
+    if (error === '' && CurrentMs > 0)
+      log.debug('the backup is still current', { store: place, name });
+    else if (error === '') log.info(saved, { store: place, name });
     else log[isRepeated ? 'debug' : 'warn']('a backup has failed', { store: place, error });
   }
   const failures = stores.some((one) => one.Error !== '') ? (before?.failures ?? 0) + 1 : 0;

@@ -193,7 +193,7 @@ export const backupStoreMachine = s.createMachine({
       },
     },
     verifying: {
-      description: 'Reads the copy back, and compares it with what was sent.',
+      description: 'Reads the copy back, or lets the keeper read it, and compares the hash.',
       entry: waitsFor('the copy to be read back'),
       invoke: readBack('verifyingAgain'),
     },

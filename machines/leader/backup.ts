@@ -7,6 +7,7 @@
 
 import { assign, enqueueActions, fromPromise, setup } from 'xstate';
 import type { Ledger } from '../../src/federation/backups/ledger.ts';
+import type { StoreResult } from '../../src/federation/backups/records.ts';
 import { bounded } from '../../src/federation/backups/retention-rule.ts';
 import { LOCAL } from '../../src/federation/backups/settings.ts';
 import { StoreStatus } from '../../src/model/federation/backup.ts';
@@ -14,21 +15,19 @@ import {
   entriesFor,
   type HashedFile,
   ledgerWith,
+  type PlannedStore,
   type TakenBackup,
   type Verdict,
 } from '../../src/server/backups/plan.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 import { backupStoreMachine, type StoreOutcome, type StoreReport } from './backup-store.ts';
 
-export interface PlannedStore {
-  readonly store: string;
-  /** The newest backup that the store is known to have; empty if there is none. */
-  readonly newest: string;
-  readonly hasOwnRetention: boolean;
-}
-
 export interface BackupInput {
   readonly stores: readonly PlannedStore[];
+  /** The stores that need no backup. */
+  readonly skipped: readonly string[];
+  /** The hash of the members, secrets and stores. */
+  readonly digest: string;
 }
 
 /** Sent to the parent whenever the backup begins to wait for something else, or a store ends. */
@@ -57,9 +56,14 @@ function takenOf({ context: { taken } }: Given): TakenBackup {
 }
 
 /** A store that was never reached has the failure of the whole backup. */
-function statusOf({ outcomes, failure }: BackupContext, { store, newest }: PlannedStore) {
-  const status = outcomes[store]?.status ?? { Error: failure };
-  return StoreStatus.of({ Store: store, Name: newest, ...status });
+function statusOf(context: BackupContext, { store, newest }: PlannedStore): StoreResult {
+  const { outcomes, failure, taken, sealed, digest } = context;
+  const outcome = outcomes[store]?.status ?? { Error: failure };
+  const status = StoreStatus.of({ Store: store, Name: newest, ...outcome });
+  const file = store === LOCAL ? taken?.plain : sealed;
+  if (status.Error !== '' || !taken?.content || !file) return status;
+  const held = { content: taken.content, digest, hash: file.hash, bytes: file.backup.Bytes };
+  return { ...status, held };
 }
 
 /** A store without an outcome has the new backup as an entry that is not verified. */
@@ -71,7 +75,7 @@ function ledgerOf(given: Given, when: 'before' | 'after'): Ledger {
     if (when === 'before') return [...earlier, entry];
     return given.context.outcomes[store]?.entries ?? bounded([...earlier, entry], new Set());
   });
-  return ledgerWith(taken.ledger, names, entries);
+  return ledgerWith(taken.ledger, names, entries, given.context.skipped);
 }
 
 function progress(context: BackupContext, waitsFor: string): BackupProgress {
@@ -84,7 +88,7 @@ const s = setup({
     context: {} as BackupContext,
     input: {} as BackupInput,
     events: {} as StoreReport,
-    output: {} as readonly StoreStatus[],
+    output: {} as readonly StoreResult[],
   },
   actors: {
     take: fromPromise<TakenBackup>(() => new Promise(() => {})),

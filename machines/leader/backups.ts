@@ -1,19 +1,21 @@
 /**
  * Decides when the leader makes a backup: at an operator's order, after the interval, after a
- * failure, and after a change of members or secrets. `backup.ts` then makes it. The context says in
- * words what the duty is waiting for, and has the last failure of each store.
+ * failure, and after a change of members or secrets. Without an order, only the stores get one that
+ * lack the present data. `backup.ts` then makes it. The context says in words what the duty is waiting for, and has the last failure of each store.
  */
 
 import { assign, fromCallback, fromPromise, setup } from 'xstate';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
-import type { BackupResult } from '../../src/federation/backups/records.ts';
+import type { BackupResult, StoreResult } from '../../src/federation/backups/records.ts';
 import {
   nextBackup,
   reasonToWait,
   type ScheduleInput,
   SETTLING_MS,
 } from '../../src/federation/backups/schedule.ts';
+import { LOCAL } from '../../src/federation/backups/settings.ts';
 import type { StoreStatus } from '../../src/model/federation/backup.ts';
+import type { Finding } from '../../src/server/backups/plan.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 import { type BackupInput, type BackupProgress, backupMachine } from './backup.ts';
@@ -32,7 +34,11 @@ export interface Situation extends ScheduleInput {
 }
 
 /** A backup that is about to be made, with the order and the digest that it will satisfy. */
-export type PreparedBackup = BackupInput & Pick<BackupResult, 'served' | 'digest'>;
+export interface PreparedBackup extends Omit<BackupInput, 'skipped'> {
+  readonly served: number;
+  /** False while a server of release 1.0 would report an unchanged backup as too old. */
+  readonly maySkip: boolean;
+}
 
 export type FinishedBackup = Pick<BackupResult, 'served' | 'digest' | 'stores'>;
 
@@ -55,6 +61,8 @@ interface BackupsContext {
   /** A backup was due, and the time for further changes has passed. */
   readonly isSettled: boolean;
   readonly prepared: PreparedBackup;
+  /** The results of the stores that are done with the backup that is due. */
+  readonly results: readonly StoreResult[];
 }
 
 export type BackupsEvent =
@@ -74,6 +82,16 @@ function summaries(statuses: readonly StoreStatus[]): BackupsContext['stores'] {
   );
 }
 
+function resultsOf(event: unknown): readonly StoreResult[] {
+  return outputOf<readonly Finding[]>(event).flatMap(({ result }) => result ?? []);
+}
+
+/** The data directory gets every backup, since the copies are made from it. */
+function backupFor({ prepared: { stores, digest }, results }: BackupsContext): BackupInput {
+  const skipped = results.flatMap(({ Store }) => (Store === LOCAL ? [] : Store));
+  return { stores: stores.filter(({ store }) => !skipped.includes(store)), skipped, digest };
+}
+
 const s = setup({
   types: { context: {} as BackupsContext, events: {} as BackupsEvent },
   actors: {
@@ -83,6 +101,7 @@ const s = setup({
     /** Sends `records.changed` when the version is no longer the given one. */
     watchRecords: fromCallback<BackupsEvent, string>(() => {}),
     prepare: fromPromise<PreparedBackup>(() => new Promise(() => {})),
+    check: fromPromise<readonly Finding[], PreparedBackup>(() => new Promise(() => {})),
     backup: backupMachine,
     record: fromPromise<void, FinishedBackup>(async () => {}),
   },
@@ -100,6 +119,15 @@ const s = setup({
         isSettled: false,
       };
     }),
+    announceFaults: (_, _findings: readonly Finding[]) => {},
+    notePrepared: assign({ prepared: ({ event }) => outputOf<PreparedBackup>(event), results: [] }),
+    noteFindings: assign({ results: ({ event }) => resultsOf(event) }),
+    noteBackup: assign({
+      results: ({ context, event }) => [
+        ...outputOf<readonly StoreResult[]>(event),
+        ...context.results.filter(({ Store }) => Store !== LOCAL),
+      ],
+    }),
     noteFailure: assign({ lastFailure: ({ event }) => failureOf(event) }),
     waitFor: assign((_, waitsFor: string) => ({ waitsFor })),
   },
@@ -107,6 +135,11 @@ const s = setup({
     isOrdered: ({ event }) => nextOf(event) === 'ordered',
     isDue: ({ event }) => nextOf(event) === 'due',
     isDueAndSettled: ({ context, event }) => context.isSettled && nextOf(event) === 'due',
+    mayBeNeedless: ({ context, event }) => {
+      const { served, maySkip } = outputOf<PreparedBackup>(event);
+      return maySkip && served <= context.served;
+    },
+    isNeedless: ({ context, event }) => resultsOf(event).length === context.prepared.stores.length,
     isNewOrder: ({ context, event }) =>
       event.type === 'orders.changed' && event.ordered > context.served,
   },
@@ -143,7 +176,8 @@ export const backupsMachine = s.createMachine({
   options: { maxIterations: 1000 },
   context: {
     ...{ waitsFor: '', stores: {}, lastFailure: '', served: 0, version: '', waitMs: 0 },
-    ...{ isSettled: false, prepared: { stores: [], served: 0, digest: '' } },
+    ...{ isSettled: false, prepared: { stores: [], served: 0, digest: '', maySkip: false } },
+    results: [],
   },
   initial: 'looking',
   states: {
@@ -195,7 +229,29 @@ export const backupsMachine = s.createMachine({
       entry: { type: 'waitFor', params: 'raft to store the setup of this host' },
       invoke: {
         src: 'prepare',
-        onDone: { target: 'backingUp', actions: assign({ prepared: ({ event }) => event.output }) },
+        onDone: [
+          { guard: 'mayBeNeedless', target: 'checking', actions: 'notePrepared' },
+          { target: 'backingUp', actions: 'notePrepared' },
+        ],
+        onError,
+      },
+    },
+    checking: {
+      description: 'Finds the stores whose newest backup is intact and has the present data.',
+      entry: { type: 'waitFor', params: 'the stores to check their newest backups' },
+      invoke: {
+        src: 'check',
+        input: ({ context }) => context.prepared,
+        onDone: [
+          { guard: 'isNeedless', target: 'recording', actions: 'noteFindings' },
+          {
+            target: 'backingUp',
+            actions: [
+              'noteFindings',
+              { type: 'announceFaults', params: ({ event }) => event.output },
+            ],
+          },
+        ],
         onError,
       },
     },
@@ -204,8 +260,8 @@ export const backupsMachine = s.createMachine({
       invoke: {
         id: 'backup',
         src: 'backup',
-        input: ({ context }) => ({ stores: context.prepared.stores }),
-        onDone: 'recording',
+        input: ({ context }) => backupFor(context),
+        onDone: { target: 'recording', actions: 'noteBackup' },
         onError,
       },
       on: {
@@ -222,10 +278,10 @@ export const backupsMachine = s.createMachine({
       entry: { type: 'waitFor', params: 'raft to store the result' },
       invoke: {
         src: 'record',
-        input: ({ context: { prepared }, event }) => ({
+        input: ({ context: { prepared, results } }) => ({
           served: prepared.served,
           digest: prepared.digest,
-          stores: outputOf<readonly StoreStatus[]>(event),
+          stores: results,
         }),
         onDone: { target: 'looking', actions: assign({ lastFailure: '' }) },
         onError,

@@ -189,6 +189,7 @@ function compareSets(
 const OWN_TAGS = [
   'ft_cmp',
   'ft_lin',
+  'ft_bak',
   'ft_mesh',
   'ft_peer',
   'ft_read',

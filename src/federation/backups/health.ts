@@ -13,7 +13,7 @@ import { timeText } from '../links/faults.ts';
 import { hubIn, sitesIn } from '../sites/records.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
-import { factsOf } from './names.ts';
+import { findCurrentMs } from './names.ts';
 import { ordersIn, resultOrDamageIn } from './records.ts';
 import { type BackupSettings, keeperOf, LOCAL, storeNames } from './settings.ts';
 
@@ -36,18 +36,18 @@ export interface BackupWatch {
  */
 export function storeStatuses(reader: StoreReader, settings: BackupSettings): StoreStatus[] {
   const result = resultOrDamageIn(reader);
-  return storeNames(settings, ordersIn(reader)).map((Store) =>
-    result instanceof Error
-      ? StoreStatus.of({ Store, Error: result.message })
-      : StoreStatus.of(result?.stores.find((one) => one.Store === Store) ?? { Store }),
-  );
+  return storeNames(settings, ordersIn(reader)).map((Store) => {
+    if (result instanceof Error) return StoreStatus.of({ Store, Error: result.message });
+    const { held: _, ...status } = { ...result?.stores.find((one) => one.Store === Store) };
+    return StoreStatus.of({ ...status, Store });
+  });
 }
 
 export function backupWarnings(watch: BackupWatch, reader: StoreReader, nowMs: number): Warning[] {
   const { settings, sinceMs } = watch;
   return storeStatuses(reader, settings).flatMap((status): Warning[] => {
-    const { Store, Name, Error: error, Lack: lack } = status;
-    const atMs = factsOf(Name)?.atMs;
+    const { Store, Error: error, Lack: lack } = status;
+    const atMs = findCurrentMs(status);
     const store = storeOf(watch, Store);
     const newest = atMs === undefined ? '' : timeText(atMs);
     if (store.keeper !== undefined && charterIn(reader).Removed.includes(store.keeper)) {
@@ -107,10 +107,11 @@ function storeOf({ datacenter, settings: { directory, s3 } }: BackupWatch, name:
 }
 
 export function backupGauges(watch: BackupWatch, reader: StoreReader, nowMs: number): GaugeValue[] {
-  return storeStatuses(reader, watch.settings).flatMap(({ Store: store, Name, Error: error }) => {
+  return storeStatuses(reader, watch.settings).flatMap((status) => {
+    const { Store: store, Error: error } = status;
     // Without any backup, the age counts from the start of this server, so one alert covers missing
     // and old ones.
-    const ageMs = nowMs - (factsOf(Name)?.atMs ?? watch.sinceMs);
+    const ageMs = nowMs - (findCurrentMs(status) ?? watch.sinceMs);
     return [
       { name: 'backup.age_seconds', labels: { store }, value: Math.floor(ageMs / SECOND_MS) },
       { name: 'backup.failing', labels: { store }, value: Number(error !== '') },

@@ -12,6 +12,7 @@ import {
   type KeptCopy,
   type StoredBackup,
 } from '../../model/federation/backup.ts';
+import { isDiskSilence } from '../../world/guarded-disk.ts';
 import type { Clock, Disk } from '../../world/world.ts';
 import { timeText } from '../links/faults.ts';
 import { BackupDirectory } from './directory.ts';
@@ -94,6 +95,21 @@ export class KeeperDirectory implements BackupSource {
 
   async piece(backup: StoredBackup, offset: number): Promise<Uint8Array> {
     return this.of(factsOf(backup.Name)?.datacenter ?? '').directory.piece(backup, offset);
+  }
+
+  /**
+   * Reads a copy from the disk, and resolves with its SHA-256. The result is empty if a restore could
+   * not rely on the copy: it is missing, unreadable or about to be deleted, or no ticket opens it.
+   */
+  async hashCopy(owner: string, name: string): Promise<string> {
+    const kept = this.of(owner);
+    const copy = (await kept.list()).find(({ Name }) => Name === name);
+    if (copy?.RemovedMs !== 0 || (await kept.knownTickets()).length === 0) return '';
+    return kept.wholeHashOf(`${kept.directory.path}/${name}`).catch((error: unknown) => {
+      // A new copy helps against a bad sector, but not against a disk that hangs.
+      if (isDiskSilence(error)) throw error;
+      return '';
+    });
   }
 
   async admits(owner: string, ticket: string): Promise<boolean> {

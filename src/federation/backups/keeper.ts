@@ -11,10 +11,20 @@ import type { RpcPool } from '../../rpc/client/pool.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { BACKUP_KEEP } from '../../rpc/methods/backup.ts';
 import { type RouterView, type RpcServerEntry, remoteServers } from '../../rpc/router-view.ts';
-import { type BackupStore, complete, type Listing, piecesOf, type Upload } from './store.ts';
+import {
+  type BackupStore,
+  complete,
+  type Listing,
+  type Proof,
+  piecesOf,
+  type Upload,
+} from './store.ts';
 import { ticketFor, ticketHash } from './tickets.ts';
 
 export const NOT_RUNNING = 'the server is not running; if it is gone for good, expel it';
+
+/** With this, a keeper of release 1.0 refuses to prove a copy. */
+const UNKNOWN_OP = 'Op must be list, read, write or remove';
 
 export interface KeeperAccess {
   readonly pool: Pick<RpcPool, 'call'>;
@@ -93,10 +103,26 @@ class KeeperStore implements BackupStore {
       }
     }
     errors.push(...this.#notRunning(absent));
-    const only = `only ${stored.Node} has the copy, which is lost with that server`;
+    return { ...stored, ...this.#describeLoneCopy(stored.Node, errors) };
+  }
+
+  /** One server of the keeper asks the others, so their number costs nothing on the line. */
+  async prove(Name: string): Promise<Proof | undefined> {
+    const answer = await this.#askInTurn(this.#servers(), { Op: 'prove', Name }).catch((error) =>
+      textOf(error).includes(UNKNOWN_OP) ? undefined : Promise.reject(error),
+    );
+    if (answer === undefined) return undefined;
+    const { Hashes: hashes, Backups: later, Unasked } = answer.reply;
+    const errors = Unasked.map((node) => `${node} lacks it, or is not running`);
+    const safety = hashes.length === 1 && this.#describeLoneCopy(hashes[0]?.Node ?? '', errors);
+    return { hashes, later, lack: '', remark: '', ...safety };
+  }
+
+  #describeLoneCopy(node: string, errors: readonly string[]): Pick<Upload, 'lack' | 'remark'> {
+    const only = `only ${node} has the copy, which is lost with that server`;
     return errors.length === 0
-      ? { ...stored, remark: `${only}: ${this.#keeper} has no other` }
-      : { ...stored, lack: `${only}: ${errors.join('; ')}` };
+      ? { remark: `${only}: ${this.#keeper} has no other` }
+      : { lack: `${only}: ${errors.join('; ')}` };
   }
 
   /**

@@ -99,6 +99,10 @@ export class KeptCopies {
 
   /** Returns the first half of a file's SHA-256 in hex, which is short enough for a file name. */
   async hashOf(path: string): Promise<string> {
+    return (await this.wholeHashOf(path)).slice(0, 32);
+  }
+
+  async wholeHashOf(path: string): Promise<string> {
     const hash = createHash('sha256');
     const file = await this.#disk.open(path, 'read');
     try {
@@ -106,7 +110,7 @@ export class KeptCopies {
     } finally {
       await file.close();
     }
-    return hash.digest('hex').slice(0, 32);
+    return hash.digest('hex');
   }
 
   /**

@@ -4,7 +4,7 @@
  * does a signature, since a clone or a trial restore has the same signing key.
  *
  * The ledger has a time of its own, which follows the leader's clock but never goes back, and
- * between two backups advances by at most one interval and a margin. Ages are measured in it, so a
+ * between two backups, or checks of an unchanged one, advances by at most one interval and a margin. Ages are measured in it, so a
  * clock that jumps ahead by a year makes no backup old.
  */
 
@@ -48,4 +48,20 @@ export function ledgerAt(reader: StoreReader, clockMs: number, intervalMs: numbe
 
 export function writeLedger(raftApply: WriteCommand, ledger: Ledger): Promise<void> {
   return writeRecord(raftApply, ROWS.backupLedger, ledger);
+}
+
+/**
+ * Returns the ledger in which these backups count as made now, since they still have the present
+ * data. Retention thus counts the age of a backup from the time at which the data changed.
+ */
+export function confirmedIn(
+  ledger: Ledger,
+  current: readonly { readonly Store: string; readonly Name: string }[],
+): Ledger {
+  const entries = ledger.entries.map((entry) =>
+    current.some(({ Store, Name }) => Store === entry.store && Name === entry.name)
+      ? { ...entry, atMs: ledger.nowMs }
+      : entry,
+  );
+  return { ...ledger, entries };
 }

@@ -74,3 +74,11 @@ export function doubtAboutNewest(
     `and ${place}${newest.Name} is the newest`
   );
 }
+
+/**
+ * The latest time at which a store is known to have had the present data: when its newest backup was
+ * made, or was last found to be unchanged. It is `undefined` without a backup.
+ */
+export function findCurrentMs(store: { readonly Name: string; readonly CurrentMs?: number }) {
+  return store.CurrentMs || factsOf(store.Name)?.atMs;
+}

@@ -17,6 +17,7 @@ import type { WriteCommand } from '../replication/identity.ts';
 
 export type BackupOrders = Readonly<RecordOf<typeof ROWS.backupOrders>>;
 export type BackupResult = Readonly<RecordOf<typeof ROWS.backupResult>>;
+export type StoreResult = Readonly<BackupResult['stores'][number]>;
 export type BackupSetup = Readonly<RecordOf<typeof ROWS.backupSetup>>;
 
 /**

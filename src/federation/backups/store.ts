@@ -50,10 +50,23 @@ export interface Upload extends StoredBackup {
   readonly remark?: string;
 }
 
+/** What the servers of a keeper have found when they read a copy from their disks. */
+export interface Proof {
+  /** The SHA-256 of the copy on each server that has it. */
+  readonly hashes: readonly { readonly Node: string; readonly Hash: string }[];
+  /** Some of the copies whose names are later. */
+  readonly later: readonly StoredBackup[];
+  /** As for an `Upload`; empty if there is nothing to say. */
+  readonly lack: string;
+  readonly remark: string;
+}
+
 export interface BackupStore extends BackupSource {
   /** Uploads a backup. It appears in `list` only once it is complete. */
   put(name: string, content: S3Content): Promise<Upload>;
   remove(backup: StoredBackup): Promise<void>;
+  /** Lets the store read a copy without sending it. Resolves with `undefined` if it cannot do that. */
+  prove?(name: string): Promise<Proof | undefined>;
 }
 
 /**

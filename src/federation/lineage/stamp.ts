@@ -72,7 +72,7 @@ export function readChosenAtMs(reader: StoreReader, datacenter: string): number 
 }
 
 /** The index of the latest change that matters. It stands still while a datacenter is idle. */
-function readChangeIndex(reader: StoreReader): number {
+export function readChangeIndex(reader: StoreReader): number {
   return Math.max(readRulesIndex(reader), maxIndex(reader, ...TABLES_OF_DATA));
 }
 

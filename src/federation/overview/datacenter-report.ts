@@ -23,7 +23,7 @@ import { checksTable, nodesTable, servicesTable } from '../../state/store/tables
 import type { StoreReader } from '../../state/store/view.ts';
 import { inTurns, type Steps } from '../../world/turns.ts';
 import { within } from '../../world/within.ts';
-import { factsOf } from '../backups/names.ts';
+import { findCurrentMs } from '../backups/names.ts';
 import { ordersIn, resultOrDamageIn } from '../backups/records.ts';
 import { keeperOf, LOCAL } from '../backups/settings.ts';
 import type { ChangeLog } from '../changes/log.ts';
@@ -302,8 +302,8 @@ function backupElsewhere(reader: StoreReader): BackupElsewhere | null {
   const [{ keepers }, result] = [ordersIn(reader), resultOrDamageIn(reader)];
   if (result instanceof Error) return null;
   const [newest] = (result?.stores ?? [])
-    .flatMap(({ Store, Name }) => {
-      const [keeper, atMs] = [keeperOf(Store), factsOf(Name)?.atMs];
+    .flatMap(({ Store, ...result }) => {
+      const [keeper, atMs] = [keeperOf(Store), findCurrentMs(result)];
       const isInUse = keeper === undefined ? Store !== LOCAL : keepers.includes(keeper);
       return isInUse && atMs !== undefined ? [{ Store: keeper ?? Store, atMs }] : [];
     })

@@ -73,6 +73,8 @@ export function serverTags(facts: ServerTagValues, pool: 'lan' | 'wan'): Tags {
   if (pool === 'lan') tags['ft_cmp'] = '1';
   // It keeps the lineage of its datacenter in every role.
   if (pool === 'lan') tags['ft_lin'] = '1';
+  // The server knows that an old backup of unchanged data is current.
+  if (pool === 'lan') tags['ft_bak'] = '1';
   // Passes on an operator's order to restart a node.
   tags['ft_restart'] = '1';
   // Answers the methods of `federation status` and `federation explain`.

@@ -49,6 +49,11 @@ export const StoreStatus = record('StoreStatus', {
   Lack: str,
   /** A limit of the store that is no fault, such as a keeper with one server. */
   Remark: str,
+  /**
+   * When the data were last found to be those of the backup `Name`, in Unix milliseconds; 0 if that
+   * was not checked since it was made.
+   */
+  CurrentMs: u64,
 });
 export type StoreStatus = TypeOf<typeof StoreStatus>;
 
@@ -131,7 +136,7 @@ export type BackupQuery = TypeOf<typeof BackupQuery>;
 
 /** What a datacenter asks of a server that keeps its backups. */
 export const KeeperRequest = struct({
-  /** `list`, `read`, `write` or `remove`. */
+  /** `list`, `read`, `write`, `remove` or `prove`. Release 1.0 refuses the last. */
   Op: str,
   Owner: str,
   Name: str,
@@ -145,13 +150,16 @@ export const KeeperRequest = struct({
 export type KeeperRequest = TypeOf<typeof KeeperRequest>;
 
 export const KeeperReply = struct({
+  /** For `prove`: some of the copies whose names are later than the given one. */
   Backups: list(StoredBackup),
   Data: bytes,
+  /** For `prove`: the SHA-256 of the copy, as each server that has it has just read it. */
+  Hashes: list(struct({ Node: str, Hash: str })),
   /** After the last piece of a `write`: other servers of the keeper that have the copy too. */
   Mirrors: list(str),
   /** For a list by ticket: the servers that have answered. Earlier releases name none, here and below. */
   Asked: list(str),
-  /** For a list by ticket: the other servers. For an owner: those that are off. */
+  /** For a list by ticket: the other servers. For an owner: those that are off, or cannot prove the copy. */
   Unasked: list(str),
 });
 export type KeeperReply = TypeOf<typeof KeeperReply>;

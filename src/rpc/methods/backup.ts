@@ -104,7 +104,7 @@ export function keeperEffect<Request>(
     op: (request) => asked(request).Op,
     instead(request) {
       const { Op } = asked(request);
-      if (Op === 'list') return 'read';
+      if (Op === 'list' || Op === 'prove') return 'read';
       return Op === 'read' ? 'read secrets' : undefined;
     },
   };

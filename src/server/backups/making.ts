@@ -7,6 +7,7 @@
 import { createHash } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { hashContent } from '../../federation/backups/content.ts';
 import { type BackupDirectory, makeRoom } from '../../federation/backups/directory.ts';
 import { LABEL_STANZA, readLabel, writeLabel } from '../../federation/backups/label.ts';
 import { ledgerAt } from '../../federation/backups/ledger.ts';
@@ -19,6 +20,7 @@ import {
   BackupDamage,
   type BackupStore,
   isDamage,
+  type Proof,
   piecesOf,
   StoreDenial,
   StoreLoss,
@@ -31,8 +33,9 @@ import { archiveOf } from '../../rpc/snapshots.ts';
 import type { Consensus } from '../../state/consensus.ts';
 import { readArchive } from '../../state/fsm/archive/read.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
+import type { StoreView } from '../../state/store/view.ts';
 import { encrypted, headerOf, recipientViolation } from '../../wire/age.ts';
-import { Turns } from '../../world/turns.ts';
+import { inTurns, Turns } from '../../world/turns.ts';
 import { type HashedFile, nameTaken, type TakenBackup, type Verdict } from './plan.ts';
 import { type Owner, ownFiles } from './retention.ts';
 import { type BackupDeps, localDirectory, outgoingDirectory } from './stores.ts';
@@ -58,7 +61,9 @@ export async function takeBackup(deps: StepDeps, local: BackupStore): Promise<Ta
   // The signing key is created before the snapshot, so that a datacenter that is restored from it
   // signs its backups with the same key.
   const { signer } = await ensureSigningKey(view, raftApply, world.random);
+  const before = deps.store.view();
   const snapshot = await deps.consensus.snapshot();
+  const content = await hashBetween(deps, [before, deps.store.view()], snapshot.index);
   const servers = snapshot.configuration.servers.map(({ id }) => id);
   const life = await ensureLife(view, raftApply, world.random, servers);
   const ledger = ledgerAt(view, Math.floor(world.clock.now()), settings.intervalMs);
@@ -86,7 +91,18 @@ export async function takeBackup(deps: StepDeps, local: BackupStore): Promise<Ta
   const name = backupName({ datacenter, atMs: world.clock.now(), index: snapshot.index });
   const archive = inSteps(deps, marked(archiveOf(snapshot, world.clock), signer));
   const plain = await putHashed(directory, name, archive);
-  return { plain, owner, ledger, unmarked: own.unmarked };
+  return { plain, owner, ledger, unmarked: own.unmarked, content };
+}
+
+/** The hash of the data in the snapshot at `index`; empty unless two views around it agree on that. */
+async function hashBetween(
+  { world, signal }: StepDeps,
+  [before, after]: readonly [StoreView, StoreView],
+  index: number,
+): Promise<string> {
+  if (index < before.appliedIndex || index > after.appliedIndex) return '';
+  const first = await inTurns(hashContent(before), world.clock, signal);
+  return first === (await inTurns(hashContent(after), world.clock, signal)) ? first : '';
 }
 
 async function putHashed(
@@ -166,15 +182,35 @@ export function upload(deps: StepDeps, store: BackupStore, sealed: HashedFile): 
   return store.put(backup.Name, { bytes: backup.Bytes, hash, chunks });
 }
 
-/** Reads a copy back from its store, and compares it with what was sent. Never rejects. */
+/** Reads a file back from its store, and compares it with what was sent. Never rejects. */
+export function readBack(deps: StepDeps, store: BackupStore, { backup, hash }: HashedFile) {
+  return verdictOn(backup, async () => {
+    for await (const _ of inSteps(deps, hashChecked(piecesOf(store, backup), hash)));
+  });
+}
+
+/** Compares what the servers of a keeper have read with what was sent. */
+export function judgeProof({ hashes }: Proof, name: string, sent: string): Verdict {
+  const wrong = hashes.find(({ Hash }) => Hash !== sent);
+  if (wrong !== undefined) {
+    return { kind: 'damaged', error: `${name} on ${wrong.Node} differs from what was written` };
+  }
+  return hashes.length > 0
+    ? { kind: 'intact', error: '' }
+    : { kind: 'lost', error: `no server of the keeper can read ${name}` };
+}
+
+/** Verifies a copy by the proof of its store, or else by reading it back. Never rejects. */
 export async function verifyCopy(
   deps: StepDeps,
   store: BackupStore,
   { backup, hash, owner }: HashedFile & { readonly owner: Owner },
 ): Promise<Verdict> {
-  const verdict = await verdictOn(backup, async () => {
-    for await (const _ of inSteps(deps, hashChecked(piecesOf(store, backup), hash)));
-  });
+  const verdict = await Promise.resolve(store.prove?.(backup.Name)).then(
+    (proof) =>
+      proof ? judgeProof(proof, backup.Name, hash) : readBack(deps, store, { backup, hash }),
+    (cause: unknown) => failedRead(backup, cause),
+  );
   if (verdict.kind !== 'damaged') return verdict;
   return isOfAnother(owner, store, backup).then(
     (isForeign) => (isForeign ? { kind: 'foreign', error: nameTaken(backup.Name) } : verdict),

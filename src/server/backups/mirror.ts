@@ -8,6 +8,7 @@
  * | `index` | for a digest of the copies of each owner |
  * | `list` | for the copies of one owner |
  * | `read` | for a piece of a copy; the first comes with its tickets |
+ * | `hash` | the other server to read a copy, and for its SHA-256 |
  * | `take` | the other server to fetch a copy that has just arrived at `From` |
  *
  * A server only ever fetches. It deletes by its own rules, and never because another one lacks a
@@ -65,8 +66,13 @@ export async function serveMirror(deps: BackupDeps, request: MirrorRequest): Pro
     const Tickets = Offset === 0 ? await kept.ticketsOf(Name) : [];
     return MirrorReply.of({ Tickets, Data: await kept.directory.piece(request, Offset) });
   }
+  if (Op === 'hash') {
+    return MirrorReply.of({
+      Data: Buffer.from(await keeperDirectory.hashCopy(Owner, Name), 'hex'),
+    });
+  }
   if (Op !== 'take') {
-    throw new RpcError(`Op must be index, list, read or take, got ${JSON.stringify(Op)}`);
+    throw new RpcError(`Op must be index, list, read, hash or take, got ${JSON.stringify(Op)}`);
   }
   const { Copies } = await ask(deps, From, { Op: 'list', Owner });
   const copy = Copies.find((one) => one.Name === Name);

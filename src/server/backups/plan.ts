@@ -6,6 +6,7 @@
 
 import type { Ledger, LedgerEntry } from '../../federation/backups/ledger.ts';
 import { ENCRYPTED_ENDING } from '../../federation/backups/names.ts';
+import type { StoreResult } from '../../federation/backups/records.ts';
 import { bounded, unrecorded } from '../../federation/backups/retention-rule.ts';
 import { LOCAL } from '../../federation/backups/settings.ts';
 import type { StoredBackup } from '../../model/federation/backup.ts';
@@ -27,6 +28,24 @@ export interface TakenBackup {
    * that therefore do not name their signing key.
    */
   readonly unmarked: readonly string[];
+  /** The hash of its data; empty if they changed while it was taken. */
+  readonly content: string;
+}
+
+export interface PlannedStore {
+  readonly store: string;
+  /** The newest backup that the store is known to have; empty if there is none. */
+  readonly newest: string;
+  readonly hasOwnRetention: boolean;
+}
+
+/** What the check of a store has found when a backup was due. */
+export interface Finding {
+  readonly store: string;
+  /** The result for a store that has the present data, or does not answer. Any other needs a backup. */
+  readonly result?: StoreResult;
+  /** How the store has lost or damaged its copy; empty if it has not. */
+  readonly fault: string;
 }
 
 /** The records of the backups in one store during an upload: the earlier ones, and the new one. */
@@ -72,13 +91,17 @@ export function entriesFor(store: string, taken: TakenBackup): StoreEntries {
 
 /**
  * Returns the ledger (the list of written backups) with the records of `stores` replaced by
- * `entries`. Records of stores that are no longer configured stay.
+ * `entries`. All records of the `skipped` stores stay, and the latest of those that are no longer
+ * configured.
  */
 export function ledgerWith(
   ledger: Ledger,
   stores: readonly string[],
   entries: readonly LedgerEntry[],
+  skipped: readonly string[] = [],
 ): Ledger {
   const ofOthers = ledger.entries.filter(({ store }) => !stores.includes(store));
-  return { ...ledger, entries: [...bounded(ofOthers, new Set()), ...entries] };
+  const staying = ofOthers.filter(({ store }) => skipped.includes(store));
+  const ofFormer = ofOthers.filter(({ store }) => !skipped.includes(store));
+  return { ...ledger, entries: [...bounded(ofFormer, new Set()), ...staying, ...entries] };
 }

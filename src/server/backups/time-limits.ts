@@ -55,6 +55,7 @@ export function withTimeLimits(
     piece: (backup, offset) => watched(limit, () => store.piece(backup, offset)),
     whole: (backup) => eachWatched(limit, store.whole?.(backup)),
     remove: (backup) => watched(limit, () => store.remove(backup)),
+    prove: (backupName) => watched(limit, async () => store.prove?.(backupName)),
     put: (backupName, content) =>
       watched(limit, (renew) => {
         const lastMs = Math.floor(content.bytes / BYTES_PER_MS_MIN);

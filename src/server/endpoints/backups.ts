@@ -54,6 +54,7 @@ import type { TlsHandshake } from '../../world/world.ts';
 import { countBackupCall } from '../backups/line-bytes.ts';
 import { passOn, serveMirror } from '../backups/mirror.ts';
 import { absentServers, askServer, otherServers, serverNamed } from '../backups/other-servers.ts';
+import { proveCopy } from '../backups/proofs.ts';
 import {
   type BackupDeps,
   keeperDirectoryOf,
@@ -80,7 +81,7 @@ export interface BackupEndpointDeps extends BackupDeps {
 export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod[] {
   // An order reads its record and writes it back, so two at once would lose one of the changes.
   const orders = new WorkQueue();
-  const writingSites = new Set<string>();
+  const busySites = new Set<string>();
   return [
     serve(method.BACKUP_STATUS, () => statusOf(deps)),
     serve(method.BACKUP_ORDER, (order) => orders.run(() => takeOrder(deps, order))),
@@ -98,7 +99,7 @@ export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod
     }),
     serve(SITE_KEEP, ({ Request }, origin) => {
       const Owner = provenSite(origin);
-      const reply = keepForSite(deps, { ...Request, Owner }, writingSites);
+      const reply = keepForSite(deps, { ...Request, Owner }, busySites);
       return countBackupCall(deps.lines, Owner, Request, reply);
     }),
     serve(method.BACKUP_MIRROR, (request, { tls }) => {
@@ -213,6 +214,7 @@ async function keep(
   holder: Holder = 'datacenter',
 ): Promise<KeeperReply> {
   const { Op, Owner, Name, Offset, Data, Bytes } = request;
+  if (Op === 'prove') return proveCopy(deps, request);
   const Tickets = Op === 'write' ? await ticketsToStore(deps, request, holder) : [];
   const served = await keeperDirectoryOf(deps).serve({ ...request, Tickets });
   // The owner sees only the servers that run, so the request names those that are off.
@@ -222,7 +224,7 @@ async function keep(
 }
 
 /** A site reaches only the leader, which does at the other servers what an owner would do itself. */
-async function keepForSite(deps: BackupDeps, request: KeeperRequest, writing: Set<string>) {
+async function keepForSite(deps: BackupDeps, request: KeeperRequest, busy: Set<string>) {
   const { Op, Owner, Tickets, Offset, Data, Bytes } = request;
   if (!Tickets.every((ticket) => /^[0-9a-f]{64}$/.test(ticket)))
     throw new RpcError('a ticket is no hash');
@@ -233,12 +235,19 @@ async function keepForSite(deps: BackupDeps, request: KeeperRequest, writing: Se
       others.map((one) => askServer(deps, one, method.BACKUP_KEEP, request)),
     );
   }
+  if (Op === 'prove') {
+    // A short request makes every server read a whole copy, so a site gets one at a time.
+    const proof = `proof for ${Owner}`;
+    if (busy.has(proof)) throw new RpcError(`another copy of ${Owner} is being read`);
+    busy.add(proof);
+    return keep(deps, request, 'site').finally(() => busy.delete(proof));
+  }
   if (Op !== 'write') return keep(deps, request, 'site');
   // Room is checked before a copy is written, so a site must not write several at once.
-  if (writing.has(Owner))
+  if (busy.has(Owner))
     throw new RpcError(`another copy of ${Owner} is being sent at the same time`);
-  writing.add(Owner);
-  const reply = await keep(deps, request, 'site').finally(() => writing.delete(Owner));
+  busy.add(Owner);
+  const reply = await keep(deps, request, 'site').finally(() => busy.delete(Owner));
   const isAlone = Offset + (Data?.length ?? 0) === Bytes && reply.Mirrors.length === 0;
   return isAlone
     ? { ...reply, Unasked: [...reply.Unasked, ...others.map(({ node }) => node)] }

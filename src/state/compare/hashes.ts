@@ -9,6 +9,7 @@
 import { hash } from 'node:crypto';
 import type { Steps } from '../../world/turns.ts';
 import type { RowBlock, Rows } from '../store/rows.ts';
+import type { Table } from '../store/table.ts';
 import type { StoreView } from '../store/view.ts';
 import { COMPARED_TABLES, type ComparedTable } from './compared-tables.ts';
 
@@ -40,19 +41,34 @@ export function* hashTables(view: StoreView, version?: string): Steps<TableHashe
 }
 
 function* hashBlock(
-  { table, plain }: ComparedTable,
+  compared: ComparedTable,
   block: RowBlock<unknown>,
   version: string | undefined,
 ): Steps<bigint> {
   let sum = 0n;
   for (const row of block.rows()) {
     yield;
-    const value = plain(row, version);
-    if (value === null) continue;
-    const digest = hash('sha256', JSON.stringify([table.key(row), value]));
-    sum ^= BigInt(`0x${digest.slice(0, HASH_DIGITS)}`);
+    sum ^= hashRow(compared, row, version);
   }
   return sum;
+}
+
+function hashRow({ table, plain }: ComparedTable, row: unknown, version?: string): bigint {
+  const value = plain(row, version);
+  if (value === null) return 0n;
+  const digest = hash('sha256', JSON.stringify([table.key(row), value]));
+  return BigInt(`0x${digest.slice(0, HASH_DIGITS)}`);
+}
+
+/** The hashes that the same view would have without these rows of one table. */
+export function withoutRows<Row>(
+  hashes: TableHashes,
+  table: Table<Row>,
+  rows: readonly Row[],
+): TableHashes {
+  const compared = COMPARED_TABLES.find((one) => one.table.slot === table.slot);
+  const sum = rows.reduce((all, row) => all ^ (compared ? hashRow(compared, row) : 0n), 0n);
+  return subtractHashes(hashes, { [table.name]: sum.toString(16) });
 }
 
 /** The XOR of the hashes of each table that differs. It is empty for equal states. */

@@ -25,9 +25,24 @@ const StoreResult = z.object({
   Warning: LaterText,
   Lack: LaterText,
   Remark: LaterText,
+  CurrentMs: z._default(z.number(), 0),
+  /**
+   * What the backup `Name` holds, by which a later check knows that no new one is needed. It is absent
+   * after a failure, and in records of release 1.0.
+   */
+  held: z.optional(
+    z.object({
+      /** The hash of the data (`content.ts`), and `BackupResult.digest` at that time. */
+      content: z.string(),
+      digest: z.string(),
+      /** The SHA-256 and the size of the file. */
+      hash: z.string(),
+      bytes: z.number(),
+    }),
+  ),
 });
 
-/** The result of the last backup that the leader has tried. */
+/** The result of the last backup that the leader has tried, or has found to be needless. */
 export const BackupResult = z.object({
   /** The count of operators' requests (`BackupOrders.ordered`) that this backup has satisfied. */
   served: z.number(),

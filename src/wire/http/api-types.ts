@@ -292,7 +292,7 @@ export interface Schemas {
   AutopilotConfiguration: Readonly<{ CleanupDeadServers: boolean; LastContactThreshold: string; MaxTrailingLogs: number; MinQuorum: number; ServerStabilizationTime: string; RedundancyZoneTag: string; DisableUpgradeMigration: boolean; UpgradeVersionTag: string; CreateIndex: number; ModifyIndex: number }>;
   AutopilotConfigurationInput: Readonly<{ CleanupDeadServers?: boolean | null; LastContactThreshold?: string | number | null; MaxTrailingLogs?: number | null; MinQuorum?: number | null; ServerStabilizationTime?: string | number | null; RedundancyZoneTag?: string | null; DisableUpgradeMigration?: boolean | null; UpgradeVersionTag?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   BackupElsewhere: Readonly<{ Store: string; Time: string }>;
-  BackupStatus: Readonly<{ Datacenter: string; Enabled: boolean; RecoveryKeys: number; Ordered: number; Served: number; Stores: readonly (Schemas['StoreStatus'])[]; RestoreFrom: readonly (string)[]; DialsOut: boolean; HasConfigFile?: boolean; Signer: string; ProofKeys: number }>;
+  BackupStatus: Readonly<{ Datacenter: string; Enabled: boolean; RecoveryKeys: number; Ordered: number; Served: number; Stores: readonly (Schemas['StoreStatus'])[]; RestoreFrom: readonly (string)[]; HubAddresses?: readonly (string)[] | null; DialsOut: boolean; HasConfigFile?: boolean; Signer: string; ProofKeys: number }>;
   Barred: Readonly<{ Removed: readonly (string)[] | null; Expelled: readonly (Schemas['BarredKey'])[] | null }>;
   BarredKey: Readonly<{ Datacenter: string; Key: string; PublicKey: string; Authorities: readonly (string)[] | null; Servers: readonly (string)[] | null }>;
   BootstrapRequestInput: Readonly<{ BootstrapSecret?: string | null }>;
@@ -512,7 +512,7 @@ export interface Schemas {
   Site: Readonly<{ Name: string; Kind: string; PeerOf?: string; Primary: boolean; Health: string; State: string; Since?: string; Report: string; LastSeen?: string; ReportedAt?: string; Servers: Schemas['Tally'] | null; Nodes: Schemas['Tally'] | null; Services: Schemas['Tally'] | null; Calls: Schemas['RefusedCalls'] | null; Backup: Schemas['BackupElsewhere'] | null; Releases: readonly (Schemas['ReleaseCount'])[] | null; Ports?: string }>;
   SiteStatus: Readonly<{ Name: string; Hub: string; State: string; Since?: string; Address?: string; Healthy: boolean; Cause?: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null; Servers: number; Problems: readonly (string)[] | null; Ports?: string }>;
   StoreContent: Readonly<{ Store: string; Error: string; Backups: readonly (Schemas['StoredBackup'])[]; Kept: readonly (Schemas['KeptCopy'])[] }>;
-  StoreStatus: Readonly<{ Store: string; Name: string; Error: string; Warning: string; Lack: string; Remark: string }>;
+  StoreStatus: Readonly<{ Store: string; Name: string; Error: string; Warning: string; Lack: string; Remark: string; CurrentMs: number }>;
   StoredBackup: Readonly<{ Name: string; Bytes: number; Node: string }>;
   Tally: Readonly<{ Total: number; Failing: number; Unknown: number }>;
   TrafficReportInput: Readonly<{ Service?: string | null; ID?: string | null; Calls?: readonly (Schemas['CallsInput'] | null)[] | null }>;

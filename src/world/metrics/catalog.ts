@@ -299,7 +299,7 @@ const PROCESS: readonly MetricEntry[] = [
 ];
 
 const BACKUPS: readonly MetricEntry[] = [
-  ['backup.age_seconds', 'gauge', 'store', 'Age of the newest backup that was read back from it'],
+  ['backup.age_seconds', 'gauge', 'store', 'Time since it last had a verified backup of all data'],
   ['backup.failing', 'gauge', 'store', '1 if the last backup to it has failed, else 0'],
 ];
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AnyActorLogic, createActor, type InspectionEvent, toPromise } from 'xstate';
-import { backupInput, createBackupActor } from '../../../actors/leader/backup.ts';
+import { createBackupActor } from '../../../actors/leader/backup.ts';
 import { type BackupDutyDeps, backupDuty } from '../../../actors/leader/backups.ts';
 import { ledgerAt, writeLedger } from '../../../src/federation/backups/ledger.ts';
 import { setupIn, writeOrders, writeResult } from '../../../src/federation/backups/records.ts';
@@ -30,7 +30,7 @@ import {
   upTo,
 } from '../../federation/backups/builders.ts';
 import { invitingWith, leaderWith, recoveryKey } from '../../server/backups/leader.ts';
-import { makeBackup } from '../../support/federation/backed-up.ts';
+import { backupInput, makeBackup } from '../../support/federation/backed-up.ts';
 import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();
@@ -128,6 +128,7 @@ describe('the duty', () => {
   function started(base = leaderWith(), more: Partial<BackupDutyDeps> = {}) {
     const log = createMemoryLog();
     const { logic } = backupDuty({
+      maySkip: () => true,
       ...base,
       log,
       sidecars: () => null,
@@ -174,6 +175,7 @@ describe('the duty', () => {
 
   test('does not log a copy as verified that it may not read', async () => {
     const { lines } = await withKeeper(async ({ Op }) => {
+      if (Op === 'prove') throw new Error('Op must be list, read, write or remove, got "prove"');
       if (Op === 'read') throw new StoreDenial('write only');
       return KeeperReply.zero();
     });

@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AnyActorLogic, createActor } from 'xstate';
-import { backupInput, createBackupActor } from '../../../actors/leader/backup.ts';
+import { createBackupActor } from '../../../actors/leader/backup.ts';
 import { type BackupDutyDeps, backupDuty } from '../../../actors/leader/backups.ts';
 import { ledgerAt, writeLedger } from '../../../src/federation/backups/ledger.ts';
 import {
@@ -41,7 +41,7 @@ import {
   SIDECAR,
 } from '../../server/backups/leader.ts';
 import { addPolicy, policyOf } from '../../server/restoring/drafts.ts';
-import { makeBackup } from '../../support/federation/backed-up.ts';
+import { backupInput, makeBackup } from '../../support/federation/backed-up.ts';
 import { writeRecord } from '../../support/raw-rows.ts';
 import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
@@ -130,7 +130,14 @@ describe('one backup', () => {
 describe('the duty', () => {
   function started(more: Partial<BackupDutyDeps> = {}, base = leaderWith()) {
     const log = createMemoryLog();
-    const deps = { ...base, log, sidecars: () => null, inviting: undefined, ...more };
+    const deps = {
+      ...base,
+      log,
+      sidecars: () => null,
+      inviting: undefined,
+      maySkip: () => true,
+      ...more,
+    };
     const { id, logic } = backupDuty(deps);
     const actor = createActor(logic as AnyActorLogic, { clock: base.clock }).start();
     onTestFinished(() => void actor.stop());

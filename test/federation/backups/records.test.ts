@@ -158,7 +158,7 @@ describe('a stored record', () => {
     const result = { served: 1, atMs: 2, failures: 0, digest: 'd', stores: [store] };
     expect(resultIn(await stateWith('upkeep-backup-result', result))).toEqual({
       ...result,
-      stores: [{ ...store, Warning: '', Lack: '', Remark: '' }],
+      stores: [{ ...store, Warning: '', Lack: '', Remark: '', CurrentMs: 0 }],
     });
   });
 

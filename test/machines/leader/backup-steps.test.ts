@@ -294,7 +294,7 @@ describe('the chart of the duty', () => {
     ...{ nowMs: NOW + afterMs, version: 'v' },
   });
   const walk = () => new Walk(backupsMachine);
-  const PREPARED = { stores: ['planned'], served: 3, digest: 'e' };
+  const PREPARED = { stores: ['planned'], served: 3, digest: 'e', maySkip: true };
 
   test('looks again when a backup is due, and at least each minute', () => {
     const one = walk().done(at(0));
@@ -340,7 +340,9 @@ describe('the chart of the duty', () => {
   test('shows the progress of a backup, and records its result with the order that it serves', () => {
     const one = walk().done(FULL).wait().done(at(0, 3));
     expect(one.snapshot.context.waitsFor).toBe('raft to store the setup of this host');
-    expect(one.done(PREPARED).started).toEqual([['backup', { stores: ['planned'] }]]);
+    expect(one.done(PREPARED).started).toEqual([
+      ['backup', { stores: ['planned'], skipped: [], digest: 'e' }],
+    ]);
     const ended = [StoreStatus.of({ Store: 'local', Name: 'new' })];
     one.send({ type: 'backup.advanced', waitsFor: 'the upload', ended });
     expect(one.snapshot.context).toMatchObject({

@@ -90,9 +90,12 @@ const taken: TakenBackup = {
   owner,
   ledger: { nowMs: 0, clockMs: 0, entries: [] },
   unmarked: [],
+  content: 'data',
 };
 const planned = (...names: string[]) => ({
   stores: names.map((store) => ({ store, newest: '', hasOwnRetention: false })),
+  skipped: [],
+  digest: 'same',
 });
 const ended = (store: string) => ({
   type: 'store.ended',
@@ -159,6 +162,8 @@ const QUIET: Situation = {
   ...{ orders: { ordered: 1 }, last, digest: 'same', version: '1 1' },
   ...{ intervalMs: HOUR_MS, nowMs: 1000 },
 };
+const current = (store: string) => ({ store, fault: '', result: StoreStatus.of({ Store: store }) });
+const ALL_CURRENT = [current('local'), current('s3')];
 const DUE = { ...QUIET, nowMs: HOUR_MS };
 const ORDERED = { ...QUIET, orders: { ordered: 2 } };
 
@@ -167,16 +172,23 @@ it('a backup begins only at an order, or when it has been due for the time of se
     ...[QUIET, DUE, ORDERED].map((situation) => done('backups.looking', situation)),
     ...[1, 2].map((ordered) => ({ type: 'orders.changed', ordered })),
     ...['records.changed', 'lan-keys.changed', 'own-sidecars.changed'].map((type) => ({ type })),
-    done('backups.preparing', { ...planned('local'), served: 2, digest: 'same' }),
+    ...[1, 2].flatMap((served) =>
+      [true, false].map((maySkip) =>
+        done('backups.preparing', { ...planned('local', 's3'), served, maySkip }),
+      ),
+    ),
+    ...[ALL_CURRENT, [current('local'), { store: 's3', fault: 'it is lost' }]].map((findings) =>
+      done('backups.checking', findings),
+    ),
     { type: 'backup.advanced', waitsFor: 'the store s3: the upload', ended: [] },
     { type: 'xstate.done.actor.backup', output: [] },
     { type: 'xstate.error.actor.backup', error: new Error('leadership lost') },
     done('backups.recording'),
-    ...['looking', 'preparing', 'recording'].map((at) => failed(`backups.${at}`)),
+    ...['looking', 'preparing', 'checking', 'recording'].map((at) => failed(`backups.${at}`)),
   ];
   modelTest(backupsMachine, {
     events: (snapshot) => possibleIn(snapshot, events),
-    key: ({ isSettled }) => isSettled,
+    key: ({ isSettled, served }) => [isSettled, served],
     invariant: (step) => {
       const { output, ordered } = step.event as { output?: unknown; ordered?: number };
       if (enters(step, 'preparing') && output !== ORDERED && ordered !== 2) {
@@ -185,7 +197,9 @@ it('a backup begins only at an order, or when it has been due for the time of se
       }
       if (step.before.matches('waiting') && ordered === 2)
         expect(step.snapshot.value).toBe('preparing');
-      if (enters(step, 'recording')) expect(step.event.type).toBe('xstate.done.actor.backup');
+      if (enters(step, 'checking')) expect(output).toMatchObject({ served: 1, maySkip: true });
+      if (enters(step, 'recording') && output !== ALL_CURRENT)
+        expect(step.event.type).toBe('xstate.done.actor.backup');
     },
   });
 });

@@ -169,7 +169,7 @@ describe('a copy that has just arrived', () => {
   });
 
   test.each([
-    [{ Op: 'give' }, 'Op must be index, list, read or take, got "give"'],
+    [{ Op: 'give' }, 'Op must be index, list, read, hash or take, got "give"'],
     [{ From: 'c' }, 'east has no running server "c"'],
     [{ Name: B }, `a no longer has ${B}`],
     [{}, `${A} is damaged on a`],

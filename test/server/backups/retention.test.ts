@@ -129,7 +129,7 @@ describe('the ledger', () => {
   const copies = [entryOf('other'), entryOf(`${known}.age`)];
   const ledger = { nowMs: NOW, clockMs: 5, entries: [local, ...copies, entryOf(sealedName())] };
   const plain = { backup: { Name: plainName(), Bytes: 1, Node: '' }, hash: '' };
-  const taken = { plain, ledger, owner: OWNER, unmarked: [known, twin] };
+  const taken = { plain, ledger, owner: OWNER, content: '', unmarked: [known, twin] };
 
   test('has a backup in the data directory as verified', () => {
     const entry = entryOf(plainName(), { store: 'local' });

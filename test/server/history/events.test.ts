@@ -46,7 +46,9 @@ describe('the store', () => {
   ])('shows the backup %s with the error %j', async (Name, error, shown) => {
     const { server, states } = await setUp();
     expect(states()).toEqual([]);
-    const stores = [{ Store: 'local', Name, Error: error, Warning: '', Lack: '', Remark: '' }];
+    const stores = [
+      { Store: 'local', Name, Error: error, Warning: '', Lack: '', Remark: '', CurrentMs: 0 },
+    ];
     await writeResult(server.raftApply, { served: 0, atMs: 0, failures: 0, digest: '', stores });
     expect(states()).toEqual([shown]);
   });

@@ -37,6 +37,7 @@ async function leader(given: Record<string, unknown>, hanging = '/share') {
   const state = await freshState(world, 'one');
   const host: { sidecars: HostSidecars | null } = { sidecars: null };
   const { logic } = backupDuty({
+    maySkip: () => true,
     ...leaderOf(world, state, given),
     ...{ log: silentLog, inviting: undefined, lanMembers: () => [], sidecars: () => host.sidecars },
   });

@@ -2,7 +2,7 @@
 
 import { vi } from 'vitest';
 import { createActor, toPromise } from 'xstate';
-import { backupInput, createBackupActor } from '../../../actors/leader/backup.ts';
+import { createBackupActor, planStores } from '../../../actors/leader/backup.ts';
 import { buildPlan } from '../../../src/config/build.ts';
 import { proofKeyOf } from '../../../src/federation/backups/label.ts';
 import { addProofKeys } from '../../../src/federation/backups/signing.ts';
@@ -74,6 +74,11 @@ export function leaderOf(
     router: () => ({ ...router, leading: true, heardFromLeader: true }),
     mayRecord: () => true,
   };
+}
+
+/** The input of a backup to all stores. */
+export function backupInput(deps: MakingDeps) {
+  return { stores: planStores(deps), skipped: [], digest: '' };
 }
 
 /** Runs the chart of one backup to its end. Resolves with the result of each store. */

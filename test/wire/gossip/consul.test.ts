@@ -56,6 +56,7 @@ test.each(['lan', 'wan'] as const)('our %s tags are those of a Consul server', (
     ...(pool === 'lan' && {
       ft_cmp: '1',
       ft_lin: '1',
+      ft_bak: '1',
       ft_mesh: '1',
       ft_peer: '1',
       ft_read: '1',

@@ -115,6 +115,11 @@ function StoreLine({ dc, store }: { readonly dc: string; readonly store: Store }
           ) : (
             <>
               the newest is <Age at={atMs} /> old
+              {store.CurrentMs > 0 && (
+                <>
+                  , and still had all data <Age at={store.CurrentMs} /> ago
+                </>
+              )}
             </>
           )}
         </p>

@@ -1,6 +1,6 @@
 /** What the status of a datacenter's backups amounts to. */
 
-import { factsOf } from '../../../../../federation/backups/names.ts';
+import { findCurrentMs } from '../../../../../federation/backups/names.ts';
 import type { ReplyOf } from '../../../../../wire/http/api.ts';
 
 export type BackupStatus = ReplyOf<'GET /v1/operator/backups/status'>;
@@ -38,9 +38,9 @@ export function newestIn(
   where: 'own disks' | 'elsewhere',
 ): Newest | undefined {
   return Stores.filter(({ Store: store }) => (store === LOCAL) === (where === 'own disks'))
-    .flatMap(({ Store: store, Name }) => {
-      const facts = factsOf(Name);
-      return facts ? { store, atMs: facts.atMs } : [];
+    .flatMap(({ Store: store, ...result }) => {
+      const atMs = findCurrentMs(result);
+      return atMs === undefined ? [] : { store, atMs };
     })
     .sort((a, b) => b.atMs - a.atMs)[0];
 }
