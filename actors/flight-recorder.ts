@@ -1,7 +1,7 @@
 /** Builds the flight recorder of a process. It is not an actor: see `src/agent/recording`. */
 
 import { RECORDED } from '../machines/recorded.ts';
-import { ROUTINE } from '../machines/routes/routine.ts';
+import { RECORDED_ROUTINE } from '../machines/routes/routine.ts';
 import type { Capture } from '../src/agent/recording/capture.ts';
 import {
   FlightRecorder,
@@ -36,7 +36,7 @@ export function openFlightRecorder(
     bytesMax: (isInMemory ? Math.min(mebibytesMax, IN_MEMORY_MIB_MAX) : mebibytesMax) * MIB,
     origin: { node, datacenter, release: MOBIUS_VERSION, commit: MOBIUS_COMMIT },
     declarations: RECORDED,
-    routine: ROUTINE,
+    routine: RECORDED_ROUTINE,
     log: log.child('recorder'),
   });
 }

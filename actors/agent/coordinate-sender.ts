@@ -44,7 +44,7 @@ function createCoordinateSenderActor(deps: CoordinateSenderDeps) {
           (error) => {
             if (!isBlocked(error)) return tell(self, { type: 'update.failed', error });
             void blocked.blocked(UPDATE, {}, Token);
-            return tell(self, { type: 'update.sent' });
+            return tell(self, { type: 'update.blocked' });
           },
         );
       },

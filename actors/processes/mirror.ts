@@ -5,6 +5,7 @@
  */
 
 import type { AnyActorRef } from 'xstate';
+import { FOUND_AT_PING } from '../../src/agent/recording/routine.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import type { ActorReport, Inspect } from './actor-list.ts';
 
@@ -15,9 +16,6 @@ interface StandIn {
   readonly actor: AnyActorRef;
   readonly state: { snapshot: Shown };
 }
-
-/** The cause of a change that was found at a ping. */
-const REPORTED = 'process.answered';
 
 export class Mirror {
   readonly #node: AnyActorRef;
@@ -74,7 +72,7 @@ export class Mirror {
     const isSame = JSON.stringify(value) === JSON.stringify(before.value);
     if (known && isSame && status === 'active' && sameValue(context, before.context)) return;
     const snapshot = { status, value: isSame ? before.value : value, context, error };
-    this.#change(standIn, snapshot, cause || REPORTED);
+    this.#change(standIn, snapshot, cause || FOUND_AT_PING);
   }
 
   #add({ id, systemId, sessionId, parentSessionId = '', machine = '' }: ActorReport): StandIn {

@@ -9,7 +9,13 @@ import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { tracePath } from '../../src/federation/diagnosis/trace.ts';
 import { keepReports, type ReportSchedule } from '../../src/federation/overview/kept-reports.ts';
 import { admittedClones, refusedClones } from '../../src/federation/status/clones.ts';
-import { DISK, lowDisk, unwritableDisk } from '../../src/federation/status/disk.ts';
+import {
+  DISK,
+  isExhausted,
+  lowDisk,
+  trialDisk,
+  unwritableDisk,
+} from '../../src/federation/status/disk.ts';
 import { namesOf, type StatusSources } from '../../src/federation/status/server-report.ts';
 import { setupOf } from '../../src/federation/status/setups.ts';
 import { gatewayTokenWarning } from '../../src/federation/status/tokens.ts';
@@ -76,21 +82,24 @@ export function precautionsSpec(
 }
 
 async function checkDisk(
-  { plan, world: { disk, clock } }: Foundation,
+  { plan, world }: Foundation,
   sources: StatusSources,
   memory: Memory,
 ): Promise<Checked<'diskTrialAtMs'>> {
   const { datacenter, node } = sources;
+  const { clock } = world;
   const trialAtMs = memory.diskTrialAtMs ?? clock.monotonic() + TRIAL_EVERY_MS;
   if (plan.dataDir === undefined) return [[], trialAtMs];
   const directory = { datacenter, node, path: sources.server().DataDir || plan.dataDir };
   // If the directory is gone, the trial names the error.
-  const space = await disk.space(directory.path).catch(() => undefined);
+  const space = await trialDisk(world)
+    .space(directory.path)
+    .catch(() => undefined);
   if (space?.totalBytes === 0) return [[], trialAtMs];
   const low = space === undefined ? [] : lowDisk(directory, space);
-  const isSuspect = !space || low.length > 0 || sources.obstacle() === 'disk-failing';
+  const isSuspect = !space || isExhausted(space) || sources.obstacle() === 'disk-failing';
   if (!isSuspect && clock.monotonic() < trialAtMs) return [[], trialAtMs];
-  const failed = await unwritableDisk(disk, directory);
+  const failed = await unwritableDisk(world, directory);
   return failed.length > 0 ? [failed, 0] : [low, clock.monotonic() + TRIAL_EVERY_MS];
 }
 

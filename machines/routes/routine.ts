@@ -39,6 +39,16 @@ const machines: ReadonlySet<string> = new Set([
   'connection',
   'coordinate-sender',
   'coordinate-batcher',
+  'local-services',
 ]);
 
 export const ROUTINE = { messages, machines };
+
+/**
+ * Each comparison with the catalog publishes the local view, also an unchanged one. The recorder only
+ * counts that message, or it would write to the disk of an idle node. A real change has a message of its own.
+ */
+export const RECORDED_ROUTINE = {
+  messages: new Set([...messages, 'local-view.changed' satisfies MessageType]),
+  machines,
+};

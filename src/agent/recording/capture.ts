@@ -9,7 +9,8 @@
 import type { AnyStateNode } from 'xstate';
 import type { LogLine } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
-import { enteredStates, isFailure, Loop, type Routine } from './routine.ts';
+import { isNews, withoutRounds } from './rounds.ts';
+import { enteredStates, FOUND_AT_PING, isFailure, Loop, type Routine } from './routine.ts';
 
 /** Entries a second in the long run, and at once. */
 const RATES = {
@@ -18,6 +19,8 @@ const RATES = {
 } as const;
 /** Beyond this many queued entries, new ones are counted as skipped. */
 const QUEUE_MAX = 20_000;
+/** So many entries are written without waiting for news, which keeps the queue far from its limit. */
+const WAITING_MAX = 2_000;
 /** Beyond this many subjects of one kind, the further ones share a rate. */
 const SUBJECTS_MAX = 500;
 /** Beyond this many actors, further ones without a name are not recorded. */
@@ -60,6 +63,8 @@ export interface Tracked {
   queued: SnapshotLike | undefined;
   /** Whether news of it were skipped since then. */
   isBehind: boolean;
+  /** Whether any of its entries was news. Otherwise its end is none either. */
+  hasNews: boolean;
 }
 
 /** `at` is the monotonic clock. */
@@ -69,6 +74,7 @@ export type Captured = { readonly at: number } & (
       readonly tracked: Tracked;
       readonly snapshot: SnapshotLike;
       readonly cause: string;
+      readonly isFirst: boolean;
     }
   | { readonly kind: 'end'; readonly tracked: Tracked; readonly error: unknown }
   | { readonly kind: 'message'; readonly letter: Letter }
@@ -113,10 +119,11 @@ export class Capture {
   readonly #types = new Map<string, { readonly rate?: Rate; readonly routes: RouteCount[] }>();
   #queue: Captured[] = [];
   #lastId = 0;
+  #hasNews = false;
   /** The recorded message that is being delivered: what it does to a context is recorded too. */
   #delivered: object | undefined;
 
-  /** `wake` is called when the queue gets its first entry. */
+  /** `wake` is called when the queue gets its first news. */
   constructor(clock: Pick<Clock, 'monotonic'>, routine: Routine, wake: () => void) {
     this.#clock = clock;
     this.#routine = routine;
@@ -129,7 +136,16 @@ export class Capture {
 
   /** Removes the oldest entries from the queue. */
   take(max: number): readonly Captured[] {
-    return this.#queue.splice(0, max);
+    const taken = this.#queue.splice(0, max);
+    this.#hasNews &&= this.#queue.length > 0;
+    return taken;
+  }
+
+  /** Forgets the routine rounds from before `untilMs`, unless news waits to be written with them. */
+  dropRounds(untilMs: number): void {
+    if (this.#hasNews) return;
+    const count = this.#queue.findLastIndex(({ at }) => at < untilMs) + 1;
+    this.#queue = [...withoutRounds(this.#queue.slice(0, count)), ...this.#queue.slice(count)];
   }
 
   /** An actor has handled an event. Most calls end after one look-up and two comparisons. */
@@ -234,6 +250,7 @@ export class Capture {
       states: null,
       queued: undefined,
       isBehind: false,
+      hasNews: false,
     };
     this.#actors.set(actor, tracked);
     return tracked;
@@ -244,6 +261,7 @@ export class Capture {
     const { _nodes: nodes } = snapshot;
     tracked.states = nodes ?? snapshot.value;
     let isRoutine = this.#routine.machines.has(tracked.machine ?? '');
+    isRoutine ||= nodes === undefined && before !== null && cause === FOUND_AT_PING;
     if (!isRoutine && nodes !== undefined && Array.isArray(before)) {
       const entered = enteredStates(before, nodes);
       isRoutine = entered === '' || tracked.loop.repeats(entered, cause);
@@ -261,9 +279,11 @@ export class Capture {
     const { parent } = tracked;
     const above = parent?.queued === undefined ? parent?.actor.getSnapshot() : undefined;
     if (parent && above) this.#offer('news', parent, above, 'xstate.init');
+    const isFirst = tracked.queued === undefined;
     tracked.queued = snapshot;
     tracked.isBehind = false;
-    this.#push({ at, kind, tracked, snapshot, cause });
+    tracked.hasNews ||= kind === 'news';
+    this.#push({ at, kind, tracked, snapshot, cause, isFirst });
     return true;
   }
 
@@ -292,6 +312,9 @@ export class Capture {
   }
 
   #push(captured: Captured): void {
-    if (this.#queue.push(captured) === 1) this.#wake();
+    this.#queue.push(captured);
+    if (this.#hasNews || (!isNews(captured) && this.#queue.length < WAITING_MAX)) return;
+    this.#hasNews = true;
+    this.#wake();
   }
 }

@@ -19,10 +19,14 @@ import { compressed, Ring, readRingFile, ringFiles } from './ring.ts';
 import type { Routine } from './routine.ts';
 import { scrubbed } from './scrub.ts';
 
-/** The longest time from an event to its write, which is what a killed process loses. */
+/** The longest time from news to its write, which is what a killed process loses. */
 const WRITE_AFTER_MS = 400;
 /** How often contexts and counts are sampled, and a disk that has failed is tried again. */
 export const SAMPLE_EVERY_MS = 5_000;
+/** The routine rounds of this time before news are written with it. */
+const LEAD_IN_MS = 5_000;
+/** Without news, what is left of the rounds is written this often. It shows that the node was alive. */
+const SUMMARY_EVERY_MS = 60_000;
 /** Entries that are encoded in one pass of the event loop: a millisecond or two. */
 const SLICE_MAX = 100;
 /** Text that may wait for a slow disk, in characters. More makes a gap. */
@@ -87,6 +91,8 @@ export class FlightRecorder implements Recordings {
   /** While it is true, lines are only counted. */
   #isDropping = false;
   #isStarted = false;
+  /** When entries were last taken from the queue, on the monotonic clock. */
+  #takenAtMs = 0;
   #soon: TimerId | undefined;
   #beat: TimerId | undefined;
 
@@ -164,12 +170,17 @@ export class FlightRecorder implements Recordings {
       this.#awaitBeat();
       if (this.#writing === undefined) this.#isDropping = false;
       this.capture.sample();
+      const nowMs = this.#clock.monotonic();
+      const isDue = nowMs - this.#takenAtMs >= SUMMARY_EVERY_MS - SAMPLE_EVERY_MS / 2;
+      this.capture.dropRounds(isDue ? Infinity : nowMs - LEAD_IN_MS);
+      if (isDue || this.#gap !== undefined) this.#encodeIn(0);
     };
     this.#beat = this.#clock.setTimeout(beat, untilNextBeat(this.#clock, SAMPLE_EVERY_MS));
   }
 
   #encode(max: number): void {
     const sinceMs = this.#encoder.atMs;
+    this.#takenAtMs = this.#clock.monotonic();
     if (!this.#isDropping && this.#fileLength >= this.#ring.fileBytes) {
       this.#waiting.push({ beginMs: sinceMs, sinceMs, text: this.#beginning(), count: 0 });
       this.#fileLength = 0;

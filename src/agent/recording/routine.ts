@@ -11,6 +11,9 @@ const ROUTINE_TAG = 'routine';
 /** Events by which an actor goes on by itself: a delay has passed, or its work has succeeded. */
 const OWN_STEP = /^xstate\.(after|done)\./;
 
+/** The cause of a change in a child process that was found at a ping. The child reports news at once. */
+export const FOUND_AT_PING = 'process.answered';
+
 /** What repeats while nothing happens: types of messages, and IDs of machines. */
 export interface Routine {
   readonly messages: ReadonlySet<string>;

@@ -1,6 +1,7 @@
 /** Warns of a data directory that is nearly full, or takes no writes. */
 
 import { codeOf } from '../../world/errors.ts';
+import { guardedDisk, isDiskSilence } from '../../world/guarded-disk.ts';
 import { within } from '../../world/within.ts';
 import type { Disk, DiskSpace, World } from '../../world/world.ts';
 import type { Warning, Warnings } from './warnings.ts';
@@ -18,11 +19,10 @@ const FREE_SHARE_MIN = 0.1;
 const FREE_BYTES_MIN = 1024 * MIB;
 const FREE_FILES_MIN = 1_000;
 
-/**
- * The size of the trial write. It is more than could fit into the last block of a file on a full
- * disk.
- */
-const TRIAL_BYTES = 64 * 1024;
+/** The trial makes a new file of one block, which is too large to be stored within its inode. */
+const TRIAL_BYTES = 4096;
+/** With less room, the disk may take no write at any moment. */
+const EXHAUSTED = { bytes: 16 * MIB, files: 16 };
 const TRIAL_FILE = 'write-test';
 
 export interface DataDirectory {
@@ -43,23 +43,35 @@ export function lowDisk(directory: DataDirectory, space: DiskSpace): readonly Wa
   return [warning('disk.low', { ...directory, lacks: lacksBytes ? 'bytes' : 'inodes' })];
 }
 
+/** The disk with a time limit for each call. One that hangs gets no further calls. */
+export function trialDisk(world: Pick<World, 'disk' | 'clock'>): Disk {
+  return guardedDisk(world, 'the trial write');
+}
+
+export function isExhausted({ freeBytes, files, filesFree }: DiskSpace): boolean {
+  return freeBytes < EXHAUSTED.bytes || (files > 0 && filesFree < EXHAUSTED.files);
+}
+
 /**
  * Tests with a write whether the disk takes any. Raft would notice only when it has something to
- * write, and forget it after the next small write that succeeds.
+ * write, and forget it after the next small write that succeeds. An idle server syncs nothing else,
+ * so only this shows a disk that hangs.
  */
 export async function unwritableDisk(
-  disk: Pick<Disk, 'writeFileAtomic' | 'remove'>,
+  world: Pick<World, 'disk' | 'clock'>,
   { datacenter, node, path }: DataDirectory,
 ): Promise<readonly Warning[]> {
-  const file = `${path}/${TRIAL_FILE}`;
+  const disk = trialDisk(world);
   try {
-    await disk.writeFileAtomic(file, new Uint8Array(TRIAL_BYTES));
-    await disk.remove(file);
+    const file = await disk.open(`${path}/${TRIAL_FILE}`, 'create');
+    await file.writeDurably(0, [new Uint8Array(TRIAL_BYTES)]).finally(() => file.close());
+    await disk.remove(file.path);
     return [];
-  } catch (error) {
-    return [
-      warning(UNWRITABLE, { datacenter, node, path, error: codeOf(error) ?? 'unknown error' }),
-    ];
+  } catch (cause) {
+    const error = isDiskSilence(cause)
+      ? 'no answer from the disk'
+      : (codeOf(cause) ?? 'unknown error');
+    return [warning(UNWRITABLE, { datacenter, node, path, error })];
   }
 }
 
@@ -75,7 +87,7 @@ export function diskRetrial(
 ): () => Promise<void> | undefined {
   let running: Promise<void> | undefined;
   const retry = async (place: DataDirectory): Promise<void> => {
-    if ((await unwritableDisk(disk, place)).length > 0) return;
+    if ((await unwritableDisk({ disk, clock }, place)).length > 0) return;
     warnings.set(DISK, lowDisk(place, await disk.space(place.path)));
   };
   return () => {

@@ -29,6 +29,8 @@ export interface DiskOperation {
   readonly path: string;
   /** Bytes to be written; 0 for anything else. */
   readonly bytes: number;
+  /** Where a `write` begins. */
+  readonly offset?: number;
 }
 
 /** Decides whether an operation fails: an error code such as `EIO`, or undefined. */
@@ -230,6 +232,8 @@ export class SimulatedDisk {
   settings: DiskSettings = DEFAULT_DISK;
   /** Called before each operation. */
   fault: DiskFault | undefined;
+  /** Called for each operation that does not fail, to count it. */
+  tap: ((operation: DiskOperation) => void) | undefined;
   readonly #random: SeededRandom;
   #names: Names = new Map([['/', 'folder']]);
   #durable: Names = new Map([['/', 'folder']]);
@@ -295,6 +299,7 @@ export class SimulatedDisk {
       later(random.between(least, most), () => {
         try {
           this.#mayFail(operation);
+          this.tap?.(operation);
           done(run());
         } catch (error) {
           failed(error);
@@ -384,7 +389,7 @@ export class SimulatedDisk {
         perform({ kind: 'read', path, bytes: 0 }, () => file.read(offset, length)),
       write: (offset, chunks) => {
         const bytes = Buffer.concat(chunks);
-        return perform({ kind: 'write', path, bytes: bytes.length }, () =>
+        return perform({ kind: 'write', path, bytes: bytes.length, offset }, () =>
           file.write(offset, bytes),
         );
       },
@@ -395,7 +400,7 @@ export class SimulatedDisk {
         new Promise((resolve, reject) => {
           const chunk = Buffer.concat(chunks);
           begin(
-            { kind: 'write', path, bytes: chunk.length },
+            { kind: 'write', path, bytes: chunk.length, offset },
             () => file.write(offset, chunk),
             () => begin(syncing, sync, resolve, reject),
             reject,

@@ -28,6 +28,7 @@ const events: readonly CoordinateSenderEvent[] = [
   { type: 'coordinates.changed', view: coordinates },
   { type: 'lan-members.changed', view: members },
   { type: 'update.sent' },
+  { type: 'update.blocked' },
   { type: 'update.failed', error: new Error('No cluster leader') },
 ];
 
@@ -35,7 +36,7 @@ test('the model reaches every state and transition of the sender', () => {
   modelTest(coordinateSenderMachine, {
     inputs: [{ seed: 1 }],
     events,
-    key: ({ coordinate }) => coordinate !== null,
+    key: ({ coordinate, rounds }) => [coordinate !== null, rounds === 0],
   });
 });
 
@@ -57,6 +58,28 @@ test('sends nothing before the pool has a coordinate, then the latest one at eac
   expect(sent).toHaveLength(1);
   clock.increment(INTERVAL_MIN_MS + 1);
   expect(sent).toHaveLength(2);
+  actor.stop();
+});
+
+test('seldom repeats a coordinate that has not moved, and sends one that has in the next round', () => {
+  const clock = new SimulatedClock();
+  const sent: unknown[] = [];
+  const machine = coordinateSenderMachine.provide({
+    actions: { sendUpdate: (_, params) => void sent.push(params) },
+  });
+  const actor = createActor(machine, { clock, input: { seed: 7 } }).start();
+  const playRound = (Height: number): void => {
+    actor.send({
+      type: 'coordinates.changed',
+      view: { ...coordinates, own: { ...ORIGIN, Height } },
+    });
+    clock.increment(2 * INTERVAL_MIN_MS);
+    actor.send({ type: 'update.sent' });
+  };
+  for (let round = 0; round < 300; round += 1) playRound(0.5);
+  expect(sent).toHaveLength(3);
+  playRound(0.6);
+  expect(sent).toHaveLength(4);
   actor.stop();
 });
 

@@ -207,7 +207,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
   });
 });
 
-test('a day of an idle server fits into a quarter of the ring', LIMIT, async () => {
+test('a day of an idle server takes a small part of the ring', LIMIT, async () => {
   const { simulation, west, token } = await federation(1);
   const bytes = async (): Promise<number> => {
     await west.ask(token, 'GET', '/v1/agent/recording');
@@ -219,7 +219,7 @@ test('a day of an idle server fits into a quarter of the ring', LIMIT, async () 
   await simulation.run(5 * MINUTE_MS);
   const dayBytes = ((await bytes()) - before) * (DAY_MS / (5 * MINUTE_MS));
   expect(dayBytes).toBeGreaterThan(0);
-  expect(dayBytes).toBeLessThan(16 * 1024 * 1024);
+  expect(dayBytes).toBeLessThan(2 * 1024 * 1024);
 });
 
 test('contexts are declared only for machines that exist', () => {

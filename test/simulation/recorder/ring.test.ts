@@ -235,3 +235,32 @@ test('a process that fails to start leaves a directory without a ring as it is',
   await simulation.settle(recorder?.close() ?? Promise.resolve());
   expect(disk.files).toEqual([]);
 });
+
+test('routine rounds reach the disk only before news, and leave the actor in its last state', async () => {
+  const process = new Process(1);
+  const { capture } = process.recorder;
+  const blinker = createMachine({
+    id: 'blinker',
+    initial: 'dark',
+    states: { dark: { after: { 1000: 'lit' } }, lit: { after: { 1000: 'dark' } } },
+  });
+  const { clock } = process.host.world;
+  const bus = createBus({ clock, log: process.lines });
+  startRoot({ logic: blinker, name: 'blinker', clock, bus, capture });
+  await process.simulation.run(5_500);
+  const operations: string[] = [];
+  process.host.disk.tap = ({ kind }) => void operations.push(kind);
+  await process.simulation.run(10 * 60_000 + 30_000);
+  expect(operations.length).toBeLessThanOrEqual(11);
+
+  const incidentMs = clock.now();
+  process.note(1);
+  await process.simulation.run(450);
+  process.host.kill();
+  const entries = await process.entries();
+  const states = entries.filter(({ kind }) => kind === 'state');
+  expect(countsIn(entries)).toEqual([1]);
+  expect(states.length).toBeLessThan(40);
+  expect(states.filter(({ at }) => at > incidentMs - 5_000)).toHaveLength(5);
+  expect((await process.replay()).nodes[0]?.model.byName('blinker')?.snapshot.value).toBe('lit');
+});
