@@ -9,6 +9,7 @@ import {
   type Situation,
 } from '../../machines/leader/backups.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { findGroupOrder } from '../../src/federation/backups/groups.ts';
 import {
   ordersIn,
   resultIn,
@@ -102,7 +103,7 @@ function situationOf(deps: BackupDutyDeps): Situation {
 }
 
 function versionOf(reader: StoreReader): string {
-  return `${systemMetadataEntries(reader).index} ${policies(reader).index}`;
+  return `${systemMetadataEntries(reader).index} ${policies(reader).index} ${findGroupOrder(reader)?.recipients}`;
 }
 
 /**

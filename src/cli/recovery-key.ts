@@ -39,8 +39,13 @@ export async function readRecoveryKeys(disk: Disk, path: string): Promise<Recove
   return { identities, recipients, demandsProof: marks.every(Boolean) };
 }
 
-export async function createRecoveryKey(disk: Disk, path: string, identity: string): Promise<void> {
-  const text = `# The recovery key of backups of mobius. Keep it secret.\n${identity}\n`;
+export async function createRecoveryKey(
+  disk: Disk,
+  path: string,
+  identity: string,
+  note = '',
+): Promise<void> {
+  const text = `# The recovery key of backups of mobius. Keep it secret.\n${note}${identity}\n`;
   await disk.writeFileAtomic(path, Buffer.from(text)).catch((cause: unknown) => {
     const reason = fileErrorText('open', path, cause);
     throw new CommandError(`The recovery key cannot be written: ${reason}.`, { cause });

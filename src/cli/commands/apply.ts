@@ -16,6 +16,7 @@ import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
 import { ONLY_SHOWN, said } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { confirm } from '../federation-change/session.ts';
+import { describeBackups } from '../fleet/backups.ts';
 import { refuseHiddenObjects } from '../fleet/hidden.ts';
 import { type InvitationFile, planInvitations, writeInvitation } from '../fleet/invitations.ts';
 import { readLiveFleet, readOtherFiles } from '../fleet/live.ts';
@@ -59,6 +60,7 @@ export function applyCommand(world: Session['world']): Command {
     explanation: `
 Shows who would gain or lose a call, asks, and then writes the intentions,
 exports, shares and lists of ports. FILE is HCL or JSON; - is the input.
+With backup_recipient = "age1…", the hub keeps the backups of a group.
 
     hub = "hq"
     group "shops" {
@@ -177,7 +179,13 @@ async function applyFleet(session: Session, api: AgentApi, source: FleetSource):
       failWith('The file may be applied in part. Run the command again to finish it.'),
     );
   }
-  printResult(await reportSites(session, run, invitations));
+  const outcomes = await reportSites(session, run, invitations);
+  await describeBackups(run).then(
+    (lines) => printLines(session, lines),
+    (error: unknown) =>
+      terminal.err(`${describeUnchecked('which sites have a backup', textOf(error))}\n`),
+  );
+  printResult(outcomes);
   return said(differs);
 }
 

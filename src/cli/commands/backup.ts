@@ -27,6 +27,7 @@ import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 import { byteSize } from '../snapshot-file.ts';
 import { type BackupStatus, backupStatus, backupsIn } from '../stored-backups.ts';
 import { FETCHED, fetchBackup } from './backup-fetch.ts';
+import { fleetBackupCommands } from './backup-fleet.ts';
 import { withRecoveryKey, wouldCreateKey } from './backup-key.ts';
 import { VERIFIED, verifyBackups } from './backup-verify.ts';
 
@@ -207,6 +208,7 @@ The exit code is 0 only if a backup was loaded from every store.`,
       json: VERIFIED,
       run: (flags, terminal) => verifyBackups({ world, flags, terminal }),
     },
+    ...fleetBackupCommands(world),
   ];
 }
 

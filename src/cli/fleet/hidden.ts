@@ -6,6 +6,7 @@
 import { printable } from '../../base/text/printable.ts';
 import { expandAccess } from '../../config/fleet/checks.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
+import { groupBackupsKey } from '../../model/fleet/backups.ts';
 import { INVENTORY_KEY, parseInventory, portListKey } from '../../model/fleet/keys.ts';
 import { type FleetObject, parseObjectKey } from '../../model/fleet/objects.ts';
 import type { AgentApi } from '../agent-api.ts';
@@ -27,9 +28,10 @@ export async function refuseHiddenObjects(
     objects.filter((object) => object.kind === kind).map(({ name }) => name);
   const keys = [
     ...listNamesOf('share').filter((prefix) => !live.shares.has(prefix)),
-    ...listNamesOf('ports')
-      .map(portListKey)
-      .filter((key) => !live.keys.has(key)),
+    ...[
+      ...listNamesOf('ports').map(portListKey),
+      ...listNamesOf('backups').map(groupBackupsKey),
+    ].filter((key) => !live.keys.has(key)),
   ];
   const services = listNamesOf('intentions').filter((name) => !live.intentions.has(name));
   await requireReadable(api, 'key', keys, fleet.hub.text);

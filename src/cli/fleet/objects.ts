@@ -8,9 +8,11 @@
  * | `export db` | the sites and peers that get the service |
  * | `share prices/` | the names and patterns of the share that cover a site of the fleet |
  * | `ports shops` | the ports in the list of the group |
+ * | `backups shops` | the public recovery key of the group |
  */
 
 import type { Fleet } from '../../config/fleet/file.ts';
+import { groupBackupsKey, parseGroupRecipient } from '../../model/fleet/backups.ts';
 import { describePort, groupPrefix, parsePortList, portListKey } from '../../model/fleet/keys.ts';
 import { type FleetObject, objectKey } from '../../model/fleet/objects.ts';
 import type { Access } from '../../model/intention/access.ts';
@@ -39,10 +41,11 @@ export function listWantedItems(fleet: Fleet, access: Access): ReadonlyMap<strin
   }
   for (const rule of access.Intentions)
     add('intentions', rule.DestinationName, [callerText(callerOf(rule))]);
-  for (const { name, sites, keys, ports } of fleet.groups) {
+  for (const { name, sites, keys, ports, backupRecipient } of fleet.groups) {
     const names = sites.map(({ text }) => text);
     const active = names.filter((site) => !fleet.suspended.has(site));
     add('ports', name.text, ports.map(describePort));
+    if (backupRecipient !== undefined) add('backups', name.text, [backupRecipient]);
     // A suspended site keeps its list, so that its ports are right when it returns.
     add('share', groupPrefix(name.text), names);
     for (const prefix of keys) add('share', prefix.text, active);
@@ -53,7 +56,7 @@ export function listWantedItems(fleet: Fleet, access: Access): ReadonlyMap<strin
 /** `sites` are those of this file and of the one before. A share with any other place is not the file's. */
 export function listLiveItems(
   live: LiveFleet,
-  { kind, name }: FleetObject & { readonly kind: 'export' | 'share' | 'ports' },
+  { kind, name }: FleetObject & { readonly kind: Exclude<FleetObject['kind'], 'intentions'> },
   sites: ReadonlySet<string>,
 ): Items {
   switch (kind) {
@@ -63,6 +66,11 @@ export function listLiveItems(
       return (live.shares.get(name) ?? [])
         .filter((target) => expandTarget(target, sites).length > 0)
         .sort();
+    case 'backups': {
+      const key = groupBackupsKey(name);
+      const stored = live.keys.get(key);
+      return stored ? [parseGroupRecipient(key, stored.text) ?? 'a text that is no key'] : [];
+    }
     case 'ports': {
       const stored = live.keys.get(portListKey(name));
       if (stored === undefined) return [];

@@ -35,6 +35,7 @@ export function describePlan(
       ...shares.filter(isList).flatMap(describeMembers),
     ],
     Keys: shares.filter((share) => !isList(share)).flatMap((share) => describeShare(plan, share)),
+    Backups: changes.filter(({ kind }) => kind === 'backups').map(describeBackups),
     Invitations: [
       ...(invited === '' ? [] : [`New for ${invited}.`]),
       ...(revoked === ''
@@ -61,6 +62,14 @@ function describePorts({ name, added, removed }: ObjectChange): readonly string[
     ...removed.map((port) => `The group ${name} closes ${port}.`),
     ...added.map((port) => `The group ${name} opens ${port}.`),
   ];
+}
+
+function describeBackups({ name, before, after: [recipient] }: ObjectChange): string {
+  if (recipient === undefined)
+    return `The group ${name} sends no more backups. Those at the hub stay.`;
+  return before.length === 0
+    ? `The group ${name} keeps its backups at the hub, encrypted to ${recipient}.`
+    : `The group ${name} encrypts its new backups to ${recipient}. Earlier ones need the former key.`;
 }
 
 function describeMembers({ name, added, removed }: ObjectChange): readonly string[] {

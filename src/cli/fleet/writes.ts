@@ -5,7 +5,7 @@
  * 1. The inventory records each state that the run can leave, so that a repetition can finish it.
  * 2. Access is withdrawn: first the exports, which also ends open connections, then shares and invitations.
  * 3. The intentions of each service are replaced in one write, those that lose a caller first.
- * 4. Access is granted by exports. Then the lists are written and shared, so a new port works at once.
+ * 4. Access is granted by exports. Then the lists and recovery keys are written and shared, so a new port works at once.
  * 5. The inventory records only the new state.
  *
  * Config entries and keys are written with compare-and-set, so a denial made meanwhile is not lost.
@@ -13,6 +13,7 @@
 
 import { sameValue } from '../../base/same-value.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
+import { groupBackupsKey } from '../../model/fleet/backups.ts';
 import { GROUPS_PREFIX, INVENTORY_KEY, portListKey } from '../../model/fleet/keys.ts';
 import { callerText, parseCaller } from '../../model/intention/caller.ts';
 import type { AgentApi } from '../agent-api.ts';
@@ -93,6 +94,7 @@ export async function writePlan(run: FleetRun): Promise<void> {
     const Ports = ports.map(({ at: _, ...port }) => port);
     await writeKey(run, portListKey(name), { Ports }, live.keys.get(portListKey(name))?.index ?? 0);
   }
+  for (const change of selectChanges(plan, 'backups')) await writeGroupBackups(run, change);
   for (const change of shares.filter(({ added }) => added.length > 0)) {
     const overwrite = listReplacedSites(plan, change).join();
     await api.send('PUT /v1/operator/kv-shares', {
@@ -134,6 +136,14 @@ async function writeKey({ api, fleet }: FleetRun, key: string, value: object, ca
   const values = { dc: fleet.hub.text, key, cas };
   if (!(await api.read('PUT /v1/kv/{key}', values, JSON.stringify(value))))
     throw changedMeanwhile(key);
+}
+
+async function writeGroupBackups(run: FleetRun, { name, after: [Recipient] }: ObjectChange) {
+  const key = groupBackupsKey(name);
+  const cas = run.live.keys.get(key)?.index ?? 0;
+  if (Recipient !== undefined) return writeKey(run, key, { Recipient }, cas);
+  const isDeleted = await run.api.read('DELETE /v1/kv/{key}', { dc: run.fleet.hub.text, key, cas });
+  if (isDeleted !== true) throw changedMeanwhile(key);
 }
 
 function isEmpty({ Sources, Services }: Entry): boolean {

@@ -9,6 +9,7 @@ import { nameViolation } from '../../federation/joining/invitation.ts';
 import { listenerPlaceViolation } from '../../mesh/own/addresses.ts';
 import { ownNameViolation, serviceNameViolation } from '../../model/acl/host-access.ts';
 import { isPlainName } from '../../model/catalog/own-sidecar.ts';
+import { isRecipient } from '../../model/fleet/backups.ts';
 import { FLEET_PREFIX, type ListedPort } from '../../model/fleet/keys.ts';
 import type { Caller } from '../../model/intention/caller.ts';
 import { matches } from '../../server/shares/patterns.ts';
@@ -36,6 +37,8 @@ export interface FleetGroup {
   readonly suspended: readonly string[];
   readonly keys: readonly Located[];
   readonly ports: readonly FleetPort[];
+  /** The public recovery key, if the hub is to keep backups of its sites. */
+  readonly backupRecipient: string | undefined;
 }
 
 /** One text of a list of callers, such as `till@shop-*`, and the callers that it stands for. */
@@ -127,7 +130,13 @@ function refuseRepeats(reader: BlockReader, what: string, names: readonly Locate
 }
 
 function readGroup(reader: BlockReader, { label, body }: Block, hub: string): FleetGroup {
-  const fields = reader.readFields(body, ['sites', 'suspended', 'keys', 'reach']);
+  const fields = reader.readFields(body, [
+    'sites',
+    'suspended',
+    'keys',
+    'reach',
+    'backup_recipient',
+  ]);
   if (!isPlainName(label.text)) {
     reader.refuse(label, 'the name of a group has up to 63 letters, digits, "-" and "_"');
   }
@@ -143,7 +152,15 @@ function readGroup(reader: BlockReader, { label, body }: Block, hub: string): Fl
       isForHub ? 'only a group with sites can get keys' : prefixViolation(key.text),
     );
   }
+  const recipient = reader.readText(fields.backup_recipient);
+  if (recipient !== undefined) {
+    reader.refuse(
+      recipient,
+      isForHub ? 'only a group with sites can have backups' : groupKeyViolation(recipient.text),
+    );
+  }
   return {
+    backupRecipient: recipient?.text,
     name: toLowerCase(label),
     isForHub,
     sites,
@@ -153,6 +170,18 @@ function readGroup(reader: BlockReader, { label, body }: Block, hub: string): Fl
     keys,
     ports: reader.readBlocks(fields.reach).map((block) => readPort(reader, block)),
   };
+}
+
+/** The text may be a secret, so the answer does not repeat it. */
+function groupKeyViolation(text: string): string | undefined {
+  if (isRecipient(text)) return undefined;
+  const create = inSentence(mobius('backup new-key'));
+  if (/AGE-SECRET-KEY-/i.test(text)) {
+    return `this is a secret key, which must not be in this file: make a new one with ${create}, and give its public half`;
+  }
+  return text.startsWith('age1')
+    ? 'this public key was mistyped or cut short: copy it again'
+    : `this is no public recovery key: one begins with age1, and ${create} prints it`;
 }
 
 function siteViolation(name: string, hub: string): string | undefined {

@@ -19,7 +19,7 @@ import {
   piecesOf,
   type Upload,
 } from './store.ts';
-import { ticketFor, ticketHash } from './tickets.ts';
+import { groupTicketFor, ticketFor, ticketHash } from './tickets.ts';
 
 export const NOT_RUNNING = 'the server is not running; if it is gone for good, expel it';
 
@@ -42,8 +42,16 @@ export function keeperStore(
   access: KeeperAccess,
   keeper: string,
   recipients: readonly string[],
+  /** Those of the recipients that a group of sites shares, and the signer of this site. */
+  group?: { readonly recipients: readonly string[]; readonly signer: string },
 ): BackupStore {
-  const tickets = recipients.map((recipient) => ticketHash(ticketFor(keeper, recipient)));
+  const tickets = recipients.map((one) =>
+    ticketHash(
+      group?.recipients.includes(one)
+        ? groupTicketFor(keeper, one, group.signer)
+        : ticketFor(keeper, one),
+    ),
+  );
   return new KeeperStore(access, keeper, tickets);
 }
 

@@ -14,6 +14,7 @@ import {
 } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { WriteCommand } from '../replication/identity.ts';
+import { findGroupOrder } from './groups.ts';
 
 export type BackupOrders = Readonly<RecordOf<typeof ROWS.backupOrders>>;
 export type BackupResult = Readonly<RecordOf<typeof ROWS.backupResult>>;
@@ -24,9 +25,17 @@ export type BackupSetup = Readonly<RecordOf<typeof ROWS.backupSetup>>;
  * Reads what operators have ordered for backups: the recovery keys, and the datacenters that keep
  * copies. Throws if the record is damaged: taken for missing, it would silently end the copies.
  */
-export function ordersIn(reader: StoreReader): BackupOrders {
+export function storedOrdersIn(reader: StoreReader): BackupOrders {
   const stored = checkedRecordIn(reader, ROWS.backupOrders);
   return stored ?? { recipients: [], keepers: [], ordered: 0 };
+}
+
+/** The orders in force: the stored ones, and in a site also those of its hub's file. */
+export function ordersIn(reader: StoreReader): BackupOrders {
+  const [stored, asked] = [storedOrdersIn(reader), findGroupOrder(reader)];
+  if (asked === undefined) return stored;
+  const recipients = [...new Set([...stored.recipients, ...asked.recipients])];
+  return { ...stored, recipients, keepers: [...new Set([...stored.keepers, asked.hub])] };
 }
 
 export function writeOrders(raftApply: WriteCommand, orders: BackupOrders): Promise<void> {

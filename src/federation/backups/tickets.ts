@@ -14,6 +14,15 @@ export function ticketFor(keeper: string, recipient: string): string {
 }
 
 /**
+ * The ticket for a key that a group of sites shares. Each of them knows its public half, so the ticket
+ * also depends on the site's signer, which the others never see. A site that returns after a theft has
+ * a new signer, and so a ticket that the thief lacks.
+ */
+export function groupTicketFor(keeper: string, recipient: string, signer: string): string {
+  return ticketFor(keeper, `${recipient}\n${signer}`);
+}
+
+/**
  * The ticket of a host that is invited in place of a removed site. `secretHash` is the SHA-256 of the
  * invitation's secret. The secret itself is not sent, since the keeper's certificate is not verified.
  */

@@ -71,6 +71,8 @@ export const BackupStatus = record('BackupStatus', {
   Stores: field(list(StoreStatus), NEVER_NULL),
   /** For each keeper, the value of `start -restore`. */
   RestoreFrom: field(list(str), NEVER_NULL),
+  /** Of a hub: the addresses at which a site that is being restored gets its backup. */
+  HubAddresses: optional(list(str)),
   /** Whether the datacenter's gateways only dial out, so that a restore needs `-dial-out`. */
   DialsOut: bool,
   /** Set if the answering server has a `-config-file`, which no backup contains. */

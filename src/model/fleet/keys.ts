@@ -4,6 +4,7 @@
  * | Key | Holds | Is read by |
  * | --- | --- | --- |
  * | `fleet/groups/GROUP/ports` | the list of a group's ports | the hosts that follow it; it is shared with the group's sites |
+ * | `fleet/groups/GROUP/backups` | the public recovery key of a group that has backups | the leaders of its sites |
  * | `fleet/applied` | the inventory of what the file owns | `apply`, the hub's status, and the hub's hosts that follow a list; it is not shared |
  */
 
@@ -78,7 +79,7 @@ export function parseInventory(text: string): Inventory | undefined {
   return inventory.safeParse(parseIfJson(text)).data;
 }
 
-function parseIfJson(text: string): unknown {
+export function parseIfJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -4,6 +4,7 @@
  */
 
 import { BackupDirectory } from '../../federation/backups/directory.ts';
+import { findGroupOrder } from '../../federation/backups/groups.ts';
 import { type KeeperAccess, keeperStore } from '../../federation/backups/keeper.ts';
 import { KeeperDirectory } from '../../federation/backups/keeper-directory.ts';
 import { ordersIn } from '../../federation/backups/records.ts';
@@ -15,6 +16,7 @@ import {
   recipientsOf,
   storeNames,
 } from '../../federation/backups/settings.ts';
+import { signerIn } from '../../federation/backups/signing.ts';
 import type { BackupStore } from '../../federation/backups/store.ts';
 import { readNeighbour } from '../../federation/lineage/records.ts';
 import type { LineCounts } from '../../federation/lines/counts.ts';
@@ -96,10 +98,12 @@ export function storeNamed(deps: BackupDeps, name: string): BackupStore {
   }
   const keeper = keeperOf(name);
   if (keeper !== undefined) {
+    const group = findGroupOrder(deps.store.view());
     return keeperStore(
       withCountedBackups(keeperAccess(deps, deps.store.view(), keeper), deps.lines),
       keeper,
       recipientsOf(settings, orders),
+      group && { ...group, signer: signerIn(deps.store.view()) },
     );
   }
   if (name === LOCAL) return localDirectory(deps);

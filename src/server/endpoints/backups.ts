@@ -5,10 +5,16 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { WorkQueue } from '../../base/work-queue.ts';
+import { findGroupOrder, listGroupRecipients } from '../../federation/backups/groups.ts';
 import { storeStatuses } from '../../federation/backups/health.ts';
 import { NOT_RUNNING } from '../../federation/backups/keeper.ts';
 import { factsOf, newestFirst } from '../../federation/backups/names.ts';
-import { ordersIn, resultOrDamageIn, writeOrders } from '../../federation/backups/records.ts';
+import {
+  ordersIn,
+  resultOrDamageIn,
+  storedOrdersIn,
+  writeOrders,
+} from '../../federation/backups/records.ts';
 import {
   DIRECTORY,
   KEPT,
@@ -23,7 +29,7 @@ import { carriesServers, wanAddress } from '../../federation/gateway-addresses.t
 import { isPresentGateway } from '../../federation/moves/former-addresses.ts';
 import { dialsOut } from '../../federation/paths/marks.ts';
 import { placesIn } from '../../federation/sites/places.ts';
-import { hubIn, siteNamed } from '../../federation/sites/records.ts';
+import { hubIn, siteNamed, sitesIn } from '../../federation/sites/records.ts';
 import { ABSENT } from '../../model/absence.ts';
 import {
   BackupOrder,
@@ -64,6 +70,7 @@ import {
 import { listedInTime } from '../backups/time-limits.ts';
 import { siteKeyRefusal } from '../sites/recovery-keys.ts';
 import { type Holder, opensBackups, ticketsToStore } from '../sites/tickets.ts';
+import type { InvitingSetup } from './deps.ts';
 
 const RECIPIENTS_MAX = 16;
 /** These stores are on the disks of single servers, so a listing must ask every server. */
@@ -76,6 +83,7 @@ export interface BackupEndpointDeps extends BackupDeps {
   readonly barrier: () => Promise<void>;
   /** Whether this server of `start` was given a `-config-file`. */
   readonly hasConfigFile?: () => boolean;
+  readonly inviting?: InvitingSetup | undefined;
 }
 
 export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod[] {
@@ -121,13 +129,20 @@ function statusOf({
   settings,
   datacenter,
   hasConfigFile,
+  inviting,
 }: BackupEndpointDeps): BackupStatus {
   const view = store.view();
   const orders = ordersIn(view);
   const gatewaysOf = (name: string) => federationState(view, name).result?.MeshGateways ?? [];
   // A keeper that only dials out may publish one of these, which is lost with this datacenter.
   const own = gatewaysOf(datacenter).map(wanAddress);
+  const open = gatewaysOf(datacenter).filter(
+    (one) => carriesServers(one) && !dialsOut(one.Service),
+  );
+  const isHub = sitesIn(view).length + listGroupRecipients(view).length > 0;
+  const addresses = [...open.map(wanAddress), inviting?.node.record.wanAddress ?? ''];
   return {
+    HubAddresses: isHub ? [...new Set(addresses)].filter(Boolean) : [],
     Datacenter: datacenter,
     Enabled: settings.enabled,
     RecoveryKeys: recipientsOf(settings, orders).length,
@@ -157,7 +172,7 @@ async function takeOrder(deps: BackupEndpointDeps, order: BackupOrder): Promise<
   const refusal = await refusalOf(deps, { ...order, AddKeeper: add, RemoveKeeper: remove });
   if (refusal !== undefined) throw new RpcError(`${REFUSED_ORDER}: ${refusal}`);
   const view = deps.store.view();
-  const before = ordersIn(view);
+  const before = storedOrdersIn(view);
   await writeOrders(deps.raftApply, {
     ...before,
     recipients: order.Recipients.length > 0 ? order.Recipients : before.recipients,
@@ -191,6 +206,9 @@ async function refusalOf(deps: BackupDeps, { Recipients, AddKeeper, RemoveKeeper
   }
   const ofSite = await siteKeyRefusal(deps, Recipients);
   if (ofSite !== undefined) return ofSite;
+  if (RemoveKeeper === findGroupOrder(deps.store.view())?.hub) {
+    return `the fleet's file of ${RemoveKeeper} asks for these copies: remove backup_recipient from the group of ${datacenter} there, and apply the file`;
+  }
   if (RemoveKeeper !== '' && !orders.keepers.includes(RemoveKeeper)) {
     return `${JSON.stringify(RemoveKeeper)} ${ABSENT.keeper} ${datacenter}`;
   }

@@ -7,8 +7,11 @@
  */
 
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { storedOrdersIn } from '../../federation/backups/records.ts';
 import { hasFleet, readKeyText } from '../../federation/sites/fleet.ts';
 import { readListsUnder } from '../../federation/sites/stored-lists.ts';
+import { parseGroupRecipient } from '../../model/fleet/backups.ts';
 import {
   findListedGroup,
   GROUPS_PREFIX,
@@ -50,4 +53,34 @@ export async function requireFleetRight({ acls }: Needs<'acls'>, token: string):
   throw new RpcError(
     `${PERMISSION_DENIED}: ${INVENTORY_KEY} and the keys under ${GROUPS_PREFIX} belong to "mobius apply", and a change of them needs operator:write`,
   );
+}
+
+/** The public recovery keys that these writes would give to groups of sites. */
+export function listWrittenRecipients(written: readonly KeyValue[]): readonly string[] {
+  return written.flatMap(({ Key, Value }) =>
+    Key.startsWith(GROUPS_PREFIX)
+      ? (parseGroupRecipient(Key, Buffer.from(Value ?? []).toString('utf8')) ?? [])
+      : [],
+  );
+}
+
+/** The holder of a recovery key reads all secrets of its sites, so setting one needs the rights of `backup key`. */
+export async function admitRecipients(
+  { acls, store }: Needs<'acls' | 'store'>,
+  token: string,
+  recipients: readonly string[],
+): Promise<void> {
+  const rights = await acls?.resolve(token);
+  if (rights && !(rights.allows('operator:write') && rights.allows('acl:write'))) {
+    throw new RpcError(
+      `${PERMISSION_DENIED}: setting the recovery key of a group needs operator:write and acl:write`,
+    );
+  }
+  if (
+    storedOrdersIn(store.view()).recipients.some((own) => recipients.includes(own.toLowerCase()))
+  ) {
+    throw new RpcError(
+      `the sites of a group could download the backups of their hub if they had its recovery key: make another with ${inSentence(mobius('backup new-key'))}`,
+    );
+  }
 }

@@ -11,7 +11,12 @@ import { isEmpty } from '../../wire/msgpack/sequence.ts';
 import { inTurns } from '../../world/turns.ts';
 import { applyFor } from '../history/authors.ts';
 import type { Needs, WriteDeps } from './deps.ts';
-import { isFleetWrite, requireFleetRight } from './fleet-writes.ts';
+import {
+  admitRecipients,
+  isFleetWrite,
+  listWrittenRecipients,
+  requireFleetRight,
+} from './fleet-writes.ts';
 import { answerRead, leadingCurrent } from './read.ts';
 import { mayLackClaims, refuseReplica } from './replica-writes.ts';
 import { validSessionId } from './session.ts';
@@ -25,6 +30,8 @@ export function kvsEndpoints(deps: KvDeps): readonly ServedMethod[] {
       if (isFleetWrite(deps.store.view(), request.Op, request.DirEnt)) {
         await requireFleetRight(deps, request.Token);
       }
+      const recipients = listWrittenRecipients([request.DirEnt]);
+      if (recipients.length > 0) await admitRecipients(deps, request.Token, recipients);
       if (!mayApply(deps, request)) return false;
       const raftApply = applyFor(deps, request, origin);
       const response = await raftApply(COMMAND_TYPES.KVS, KVSRequest, request);

@@ -27,7 +27,12 @@ import {
 } from './catalog-write.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
-import { isFleetWrite, requireFleetRight } from './fleet-writes.ts';
+import {
+  admitRecipients,
+  isFleetWrite,
+  listWrittenRecipients,
+  requireFleetRight,
+} from './fleet-writes.ts';
 import { isHeldWithDelay } from './kvs.ts';
 import { leadingCurrent, queryMeta, readable } from './read.ts';
 import { mayLackClaims, refuseReplica } from './replica-writes.ts';
@@ -51,6 +56,10 @@ export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
           op.KV && isTxnWrite(op) && isFleetWrite(deps.store.view(), op.KV.Verb, op.KV.DirEnt),
       );
       if (changesFleet) await requireFleetRight(deps, request.Token);
+      const recipients = listWrittenRecipients(
+        request.Ops?.flatMap(({ KV }) => KV?.DirEnt ?? []) ?? [],
+      );
+      if (recipients.length > 0) await admitRecipients(deps, request.Token, recipients);
       const { ops, errors } = preparedOps(deps, request.Ops ?? []);
       if (errors.length > 0) return { Results: null, Errors: errors };
       const failures = locks ? heldLockErrors(deps, ops) : [];

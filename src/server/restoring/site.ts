@@ -9,7 +9,7 @@
 import { ANONYMOUS_ACCESSOR } from '../../acl/builtin.ts';
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import { ordersIn } from '../../federation/backups/records.ts';
+import { storedOrdersIn } from '../../federation/backups/records.ts';
 import { datacenterOfToken } from '../../federation/joining/access.ts';
 import { holderOf } from '../../federation/members/holders.ts';
 import { membersIn } from '../../federation/members/records.ts';
@@ -162,7 +162,7 @@ function renewalNotes(draft: Draft, site: string): readonly string[] {
       ownPeerings(draft).map(({ Name }) => Name),
       'Establish these peerings again',
     ),
-    ...ordersIn(view).keepers.map(
+    ...storedOrdersIn(view).keepers.map(
       (keeper) => `Its backups need a new recovery key. Run ${backUp(keeper)} in ${keeper}`,
     ),
   ];

@@ -5,7 +5,7 @@
 
 import { GLOBAL_MANAGEMENT_ID } from '../../acl/builtin.ts';
 import { expires } from '../../acl/expiry.ts';
-import { ordersIn, writeOrders } from '../../federation/backups/records.ts';
+import { storedOrdersIn, writeOrders } from '../../federation/backups/records.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
 import { digestOf } from '../../federation/members/digest.ts';
@@ -59,7 +59,7 @@ export async function forgetRows({ store, raftApply }: Rows, renewal: Renewal): 
  */
 export async function forgetUnfinished(draft: Rows): Promise<void> {
   const { store, raftApply } = draft;
-  const [orders, uses] = [ordersIn(store.view()), directoryUsesIn(store.view())];
+  const [orders, uses] = [storedOrdersIn(store.view()), directoryUsesIn(store.view())];
   await forgetRows(draft, 'new-servers');
   await forgetConsents(store.view(), raftApply);
   // The result, which has counted the orders that were served, is gone.

@@ -4,6 +4,7 @@
  * commands reuse the file `recovery.key` of the working directory, so sharing one is an easy mistake.
  */
 
+import { listGroupRecipients } from '../../federation/backups/groups.ts';
 import { ordersIn } from '../../federation/backups/records.ts';
 import { recipientsOf } from '../../federation/backups/settings.ts';
 import { ticketFor } from '../../federation/backups/tickets.ts';
@@ -26,6 +27,8 @@ const NAME_ANOTHER = 'Name a new file with -recovery-key';
 export async function refuseForeignKey(deps: BackupDeps, call: SiteCall): Promise<void> {
   const keys = keysIn(call);
   if (keys.length === 0) return;
+  const ofGroup = groupKeyRefusal(deps, keys);
+  if (ofGroup !== undefined) throw new RpcError(`${REFUSED_ORDER}: ${ofGroup}`);
   for (const key of keys) {
     if (!(await isOfFormerSite(deps, call.Site, ticketFor(deps.datacenter, key)))) continue;
     throw new RpcError(`${REFUSED_ORDER}: ${formerKeyText(call.Site)}. ${NAME_ANOTHER}`);
@@ -41,6 +44,8 @@ export async function refuseForeignKey(deps: BackupDeps, call: SiteCall): Promis
 
 /** Why this datacenter cannot take one of these keys; `undefined` if no site is known to have any. */
 export async function siteKeyRefusal(deps: BackupDeps, keys: readonly string[]) {
+  const ofGroup = groupKeyRefusal(deps, keys);
+  if (ofGroup !== undefined) return ofGroup;
   const datacenters = deps.router().datacenters.map(({ name }) => name);
   const sites = (sharedSecretsIn(deps.store.view()).sites ?? [])
     .map(([name]) => name)
@@ -48,6 +53,14 @@ export async function siteKeyRefusal(deps: BackupDeps, keys: readonly string[]) 
   if (sites.length === 0 || keys.length === 0) return undefined;
   const site = await userOf(deps, keys, (one) => sites.includes(one));
   return site && `that is the recovery key of the untrusted site ${site}. ${NAME_ANOTHER}`;
+}
+
+/** An order would give the key its plain ticket, which every site of the group can compute. */
+function groupKeyRefusal({ store }: BackupDeps, keys: readonly string[]): string | undefined {
+  const found = listGroupRecipients(store.view()).find(({ recipient }) =>
+    keys.some((key) => key.toLowerCase() === recipient),
+  );
+  return found && `that is the recovery key of a group of sites, in ${found.key}. ${NAME_ANOTHER}`;
 }
 
 function keysIn({ Method, Body }: SiteCall): readonly string[] {

@@ -22,6 +22,7 @@ interface Case {
 /** The commands that the simulator cannot run, or not twice, each with the reason. */
 export const ELSEWHERE: Readonly<Record<string, string>> = {
   'acl bootstrap': '"start" has done it, and it works once',
+  'backup how-to-restore': 'it needs a site with a backup, as in backups/fleet.test.ts',
   'connect redirect-traffic': 'it runs iptables',
   debug: 'it reads for minutes',
   exec: 'it runs programs',
@@ -49,10 +50,11 @@ export const ELSEWHERE: Readonly<Record<string, string>> = {
 
 const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
-function fleetFile(suspended: string, port: number): string {
+function fleetFile(suspended: string, port: number, recipient: string): string {
   return `hub = "hub"
     group "kiosks" {
       sites = ["kiosk-1", "kiosk-2"], suspended = ["${suspended}"], keys = ["menus/"]
+      backup_recipient = "${recipient}"
       reach "ledger.hub" { as = "till", port = ${port} }
     }
     service "ledger" { allow = ["till@kiosk-*"] }`;
@@ -67,8 +69,16 @@ export const FILES: Readonly<Record<string, string>> = {
   '/data/web.hcl': 'Kind = "service-defaults"\nName = "web"\nProtocol = "http"\n',
   '/data/intentions.json':
     '{"Kind":"service-intentions","Name":"books","Sources":[{"Name":"web","Action":"allow"}]}',
-  '/data/fleet.hcl': fleetFile('kiosk-2', 15_001),
-  '/data/edited-fleet.hcl': fleetFile('kiosk-1', 15_002),
+  '/data/fleet.hcl': fleetFile(
+    'kiosk-2',
+    15_001,
+    'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p',
+  ),
+  '/data/edited-fleet.hcl': fleetFile(
+    'kiosk-1',
+    15_002,
+    'age1lggyhqrw2nlhcxprm67z43rta597azn8gknawjehu9d9dl0jq3yqqvfafg',
+  ),
   '/data/ca.json': '{"Provider":"consul","Config":{"LeafCertTTL":"48h"}}',
   '/data/keys.json': '[{"key":"a","value":"MQ=="},{"key":"b","flags":7,"value":"Mg=="}]',
 };
@@ -109,6 +119,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     lines: ['-yes -invitations=/data/invitations /data/fleet.hcl', '-yes /data/edited-fleet.hcl'],
   },
   'backup key': { lines: ['-recovery-key=/data/recovery.key'] },
+  'backup new-key': { lines: ['-recovery-key=/data/group.key'] },
   'backup to': {
     before: ['backup key -recovery-key=/data/recovery.key'],
     lines: ['west', '-stop west'],

@@ -105,6 +105,7 @@ const EXCEPTIONS: Record<OperationName, Partial<Record<Kind, Exception>>> = {
   repairLog: {},
   restart: {},
   restore: NO_KEEPER,
+  restoreByFile: { hub: NO_FLEET, spoke: NO_FLEET, peer: NO_FLEET },
   restoreFromDirectory: NO_KEEPER,
   restoreTwice: NO_KEEPER,
   restoreWithoutKeeperServer: NO_KEEPER,

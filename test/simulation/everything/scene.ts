@@ -24,7 +24,7 @@ export interface Datacenter {
   /** Its removal has ended its shares, so their replicas have kept the keys as their own. */
   wasReadmitted?: boolean;
   /** Set by `backup to`. */
-  copies?: { readonly keeper: Datacenter; readonly recoveryKey: Buffer };
+  copies?: { readonly keeper: Datacenter; readonly recoveryKey: Buffer; readonly signer?: string };
 }
 
 /** A port of `reach`, and the exposed service that it leads to. */

@@ -18,7 +18,7 @@ import {
   listingOf,
   piecesOf,
 } from '../../../federation/backups/store.ts';
-import { ticketFor } from '../../../federation/backups/tickets.ts';
+import { groupTicketFor, ticketFor } from '../../../federation/backups/tickets.ts';
 import { ask } from '../../../federation/joining/redeem.ts';
 import { timeText } from '../../../federation/links/faults.ts';
 import { type StoredBackup, TicketRequest } from '../../../model/federation/backup.ts';
@@ -135,7 +135,11 @@ async function sourceAt(world: World, place: string, options: SourceOptions, kin
   if (/^s3:\/\//i.test(place)) return s3History(world, { ...(await options.s3()), url: place });
   const keeper = KEEPER.test(place) ? keeperIn(place) : undefined;
   if (keeper === undefined) return undefined;
-  const own = (await options.keys()).recipients.map((one) => ticketFor(keeper.datacenter, one));
+  const { recipients, signer } = await options.keys();
+  const own = recipients.flatMap((one) => [
+    ticketFor(keeper.datacenter, one),
+    ...(signer === undefined ? [] : [groupTicketFor(keeper.datacenter, one, signer)]),
+  ]);
   const tickets = options.invited === undefined ? own : [...own, options.invited];
   return keeperAt(world, keeper.datacenter, keeper.address, tickets);
 }
@@ -177,7 +181,7 @@ function keeperAt(
     }
     if (backups.length + unasked.size > 0) return { backups, unasked: [...unasked] };
     throw new Error(
-      `${host} keeps no backups for this recovery key. For those of a removed site, invite it again and give "mobius start" that invitation as -join, or use "mobius backup fetch" in ${host}`,
+      `${host} keeps no backups for this recovery key. For those of a removed site, invite it again and give "mobius start" that invitation as -join, or use "mobius backup fetch" in ${host}. The key of a group of sites needs -signer`,
     );
   };
   return {

@@ -189,7 +189,7 @@ describe('at a keeper,', () => {
       [],
       '',
       {},
-      `${PLACE} cannot be listed: west keeps no backups for this recovery key. For those of a removed site, invite it again and give "mobius start" that invitation as -join, or use "mobius backup fetch" in west`,
+      `${PLACE} cannot be listed: west keeps no backups for this recovery key. For those of a removed site, invite it again and give "mobius start" that invitation as -join, or use "mobius backup fetch" in west. The key of a group of sites needs -signer`,
     ],
     [[OLD], [], `/${NEW}`, {}, `${PLACE} has no ${NEW}`],
     [

@@ -20,6 +20,7 @@ import { remove } from './remove.ts';
 import { repairLog } from './repair-log.ts';
 import { restart } from './restart.ts';
 import { restore } from './restore.ts';
+import { restoreByFile } from './restore-by-file.ts';
 import { restoreFromDirectory } from './restore-from-directory.ts';
 import { restoreTwice } from './restore-twice.ts';
 import { restoreWithoutKeeperServer } from './restore-without-keeper-server.ts';
@@ -50,6 +51,7 @@ const BY_NAME = {
   promoteByForce,
   remove,
   repairLog,
+  restoreByFile,
   restoreFromDirectory,
   restoreTwice,
   restoreWithoutKeeperServer,

@@ -90,6 +90,7 @@ export async function flagsFor(scene: Scene, node: Node, fetch = fromKeeper) {
     ...(isAlone ? ['-force'] : []),
     `-datacenter=${datacenter.name}`,
     `-recovery-key=${host.home}/recovery.key`,
+    ...(datacenter.copies?.signer ? [`-signer=${datacenter.copies.signer}`] : []),
     `-restore=${source}`,
   ];
 }
