@@ -83,6 +83,8 @@ export interface ConnectOptions {
   readonly use?: StreamUse;
   /** Dials the addresses that the name had last. Only for a peer that must prove who it is. */
   readonly ifResolverFails?: 'last-addresses';
+  /** Its protocol sends something at least once a minute, so TCP need not add probes in between. */
+  readonly hasHeartbeat?: true | undefined;
 }
 
 /**

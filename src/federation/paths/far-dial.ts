@@ -134,6 +134,7 @@ async function openWay(world: FarWorld, to: ConnectOptions): Promise<ByteStream>
           host,
           port,
           timeoutMs,
+          hasHeartbeat: to.hasHeartbeat,
           ...(ifResolverFails && { ifResolverFails }),
         });
         const late = (): void => opened.destroy(new Error(`no answer in ${timeoutMs} ms`));

@@ -121,6 +121,7 @@ export async function dialTunnel(
     ...endpoint.address,
     timeoutMs: CONNECT_MS,
     ifResolverFails: 'last-addresses',
+    hasHeartbeat: true,
   });
   const secure = await network.tlsClient(plain, {
     ...tlsOptions(material, owner.protocol),

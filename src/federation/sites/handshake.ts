@@ -88,6 +88,7 @@ async function connectToHub(
     ...splitHostPort(address),
     timeoutMs: CONNECT_MS,
     ifResolverFails: 'last-addresses',
+    hasHeartbeat: true,
   });
   return network.tlsClient(plain, {
     caPem: [place.authority],

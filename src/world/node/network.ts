@@ -140,12 +140,16 @@ async function listenTcp(
   };
 }
 
+function optionsFor({ hasHeartbeat }: ConnectOptions) {
+  return hasHeartbeat ? ACCEPTED_OPTIONS : SOCKET_OPTIONS;
+}
+
 function dialDirect(to: ConnectOptions): Attempt<ByteStream> {
-  return dialDirectly(to, KEEP_ALIVE_MS);
+  return dialDirectly(to, optionsFor(to).keepAliveInitialDelay);
 }
 
 function dialPlain(to: ConnectOptions): Attempt<ByteStream> {
-  return dialSocket(to, SOCKET_OPTIONS, (socket) => new NodeStream(socket));
+  return dialSocket(to, optionsFor(to), (socket) => new NodeStream(socket));
 }
 
 /** Silence does not tell whether an address works, so only one is asked: IPv4, if there is any. */

@@ -194,6 +194,7 @@ export class Fabric {
         opened: (stream) => {
           cancel();
           if (options.use === 'join' || options.use === 'join-tls') stream.keepAlive();
+          stream.hasHeartbeat = options.hasHeartbeat === true;
           resolve(stream);
         },
         refused,

@@ -35,7 +35,7 @@ export interface TcpPlace {
 export interface Sent {
   readonly from: string;
   readonly to: string;
-  readonly connection: object | undefined;
+  readonly connection: Pick<SimulatedStream, 'hasHeartbeat'> | undefined;
   readonly content: Uint8Array | 'open' | 'end' | 'reset';
 }
 
@@ -73,6 +73,8 @@ export class SimulatedStream implements ByteStream {
   readonly remote: Endpoint;
   readonly here: TcpPlace;
   readonly there: TcpPlace;
+  /** Whether it was dialed with that option. The probes of TCP are not simulated, but a tap may count them. */
+  hasHeartbeat = false;
   readonly #fabric: TcpFabric;
   readonly #localText: string;
   readonly #remoteText: string;

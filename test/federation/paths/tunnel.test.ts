@@ -155,7 +155,13 @@ describe('the certificate', () => {
     });
     const tls = { minVersion: 'TLSv1.3', alpn: ['mobius/tunnel'], verify: 'chain' };
     expect(options).toMatchObject([
-      { host: 'shop', port: 8443, timeoutMs: 4000, ifResolverFails: 'last-addresses' },
+      {
+        host: 'shop',
+        port: 8443,
+        timeoutMs: 4000,
+        ifResolverFails: 'last-addresses',
+        hasHeartbeat: true,
+      },
       { ...MATERIAL, ...tls, servername: 'server.shop.consul' },
     ]);
   });

@@ -80,7 +80,13 @@ describe('a site that dials', () => {
     await settle();
     expect([address, `${rest.bytes()}`]).toEqual([ADDRESS, 'frames']);
     expect(shop.options).toEqual([
-      { host: '10.0.0.1', port: 8443, timeoutMs: 4000, ifResolverFails: 'last-addresses' },
+      {
+        host: '10.0.0.1',
+        port: 8443,
+        timeoutMs: 4000,
+        ifResolverFails: 'last-addresses',
+        hasHeartbeat: true,
+      },
       {
         ...{ caPem: [HUB_CA.certPem], verify: 'name', servername: 'server.hub.consul' },
         ...{ alpn: ['mobius/site'], minVersion: 'TLSv1.3', handshakeTimeoutMs: 10_000 },

@@ -11,6 +11,8 @@ import { Flow } from './causes.ts';
 
 /** IPv4 and TCP with time stamps, on Ethernet. */
 const TCP = { headerBytes: 52, segmentBytes: 1448, openingBytes: 60 + 60 + 52 };
+/** After this long a pause, the end that has dialed sends a probe, as `src/world/node/network.ts` sets it. */
+const KEEP_ALIVE_MS = { usual: 15_000, withHeartbeat: 60_000 };
 const UDP_HEADER_BYTES = 28;
 
 interface Connection {
@@ -94,6 +96,9 @@ export class LineMeter {
       unnamedBytes: 0,
     };
     this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - known.usedAtMs);
+    const everyMs = KEEP_ALIVE_MS[connection.hasHeartbeat ? 'withHeartbeat' : 'usual'];
+    const probes = Math.floor((nowMs - known.usedAtMs) / everyMs);
+    if (probes > 0) this.#add('tcp keepalive', probes * 2 * TCP.headerBytes);
     known.usedAtMs = nowMs;
     const { names, extraBytes, isPartial } = known.flow.read(from, content);
     const bytes = content.length + extraBytes;
