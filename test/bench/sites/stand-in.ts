@@ -9,6 +9,7 @@ import { TunnelTable } from '../../../actors/gateway/tunnel.ts';
 import { handleOf, objectOf } from '../../../actors/handles.ts';
 import {
   type DialOutcome,
+  type SessionRequest,
   type SiteLinkContext,
   siteLinkMachine,
 } from '../../../machines/sites/site-link.ts';
@@ -94,7 +95,7 @@ export class StandIn {
     const logic = siteLinkMachine.provide({
       actors: {
         dial: fromPromise<DialOutcome, number>(() => this.#dial()),
-        session: fromCallback<{ readonly type: string }, SiteLinkContext>(({ input, sendBack }) =>
+        session: fromCallback<SessionRequest, SiteLinkContext>(({ input, sendBack }) =>
           this.#serve(input, (type) => queueMicrotask(() => sendBack({ type }))),
         ),
       },
@@ -140,7 +141,10 @@ export class StandIn {
     const timers = [
       setInterval(report, REPORT_MS),
       setInterval(keepPeering, SECOND_MS),
-      setInterval(() => peering?.write(frameOf({ heartbeat: {} })), PEERING_BEAT_MS),
+      setInterval(
+        () => peering?.write(frameOf({ heartbeat: { IsWatched: false } })),
+        PEERING_BEAT_MS,
+      ),
     ];
     report();
     return () => {
