@@ -14,6 +14,8 @@ export interface NodePlan {
   readonly role: 'server' | 'client';
   /** The DNS name of its gateway, if that accepts connections. */
   readonly wanName: string | undefined;
+  /** The port of that gateway, if it is not the usual one. */
+  readonly wanPort?: number | undefined;
   /** The configuration of a node that is set up by hand, and so runs `mobius agent`. */
   readonly agentConfig?: object | undefined;
 }
@@ -30,7 +32,7 @@ export class Node implements NodePlan {
   /** The number of its processes so far. */
   starts = 0;
   /** The port of its gateway, which changes when the hub moves. */
-  wanPort = GATEWAY_PORT;
+  wanPort: number;
   /** When the last fault of its host began; 0 if it has had none. */
   troubledMs = 0;
   /** The last start that has failed by itself, unless one has succeeded since. */
@@ -50,6 +52,7 @@ export class Node implements NodePlan {
     this.datacenter = plan.datacenter;
     this.role = plan.role;
     this.wanName = plan.wanName;
+    this.wanPort = plan.wanPort ?? GATEWAY_PORT;
     this.agentConfig = plan.agentConfig;
     this.host = host;
     this.dataDir = `${host.home}/data`;
@@ -128,6 +131,11 @@ export class Node implements NodePlan {
   restartWith(flags: readonly string[]): void {
     this.#nextFlags = flags;
     this.host.signal('SIGKILL');
+  }
+
+  /** Whether it has not been ready with the flags of `restartWith` yet, as when it was off then. */
+  get awaitsFlags(): boolean {
+    return this.#nextFlags.length > 0;
   }
 
   /** From now on the node is not started, until the result is called. */

@@ -50,11 +50,13 @@ async function move(scene: Scene, node: Node, port: number): Promise<void> {
   node.wanPort = port;
   scene.say(`${node.name} is restarted with -wan-address=${node.wanAddress}.`);
   scene.commandBegins();
-  node.restartWith([`-wan-address=${node.wanAddress}`]);
-  await scene.stage.pause(1_000);
-  await scene.until(`The move of ${node.name}`, async () =>
-    node.isReady ? undefined : (node.refusal?.stderr ?? 'it is not ready'),
-  );
+  const flags = [`-wan-address=${node.wanAddress}`];
+  node.restartWith(flags);
+  await scene.until(`The move of ${node.name}`, async () => {
+    if (!node.awaitsFlags) return undefined;
+    if (node.isReady) node.restartWith(flags);
+    return node.refusal?.stderr ?? 'it is not ready at its new address';
+  });
 }
 
 function expectRefusal(scene: Scene, hub: Datacenter, address: string, absent: Datacenter) {

@@ -37,11 +37,13 @@ export async function loseAndRestore(
   const first = (servers.find(hasRoutes) ?? servers[0]) as Node;
   // The new host gets the DNS name of one server, so that spokes and sites find it. They may have
   // forgotten that of a server which was down.
-  const [{ wanName } = first] = [first, ...servers].sort((a, b) => a.troubledMs - b.troubledMs);
+  const [{ wanName, wanPort } = first] = [first, ...servers].sort(
+    (a, b) => a.troubledMs - b.troubledMs,
+  );
   const host = scene.stage.host(`${datacenter.name}-${scene.number()}`);
   const name = under === 'its name' ? first.name : host.name;
   scene.say(`Lost with their disks: ${servers.map((one) => one.host.name).join(', ')}.`);
-  const node = new Node(scene, { ...first, name, wanName }, host);
+  const node = new Node(scene, { ...first, name, wanName, wanPort }, host);
   // What a server of the same name had exposed comes back by itself, unless the restore names it.
   let printed = '';
   await replace(
