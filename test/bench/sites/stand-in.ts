@@ -44,9 +44,8 @@ import { turnAway } from '../../../src/world/join.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
 import { reportGateways } from '../../support/federation/site-gateway.ts';
 
-const REPORT_MS = 30 * SECOND_MS;
-const PEERING_BEAT_MS = 15 * SECOND_MS;
-const HEARTBEAT_MS = 25 * SECOND_MS;
+const REPORT_AGAIN_MS = 30 * SECOND_MS;
+const HEARTBEAT_MS = 40 * SECOND_MS;
 const MESSAGE_BYTES_MAX = 1024 * 1024;
 
 export class StandIn {
@@ -136,25 +135,26 @@ export class StandIn {
         peering = undefined;
       });
     };
-    // A report that fails is made again at the next interval, or on the next link.
-    const report = (): void => void this.#report(link).then(keepPeering, () => {});
-    const timers = [
-      setInterval(report, REPORT_MS),
-      setInterval(keepPeering, SECOND_MS),
-      setInterval(
-        () => peering?.write(frameOf({ heartbeat: { IsWatched: false } })),
-        PEERING_BEAT_MS,
-      ),
-    ];
+    let again: NodeJS.Timeout | undefined;
+    const report = (): void => {
+      this.#report(link).then(keepPeering, () => {
+        if (!isOver) again = setTimeout(report, REPORT_AGAIN_MS);
+      });
+    };
+    const keeping = setInterval(keepPeering, SECOND_MS);
+    let isOver = false;
     report();
     return () => {
-      for (const timer of timers) clearInterval(timer);
+      isOver = true;
+      clearTimeout(again);
+      clearInterval(keeping);
       link.close('this end has closed the link');
     };
   }
 
   async #report(link: SiteLink): Promise<void> {
-    const { Places, Tunnels } = await reportGateways(link, [this.#gatewayKey.publicKey]);
+    const { Places, Tunnels } = await reportGateways(link, [this.#gatewayKey.publicKey], [], true);
+    link.allowRest();
     const { datacenter } = this.#hub;
     const place = Places.find(({ Datacenter }) => Datacenter === datacenter);
     if (place) this.#hub = { ...this.#hub, addresses: place.Addresses };
@@ -193,6 +193,7 @@ export class StandIn {
     };
     stream.listen({ data, end: () => stream.destroy(), closed });
     for (const url of [RESOURCE.service, RESOURCE.list, RESOURCE.roots]) ask(url);
+    stream.write(frameOf({ heartbeat: { IsWatched: true } }));
     return stream;
   }
 

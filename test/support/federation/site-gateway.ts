@@ -19,10 +19,12 @@ export async function reportGateways(
   link: SiteLink,
   Keys: readonly string[],
   Wanted: readonly string[] = [],
+  IsQuiet = false,
 ) {
   const report = SiteReport.of({
     Servers: 1,
     Wanted,
+    IsQuiet,
     Details: LinkDetails.of({ Gateways: { Keys } }),
   });
   const limits = { signal: new AbortController().signal, timeoutMs: 15_000 };
