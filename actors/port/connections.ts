@@ -19,11 +19,11 @@ import type {
 import type { Post } from '../../machines/routes.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { FairShare } from '../../src/base/fair-share.ts';
+import { helloOf } from '../../src/federation/gateway/unread-hello.ts';
 import { JOIN_ALPN } from '../../src/federation/joining/channel.ts';
 import type { PeerPort } from '../../src/server/peering/accept.ts';
 import { addressKey, clientKey, peerKey } from '../../src/server/port/client-keys.ts';
 import { type HandshakeQueue, TOO_MANY_HANDSHAKES } from '../../src/server/port/handshake-queue.ts';
-import { helloOf } from '../../src/server/port/hello.ts';
 import { receivePackets } from '../../src/server/port/packet-link.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import { WatchedStream } from '../../src/server/port/watched-stream.ts';

@@ -24,9 +24,11 @@ import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, TlsHandshake, World } from '../../world/world.ts';
 import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
+import { chooseCallerRoots } from './caller-roots.ts';
 import { DialQueue } from './dial-queue.ts';
 import type { UpstreamDialer } from './dialer.ts';
 import { handshakesFor } from './handshakes.ts';
+import { peekHello } from './peek-hello.ts';
 import type { ListenerSettings, UpstreamSettings } from './settings.ts';
 import { SharedCall } from './shared/call.ts';
 import type { SharedCaller, SharedCallers, Terms } from './shared/callers.ts';
@@ -231,15 +233,14 @@ export class ProxyConnections {
   async #inbound(stream: ByteStream, terms: Terms): Promise<Pair | undefined> {
     const { callers, cores, world } = this.#options;
     const { identity, listener } = terms;
-    const { leaf, rootsPem, peers = [] } = identity;
     const { serviceSocket, handshakeTimeoutMs } = listener;
     const era = this.#era;
-    const shared = await callers.protocolFor(stream, terms);
+    const { serverName, alpn } = await peekHello(world.clock, stream, handshakeTimeoutMs);
+    const shared = await callers.protocolFor(stream, alpn, terms);
     const handshakes = handshakesFor(world.network, shared ? undefined : cores, serviceSocket);
     const near = await handshakes.tlsServer(stream, {
-      caPem:
-        peers.length === 0 ? rootsPem : [...rootsPem, ...peers.flatMap(({ RootPEMs }) => RootPEMs)],
-      identity: leaf,
+      caPem: chooseCallerRoots(identity, serverName),
+      identity: identity.leaf,
       clientCertificate: 'require',
       minVersion: MIN_VERSION,
       handshakeTimeoutMs,

@@ -4,8 +4,8 @@
  * connection.
  */
 
+import { helloOf } from '../../federation/gateway/unread-hello.ts';
 import type { PeerPort } from '../../server/peering/accept.ts';
-import { helloOf } from '../../server/port/hello.ts';
 import type { GrpcLimits } from '../../wire/grpc/budget.ts';
 import { type AnswerCall, GrpcServer } from '../../wire/grpc/server.ts';
 import type { ByteStream, Clock, Endpoint, Network, TlsServerOptions } from '../../world/world.ts';

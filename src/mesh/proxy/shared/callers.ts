@@ -3,13 +3,11 @@
  * shared, and retires one as soon as a new handshake of its caller would fail or lead elsewhere.
  */
 
-import { ClientHelloReader } from '../../../federation/gateway/client-hello.ts';
 import { readIdentity } from '../../../model/ca/identity.ts';
 import { CALLS_ALPN, RECALL_ALPN } from '../../../wire/calls/messages.ts';
 import type { AgentHttp } from '../../../wire/http/agent-client.ts';
 import type { TunnelStream } from '../../../wire/tunnel/stream.ts';
-import { handshakeTimeout, TlsError } from '../../../world/errors.ts';
-import type { ByteStream, Clock, TlsHandshake } from '../../../world/world.ts';
+import type { ByteStream, TlsHandshake } from '../../../world/world.ts';
 import type { ProxyIdentity } from '../agent-client.ts';
 import type { InboundSettings, ListenerSettings } from '../settings.ts';
 import { AcceptedConnection } from './accepted.ts';
@@ -58,13 +56,16 @@ export class SharedCallers {
   }
 
   /**
-   * Looks at the ClientHello, and returns the protocol to accept if the connection is to be shared. Any
+   * Returns which of the `offered` protocols to accept, if the connection is to be shared. Any
    * other client must get no list of protocols, since TLS would refuse it if its own is missing there.
    */
-  async protocolFor(stream: ByteStream, { service, listener }: Terms): Promise<string | undefined> {
+  async protocolFor(
+    stream: ByteStream,
+    offered: readonly string[],
+    { service }: Terms,
+  ): Promise<string | undefined> {
     const { agent, id, world } = this.#deps;
     if (id === undefined) return undefined;
-    const offered = await peekProtocols(world.clock, stream, listener.handshakeTimeoutMs);
     const protocol = [CALLS_ALPN, RECALL_ALPN].find((one) => offered.includes(one));
     if (protocol === undefined || this.#open.size >= SHARED_CONNECTIONS_MAX) return undefined;
     // The sidecar has stopped meanwhile, and must not begin a watch.
@@ -176,32 +177,4 @@ function uriOf(tls: TlsHandshake | undefined): string {
 
 function rootsFor({ rootsPem, peers = [] }: ProxyIdentity, peer: string): readonly string[] {
   return peer === '' ? rootsPem : (peers.find(({ PeerName }) => PeerName === peer)?.RootPEMs ?? []);
-}
-
-/** Reads the protocols of a ClientHello, and puts its bytes back. What is no ClientHello is left to TLS. */
-function peekProtocols(clock: Clock, stream: ByteStream, timeoutMs: number) {
-  return new Promise<readonly string[]>((resolve, reject) => {
-    const reader = new ClientHelloReader();
-    let isSettled = false;
-    const fail = (error: Error): void => {
-      if (isSettled) return;
-      isSettled = true;
-      clock.clearTimeout(timer);
-      stream.destroy();
-      reject(error);
-    };
-    const closed = (): void => fail(new TlsError('closed', 'tls: handshake: EOF'));
-    const data = (chunk: Uint8Array): void => {
-      const outcome = reader.push(chunk);
-      if (outcome.state === 'incomplete') return;
-      // From here on, the handshake finds a stream that has closed meanwhile.
-      isSettled = true;
-      clock.clearTimeout(timer);
-      stream.pause();
-      stream.unshift(reader.bytes);
-      resolve(outcome.state === 'complete' ? outcome.hello.alpn : []);
-    };
-    const timer = clock.setTimeout(() => fail(handshakeTimeout(timeoutMs)), timeoutMs);
-    stream.listen({ data, end: closed, closed });
-  });
 }

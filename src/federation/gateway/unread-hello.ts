@@ -1,7 +1,7 @@
 /** Reads the ClientHello of a connection before its handshake, whose options depend on it. */
 
-import { type ClientHello, ClientHelloReader } from '../../federation/gateway/client-hello.ts';
 import type { ByteStream } from '../../world/world.ts';
+import { type ClientHello, ClientHelloReader } from './client-hello.ts';
 
 const NO_HELLO: ClientHello = { serverName: null, alpn: [] };
 

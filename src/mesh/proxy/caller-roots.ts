@@ -1,0 +1,27 @@
+/**
+ * Chooses the roots with which a sidecar verifies one caller. A TLS server sends the names of all its
+ * trusted roots in each handshake. For a service of many sites that would cost kilobytes on a metered
+ * line, tell each site of the others, and beyond 64 KiB make every handshake fail.
+ */
+
+import { exportedName } from '../../model/peering/peering.ts';
+import type { ProxyIdentity } from './agent-client.ts';
+
+/** A caller that names no peer is checked against the roots of all, if there are at most this many. */
+const UNNAMED_PEERS_MAX = 16;
+
+/**
+ * A peer calls a service by the name under which it is exported to that peer. The name only narrows the
+ * choice: the certificate must still be signed by those roots, for their trust domain.
+ */
+export function chooseCallerRoots(
+  { rootsPem, peers = [] }: Pick<ProxyIdentity, 'rootsPem' | 'peers'>,
+  serverName: string | null,
+): readonly string[] {
+  if (peers.length === 0) return rootsPem;
+  const named = peers.filter(({ PeerName }) =>
+    serverName?.includes(exportedName('', PeerName, '').toLowerCase()),
+  );
+  const chosen = named.length === 0 && peers.length <= UNNAMED_PEERS_MAX ? peers : named;
+  return [...rootsPem, ...chosen.flatMap(({ RootPEMs }) => RootPEMs)];
+}
