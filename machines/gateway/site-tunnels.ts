@@ -164,6 +164,7 @@ export const siteTunnelsMachine = s.createMachine({
         },
         failing: {
           description: 'No gateway of the hub gives this one a tunnel, which may pass by itself.',
+          tags: 'trouble',
           always: { guard: 'mayHaveTunnel', target: 'working' },
           after: { tolerated: 'failed' },
         },
