@@ -78,6 +78,7 @@ export const STATE_REPORTS: ReadonlySet<string> = new Set([
   'members.bar',
   'members.apart',
   'members.exclude',
+  'members.watched',
   'primary-path.changed',
   'raft.changed',
   'server-certificate.issued',

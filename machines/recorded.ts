@@ -106,6 +106,7 @@ const messages: { readonly [Type in MessageType]?: readonly PathIn<Messages[Type
   'members.apart': ['datacenters'],
   'members.exclude': ['datacenters'],
   'members.force-leave': ['name', 'prune'],
+  'members.watched': ['datacenters'],
   'packets.failed': ['failures.*.to.name', 'failures.*.error'],
   'paths.changed': ['paths.apart', 'paths.indirect'],
   'primary-gateways.discovered': ['addresses'],

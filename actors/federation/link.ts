@@ -18,6 +18,7 @@ import {
 import { ProbeRound } from '../../src/federation/links/probe-round.ts';
 import { Prober } from '../../src/federation/links/prober.ts';
 import type { Link, LinksView } from '../../src/federation/links/view.ts';
+import { SETTLING_MS, SPOKE_HEARTBEAT_MS } from '../../src/federation/paths/resting.ts';
 import type { Fault } from '../../src/federation/problems/found.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
 import type { RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
@@ -49,6 +50,10 @@ export interface LinkDeps {
   readonly renews: boolean;
   /** Gives a fault on the way to `to` the remedy for how its datacenter was started. */
   readonly fitted: (fault: Fault, to: string) => Fault;
+  /** Whether the line of a spoke lies between here and `to`, and no Consul runs there. */
+  readonly isMetered?: (to: string) => boolean;
+  /** Whether calls to `to` pass a tunnel, which notices by itself that one of them gets no answer. */
+  readonly isTunneled?: (to: string) => boolean;
   /** The gateways on the way to a datacenter; absent in a federation without gateways. */
   readonly gateways?: (to: string) => Dialed;
 }
@@ -75,11 +80,28 @@ export function createLinkActor(deps: LinkDeps) {
     bindings.set(context.to, binding);
     return binding;
   };
+  const watched = new Set<string>();
+  const tellGossip = (datacenter: string): void => {
+    const isUp = deps.links().get(datacenter)?.state === 'up';
+    const isWatched = isUp && deps.isMetered?.(datacenter) === true;
+    if (isWatched === watched.has(datacenter)) return;
+    if (!watched.delete(datacenter)) watched.add(datacenter);
+    deps.post.send('gossip.wan', { type: 'members.watched', datacenters: [...watched] });
+  };
+  const pauseMs = (to: string): number => {
+    const ageMs = deps.clock.now() - (deps.links().get(to)?.sinceMs ?? 0);
+    const mayRest = watched.has(to) && ageMs >= SETTLING_MS && deps.isTunneled?.(to);
+    const everyMs = mayRest ? SPOKE_HEARTBEAT_MS : PING_EVERY_MS;
+    return Math.min(untilNextBeat(deps.clock, everyMs), everyMs);
+  };
   const logic = linkMachine.provide({
     // All links ping in one wake-up, and none later than it would alone.
-    delays: { pause: () => Math.min(untilNextBeat(deps.clock, PING_EVERY_MS), PING_EVERY_MS) },
+    delays: { pause: ({ context }) => pauseMs(context.to) },
     actions: {
-      publish: (_, { link }) => publishLink(deps, link),
+      publish: (_, { link }) => {
+        publishLink(deps, link);
+        tellGossip(link.datacenter);
+      },
       ping: (args) => bound(args).ping(),
       lookForBytes: (args) => bound(args).lookForBytes(),
       probe: (args, { turn, overlap }) => {
@@ -98,12 +120,14 @@ export function createLinkActor(deps: LinkDeps) {
     bindings.delete(datacenter);
     deps.publish(new Map([...deps.links()].filter(([name]) => name !== datacenter)));
     deps.post.send('rpc-router', { type: 'links.changed', links: deps.links() });
+    tellGossip(datacenter);
   };
   const publishPassive = (reports: readonly Omit<Link, 'sinceMs'>[]): void => {
     for (const report of reports) {
       const { state, fault } = deps.links().get(report.datacenter) ?? {};
       if (state === report.state && fault?.cause === report.fault?.cause) continue;
       publishLink(deps, report);
+      tellGossip(report.datacenter);
       if (state !== 'down' || report.state === 'down') continue;
       const { datacenter } = report;
       for (const to of RECOVERY_RECEIVERS)

@@ -37,6 +37,11 @@ import {
 import { Destinations } from '../../src/federation/paths/destinations.ts';
 import { withCheckedNames, withProxy } from '../../src/federation/paths/far-dial.ts';
 import { RelayLimits, type RelaySlot } from '../../src/federation/paths/relay-limits.ts';
+import {
+  RestingTunnels,
+  SETTLING_MS,
+  SPOKE_HEARTBEAT_MS,
+} from '../../src/federation/paths/resting.ts';
 import { Resumptions } from '../../src/federation/paths/resumptions.ts';
 import { StuckConnections } from '../../src/federation/paths/stuck-connections.ts';
 import type { PathTable } from '../../src/federation/paths/table.ts';
@@ -50,6 +55,7 @@ import {
   type TunnelTrust,
 } from '../../src/federation/paths/tunnel.ts';
 import { senderOf } from '../../src/model/ip.ts';
+import { datacenterOf } from '../../src/wire/tunnel/gateway-id.ts';
 import { LANE_RESUMPTION } from '../../src/wire/tunnel/lane.ts';
 import { LANE_ALPN, type PathReport, type TunnelMessage } from '../../src/wire/tunnel/messages.ts';
 import { GATEWAY_RESUMPTION, ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
@@ -111,6 +117,10 @@ export class Paths implements PathFinder {
   readonly #deps: PathsDeps;
   readonly #owner: TunnelOwner;
   readonly #tunnels: TunnelTable;
+  readonly #resting = new RestingTunnels(
+    () => this.#table,
+    () => this.#tunnels.open,
+  );
   readonly #resumptions: Resumptions;
   readonly #lanes: Lanes;
   readonly #warn: LimitedWarnings;
@@ -296,6 +306,7 @@ export class Paths implements PathFinder {
     const measured = new StuckConnections(
       clock,
       (number) => tunnels.get(number)?.session.roundTripMs,
+      (to) => this.#resting.mayHideOutage(to),
     );
     const mustEnd = (one: ForwardedConnection) =>
       this.#resumptions.mustEnd(this.#table, one, this.#tunnelOf(one.far));
@@ -378,9 +389,13 @@ export class Paths implements PathFinder {
           refusesCopies: true,
           resumes: true,
           lanes: true,
+          heartbeatMs: SPOKE_HEARTBEAT_MS,
         };
       },
+      resting: { afterMs: SETTLING_MS, mayRest: (tunnel) => this.#resting.isMetered(tunnel) },
       greeted: (tunnel, peer) => {
+        // A copy of a host is found out only if its rival is heard meanwhile.
+        this.#resting.probe([datacenterOf(peer.id)]);
         // The answer must be there before the next frame, which may be in the same chunk.
         tunnels.flush();
         if (this.#actor?.getSnapshot().status !== 'active') tunnel.refuse('the gateway stops');
@@ -417,6 +432,8 @@ export class Paths implements PathFinder {
     if (message.type === 'leaving') this.#post({ type: 'tunnel.leaving', tunnel });
     if (message.type !== 'offers') return;
     const { set, gone } = message;
+    // A spoke has the offers of its hub about all other spokes, and they say nothing about its own line.
+    if (!this.#table.dialsOut) this.#resting.probe([...gone, ...set.map(([to]) => to)]);
     this.#post({ type: 'offers.received', tunnel, offers: { set, gone } });
   }
 
@@ -430,6 +447,7 @@ export class Paths implements PathFinder {
       const number = this.#tunnels.numberOf(tunnel);
       this.#postToAdmission({ type: changeOf(tunnel), tunnel: number, datacenter });
     }
+    if (session.isSilent || error !== undefined) this.#resting.probe([datacenter]);
     this.#tunnels.changed(tunnel);
     this.#senders = undefined;
     this.#resumptions.changed(tunnel);

@@ -7,7 +7,10 @@ import { fromPromise } from 'xstate';
 import type { ExchangeTimes } from '../../machines/leader/record-exchange.ts';
 import { secretsUpkeepMachine, type UpkeepInput } from '../../machines/leader/secrets-upkeep.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { SECOND_MS } from '../../src/base/time.ts';
+import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import { readNeighbour } from '../../src/federation/lineage/records.ts';
+import { SETTLING_MS } from '../../src/federation/paths/resting.ts';
+import { onlyDialsOut } from '../../src/federation/sites/places.ts';
 import type { ChangesCa } from '../../src/server/ca/changes.ts';
 import { exchangePartners, exchangeWith } from '../../src/server/secrets/exchange.ts';
 import type { SecretsCaller } from '../../src/server/secrets/keeping.ts';
@@ -22,6 +25,8 @@ import { createRecordExchangeActor } from './record-exchange.ts';
 /** The key ring is not in the store, and is read again after this time. */
 const LOOK_MS = 3 * SECOND_MS;
 const EXCHANGE_TIMES: ExchangeTimes = { intervalMs: 5 * SECOND_MS, pauseMostMs: 0 };
+/** How often a spoke asks its primary although it has no sign of a change. */
+const SPOKE_EXCHANGE_MS = 10 * MINUTE_MS;
 
 export function secretsUpkeepDuty(deps: UpkeepDeps & ChangesCa): ChildSpec {
   const logic = secretsUpkeepMachine.provide({
@@ -46,10 +51,23 @@ function watched(reader: StoreReader) {
   return { index, result: null };
 }
 
+/**
+ * A spoke spares its line, and asks only after a change in its own store. A change of the primary's secrets
+ * causes one, because the primary then sends its new stamp. `null` makes a leader ask in every round.
+ */
+function readVersion({ store, datacenter, role, views, clock }: SecretsCaller): number | null {
+  const view = store.view();
+  const link = views.links.get(role.primaryDatacenter);
+  const isSettled = link?.state === 'up' && clock.now() - link.sinceMs >= SETTLING_MS;
+  const hasStamp = readNeighbour(view, role.primaryDatacenter).seen !== undefined;
+  if (!isSettled || !hasStamp || !onlyDialsOut(view, datacenter)) return null;
+  return watched(view).index + Math.floor(clock.monotonic() / SPOKE_EXCHANGE_MS);
+}
+
 export function secretsExchangeDuty(deps: SecretsCaller): ChildSpec {
   const logic = createRecordExchangeActor(deps, {
     name: 'secrets',
-    partners: () => ({ version: null, ...exchangePartners(deps) }),
+    partners: () => ({ version: readVersion(deps), ...exchangePartners(deps) }),
     exchangeWith: (datacenter, signal) => exchangeWith(deps, datacenter, 'facts', signal),
   });
   return child('secrets-exchange', logic, { input: EXCHANGE_TIMES });

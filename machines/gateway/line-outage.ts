@@ -14,11 +14,14 @@ const ROUND_TRIPS = 8;
 /** Below this round trip, the paths fall silent within the ordinary grace. */
 const FAR_MS = 5;
 const SILENCING_MS_MAX = 6_000;
+/** A resting tunnel is pinged only when another has fallen silent, and then needs 2.5 s to do so too. */
+const WAKING_MS = 2_000;
 
 /** Whether a connection that is still stuck `overdueMs` after its first grace gets another one. */
 export function mayWaitForLine(stuck: StuckConnection, overdueMs: number): boolean {
-  const { canResume, backForMs, roundTripMs } = stuck;
+  const { canResume, backForMs, roundTripMs, mayHaveRested } = stuck;
   if (!canResume) return false;
   if (backForMs !== null && backForMs < RETURN_MS) return true;
-  return roundTripMs >= FAR_MS && overdueMs < Math.min(ROUND_TRIPS * roundTripMs, SILENCING_MS_MAX);
+  const farMs = roundTripMs >= FAR_MS ? Math.min(ROUND_TRIPS * roundTripMs, SILENCING_MS_MAX) : 0;
+  return overdueMs < farMs + (mayHaveRested ? WAKING_MS : 0);
 }

@@ -289,6 +289,7 @@ export const poolMachine = s.createMachine({
         'members.exclude': { actions: handle },
         'members.bar': { actions: handle },
         'members.apart': { actions: handle },
+        'members.watched': { actions: handle },
         'user-event.fire': { actions: handle },
         'query.start': { actions: handle },
         'query.respond': { actions: handle },

@@ -21,6 +21,7 @@ import { encodeStreamMessage } from '../../src/wire/gossip/stream.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import type { GossipPeer } from '../routes/gossip.ts';
 import { datacenterOfName } from './config.ts';
+import { isSpared, noteChore } from './metered.ts';
 import { adjustHealth, suspectNode } from './nodes.ts';
 import { peerOf, sendMessage, sendToNode } from './outbox.ts';
 import { isApart, randomNodes } from './random-nodes.ts';
@@ -39,7 +40,9 @@ const NACK_SINCE = 4;
 export function probeNext(work: Work): void {
   if (work.values.probe !== null) return;
   const node = nextTarget(work);
-  if (node !== null) startProbe(work, node);
+  if (node === null) return;
+  noteChore(work, node, 'probe');
+  startProbe(work, node);
 }
 
 /**
@@ -57,6 +60,7 @@ function nextTarget(work: Work): Node | null {
     work.values.orderAt += 1;
     const node = work.nodes.get(name);
     if (node === undefined || name === work.config.name || isApart(work, name)) continue;
+    if (isSpared(work, node, 'probe')) continue;
     if (node.state === 'alive' || node.state === 'suspect') return node;
   }
   return null;

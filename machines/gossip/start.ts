@@ -76,6 +76,8 @@ export function initialState(input: PoolInput): PoolState {
     barred: { ids: [], admitted: null },
     replaced: [],
     apart: [],
+    watchedSinceMs: new Map(),
+    sparedUntilMs: { probe: 0, sync: 0 },
     reapAtMs: nowMs + config.serf.reapIntervalMs,
     reconnectAtMs: nowMs + config.serf.reconnectIntervalMs,
     savedClock: 0n,

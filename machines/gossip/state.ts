@@ -291,6 +291,9 @@ export interface PoolState {
   readonly replaced: readonly string[];
   /** Datacenters whose members get neither probes nor gossip. */
   readonly apart: readonly string[];
+  /** By datacenter: since when a link watches it across a metered line. See `metered.ts`. */
+  readonly watchedSinceMs: ReadonlyMap<string, number>;
+  readonly sparedUntilMs: { readonly probe: number; readonly sync: number };
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;
 }

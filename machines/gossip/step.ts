@@ -17,6 +17,7 @@ import type { Message } from '../messages.ts';
 import type { GossipPeer, IncomingPacket } from '../routes/gossip.ts';
 import { answering, type Effects, refusing } from './effects.ts';
 import { bar, exclude } from './exclusion.ts';
+import { noteWatched } from './metered.ts';
 import { aliveNode, broadcastAlive, deadNode, suspectNode } from './nodes.ts';
 import {
   ackReceived,
@@ -76,7 +77,12 @@ export type PoolEvent =
   | { readonly type: 'pool.depart' }
   | { readonly type: 'tick' }
   | Message<
-      'packets.received' | 'packets.failed' | 'members.exclude' | 'members.bar' | 'members.apart'
+      | 'packets.received'
+      | 'packets.failed'
+      | 'members.exclude'
+      | 'members.bar'
+      | 'members.apart'
+      | 'members.watched'
     >
   | PoolCommand
   | {
@@ -158,6 +164,9 @@ function handle(work: Work, event: PoolEvent): void {
       return;
     case 'members.bar':
       bar(work, event);
+      return;
+    case 'members.watched':
+      noteWatched(work, event.datacenters);
       return;
     case 'members.apart':
       work.values.apart = event.datacenters;

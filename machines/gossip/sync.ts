@@ -12,6 +12,7 @@ import type { Reply } from '../messages.ts';
 import type { GossipPeer, JoinOutcome } from '../routes/gossip.ts';
 import { answering, refusing } from './effects.ts';
 import { mergePart } from './merge.ts';
+import { isSpared, noteChore } from './metered.ts';
 import { peerOf } from './outbox.ts';
 import { ownTable } from './own-table.ts';
 import { isForUs, streamPingAnswered } from './probe.ts';
@@ -31,8 +32,13 @@ const MERGES_MAX = 8;
 /** Starts the periodic exchange with one random member. */
 export function startSync(work: Work): void {
   const self = work.config.name;
-  const [node] = randomNodes(work, 1, (other) => other.state === 'alive' && other.name !== self);
+  const [node] = randomNodes(
+    work,
+    1,
+    (other) => other.state === 'alive' && other.name !== self && !isSpared(work, other, 'sync'),
+  );
   if (node === undefined) return;
+  noteChore(work, node, 'sync');
   const id = work.newId();
   const peer = peerOf(node);
   work.exchanges.set(id, { purpose: 'sync', peer });

@@ -259,6 +259,12 @@ export const FEDERATION_ROUTES = [
     why: 'a link tries a new way at once, and none pings a datacenter that is meant to be apart',
   },
   {
+    from: 'links',
+    type: 'members.watched',
+    to: 'gossip.wan',
+    why: 'gossip spares the line of a spoke while a link watches it',
+  },
+  {
     from: 'path-watch',
     type: 'members.apart',
     to: 'gossip.wan',

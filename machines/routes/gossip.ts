@@ -121,6 +121,8 @@ export interface GossipMessages {
   'members.bar': Barred;
   /** All datacenters whose members get no packets from this one. Others vouch for them. */
   'members.apart': { readonly datacenters: readonly string[] };
+  /** All datacenters across the line of a spoke whose link is up. Their members get few probes. */
+  'members.watched': { readonly datacenters: readonly string[] };
   /** Change a failed member to left; `prune` also removes it from the member list. */
   'members.force-leave': {
     readonly name: string;

@@ -12,6 +12,7 @@ import type {
   PathReport,
   TunnelMessage,
 } from '../../wire/tunnel/messages.ts';
+import { hasNews } from '../lineage/seen.ts';
 import { getsOffers, offerOf, type PathEntry, type PathTable } from './table.ts';
 import type { Tunnel } from './tunnel.ts';
 
@@ -43,6 +44,13 @@ class SentTable<Value> {
       };
     });
   }
+}
+
+/** Whether the log has grown only by entries whose loss would not matter. */
+function isOnlyHousekeeping(before: LogProgress, after: LogProgress): boolean {
+  return (
+    before.stamp !== undefined && after.stamp !== undefined && !hasNews(before.stamp, after.stamp)
+  );
 }
 
 export class Announcements {
@@ -108,6 +116,7 @@ export class Announcements {
     for (const tunnel of tunnels) {
       const sent = this.#progress.get(tunnel) ?? tunnel.own.host?.progress;
       if (tunnel.endpoint === undefined || sameValue(progress, sent)) continue;
+      if (tunnel.session.mayRest && sent && isOnlyHousekeeping(sent, progress)) continue;
       this.#progress.set(tunnel, progress);
       tunnel.session.send({ type: 'progress', progress });
     }

@@ -12,15 +12,23 @@ export interface StuckConnection {
   readonly backForMs: number | null;
   /** The longest round trip of the paths that seem to work. */
   readonly roundTripMs: number;
+  /** Whether those paths may have rested, and so have only just begun to test their line. */
+  readonly mayHaveRested: boolean;
 }
 
 export class StuckConnections {
   readonly #clock: Clock;
   readonly #roundTripMs: (tunnel: number) => number | undefined;
+  readonly #mayRest: (to: string) => boolean;
   /** When another path has come back, for the connections that have seen all paths fail. */
   readonly #backAtMs = new WeakMap<ForwardedConnection, number | 'not yet'>();
 
-  constructor(clock: Clock, roundTripMs: (tunnel: number) => number | undefined) {
+  constructor(
+    clock: Clock,
+    roundTripMs: (tunnel: number) => number | undefined,
+    mayRest: (to: string) => boolean,
+  ) {
+    this.#mayRest = mayRest;
     this.#clock = clock;
     this.#roundTripMs = roundTripMs;
   }
@@ -43,6 +51,7 @@ export class StuckConnections {
       canResume: forwarded.use === 'resumable' && isStillAllowed(table, forwarded),
       backForMs: typeof backAtMs === 'number' ? this.#clock.monotonic() - backAtMs : null,
       roundTripMs: Math.max(0, ...roundTrips),
+      mayHaveRested: this.#mayRest(forwarded.to),
     };
   }
 }

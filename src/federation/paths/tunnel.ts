@@ -82,6 +82,11 @@ export interface TunnelOwner {
   readonly domain: string;
   /** The ALPN protocol of its tunnels, if they are not those between datacenters. */
   readonly protocol?: string;
+  /**
+   * If both ends offer a heartbeat, `mayRest` is asked each time that the tunnel has been open for another
+   * `afterMs`. Without this field, such a tunnel may rest from the start.
+   */
+  readonly resting?: { readonly afterMs: number; mayRest(tunnel: Tunnel): boolean };
   /** Lower limits for what the other end may send. */
   readonly limits?: Pick<TunnelOptions, 'heldBytesMax' | 'messageBytesMax'>;
   /** The budget for the windows of all its tunnels. */
@@ -268,7 +273,7 @@ export class Tunnel {
   readonly #tls: TlsHandshake | undefined;
   readonly #proven: string | undefined;
   readonly #greeted: (error?: Error) => void;
-  readonly #timer: TimerId;
+  #timer: TimerId;
   /**
    * The greeting of the other end, until the local gateway or server has admitted or refused it.
    */
@@ -360,8 +365,8 @@ export class Tunnel {
     [this.#peer, this.#applicant] = [this.#applicant, undefined];
     this.session.admit();
     const [own, offered] = [this.own.heartbeatMs, this.#peer.heartbeatMs];
-    if (own !== undefined && offered !== undefined) this.session.allowRest(Math.min(own, offered));
     this.#owner.clock.clearTimeout(this.#timer);
+    if (own !== undefined && offered !== undefined) this.#planRest(Math.min(own, offered));
     if (this.endpoint === undefined) this.session.send({ type: 'hello', ...this.own });
     this.#greeted();
     this.#owner.changed(this);
@@ -380,6 +385,14 @@ export class Tunnel {
     const isCopy = typeof objection !== 'string' && { isCopy: true, gap: objection.gap };
     this.session.send({ type: 'refused', reason: sent, ...isCopy });
     this.#greeted(new Error(sent));
+  }
+
+  #planRest(heartbeatMs: number): void {
+    const { resting, clock } = this.#owner;
+    const look = (): void =>
+      resting?.mayRest(this) ? this.session.allowRest(heartbeatMs) : this.#planRest(heartbeatMs);
+    if (resting === undefined) this.session.allowRest(heartbeatMs);
+    else this.#timer = clock.setTimeout(look, resting.afterMs);
   }
 
   #refusalOf(datacenter: string): string | undefined {

@@ -160,6 +160,10 @@ export class TunnelSession implements StreamCarrier {
     return Math.max(this.#heardAtMs, this.#wokeAtMs);
   }
 
+  get mayRest(): boolean {
+    return this.#heartbeatMs !== undefined;
+  }
+
   /** From now on the session rests whenever all that it has sent is known to have arrived. */
   allowRest(heartbeatMs: number): void {
     this.#heartbeatMs = heartbeatMs;

@@ -162,7 +162,7 @@ const RARE_EVENTS: readonly PathsEvent[] = [
     type: 'connections.measured',
     group: 1,
     overdueMs: 0,
-    stuck: [{ canResume: true, backForMs: 0, roundTripMs: 0 }],
+    stuck: [{ canResume: true, mayHaveRested: false, backForMs: 0, roundTripMs: 0 }],
   },
   { type: 'leave' },
   { type: 'close' },

@@ -75,6 +75,7 @@ export function eventsOf(snapshot: AnyMachineSnapshot): readonly PoolMachineEven
     { type: 'members.exclude', datacenters: ['removed'] },
     { type: 'members.bar', ids: ['expelled'], admitted: null },
     { type: 'members.apart', datacenters: ['far'] },
+    { type: 'members.watched', datacenters: ['shop'] },
     { type: 'user-event.fire', name: 'e', payload: none, coalesce: false, reply },
     { type: 'query.start', name: 'q', payload: none, ...query, reply },
     { type: 'query.respond', key: 'none', payload: none, reply },
