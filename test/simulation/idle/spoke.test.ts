@@ -16,7 +16,6 @@ const RESTING_MS = 3 * MINUTE_MS;
 test('a spoke of a hub with two gateways stays within the budget', LONG, async () => {
   const place = await openIdlePlace({ kind: 'spoke' });
   await stayIdle(place);
-  process.stdout.write(place.meter.describe());
   expectWithinBudget(place, 'spoke');
 });
 

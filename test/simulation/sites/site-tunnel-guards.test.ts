@@ -241,7 +241,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
         id: expect.any(String),
         role: 'gateway',
         resumes: true,
-        heartbeatMs: 25_000,
+        heartbeatMs: 40_000,
       },
     ]);
 

@@ -87,7 +87,7 @@ export async function openSiteTunnel(
       id,
       role: 'gateway',
       resumes: true,
-      heartbeatMs: 25_000,
+      heartbeatMs: 40_000,
       ...greeting,
     });
   });
