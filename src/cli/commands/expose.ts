@@ -166,8 +166,8 @@ gives.
 
 With -stdio it opens no port. It makes one call, and joins that to its own
 standard input and output, as a ProxyCommand of ssh does. It exits with 0 when
-both sides have ended their data, and with 1 if the call is refused or cut off.
-It grants nothing, so a host without the management token needs a permit.`,
+both sides have ended their data, and with 1 if the call is refused or cut
+off. It grants nothing, so a host without the management token needs a permit.`,
       examples: [
         '-as=till stock 15432',
         '-as=till stock 0.0.0.0:15432',

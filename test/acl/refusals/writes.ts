@@ -199,6 +199,7 @@ const OPERATOR: readonly Write[] = [
   ['PUT /v1/operator/federation/invitations?name=north'],
   ['PUT /v1/operator/federation/invitations?name=app&kind=client'],
   ['PUT /v1/operator/federation/invitations?name=shop&kind=site'],
+  ['PUT /v1/operator/federation/site-agent?dc=dc1&verb=PUT&target=/v1/agent/reload'],
   ['DELETE /v1/operator/federation/invitations?id=5f1c09a27be4'],
   ...['promote?', 'promote?force&', 'remove?', 'admit?', 'expel?', 'accept-revert?'].map(
     (verb): Write => [`PUT /v1/operator/federation/${verb}name=dc1`, {}],

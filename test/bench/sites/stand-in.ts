@@ -131,7 +131,8 @@ export class StandIn {
     });
     let peering: ByteStream | undefined;
     const keepPeering = (): void => {
-      peering ??= this.#openPeering(link, () => {
+      if (peering !== undefined) return;
+      peering = this.#openPeering(link, () => {
         peering = undefined;
       });
     };

@@ -48,6 +48,7 @@ describe('the status', () => {
     expect(await statusOf(east(['a'], { settings: { enabled: false } }))).toEqual({
       ...{ Datacenter: 'east', Enabled: false, RecoveryKeys: 0, Ordered: 0, Served: 0, Stores: [] },
       ...{ DialsOut: false, HasConfigFile: false, Signer: '', ProofKeys: 0, RestoreFrom: [] },
+      HubAddresses: [],
     });
   });
 
@@ -77,6 +78,7 @@ describe('the status', () => {
         HasConfigFile: false,
       },
       ...{ Signer: signer, ProofKeys: 0, RestoreFrom: ['west@127.0.0.1:1', 'west@127.0.0.1:3'] },
+      HubAddresses: [],
     });
   });
 

@@ -107,7 +107,8 @@ describe('the offers', () => {
 describe('a call that has seen the offers', () => {
   test.each([
     [7, 7000],
-    [600, 60_000],
+    [600, 600_000],
+    [3600, 1_800_000],
   ])('and may wait %i s ends after %i ms, and leaves nothing behind', async (seconds, ms) => {
     const { hub, wait } = serving(share('p/'));
     await hub.clock.advance(1000);
