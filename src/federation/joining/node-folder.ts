@@ -27,7 +27,8 @@ export const NodeRecord = z.object({
   invitation: z.string(),
   /**
    * On the first server of an untrusted site, which is also the first of a federation: the ID of its
-   * invitation, and its hub when it joined. The present hub is in raft.
+   * invitation, and its hub when it joined. The present hub is in raft. A server that was restored in
+   * its place has this too, with an empty ID.
    */
   site: z.optional(z.object({ invitation: z.string(), hub: StoredHubPlace })),
   /** Whether this is the first server of its datacenter, and has not stored its CA in raft yet. */

@@ -21,6 +21,7 @@ import { followedIn } from '../../federation/replication/identity.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { type Authority, presentTrust, succeeds } from '../../federation/secrets/succession.ts';
 import { onlyDialsOut } from '../../federation/sites/places.ts';
+import { hubIn } from '../../federation/sites/records.ts';
 import { shortId } from '../../model/cluster/consul-tags.ts';
 import type { PresentFederation } from '../../model/federation/restore.ts';
 import { checksOf, listNodes } from '../../state/store/index.ts';
@@ -328,8 +329,11 @@ export async function writeFiles(
   await files.write('gatewayToken', `${gatewayToken}\n`);
   const gateways = gatewaysOf(federationState(view, primary).result);
   const presentKey = answers.find(({ GossipKey }) => GossipKey !== '')?.GossipKey;
+  const hub = hubIn(view);
+  const hubPlace = hub?.places.find((one) => one.datacenter === hub.name);
   await ManagedNode.create(files, {
     ...place,
+    ...(hubPlace && { site: { invitation: facts.invitation, hub: hubPlace } }),
     role: 'server',
     invitation: facts.invitation,
     founding: false,

@@ -10,6 +10,7 @@ import {
   useSynchronousAge,
   useSynchronousZlib,
 } from '../../support/world/repeatable.ts';
+import type { HostInSimulator } from '../everything/simulated/host.ts';
 import type { Host } from '../everything/stage.ts';
 import { CONFIG, createShopScene, DATA } from './shop-scene.ts';
 
@@ -109,13 +110,25 @@ test('the shops of a group are restored with its one key', { timeout: 600_000 },
       .split('\n')
       .filter((line) => line.startsWith('  '));
 
-  one.cutPower();
-  await until('the loss of the link', async () =>
-    (await succeed(hub, 'federation sites')).includes('offline'),
-  );
+  const isOneOffline = async () => (await succeed(hub, 'federation sites')).includes('offline');
+  const switchOff = (at: HostInSimulator) => {
+    at.cutPower();
+    return until('the loss of the link', isOneOffline);
+  };
+  // A spare is restored in the office, and then plugged into the network of its shop.
+  const carryToShop = async (spare: HostInSimulator, address: string) => {
+    await switchOff(spare);
+    spare.lease(address);
+    await start(spare, '-dial-out');
+    await until('the return of the link', async () => !(await isOneOffline()));
+  };
+
+  await switchOff(one);
   const [afterFailure = ''] = await askHowTo('shop-1');
-  expect(await restore(afterFailure, host('spare-1'))).toBe('of-shop-1');
+  const firstSpare = host('spare-1');
+  expect(await restore(afterFailure, firstSpare)).toBe('of-shop-1');
   await untilNewCopy('shop-1');
+  await carryToShop(firstSpare, '10.9.0.7');
 
   const [, remove = '', invite = '', afterTheft = ''] = await askHowTo('shop-2');
   await succeed(hub, remove.replace('  mobius federation remove', 'federation remove -yes'));
@@ -128,6 +141,7 @@ test('the shops of a group are restored with its one key', { timeout: 600_000 },
     `backup verify -recovery-key=${KEY} ${/-signer=\w+/.exec(line)?.[0]} hub@${hub.address}:8443`;
   await refuse(desk, verify(afterTheft), 'keeps no backups');
   await succeed(desk, verify((await askHowTo('shop-2'))[0] ?? ''));
+  await carryToShop(spare, '10.8.0.7');
 
   await writeFile('');
   expect(await succeed(hub, `apply -yes ${FILE}`)).toContain('sends no more backups');

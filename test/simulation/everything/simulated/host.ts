@@ -231,6 +231,11 @@ export class HostInSimulator implements Host {
     else this.#machine.world.clock.setTimeout(() => running.signals.emit(signal, signal), 0);
   }
 
+  /** Gives the host another address in place of its own, as a new router does. */
+  lease(address: string): void {
+    this.#machine.readdress([address]);
+  }
+
   cutPower(): void {
     this.#end(KILLED, 'crash');
   }
