@@ -45,6 +45,7 @@ export class DialedConnection {
   readonly tls: TlsHandshake | undefined;
   /** Resolves after the greeting, or when none can be expected soon. */
   readonly greeting: Promise<void>;
+  readonly openedAtMs: number;
   hello: Extract<CallMessage, { type: 'hello' }> | undefined;
   counts: InstanceCounts | undefined;
   countedAtMs = 0;
@@ -81,6 +82,7 @@ export class DialedConnection {
     this.#deps = deps;
     this.#owner = owner;
     this.tls = connection.tls;
+    this.openedAtMs = this.#nowMs;
     this.#roundTripMs = dialMs;
     this.greeting = new Promise((resolve) => {
       this.#endGreeting = resolve;
@@ -128,6 +130,10 @@ export class DialedConnection {
   /** Whether calls wait for an answer that has not come in time, or can no longer come. */
   get isInDoubt(): boolean {
     return (this.#isSilent || this.#error !== undefined) && this.#unanswered.size > 0;
+  }
+
+  get roundTripMs(): number {
+    return this.#roundTripMs;
   }
 
   get isNear(): boolean {

@@ -19,6 +19,7 @@ import type { Clock } from '../../../world/world.ts';
 import type { ProxyIdentity } from '../agent-client.ts';
 import type { Destination, Hop } from '../destinations.ts';
 import type { Carrier } from './call.ts';
+import { Detours } from './detours.ts';
 import { DialedConnection } from './dialed.ts';
 
 /** A call waits for another call's dial until that is so old. It may then be stuck in an outage that is over. */
@@ -77,6 +78,7 @@ export class ConnectionPool {
   readonly members = new Set<Member>();
   readonly #deps: PoolDeps;
   readonly #flights = new Set<Flight>();
+  readonly #detours = new Detours();
   #turn: number;
   #unshared = { count: 0, untilMs: 0 };
   /** The dials that have found a known instance since the pool last changed. */
@@ -110,7 +112,7 @@ export class ConnectionPool {
       const member = this.#choose();
       if (member !== undefined) {
         const { connection, hop } = member;
-        if (connection.intake === 'aged' && this.#flights.size === 0) {
+        if (this.#flights.size === 0 && this.#isToReplace(connection)) {
           return this.#replace(connection, dialing);
         }
         const probe = this.#isSuspect(connection, dialing)
@@ -149,6 +151,7 @@ export class ConnectionPool {
   noteGreeted(connection: DialedConnection): void {
     const twins = this.#usable().filter((one) => isSibling(one.connection, connection));
     for (const twin of twins) twin.connection.retire('a newer one leads to the same sidecar');
+    this.#observeRoundTrips();
     const usable = this.#usable();
     const { count } = this.#counts(usable);
     if (usable.length >= count) this.#unshared.count = 0;
@@ -185,6 +188,18 @@ export class ConnectionPool {
 
   #usable(): Member[] {
     return [...this.members].filter(takesCalls);
+  }
+
+  /** Whether a new connection may find a better path. */
+  #isToReplace(connection: DialedConnection): boolean {
+    this.#observeRoundTrips();
+    return connection.intake === 'aged' || this.#detours.isDue(connection, this.#nowMs);
+  }
+
+  #observeRoundTrips(): void {
+    if (!this.#deps.isBehindGateways) return;
+    const connections = this.#usable().map(({ connection }) => connection);
+    this.#detours.observe(connections, this.#nowMs);
   }
 
   /**

@@ -78,3 +78,30 @@ test.each(seeds([1], [2]))('transfers leave small calls quick, seed %i', async (
     for (const stream of [paused, download]) stream.reset();
   }
 });
+
+test.each(seeds([1], [2, 3]))('calls leave a detour that has ended, seed %i', async (seed) => {
+  const calls = await CallScene.of(seed);
+  const { simulation, scene } = calls;
+  const spoke = await calls.place('spoke', 'spoke');
+  for (const far of [await calls.place('west', 'datacenter'), spoke]) calls.slowLine(far, TRIP_MS);
+  await calls.expose(scene.hub, 'till');
+  const port = await calls.reach(spoke, 'hub');
+  // One of the calls may dial, so the median counts.
+  const trips = async (): Promise<number | undefined> => {
+    const outcomes = await calls.series(port, 5, 5 * SECOND_MS);
+    expect(outcomes.filter(({ by }) => by === '')).toEqual([]);
+    return outcomes.map(({ tookMs }) => Math.round(tookMs / TRIP_MS)).sort((a, b) => a - b)[2];
+  };
+  expect(await trips()).toBe(1);
+
+  simulation.network.partition('spoke-1', 'hub-1');
+  simulation.network.reset('spoke-1', 'hub-1');
+  await simulation.run(2 * MINUTE_MS);
+  await calls.untilAnswered(port);
+  expect(await trips(), 'through the relay').toBe(2);
+
+  simulation.network.heal();
+  await simulation.run(3 * MINUTE_MS);
+  expect(await trips(), 'after the detour').toBe(1);
+  calls.expectNoneTwice();
+});
