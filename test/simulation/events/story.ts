@@ -90,6 +90,14 @@ async function exposeAndReach(run: Federation): Promise<void> {
   await shop.until(run.token, '/v1/agent/troubleshoot/stock?as=till', (text) =>
     JSON.parse(text).every(({ OK }: { readonly OK: boolean }) => OK),
   );
+  const port = { host: '127.0.0.1', port: 15_432, timeoutMs: SECOND_MS };
+  const call = await simulation.settle(shop.host.world.network.connectTcp(port));
+  await simulation.settle(
+    new Promise((resolve) => {
+      call.listen({ data: () => {}, closed: resolve });
+      call.end();
+    }),
+  );
   await run.put(app, '/v1/agent/service/register', { Name: 'web', Check: { TTL: '10s' } });
   await run.put(app, '/v1/agent/check/pass/service:web');
   await run.put(app, '/v1/agent/check/register', { Name: 'disk', Args: ['df'], Interval: '10s' });
