@@ -2,7 +2,7 @@
  * The bytes of a resumable connection within one stream of a tunnel, its carrier. The end that has
  * opened the connection begins each carrier with a preface. Frames follow in both directions.
  *
- *     preface   attempt (4)  position (6)  ID (12)       attempt 0 opens the connection
+ *     preface   attempt (4)  position (6)  ID (12)       position 0 may open the connection
  *     frame     type (1)     number (6)                  and `number` bytes, if the type is `data`
  *
  * A position counts what an end has received over all carriers: each byte of data as one, and each

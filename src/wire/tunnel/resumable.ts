@@ -131,7 +131,10 @@ export class ResumableStreams {
       if (first.length < PREFACE_BYTES) return;
       const [preface, rest] = [decodePreface(first), first.subarray(PREFACE_BYTES)];
       const known = this.#endOf(peer)?.connections.get(preface.id);
-      const isNew = known === undefined && preface.attempt === 0 && !this.#isFull(peer);
+      // The first carrier may have gone into a dead line. An opener that has received nothing has
+      // sent only its ClientHello, which does no harm if it arrives twice.
+      const isUnanswered = preface.attempt === 0 || preface.position === 0;
+      const isNew = known === undefined && isUnanswered && !this.#isFull(peer);
       if (isNew) {
         const connection = this.#add(session, { id: preface.id, peer, visited: undefined });
         connection.receiveOver(session, carrier, preface, rest);

@@ -57,6 +57,13 @@ class Tunnel {
   #sessions = { dialer: this.#newSession('dialer'), acceptor: this.#newSession('acceptor') };
 
   async open(): Promise<Partial<Record<Side, User>>> {
+    const pair = this.begin();
+    await this.settle();
+    return pair;
+  }
+
+  /** Opens a connection, whose first bytes are still on the wire. */
+  begin(): Partial<Record<Side, User>> {
     const number = this.pairs.length;
     const stream = this.#streams.dialer.open('other', this.#sessions.dialer, [
       'hub/0123456789abcdef',
@@ -64,7 +71,6 @@ class Tunnel {
     if (stream instanceof Error) throw stream;
     const pair = { dialer: new User(stream, 2 * number + 10, 2 * number + 11) };
     this.pairs.push(pair);
-    await this.settle();
     return pair;
   }
 
@@ -175,6 +181,35 @@ test('under resumption and resets, each connection gets its own bytes, and all o
     }
   });
   await fc.assert(property, { numRuns: 40 });
+});
+
+test('a connection that was opened on a dead line goes on in the next tunnel', async () => {
+  const property = fc.asyncProperty(fc.nat(200), fc.nat(2), async (arrivedBytes, moreCuts) => {
+    const tunnel = new Tunnel();
+    const pair = tunnel.begin();
+    pair.dialer?.write(100);
+    await tunnel.deliver('dialer', arrivedBytes);
+    for (let cut = 0; cut <= moreCuts; cut += 1) await tunnel.cut();
+    await tunnel.settle();
+    pair.acceptor?.write(50);
+    await tunnel.settle();
+    expect([pair.acceptor?.received, pair.dialer?.received]).toEqual([100, 50]);
+  });
+  await fc.assert(property, { numRuns: 40, examples: [[0, 0]] });
+});
+
+test('a connection that was answered does not begin again at an end that has lost it', async () => {
+  const tunnel = new Tunnel();
+  const pair = await tunnel.open();
+  const { dialer, acceptor } = pair;
+  acceptor?.write(50);
+  await tunnel.settle();
+  dialer?.write(100);
+  acceptor?.stream.reset();
+  await tunnel.cut();
+  await tunnel.settle();
+  expect(dialer?.isClosed).toBe(true);
+  expect(pair.acceptor).toBe(acceptor);
 });
 
 test('an acknowledgement of bytes that still wait does not hand their memory to another connection', async () => {
