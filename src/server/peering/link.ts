@@ -37,6 +37,8 @@ export interface LinkListener {
 interface Carrier {
   /** Whether it notices a lost peer by itself, as the link of a site does. */
   readonly isWatched?: true;
+  /** When it has last heard the peer, also outside this stream, by the monotonic clock. */
+  readHeardAtMs?(): number;
   write(frame: Uint8Array): boolean;
   /** Ends the stream in good order, after all that was written. */
   finish(): void;
@@ -62,6 +64,10 @@ export class PeerLink {
 
   get isWatched(): boolean {
     return this.#carrier.isWatched === true;
+  }
+
+  get heardAtMs(): number | undefined {
+    return this.#carrier.readHeardAtMs?.();
   }
 
   get isWritable(): boolean {

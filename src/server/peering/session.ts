@@ -141,7 +141,10 @@ export class Session {
       },
       heard: () => this.#hear(),
       drained: () => this.#exporter.resume(),
-      ended: (error) => this.#listener.ended(error),
+      ended: (error) => {
+        this.#reportLastPing();
+        this.#listener.ended(error);
+      },
     });
   }
 
@@ -183,6 +186,14 @@ export class Session {
   #sendHeartbeat(): void {
     const { link } = this.#start;
     link.send(frameOf({ heartbeat: { IsWatched: link.isWatched } }));
+  }
+
+  /** A resting stream may have had no message for days, while its link has heard the peer all along. */
+  #reportLastPing(): void {
+    const [{ clock }, { heardAtMs }] = [this.#deps, this.#start.link];
+    if (!this.#isResting || heardAtMs === undefined) return;
+    this.#lastReceiveMs = Math.round(clock.now() - (clock.monotonic() - heardAtMs));
+    this.#report();
   }
 
   #hear(): void {

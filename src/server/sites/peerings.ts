@@ -11,6 +11,7 @@ import { peeringByName, peerings } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { MessageReader } from '../../wire/grpc/frames.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
+import { TunnelStream } from '../../wire/tunnel/stream.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import { Inflow } from '../peering/inflow.ts';
@@ -85,6 +86,7 @@ export function peerLinkOver(
   const reader = new MessageReader(LIMITS.messageBytes);
   const link = new PeerLink(address, {
     isWatched: true,
+    ...(stream instanceof TunnelStream && { readHeardAtMs: () => stream.heardAtMs }),
     write: (frame) => stream.write(frame),
     finish: () => stream.end(),
     abort: () => stream.destroy(),

@@ -68,6 +68,11 @@ export class TunnelStream implements ByteStream {
     return this.#carrier.local;
   }
 
+  /** When the tunnel has last got any bytes, by the monotonic clock. */
+  get heardAtMs(): number {
+    return this.#carrier.heardAtMs;
+  }
+
   get remote(): Endpoint {
     return this.#carrier.remote;
   }

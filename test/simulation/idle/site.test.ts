@@ -77,10 +77,13 @@ test('the status shows a dead site within a minute', LONG, async () => {
   for (const phaseMs of PHASES_MS) {
     await simulation.run(MINUTE_MS + phaseMs);
     shop.crash();
+    const diedAtMs = hub.host.world.clock.now();
     await simulation.run(30 * SECOND_MS);
     expect(await scene.statusOf('shop')).toMatchObject({ State: 'offline' });
     await simulation.run(28 * SECOND_MS);
-    const { Problems }: Overview = await scene.json(hub, 'GET', '/v1/overview');
+    const { Problems, Sites }: Overview = await scene.json(hub, 'GET', '/v1/overview');
+    const seenAtMs = Date.parse(Sites.find(({ Name }) => Name === 'shop')?.LastSeen ?? '');
+    expect(Math.abs(diedAtMs - seenAtMs)).toBeLessThan(25 * SECOND_MS);
     expect(Problems.map(({ Kind }) => Kind)).toContain('site.offline');
     await shop.start();
     await scene.untilOnline('shop');
