@@ -119,7 +119,7 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
   };
 }
 
-function parseShape(body: unknown): Shape {
+export function parseShape(body: unknown): Shape {
   const entry = described.parse(body)?.find(({ Name }) => Name.toLowerCase() === SHAPE_NAME);
   return readShape(entry?.Meta ?? {}).shape;
 }

@@ -13,11 +13,13 @@ import {
   parseInstancesByDatacenter,
 } from '../../federation/gateway/answers.ts';
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
+import { parseShape } from '../../federation/gateway/mesh-reads.ts';
 import { isApartError } from '../../federation/paths/apart-error.ts';
 import {
   CompiledDiscoveryChain,
   type DiscoveryTarget,
 } from '../../model/discovery-chain/discovery-chain.ts';
+import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
 import { readLoose } from '../../model/json/input.ts';
 import { inputOf } from '../../model/json/record-input.ts';
 import type { PeerRoots } from '../../model/peering/peering.ts';
@@ -76,7 +78,7 @@ export class HttpUpstreamReads implements UpstreamReads {
   instancesOf({ Service, Datacenter, Subset }: DiscoveryTarget): Follow<TargetInstances> {
     const path = connectPath(Service, Subset.Filter, Datacenter);
     const ask = async () => parseInstances(await this.#agent.lookUp(path));
-    return (changed) => {
+    const follow: Follow<TargetInstances> = (changed) => {
       let instances: Instances | undefined;
       const answered = (found: Instances): void => {
         instances = found;
@@ -87,6 +89,7 @@ export class HttpUpstreamReads implements UpstreamReads {
         else if (isLinkDown(textOf(error))) changed({ instances, isCutOff: true });
       });
     };
+    return this.#unlessApart(Datacenter, follow, { instances: [], isCutOff: false });
   }
 
   importsOf(service: string, peer: string): Follow<Instances> {
@@ -116,10 +119,41 @@ export class HttpUpstreamReads implements UpstreamReads {
       dc: datacenter,
     });
     const ask = async () => parseInstances(queryAnswer.parse(await this.#agent.lookUp(path)).Nodes);
-    return (changed) =>
+    const follow: Follow<Instances> = (changed) =>
       this.#follow(datacenter, ask, changed, (error) => {
         if (isWithdrawal(error)) changed([]);
       });
+    return this.#unlessApart(datacenter, follow, []);
+  }
+
+  /**
+   * Answers `none` while the shape keeps that datacenter apart from this one. A distant read would fail for
+   * that reason too, but a call on a shared connection waits for none.
+   */
+  #unlessApart<Answer>(datacenter: string, follow: Follow<Answer>, none: Answer): Follow<Answer> {
+    if (datacenter === this.datacenter) return follow;
+    const path = api('GET /v1/config/{kind}', { kind: SHAPE_KIND, stale: true });
+    return (changed) => {
+      let [answer, isApart] = [undefined as Answer | undefined, false];
+      const endShape = this.near.follow({
+        ask: async () => parseShape(await this.#agent.lookUp(path)),
+        answered: (shape) => {
+          if (isApart === areApart(shape, this.datacenter, datacenter)) return;
+          isApart = !isApart;
+          changed(isApart ? none : (answer ?? none));
+        },
+        // The last shape stays in use, and the other reads of this agent report why it does not answer.
+        failed: () => {},
+      });
+      const end = follow((read) => {
+        answer = read;
+        if (!isApart) changed(read);
+      });
+      return () => {
+        endShape();
+        end();
+      };
+    };
   }
 
   /**
