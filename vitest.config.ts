@@ -9,8 +9,12 @@ const FILES = filesBelow('test')
   .filter((file) => file.endsWith('.test.ts') && !file.startsWith('interop/'))
   .map((file) => `test/${file}`);
 
+/** What an earlier simulation has left in the heap may be freed while this file measures it. */
+const MEASURES_HEAP = 'test/simulation/consensus/store-size.test.ts';
 /** Replacing a module only works before anything else has loaded it. */
-const OWN_MODULES = FILES.filter((file) => readFileSync(file, 'utf8').includes('vi.mock('));
+const OWN_MODULES = FILES.filter(
+  (file) => file === MEASURES_HEAP || readFileSync(file, 'utf8').includes('vi.mock('),
+);
 
 const LONG = FILES.filter(isLong);
 const SHORT = FILES.filter((file) => !LONG.includes(file));

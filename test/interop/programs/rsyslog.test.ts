@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
-  cpSync,
+  copyFileSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -35,9 +35,10 @@ afterAll(async () => {
 /** Copies its files to where that user can read them, and starts it. Its output is `collected`. */
 function startCollector(files: string, stream: string) {
   const home = join(server.folder, 'collector');
+  mkdirSync(home, { recursive: true });
   for (const name of readdirSync(files, { recursive: true, encoding: 'utf8' })) {
     if (/\.so[.\d]*$|sbin\/rsyslogd$/.test(name))
-      cpSync(join(files, name), join(home, basename(name)), { dereference: true });
+      copyFileSync(join(files, name), join(home, basename(name)));
   }
   chownSync(home, COLLECTOR.uid, COLLECTOR.gid);
   const config = server.file(

@@ -126,14 +126,16 @@ test.runIf(hasNamespaces)('a node and its gateway start without /proc', async ()
     'sh',
   ];
   const flags = [`-address=${address}`, `-wan-address=${address}:8443`, `-data-dir=${folder}/bare`];
-  const node = startCommand('unshare', [
-    ...hidden,
-    process.execPath,
-    BUNDLE,
-    'start',
-    '-datacenter=east',
-    ...flags,
-  ]);
+  // The Node of conda-forge needs /proc to find its own libraries.
+  const env = {
+    ...process.env,
+    LD_LIBRARY_PATH: `${process.execPath.replace(/bin\/node$/, '')}lib`,
+  };
+  const node = startCommand(
+    'unshare',
+    [...hidden, process.execPath, BUNDLE, 'start', '-datacenter=east', ...flags],
+    env,
+  );
   onTestFinished(() => killProgram(node));
   await until('its ready line', LIMIT_MS, () =>
     node.lines.some((line) => line.includes('"msg":"ready"')),

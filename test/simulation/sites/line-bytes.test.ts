@@ -5,6 +5,7 @@
 
 import { expect, test } from 'vitest';
 import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { SETTLING_MS } from '../../../src/federation/paths/resting.ts';
 import type { PlaceLine } from '../../../src/model/federation/line.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import {
@@ -52,6 +53,8 @@ test.each(['site', 'spoke'])('the bytes of a %s count for their cause', LONG, as
   await scene.json(shop, 'PUT', '/v1/agent/reach/1080', port, token);
   const download = async () => expect(await scene.call(shop, 1080)).toHaveLength(BYTES);
   await scene.eventually(download);
+  // Until it rests, a spoke's line has more upkeep than it will have during the measurements.
+  if (Kind === 'spoke') await simulation.run(2 * SETTLING_MS);
 
   const read = async () => {
     await simulation.run(REPORTED_MS);
