@@ -206,6 +206,20 @@ export class SiteTunnels implements SitePaths {
     return this.#open.hopsTo(this.#datacenter);
   }
 
+  unheardForMs({ to = '' }: SiteCall): number | undefined {
+    const wokeAtMs = this.#open
+      .usableTo(this.#boundary.nextPlaceTo(to))
+      .flatMap(({ session: { workedAtMs, heardAtMs } }) =>
+        workedAtMs === heardAtMs ? [] : workedAtMs,
+      );
+    if (wokeAtMs.length === 0) return undefined;
+    return this.#deps.world.clock.monotonic() - Math.min(...wokeAtMs);
+  }
+
+  probeLine({ to = '' }: SiteCall): void {
+    for (const { session } of this.#open.usableTo(this.#boundary.nextPlaceTo(to))) session.probe();
+  }
+
   openStream({ tunnel }: SiteHop, { visited }: SiteCall, answered: AbortSignal) {
     const stream = this.#open.open(tunnel, visited);
     const { workedAtMs, heardAtMs } = tunnel.session;

@@ -48,6 +48,10 @@ export interface SitePaths {
   /** Counts a call that is passed on. Returns what ends the count, or `undefined` above the limits. */
   countRelayed(call: SiteCall): (() => void) | undefined;
   hopsFor(call: SiteCall): readonly SiteHop[];
+  /** For how long a tunnel of this call has not answered since its rest; `undefined` if all have. */
+  unheardForMs(call: SiteCall): number | undefined;
+  /** Pings all tunnels of this call that rest, since they share one line. */
+  probeLine(call: SiteCall): void;
   /** `answered` aborts when the stream no longer waits for its first answer. */
   openStream(hop: SiteHop, call: SiteCall, answered: AbortSignal): ByteStream | Error;
   /** How long the call may wait for a tunnel; 0 if none is expected, or one was waited for in vain. */
@@ -74,11 +78,14 @@ export async function connectSiteCall(
   if (toServers === undefined) return joinTunnel(options, call, waiting);
   // The link rests too, and would need as long again to find out that their line is dead.
   let earlyTrial: Promise<boolean> | undefined;
+  // A sidecar dials only after its shared connection has waited for that tunnel in vain.
+  const doubtInMs = Math.max(0, DOUBT_MS - (sites?.unheardForMs(call) ?? 0));
   const timer = clock.setTimeout(() => {
-    const early =
-      sites?.hopsFor(call).some(isUnheard) && throughServers(options, toServers, waiting);
+    if (sites?.unheardForMs(call) === undefined) return;
+    sites.probeLine(call);
+    const early = throughServers(options, toServers, waiting);
     if (early && !signal.aborted) earlyTrial = isAnswered(options, toServers, early);
-  }, DOUBT_MS);
+  }, doubtInMs);
   const isJoined = await joinTunnel(options, call, waiting).finally(() =>
     clock.clearTimeout(timer),
   );
@@ -86,7 +93,10 @@ export async function connectSiteCall(
   const viaServers = throughServers(options, toServers, waiting);
   if (viaServers === undefined) return false;
   // If only the address has changed, a new tunnel is there before the old link is given up.
-  if (earlyTrial !== undefined && !(await earlyTrial)) return joinTunnel(options, call, waiting);
+  if (earlyTrial !== undefined) {
+    if (await joinTunnelBeside(earlyTrial, options, call, waiting)) return true;
+    if (signal.aborted || !(await earlyTrial)) return false;
+  }
   // After a start or an outage, the link works a moment before the tunnels do. Programs open their
   // lasting connections just then, and those should not end at the next election.
   const patienceMs = sites?.patienceMs(call) ?? 0;
@@ -103,8 +113,22 @@ export async function connectSiteCall(
   return connectOnward(options, toServers, viaServers);
 }
 
-function isUnheard({ tunnel: { session } }: SiteHop): boolean {
-  return session.workedAtMs !== session.heardAtMs;
+/** Looks for a tunnel until the trial of the link has ended, and for at least a second unless that succeeds. */
+async function joinTunnelBeside(
+  trial: Promise<boolean>,
+  options: Options,
+  call: SiteCall,
+  waiting: WaitingCall,
+): Promise<boolean> {
+  // The link may have been found dead already, while the new tunnel is only being dialed.
+  const dialed = pauseUnless(waiting.signal, options.clock, DOUBT_MS);
+  const ended = trial.then((delivers) => delivers || dialed.then(() => true));
+  for (let isLast = false; !isLast && !waiting.signal.aborted; ) {
+    const paused = pauseUnless(waiting.signal, options.clock, RETRY_MS).then(() => false);
+    isLast = await Promise.race([ended, paused]);
+    if (!waiting.signal.aborted && (await joinTunnel(options, call, waiting))) return true;
+  }
+  return false;
 }
 
 function throughServers(options: Options, route: Route, waiting: WaitingCall): Waiting | undefined {
