@@ -103,7 +103,10 @@ function shape(text: string): string {
       // Each line of `info` has a name and a value that differs from run to run.
       .replace(/^(\t\w+ =).*$/gm, '$1')
       // Among Consul's tags, nodes announce their release and features of their own.
-      .replace(/ft_(bak|cmp|lin|mesh|peer|read|relay|restart|status|survey)=1,|mobius=[^,\s]+,/g, '')
+      .replace(
+        /ft_(bak|cmp|lin|mesh|peer|read|relay|restart|status|survey)=1,|mobius=[^,\s]+,/g,
+        '',
+      )
       // `debug` also says what its archive lacks.
       .replace(/^ +It has no token, key or stored value\..*\n/m, '')
       // Later versions of Consul add the version to the metadata of a node.
