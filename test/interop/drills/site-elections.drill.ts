@@ -194,10 +194,12 @@ test.skipIf(!POSTGRES)(
       await pause(3_000);
       const answers = await Promise.all(sessions.map((echoes) => echoes()));
       const ended = [...answers.keys()].filter((at) => !answers[at]);
+      // The sessions of one site share a connection, and end only if that has passed the ended gateway.
+      const sites = new Set(ended.map((at) => at % 3)).size;
       figure(
-        `${election}: ${ended.length} sessions have ended, and ${mayEnd} passed an ended gateway`,
+        `${election}: sessions of ${sites} sites have ended, and ${mayEnd} connections passed an ended gateway`,
       );
-      expect(ended.length, election).toBeLessThanOrEqual(mayEnd);
+      expect(sites, election).toBeLessThanOrEqual(mayEnd);
       for (const at of ended) sessions[at] = await open(at);
     };
     const [sidecar] = await hub.ask('GET', 'catalog/connect/stock');
