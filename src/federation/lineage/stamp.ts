@@ -18,7 +18,7 @@ const TABLES_OF_DATA = [tables.kvsTable, tables.tombstonesTable, tables.prepared
   ({ name }) => name,
 );
 
-/** The tables that say who may do what. An older version of them may allow what was denied. */
+/** The tables of access rules. A revert of them could allow again what has been denied since. */
 const TABLES_OF_RULES = [
   tables.configEntriesTable,
   tables.intentionsTable,

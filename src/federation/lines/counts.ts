@@ -1,7 +1,7 @@
 /**
  * The bytes that one process has exchanged with each other place since its start. They live only in memory,
  * and leave it as gauges: a gateway's reach its server with the answers to its pings. So counting causes no
- * message, and `sums.ts` adds the gauges of all servers up when somebody asks.
+ * message, and `sums.ts` adds up the gauges of all servers for each request.
  */
 
 import { SECOND_MS } from '../../base/time.ts';
@@ -20,7 +20,7 @@ export const LINE_GAUGES = {
   seconds: 'line.counted_seconds',
 } as const;
 
-/** Stands for the place of bytes whose sender cannot be told. No datacenter can have this name. */
+/** Bytes from an address that several places share are counted under this name. No datacenter can have this name. */
 export const SHARED_ADDRESS = '(shared address)';
 
 /** A gateway counts its tunnels. A server counts the links of sites while it leads, and backups. */

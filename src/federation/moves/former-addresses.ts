@@ -87,7 +87,7 @@ export function listMoves(reader: StoreReader): readonly GatewayMove[] {
 }
 
 /**
- * The addresses that sites are told beside the present ones. A site that cannot reach the new address,
+ * The former addresses that the hub still announces to sites. A site that cannot reach the new address,
  * behind a strict firewall or after a typing error, thus stays connected.
  */
 export function listAnnouncedFormers(reader: StoreReader): readonly string[] {
@@ -96,7 +96,7 @@ export function listAnnouncedFormers(reader: StoreReader): readonly string[] {
 
 /**
  * The same for spokes, as further gateways in the local federation state, which every release dials.
- * Without a spoke there are none: other datacenters can be dialed and told, and a former address that
+ * Without a spoke there are none: the hub can send its new address to all others, and a former one that
  * leads nowhere would cost their Envoys calls. `index` is that of what was read besides the catalog.
  */
 export function readStandIns(reader: StoreReader, datacenter: string) {

@@ -194,7 +194,7 @@ async function askDatacenter(deps: AskingDeps, { dialer, address }: Question, si
 
 /**
  * Retires the addresses about which an operator has nothing to decide: nobody needs them, and either
- * their port is closed, or all callers are datacenters that can be dialed and told.
+ * their port is closed, or all callers are datacenters to which the hub can send its new address.
  */
 async function retireUnneeded({ store, raftApply, datacenter, clock, log }: AskingDeps) {
   const view = store.view();

@@ -1,4 +1,4 @@
-/** Who may use the routes with which a host exposes its ports, and calls services. */
+/** Decides which callers may use the HTTP routes of `expose` and `reach`. */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { isAnonymous } from '../../../acl/known-caller.ts';

@@ -1,6 +1,6 @@
 /**
- * The hub's end of the exchange in `model/federation/site-agent.ts`. The answer is a stranger's input: it
- * goes on only as a limited text without control characters, and JSON only with the types of its route.
+ * The hub's end of the exchange in `model/federation/site-agent.ts`. A site's answer is untrusted, so it
+ * is passed on only as a limited text without control characters, and JSON only with the types of its route.
  */
 
 import { textOf } from '../../../base/errors/text.ts';
