@@ -9,15 +9,12 @@ import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { onlyDialsOut } from '../../src/federation/sites/places.ts';
 import { invalidity } from '../../src/federation/status/certificates.ts';
 import { type SetupSources, setupOf } from '../../src/federation/status/setups.ts';
-import { allUnderstand } from '../../src/federation/support.ts';
+import { runsOnlyMobius } from '../../src/federation/support.ts';
 import { federationState } from '../../src/state/store/read/small-tables.ts';
 import { createLinksActor } from '../federation/links.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
-
-/** A gossip tag that no server of Consul has. */
-const MOBIUS_TAG = 'ft_restart';
 
 export function linksSpec(
   { plan, role, world, bus, log, metrics, views, own, tls, managed }: Foundation,
@@ -52,7 +49,7 @@ export function linksSpec(
       fitted(fault, setupOf(sources, fault.datacenter), fault.datacenter === to ? datacenter : to),
     isMetered: (to) =>
       [datacenter, to].some((name) => onlyDialsOut(store.view(), name)) &&
-      allUnderstand(views.wan, to, MOBIUS_TAG),
+      runsOnlyMobius(views.wan, to),
     isTunneled: (to) =>
       // A secondary may dial the gateways of its primary itself.
       picker.choices.local.includes(views.links.get(to)?.via ?? '') &&

@@ -1,5 +1,6 @@
-/** Determines whether all servers of a datacenter support federation states. */
+/** Reads from their gossip tags what all servers of a datacenter support, such as federation states. */
 
+import { isMobiusServer, type Tags } from '../model/cluster/consul-tags.ts';
 import { type MembersView, serverMembers } from '../model/cluster/member.ts';
 
 /** Serf tag of servers that support them (since Consul 1.8). */
@@ -11,11 +12,24 @@ export function allUnderstand(
   datacenter: string,
   tag = SUPPORT_TAG,
 ): boolean {
+  return holdsForAll(view, datacenter, (tags) => tags[tag] === '1');
+}
+
+/** Whether the datacenter has servers, and none of them, alive or failed, is one of Consul. */
+export function runsOnlyMobius(view: MembersView | undefined, datacenter: string): boolean {
+  return holdsForAll(view, datacenter, isMobiusServer);
+}
+
+function holdsForAll(
+  view: MembersView | undefined,
+  datacenter: string,
+  holds: (tags: Tags) => boolean,
+): boolean {
   let found = false;
   for (const { tags, status } of serverMembers(view)) {
     if (tags['dc'] !== datacenter) continue;
     if (status === 'left' || status === 'leaving') continue;
-    if (tags[tag] !== '1') return false;
+    if (!holds(tags)) return false;
     found = true;
   }
   return found;

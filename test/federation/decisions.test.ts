@@ -3,7 +3,7 @@ import { missingInWan } from '../../machines/federation/flood-joiner.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { replicationSteps } from '../../src/federation/replication/difference.ts';
 import { sameGateways } from '../../src/federation/same-gateways.ts';
-import { allUnderstand } from '../../src/federation/support.ts';
+import { allUnderstand, runsOnlyMobius } from '../../src/federation/support.ts';
 import { type CheckServiceNode, Node, NodeService } from '../../src/model/catalog/catalog.ts';
 import type { HealthCheck } from '../../src/model/catalog/health-check.ts';
 import { fullBucket, takeToken } from '../../src/world/token-bucket.ts';
@@ -119,6 +119,13 @@ describe('support of federation states', () => {
   ];
   test.each(rows)('%s', (_, members, expected) => {
     expect(allUnderstand(membersView('lan', members), 'dc1')).toBe(expected);
+  });
+
+  test('a datacenter runs only mobius unless it has a server of Consul, even a failed one', () => {
+    const ours = server('a', 'dc1', 'alive', { ft_status: '1' });
+    const others = [server('b', 'dc2'), server('b', 'dc1', 'left'), server('b', 'dc1', 'failed')];
+    const found = others.map((other) => runsOnlyMobius(membersView('wan', [ours, other]), 'dc1'));
+    expect(found).toEqual([true, true, false]);
   });
 });
 

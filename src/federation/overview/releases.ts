@@ -1,6 +1,7 @@
 /** Counts which release the nodes run, and finds those that are behind the rest of the federation. */
 
 import { CONSUL_VERSION } from '../../base/version.ts';
+import { isMobiusServer } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import { releaseOf } from '../../model/cluster/release.ts';
 import type { Problem, ReleaseNodes } from '../../model/federation/overview.ts';
@@ -19,7 +20,7 @@ function releaseName({ tags }: Pick<Member, 'tags'>): string {
   if (announced !== '') return announced;
   const [, version = '', revision] =
     /^(\d[\w.+-]{0,31})(?::(\w*))?/.exec(tags['build'] ?? '') ?? [];
-  const isOurs = tags['ft_status'] === '1' || (version === CONSUL_VERSION && !isCommit(revision));
+  const isOurs = isMobiusServer(tags) || (version === CONSUL_VERSION && !isCommit(revision));
   return isOurs ? EARLIER_RELEASE : `Consul ${version}`.trim();
 }
 

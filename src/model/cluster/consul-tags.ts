@@ -94,6 +94,14 @@ export function serverTags(facts: ServerTagValues, pool: 'lan' | 'wan'): Tags {
   return tags;
 }
 
+/**
+ * Whether these are the tags of a server of mobius, and so not of Consul. Tags have no room for a mark of
+ * its own, and earlier releases would lack it. So it is the oldest tag that only mobius sets in both pools.
+ */
+export function isMobiusServer(tags: Tags): boolean {
+  return tags['ft_status'] === '1';
+}
+
 /** Tags have little room, so they name a node by the beginning of its ID. */
 export function shortId(nodeId: string): string {
   return nodeId.slice(0, 8);
