@@ -102,9 +102,9 @@ export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachi
     },
     actions: {
       announceStart: (_, { repeated }) => {
-        if (repeated) return log.debug(words.running);
         // Without configured addresses there may be no server to join yet.
         if (deps.moreAddresses?.().length === 0) return;
+        if (repeated) return log.debug(words.running);
         if (discovery.methods.length > 0) {
           log.info(words.supported, { discovery_methods: discovery.methods.join(' ') });
         }

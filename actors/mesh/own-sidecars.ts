@@ -12,6 +12,7 @@ import { ACL_NOT_FOUND } from '../../src/acl/errors.ts';
 import type { LocalView } from '../../src/agent/local/definitions.ts';
 import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { sameValue } from '../../src/base/same-value.ts';
 import type { Publish } from '../../src/base/views.ts';
 import { closedPortOf } from '../../src/federation/overview/closed-ports.ts';
 import { fetchHostToken } from '../../src/mesh/own/access.ts';
@@ -77,6 +78,8 @@ class SidecarPool {
   #hasClosedPorts = false;
   /** The keys that the runner was last told, as JSON. An agent without sidecars tells it nothing. */
   #told = '[]';
+  /** The registrations of which the backups know. Each comparison with the catalog repeats them. */
+  #registered: readonly RegisteredSidecar[] = [];
 
   constructor(base: Foundation, api: OwnApi) {
     this.#base = base;
@@ -87,7 +90,8 @@ class SidecarPool {
 
   reconcile(view: LocalView): void {
     const nowMs = this.#base.world.clock.monotonic();
-    const wanted = new Map(registeredSidecars(view).map((one) => [keyOf(one), one]));
+    const registered = registeredSidecars(view);
+    const wanted = new Map(registered.map((one) => [keyOf(one), one]));
     for (const key of this.#running.keys()) if (!wanted.has(key)) this.#running.delete(key);
     for (const [key, sidecar] of wanted) {
       const { token } = sidecar;
@@ -101,6 +105,8 @@ class SidecarPool {
       this.#tellRunner();
       this.#reportPorts();
     }
+    if (sameValue(registered, this.#registered)) return;
+    this.#registered = registered;
     this.#base.bus.postFor('own-sidecars').send('backups', { type: 'own-sidecars.changed' });
   }
 

@@ -29,10 +29,19 @@ import { periodicDuty } from '../leader/periodic-duty.ts';
 const LOOK_EVERY_MS = 10 * SECOND_MS;
 /** While nothing points to a fault of the disk. */
 const TRIAL_EVERY_MS = MINUTE_MS;
+/** One of so many trials makes a new file, beginning with the first. So does each on a suspect disk. */
+const TRIALS_PER_FILE = 10;
+
+interface DiskTrials {
+  /** When a trial write tests the disk next, on the monotonic clock. */
+  readonly nextAtMs: number;
+  /** How many have succeeded since the start or the last failure. */
+  readonly passed: number;
+}
 
 interface Memory {
-  /** When a trial write tests the disk next, on the monotonic clock; `null` before the first run. */
-  readonly diskTrialAtMs: number | null;
+  /** `null` before the first run. */
+  readonly diskTrials: DiskTrials | null;
   /** Copies of a server that gossip has refused, and that no longer run. */
   readonly stoppedClones: readonly Duplicate[];
   /** Addresses of Envoy gateways, which close the connection without an answer. */
@@ -67,15 +76,15 @@ export function precautionsSpec(
   return periodicDuty<Memory>('precautions', {
     intervalMs: LOOK_EVERY_MS,
     pauseMs: () => untilNextBeat(sources.clock, LOOK_EVERY_MS),
-    memory: { diskTrialAtMs: null, stoppedClones: [], muteGateways: [], reports: new Map() },
+    memory: { diskTrials: null, stoppedClones: [], muteGateways: [], reports: new Map() },
     async run(memory) {
-      const [diskTrialAtMs, stoppedClones, muteGateways, reports] = await Promise.all([
+      const [diskTrials, stoppedClones, muteGateways, reports] = await Promise.all([
         show(DISK, checkDisk(base, sources, memory)),
         show('clones', checkClones(base, sources, memory)),
         show('tokens of other gateways', checkGateways(base, sources, memory)),
         keep(memory.reports),
       ]);
-      return { diskTrialAtMs, stoppedClones, muteGateways, reports };
+      return { diskTrials, stoppedClones, muteGateways, reports };
     },
     failed: (error) => log.error('failed to look ahead', { error }),
   });
@@ -85,22 +94,24 @@ async function checkDisk(
   { plan, world }: Foundation,
   sources: StatusSources,
   memory: Memory,
-): Promise<Checked<'diskTrialAtMs'>> {
+): Promise<Checked<'diskTrials'>> {
   const { datacenter, node } = sources;
   const { clock } = world;
-  const trialAtMs = memory.diskTrialAtMs ?? clock.monotonic() + TRIAL_EVERY_MS;
-  if (plan.dataDir === undefined) return [[], trialAtMs];
+  const trials = memory.diskTrials ?? { nextAtMs: clock.monotonic() + TRIAL_EVERY_MS, passed: 0 };
+  if (plan.dataDir === undefined) return [[], trials];
   const directory = { datacenter, node, path: sources.server().DataDir || plan.dataDir };
   // If the directory is gone, the trial names the error.
   const space = await trialDisk(world)
     .space(directory.path)
     .catch(() => undefined);
-  if (space?.totalBytes === 0) return [[], trialAtMs];
+  if (space?.totalBytes === 0) return [[], trials];
   const low = space === undefined ? [] : lowDisk(directory, space);
   const isSuspect = !space || isExhausted(space) || sources.obstacle() === 'disk-failing';
-  if (!isSuspect && clock.monotonic() < trialAtMs) return [[], trialAtMs];
-  const failed = await unwritableDisk(world, directory);
-  return failed.length > 0 ? [failed, 0] : [low, clock.monotonic() + TRIAL_EVERY_MS];
+  if (!isSuspect && clock.monotonic() < trials.nextAtMs) return [[], trials];
+  const trial = isSuspect || trials.passed % TRIALS_PER_FILE === 0 ? 'new file' : 'overwrite';
+  const failed = await unwritableDisk(world, directory, trial);
+  if (failed.length > 0) return [failed, { nextAtMs: 0, passed: 0 }];
+  return [low, { nextAtMs: clock.monotonic() + TRIAL_EVERY_MS, passed: trials.passed + 1 }];
 }
 
 async function checkClones(

@@ -8,6 +8,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { MINUTE_MS } from '../../base/time.ts';
 import { guardedDisk } from '../../world/guarded-disk.ts';
 import type { Log } from '../../world/log/log.ts';
 import { untilNextBeat } from '../../world/pause.ts';
@@ -25,8 +26,11 @@ const WRITE_AFTER_MS = 400;
 export const SAMPLE_EVERY_MS = 5_000;
 /** The routine rounds of this time before news are written with it. */
 const LEAD_IN_MS = 5_000;
-/** Without news, what is left of the rounds is written this often. It shows that the node was alive. */
-const SUMMARY_EVERY_MS = 60_000;
+/**
+ * Without news, what is left of the rounds is written this often. It shows that the node was alive.
+ * However short it is, each write costs a file system up to three blocks.
+ */
+const SUMMARY_EVERY_MS = 5 * MINUTE_MS;
 /** Entries that are encoded in one pass of the event loop: a millisecond or two. */
 const SLICE_MAX = 100;
 /** Text that may wait for a slow disk, in characters. More makes a gap. */

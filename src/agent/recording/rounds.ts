@@ -16,7 +16,7 @@ type Queued =
   | { readonly kind: 'traffic'; readonly counts: Readonly<Record<string, number>> }
   | { readonly kind: 'message' | 'skipped' };
 
-/** Whether an entry must be written at once. All others wait for one that must, or for a minute. */
+/** Whether an entry must be written at once. All others wait for one that must, or for the next summary. */
 export function isNews(captured: Queued): boolean {
   switch (captured.kind) {
     case 'routine':

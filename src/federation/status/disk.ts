@@ -19,11 +19,18 @@ const FREE_SHARE_MIN = 0.1;
 const FREE_BYTES_MIN = 1024 * MIB;
 const FREE_FILES_MIN = 1_000;
 
-/** The trial makes a new file of one block, which is too large to be stored within its inode. */
+/** The file of the trial has one block, which is too large to be stored within its inode. */
 const TRIAL_BYTES = 4096;
 /** With less room, the disk may take no write at any moment. */
 const EXHAUSTED = { bytes: 16 * MIB, files: 16 };
-const TRIAL_FILE = 'write-test';
+/** They are two files, since the block of the one that stays would else make room for the new one. */
+const TRIAL_FILES = { 'new file': 'write-test', overwrite: 'overwrite-test' } as const;
+
+/**
+ * To overwrite a file shows a disk that hangs, fails or has become read-only. Only a new file also shows a
+ * lack of room or of permissions, but it makes a file system write five blocks instead of one or two.
+ */
+type Trial = keyof typeof TRIAL_FILES;
 
 export interface DataDirectory {
   readonly datacenter: string;
@@ -60,12 +67,13 @@ export function isExhausted({ freeBytes, files, filesFree }: DiskSpace): boolean
 export async function unwritableDisk(
   world: Pick<World, 'disk' | 'clock'>,
   { datacenter, node, path }: DataDirectory,
+  trial: Trial = 'new file',
 ): Promise<readonly Warning[]> {
   const disk = trialDisk(world);
   try {
-    const file = await disk.open(`${path}/${TRIAL_FILE}`, 'create');
+    const file = await disk.open(`${path}/${TRIAL_FILES[trial]}`, 'create');
     await file.writeDurably(0, [new Uint8Array(TRIAL_BYTES)]).finally(() => file.close());
-    await disk.remove(file.path);
+    if (trial === 'new file') await disk.remove(file.path);
     return [];
   } catch (cause) {
     const error = isDiskSilence(cause)

@@ -1,7 +1,8 @@
 /**
  * Counts what wears the flash disk of one host, by cause: written bytes, syncs and raft entries. Bytes are
  * counted as Linux does in `write_bytes` of `/proc/PID/io`: a whole page each time that a clean one is
- * changed. A page is clean again after a sync, or when the kernel has written it back.
+ * changed. A page is clean again after a sync, or when the kernel has written it back. The blocks in which
+ * ext4 keeps inodes, directories and bitmaps count too, since they outweigh the data of a small write.
  */
 
 import { basename, dirname } from 'node:path';
@@ -21,6 +22,10 @@ import type { SimulatedHost, Simulation } from '../../../src/world/simulated/sim
 const PAGE_BYTES = 4096;
 /** The default of `vm.dirty_expire_centisecs`. */
 const WRITE_BACK_MS = 30 * SECOND_MS;
+/** Stands for the block with a file's inode, which each write changes. */
+const INODE_PAGE = -1;
+/** To make or remove a file changes its directory, and the bitmaps of inodes and of blocks. */
+const NAME_PAGES = 3;
 /** The first byte of a command may have this flag beside its type. */
 const IGNORABLE = 128;
 
@@ -77,7 +82,10 @@ export class DiskMeter {
       this.#add(path, this.#soil(path, offset, bytes) * PAGE_BYTES, 0);
     }
     // A file is replaced with a sync of the new one, and one of its directory.
-    if (kind === 'replace') this.#add(path, Math.ceil(bytes / PAGE_BYTES) * PAGE_BYTES, 2);
+    if (kind === 'replace')
+      this.#add(path, (Math.ceil(bytes / PAGE_BYTES) + 1 + NAME_PAGES) * PAGE_BYTES, 2);
+    // An idle node removes each file that it makes, so the pair is counted here.
+    if (kind === 'remove') this.#add(path, NAME_PAGES * PAGE_BYTES, 0);
     if (kind === 'sync') this.#add(path, 0, 1);
     if (kind === 'sync' || kind === 'remove') this.#dirty.delete(path);
   }
@@ -92,6 +100,7 @@ export class DiskMeter {
         : { sinceMs: nowMs, pages: new Set<number>() };
     this.#dirty.set(path, dirty);
     const before = dirty.pages.size;
+    dirty.pages.add(INODE_PAGE);
     for (let page = Math.floor(offset / PAGE_BYTES); page * PAGE_BYTES < offset + bytes; page += 1)
       dirty.pages.add(page);
     return dirty.pages.size - before;

@@ -20,7 +20,8 @@ useSynchronousZlib();
 useSynchronousAge();
 
 const LONG = { timeout: 2 * HOUR_MS };
-const DAILY_MAX = { bytes: 30e6, syncs: 2_000 };
+const DAILY_BYTES_MAX = { lone: 18e6, site: 18e6, spoke: 24e6 };
+const DAILY_SYNCS_MAX = 1_500;
 const MEASURED_MS = Math.max(IDLE_MS, HOUR_MS);
 const CARD_BYTES = 8e9;
 
@@ -31,12 +32,15 @@ function prepare(node: InvitedHost): void {
   node.host.disk.settings = { ...node.host.disk.settings, capacityBytes: CARD_BYTES };
 }
 
-async function expectWithinBudget(meter: DiskMeter): Promise<void> {
+async function expectWithinBudget(
+  meter: DiskMeter,
+  kind: keyof typeof DAILY_BYTES_MAX,
+): Promise<void> {
   const { bytes, syncs, text } = await meter.readDaily();
   process.stdout.write(text);
-  expect(bytes, text).toBeLessThanOrEqual(DAILY_MAX.bytes);
-  expect(syncs, text).toBeLessThanOrEqual(DAILY_MAX.syncs);
-  for (const cause of ['recorder', 'write-test', 'upkeep-backup-result'])
+  expect(bytes, text).toBeLessThanOrEqual(DAILY_BYTES_MAX[kind]);
+  expect(syncs, text).toBeLessThanOrEqual(DAILY_SYNCS_MAX);
+  for (const cause of ['recorder', '/write-test', 'overwrite-test', 'upkeep-backup-result'])
     expect(text).toContain(cause);
 }
 
@@ -53,14 +57,14 @@ test('a lone server stays within the budget', LONG, async () => {
   const { simulation, server } = await openLoneServer();
   const meter = new DiskMeter(simulation, server.host);
   await simulation.run(MEASURED_MS);
-  await expectWithinBudget(meter);
+  await expectWithinBudget(meter, 'lone');
 });
 
 test.each(['site', 'spoke'] as const)('a %s stays within the budget', LONG, async (kind) => {
   const place = await openIdlePlace({ kind, prepare });
   const meter = new DiskMeter(place.scene.simulation, place.shop.host);
   await stayIdle(place, MEASURED_MS);
-  await expectWithinBudget(meter);
+  await expectWithinBudget(meter, kind);
 });
 
 test.each([
@@ -83,3 +87,21 @@ test.each([
     expect(await readStatus()).not.toContain('cannot write');
   },
 );
+
+test('an idle server reports a disk that is full to the last block', LONG, async () => {
+  const { simulation, server, token } = await openLoneServer();
+  const { disk, world } = server.host;
+  await simulation.run(5 * MINUTE_MS);
+  const { totalBytes, freeBytes } = await simulation.settle(world.disk.space('/data'));
+  disk.settings = { ...disk.settings, capacityBytes: totalBytes - freeBytes };
+  await simulation.run(MINUTE_MS);
+  expect((await server.ask(token, 'GET', '/v1/overview')).text).toMatch(/cannot write .*ENOSPC/);
+});
+
+test('an idle server reports a quota that only a new file runs into', LONG, async () => {
+  const { simulation, server, token } = await openLoneServer();
+  server.host.disk.fault = ({ kind, path }) =>
+    kind === 'write' && path.endsWith('/write-test') ? 'EDQUOT' : undefined;
+  await simulation.run(12 * MINUTE_MS);
+  expect((await server.ask(token, 'GET', '/v1/overview')).text).toMatch(/cannot write .*EDQUOT/);
+});

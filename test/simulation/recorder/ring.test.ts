@@ -251,7 +251,7 @@ test('routine rounds reach the disk only before news, and leave the actor in its
   const operations: string[] = [];
   process.host.disk.tap = ({ kind }) => void operations.push(kind);
   await process.simulation.run(10 * 60_000 + 30_000);
-  expect(operations.length).toBeLessThanOrEqual(11);
+  expect(operations.length).toBeLessThanOrEqual(3);
 
   const incidentMs = clock.now();
   process.note(1);

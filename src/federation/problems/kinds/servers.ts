@@ -397,7 +397,7 @@ export const SERVER_PROBLEMS = {
   'disk.unwritable': problem({
     ...OF_SERVER,
     means:
-      'a trial write has failed, or hangs for a minute; a server makes one every minute, and repeats a failed one before each report',
+      'a trial write has failed, or hangs for a minute; a server makes one every minute, to a new file every tenth time or while the disk is nearly full, and repeats a failed one before each report',
     health: 'critical',
     traits: ['unwritable'],
     fields: { ...SERVER, path: 'text', error: 'text' },
