@@ -15,7 +15,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { createAgentClient } from '../../src/federation/gateway/agent-client.ts';
+import { type AgentClient, createAgentClient } from '../../src/federation/gateway/agent-client.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import { pathGauges, siteTunnelGauges } from '../../src/federation/paths/metrics.ts';
 import { reportedTrust } from '../../src/federation/paths/trust-report.ts';
@@ -44,6 +44,11 @@ type Wanted = Message<'gateway.wanted'>;
 function siteRulesIn(wanted: Wanted | undefined): SiteRules | undefined {
   const report = wanted?.trust.value;
   return report === undefined || 'problem' in report ? undefined : report.sites;
+}
+
+function primaryIn(wanted: Wanted | undefined): string | undefined {
+  const report = wanted?.trust.value;
+  return report === undefined || 'problem' in report ? undefined : report.primary.toLowerCase();
 }
 
 export function gatewayRunnerSpecs(deps: InsideDeps): readonly ChildSpec[] {
@@ -84,6 +89,8 @@ class GatewayRunner {
   /** Gives the rules for sites to the gateway's watch. */
   #sitesChanged: ((rules: SiteRules | undefined) => void) | undefined;
   #tellFormerPorts: (() => void) | undefined;
+  /** Gives the agent's location to the gateway's watch again, with the present primary. */
+  #tellLocation: (() => void) | undefined;
   #lastCall = 0;
   #isDraining = false;
 
@@ -102,6 +109,8 @@ class GatewayRunner {
     // The rules are passed on even if they are the same, since the certificates may have changed.
     if (siteRulesIn(wanted) ?? siteRulesIn(this.#wanted))
       soon(() => this.#sitesChanged?.(siteRulesIn(this.#wanted)));
+    const primary = primaryIn(wanted);
+    if (primary && primary !== primaryIn(this.#wanted)) soon(() => this.#tellLocation?.());
     this.#wanted = wanted;
     soon(() => this.#tellFormerPorts?.());
     // The first message has waited for the start of this process.
@@ -170,12 +179,13 @@ class GatewayRunner {
       bus.postFor('gateway-runner').send('gateway', { type: 'former-ports.changed', listenAt });
     };
     soon(() => this.#tellFormerPorts?.());
+    const agent = createAgentClient({ client, clock, log });
     return startGatewayProcess({
       ...{ ...settings, world, log, bus },
       inspect: reports.below(actor),
       // The gateway stays registered when it stops, because other datacenters need its address for
       // the next start.
-      agent: { ...createAgentClient({ client, clock, log }), deregister: async () => {} },
+      agent: { ...agent, watchAgent: this.#followLocation(agent), deregister: async () => {} },
       tunnels: { world, trust, dialsOut },
       sites: {
         hasLeader: async () =>
@@ -191,6 +201,29 @@ class GatewayRunner {
       exposesServers: true,
       drainMs: DRAIN_MS,
     });
+  }
+
+  /**
+   * Reads the agent's location once. Its route cannot block, so a watch would ask every two seconds. Only the
+   * primary can change while this process lives, and the agent reports that by itself.
+   */
+  #followLocation(agent: AgentClient): AgentClient['watchAgent'] {
+    return (changed) => {
+      let tell: (() => void) | undefined;
+      const stopReading = agent.watchAgent((location) => {
+        stopReading();
+        tell = () => {
+          const primary = primaryIn(this.#wanted);
+          changed({ ...location, ...(primary && { primary }) });
+        };
+        this.#tellLocation = tell;
+        tell();
+      });
+      return () => {
+        stopReading();
+        if (this.#tellLocation === tell) this.#tellLocation = undefined;
+      };
+    };
   }
 
   /** An agent that stops refuses what is still asked. The gateway must not report that as a loss. */
