@@ -4,11 +4,13 @@ import { fromCallback, fromPromise } from 'xstate';
 import {
   type DialOutcome,
   type LinkRow,
+  REVIEW_MS,
   type SessionRequest,
   type SiteLinkContext,
   type SiteLinkEvent,
   siteLinkMachine,
 } from '../../machines/sites/site-link.ts';
+import type { SitesEvent } from '../../machines/sites/sites.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import type { Publish } from '../../src/base/views.ts';
@@ -19,11 +21,13 @@ import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.
 import { SiteReport } from '../../src/model/federation/site.ts';
 import { dialRound, type HubDialDeps } from '../../src/server/sites/dial.ts';
 import type { EndDeps } from '../../src/server/sites/end.ts';
-import { askForReport, HubEnd } from '../../src/server/sites/hub-end.ts';
+import { HubEnd } from '../../src/server/sites/hub-end.ts';
+import { NewsWatch } from '../../src/server/sites/news-watch.ts';
 import { SiteEnd } from '../../src/server/sites/site-end.ts';
 import type { ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
 import { soon } from '../../src/world/microtask.ts';
 import { handleOf, objectOf } from '../handles.ts';
+import { tell as tellActor } from '../tell.ts';
 import { startSiteReports } from './site-reports.ts';
 
 export interface SiteLinkDeps extends EndDeps, HubDialDeps {
@@ -43,6 +47,11 @@ function peerOf({ name, key }: LinkRow): string {
   return `${name} ${key}`;
 }
 
+/** The sites that have asked for this one as their partner. */
+function listAskers(links: SiteLinksView, name: string): readonly string[] {
+  return [...links].flatMap(([asker, { told }]) => (told?.Wanted.includes(name) ? asker : []));
+}
+
 export function createSiteLinkActor(deps: SessionDeps) {
   return siteLinkMachine.provide({
     actors: {
@@ -57,8 +66,21 @@ export function createSiteLinkActor(deps: SessionDeps) {
       session: sessionActor(deps),
     },
     actions: {
-      publish: ({ context }, { report }) => publish(deps, context.row.name, report),
+      publish: ({ context: { row }, self }, { report }) => {
+        const hasChanged = report.told !== (deps.links().get(row.name)?.told ?? null);
+        publish(deps, row.name, report);
+        const askers = hasChanged ? listAskers(deps.links(), row.name) : [];
+        const [parent, event] = [self._parent, { type: 'partner.changed', askers } as const];
+        if (parent && askers.length > 0) soon(() => tellActor<SitesEvent>(parent, event));
+      },
       refuse: (_, { offer, why }) => objectOf(offer).refuse(why),
+    },
+    delays: {
+      // Each site keeps a rhythm of its own, so that one change does not make 500 reviews due at once.
+      review: ({ context }) => {
+        const ageMs = deps.clock.now() - (deps.links().get(context.row.name)?.sinceMs ?? 0);
+        return REVIEW_MS - (Math.max(ageMs, 0) % REVIEW_MS);
+      },
     },
   });
 }
@@ -72,10 +94,14 @@ function sessionActor(deps: SessionDeps) {
     const tell = (event: SiteLinkEvent): void =>
       soon(() => void (stopped.signal.aborted || sendBack(event)));
     let told: SiteReport | undefined;
+    const needsReview = (): void => tell({ type: 'news.possible' });
     const reported = (report: SiteReport): void => {
       if (!sameValue(report, told)) tell({ type: 'site.reported', told: report });
       told = report;
-      if (report.IsQuiet) link.allowRest();
+      if (!report.IsQuiet) return;
+      link.allowRest();
+      // The answer to this report may depend on other rows than the last one.
+      needsReview();
     };
     const end = row.dials
       ? new SiteEnd(deps, row.name, current.address, (Details) =>
@@ -96,30 +122,19 @@ function sessionActor(deps: SessionDeps) {
         },
       },
     });
-    receive(({ type }) => {
-      if (type === 'probe') link.probe();
-      else if (end instanceof HubEnd && hasNews(deps, end)) askForReport({ link });
-    });
+    const news = end instanceof HubEnd ? new NewsWatch(deps, end, needsReview) : undefined;
+    receive(({ type }) => (type === 'probe' ? link.probe() : news?.review(link)));
     deps.lineCounts?.countSession(row.name, link.meter);
     setLink(deps, row.name, link);
     if (end instanceof SiteEnd)
       startSiteReports(deps, { end, link, parent: self._parent }, stopped.signal);
     return () => {
       stopped.abort();
+      news?.stop();
       link.close('this end has closed the link');
       if (deps.links().get(row.name)?.link === link) setLink(deps, row.name, undefined);
     };
   });
-}
-
-/** If a record is damaged, the site's report gets that error, and is repeated until it is mended. */
-function hasNews({ log }: SiteLinkDeps, end: HubEnd): boolean {
-  try {
-    return end.hasNews();
-  } catch (error) {
-    log.debug('cannot read the news for a site', { error });
-    return true;
-  }
 }
 
 const NO_REPORT: LinkReport = { isOnline: false, address: '', fault: null, told: null };

@@ -25,8 +25,8 @@ const REFUSED_MS = MINUTE_MS;
 const GRACE_MS = 30 * SECOND_MS;
 /** The same after a link that has ended in silence, which has taken up to 45 s by itself. */
 const GRACE_AFTER_SILENCE_MS = 10 * SECOND_MS;
-/** How often a hub looks whether it has news for a site that reports only when it has some itself. */
-const REVIEW_MS = 30 * SECOND_MS;
+/** Within this time after a change, and no more often, a hub looks whether a quiet site must learn of it. */
+export const REVIEW_MS = 30 * SECOND_MS;
 /** The least time between two links of one site, so that it cannot keep the hub busy with new ones. */
 const REST_MS = 200;
 /** A site dials again after this much silence. Its connections last if the old link returns first. */
@@ -66,6 +66,8 @@ export interface SiteLinkContext {
 export type SiteLinkEvent =
   | ({ readonly type: 'link.offered' } & Offer)
   | { readonly type: 'link.silent' | 'link.heard' | 'link.ended' }
+  /** Something has changed that the hub's answer to the site's report is made from. */
+  | { readonly type: 'news.possible' }
   | { readonly type: 'site.reported'; readonly told: SiteReport };
 
 /** `probe`: find out whether the other end is still there. `review`: ask for a report if there is news. */
@@ -96,7 +98,6 @@ const s = setup({
   },
   guards: {
     dials: ({ context }) => context.row.dials,
-    isHub: ({ context }) => !context.row.dials,
     isOpen: ({ event }) => 'offer' in outputOf<DialOutcome>(event),
   },
   delays: {
@@ -235,14 +236,19 @@ export const siteLinkMachine = s.createMachine({
             },
             news: {
               description: 'A hub looks for what a quiet site does not know yet.',
-              initial: 'current',
+              // No change was noted while the link was silent.
+              initial: 'due',
               states: {
-                current: {
-                  description: 'The site was asked to fetch all news up to the last look.',
+                due: {
+                  description: 'Something may have changed for the site, and a review will follow.',
                   tags: 'routine',
-                  after: {
-                    review: { guard: 'isHub', target: 'current', reenter: true, actions: review },
-                  },
+                  always: { guard: 'dials', target: 'current' },
+                  after: { review: { target: 'current', actions: review } },
+                },
+                current: {
+                  description: 'Nothing that concerns the site has changed since the last review.',
+                  tags: 'routine',
+                  on: { 'news.possible': 'due' },
                 },
               },
             },

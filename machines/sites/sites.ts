@@ -23,6 +23,8 @@ export type SitesEvent =
   | Proven
   /** The addresses or authorities that sites get with each report are no longer the same. */
   | { readonly type: 'places.changed' }
+  /** The report of a site has changed or ended. `askers` have asked for that site as their partner. */
+  | { readonly type: 'partner.changed'; readonly askers: readonly string[] }
   /** `differs`: a peering is missing or outdated. */
   | { readonly type: 'rows.changed'; readonly rows: readonly LinkRow[]; readonly differs: boolean };
 
@@ -69,6 +71,13 @@ const followRows = s.enqueueActions(({ context, event, enqueue }) => {
   enqueue.assign({ rows: event.rows, differs: event.differs });
 });
 
+const tellAskers = s.enqueueActions(({ context, event, enqueue }) => {
+  if (event.type !== 'partner.changed') return;
+  const askers = new Set(event.askers);
+  for (const row of context.rows.filter(({ name }) => askers.has(name)))
+    enqueue.sendTo(childOf(row), { type: 'news.possible' } satisfies SiteLinkEvent);
+});
+
 function rowOf({ rows }: SitesContext, { name, key }: Proven): LinkRow | undefined {
   return rows.find((one) => !one.dials && one.name === name && one.key === key);
 }
@@ -104,6 +113,7 @@ export const sitesMachine = s.createMachine({
   on: {
     'rows.changed': { actions: followRows },
     'site.proven': { actions: lineUp },
+    'partner.changed': { actions: tellAskers },
     // A site that had to wait for its next report would miss them if this server were lost first.
     'places.changed': { actions: 'askForReports' },
   },

@@ -29,7 +29,7 @@ const DECLARED = new WeakMap<SiteLinksView, { index: number; calls: readonly Lin
 
 /** The calls that ports of this datacenter make to sites, a hub or peers. */
 export function callsToPeers(reader: StoreReader, links: SiteLinksView): readonly LinkCall[] {
-  const index = maxIndex(reader.unwatched, servicesTable.name);
+  const index = maxIndex(reader, servicesTable.name);
   const known = DECLARED.get(links);
   if (known?.index === index) return known.calls;
   const all = new Map<string, DeclaredCall>();
@@ -96,7 +96,8 @@ export function callsForSite(
 ): readonly LinkCall[] {
   const from = (Peer: string, calls: readonly LinkCall[]) =>
     calls.filter((call) => call.Peer === site.name).map((call) => ({ ...call, Peer }));
-  const suspension = site.calls.length > 0 ? readSuspensions(reader).get(site.name) : undefined;
+  const suspension =
+    site.calls.length > 0 ? readSuspensions(reader, site.name).get(site.name) : undefined;
   const refused = site.calls.flatMap((call) => {
     if (partners.includes(call.Peer)) {
       const Refusal = findClaimedRefusal(links, site.name, call);

@@ -1,5 +1,6 @@
 /** Reads from the store what `mobius apply` has written, and compares a site's ports with it. */
 
+import { Memo } from '../../base/memoize.ts';
 import { declaredCall, followedGroup, ORIGIN_META } from '../../model/catalog/own-sidecar.ts';
 import type { ClaimedProblem, PortsState, SiteSummary } from '../../model/federation/site.ts';
 import {
@@ -27,10 +28,16 @@ export function hasFleet(reader: StoreReader): boolean {
   return kvGet(reader, INVENTORY_KEY).result !== null;
 }
 
+/** The store makes a new entry for each read, so a parsed inventory is kept with the memory of its value. */
+const INVENTORIES = new Memo<ArrayBufferLike, Inventory | null>();
+
 /** Returns `undefined` if no file was applied, or if the key is damaged, which `apply` reports. */
 export function readInventory(reader: StoreReader): Inventory | undefined {
-  const text = readKeyText(reader, INVENTORY_KEY);
-  return text === undefined ? undefined : parseInventory(text);
+  const entry = kvGet(reader, INVENTORY_KEY).result;
+  if (!entry?.Value) return undefined;
+  const { Value, ModifyIndex } = entry;
+  const parse = () => parseInventory(Buffer.from(Value).toString('utf8')) ?? null;
+  return INVENTORIES.from(Value.buffer, `${Value.byteOffset} ${ModifyIndex}`, parse) ?? undefined;
 }
 
 /** At a hub: for each site of the file, the services of the hub to which its lists give it a port. */

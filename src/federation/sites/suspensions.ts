@@ -19,10 +19,14 @@ export interface Suspension {
   readonly withheld: readonly string[];
 }
 
-/** By the names of the suspended sites. */
-export function readSuspensions(reader: StoreReader): ReadonlyMap<string, Suspension> {
+/** By the names of the suspended sites. With `only`, the others are left out. */
+export function readSuspensions(
+  reader: StoreReader,
+  only?: string,
+): ReadonlyMap<string, Suspension> {
   const inventory = readInventory(reader);
-  const sites = inventory === undefined ? [] : listSuspended(inventory);
+  const suspended = inventory === undefined ? [] : listSuspended(inventory);
+  const sites = suspended.filter((site) => only === undefined || site === only);
   if (inventory === undefined || sites.length === 0) return new Map();
   const services = inventory.Objects.flatMap(([key]) => {
     const object = parseObjectKey(key);

@@ -29,7 +29,7 @@ import { LINK_LIMITS, RELAYED } from '../../federation/sites/limits.ts';
 import type { StreamKind } from '../../federation/sites/link.ts';
 import { markOf, type Site, siteNamed } from '../../federation/sites/records.ts';
 import { admitGateways, listTunnelAddresses } from '../../federation/sites/tunnels/stored.ts';
-import type { LinkEnd } from '../../federation/sites/view.ts';
+import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
 import {
   HUB_ABILITIES,
@@ -67,6 +67,12 @@ const ADDRESSES_MAX = 16;
 
 type Asking = Pick<SiteReport, 'Wanted' | 'Known'>;
 
+interface HubState {
+  readonly reader: StoreReader;
+  readonly links: SiteLinksView;
+  readonly hub: string;
+}
+
 export class HubEnd implements LinkServer {
   readonly #deps: EndDeps;
   readonly #site: string;
@@ -103,7 +109,7 @@ export class HubEnd implements LinkServer {
       if (sent.Details) this.#details = { ofSite: checkedDetails(site, sent.Details) };
       const told = cutToSize(sent, this.#details?.ofSite ?? null);
       const asking = { Wanted: told.Wanted, Known: sent.Known.slice(0, WANTED_MAX).map(excerpt) };
-      const news = this.#readNews(asking);
+      const news = this.#readNews(deps.store.view(), asking);
       const { Places, Partners, RestoredAtMs, Tunnels } = news;
       wakePartners(deps, site, Partners);
       this.#answered = told.IsQuiet ? { asking, news } : undefined;
@@ -131,16 +137,19 @@ export class HubEnd implements LinkServer {
     else turnAway(stream);
   }
 
-  /** Whether the site is quiet, and would get another answer if it reported now. */
-  hasNews(): boolean {
+  /**
+   * Whether the site is quiet, and would get another answer if it reported now. That depends on what
+   * this reads from `reader`, and on the reports of the sites that this one has asked for.
+   */
+  hasNews(reader: StoreReader): boolean {
     const last = this.#answered;
-    return last !== undefined && !sameValue(last.news, this.#readNews(last.asking));
+    return last !== undefined && !sameValue(last.news, this.#readNews(reader, last.asking));
   }
 
-  #readNews({ Wanted, Known }: Asking) {
+  #readNews(reader: StoreReader, { Wanted, Known }: Asking) {
     const { store, links, datacenter: hub, byDefault, wanAddress } = this.#deps;
-    const [reader, ofSite] = [store.view(), this.#details?.ofSite];
-    const Partners = findPartners(this.#deps, this.#site, Wanted, Known);
+    const ofSite = this.#details?.ofSite;
+    const Partners = findPartners({ reader, links: links(), hub }, this.#site, Wanted, Known);
     const Calls =
       ofSite &&
       callsForSite(
@@ -155,7 +164,7 @@ export class HubEnd implements LinkServer {
       Details: Calls ? { Problems: [], Calls, Summary: null, Gateways: null } : null,
       Tunnels: ofSite?.Gateways ? { Addresses: listTunnelAddresses(reader, wanAddress()) } : null,
       // A restored snapshot may lack the admission of the site's gateways, which a report renews.
-      restores: reader.restores,
+      restores: store.view().restores,
     };
   }
 
@@ -185,10 +194,10 @@ export class HubEnd implements LinkServer {
   }
 
   #relayed(kind: StreamKind, party: string): ByteStream | Error {
-    const links = this.#deps.links();
+    const [links, reader] = [this.#deps.links(), this.#deps.store.view()];
     const link = links.get(party)?.link;
     const wanted = links.get(this.#site)?.told?.Wanted ?? [];
-    const isAllowed = wanted.includes(party) && wantsToo(this.#deps, this.#site, party);
+    const isAllowed = wanted.includes(party) && wantsToo({ reader, links }, this.#site, party);
     if (!isAllowed || !link || link.isSilent || (kind !== 'mesh' && kind !== 'peering')) {
       return new Error(`no link leads to ${party}`);
     }
@@ -251,9 +260,9 @@ function cutToSize(
 }
 
 /** Whether `other` has asked for `site`, and the shape of the federation lets the two talk. */
-function wantsToo({ links, store }: EndDeps, site: string, other: string): boolean {
-  if (other === site || !links().get(other)?.told?.Wanted.includes(site)) return false;
-  return !areApart(shapeAmong(configEntries(store.view(), SHAPE_KIND).result), site, other);
+function wantsToo({ reader, links }: Omit<HubState, 'hub'>, site: string, other: string): boolean {
+  if (other === site || !links.get(other)?.told?.Wanted.includes(site)) return false;
+  return !areApart(shapeAmong(configEntries(reader, SHAPE_KIND).result), site, other);
 }
 
 /**
@@ -261,19 +270,18 @@ function wantsToo({ links, store }: EndDeps, site: string, other: string): boole
  * not learn that it exists.
  */
 function findPartners(
-  deps: EndDeps,
+  state: HubState,
   site: string,
   wanted: readonly string[],
   known: readonly string[],
 ): HubNews['Partners'] {
-  const { store, links, datacenter } = deps;
-  const view = store.view();
+  const { reader, links, hub } = state;
   const had = new Set(known);
   return wanted.flatMap((Name) => {
-    const other = siteNamed(view, Name);
-    if (other === undefined || other.removed || other.hub !== datacenter) return [];
+    const other = siteNamed(reader, Name);
+    if (other === undefined || other.removed || other.hub !== hub) return [];
     const Key = markOf(other.key);
-    const isPartner = links().get(Name)?.told ? wantsToo(deps, site, Name) : had.has(Key);
+    const isPartner = links.get(Name)?.told ? wantsToo(state, site, Name) : had.has(Key);
     return isPartner ? [{ Name, Key }] : [];
   });
 }

@@ -1,6 +1,6 @@
 /** The actors of a hub and of its site, linked by streams in memory. */
 
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { type AnyActorRef, createActor } from 'xstate';
 import { handleOf } from '../../../actors/handles.ts';
 import { createSitesActor } from '../../../actors/sites/sites.ts';
@@ -9,8 +9,11 @@ import { ROUTES } from '../../../machines/routes.ts';
 import { Reader } from '../../../src/api/inspector/reader.ts';
 import { Recorder } from '../../../src/api/inspector/recorder.ts';
 import type { LinkOffer } from '../../../src/federation/sites/handshake.ts';
+import { hubIn } from '../../../src/federation/sites/records.ts';
+import { REACH_AS, REACH_META, REACH_PEER_META } from '../../../src/model/catalog/own-sidecar.ts';
 import { SiteCall } from '../../../src/model/federation/site.ts';
 import { callSite } from '../../../src/server/sites/calls.ts';
+import { HubEnd } from '../../../src/server/sites/hub-end.ts';
 import { TunnelSession } from '../../../src/wire/tunnel/session.ts';
 import type { ByteStream } from '../../../src/world/world.ts';
 import { NEVER, NOON_MS } from '../../server/shares/datacenter.ts';
@@ -21,6 +24,7 @@ import { collect, streamPair, type TestStream } from '../../support/world/stream
 const running: AnyActorRef[] = [];
 afterEach(() => {
   for (const actor of running.splice(0)) actor.stop();
+  vi.restoreAllMocks();
 });
 
 function start(leader: Leader) {
@@ -67,8 +71,50 @@ async function linked() {
     await clock.advance(0);
     return { stream, near, far: collect(accepted[0] as TestStream) };
   };
-  return { hub, shop, clock, atHub, atShop, connections, reportsAtMs, connect };
+  /** Links a second site. */
+  const addPlant = () => {
+    const plant = new Leader('plant', clock).isSite();
+    hub.sites({ shop: { key: SHOP_KEY }, plant: { key: SHOP_KEY } });
+    plant.listeners.set('10.0.0.1:8443', (stream) => {
+      void port.serve(stream, { alpn: ['mobius/site'], serverName: null });
+    });
+    start(plant);
+    return plant;
+  };
+  return { hub, shop, clock, addPlant, atHub, atShop, connections, reportsAtMs, connect };
 }
+
+describe('the news for a quiet site', () => {
+  test('are not looked for while nothing changes that they are made from', async () => {
+    const { hub, clock } = await linked();
+    await clock.advance(60_000);
+    const hasNews = vi.spyOn(HubEnd.prototype, 'hasNews');
+    await hub.put({ 'orders/1': 'milk' }).clock.advance(300_000);
+    expect(hasNews).not.toHaveBeenCalled();
+  });
+
+  test('reach it within 30 s after a change in the store', async () => {
+    const { hub, shop, clock } = await linked();
+    await clock.advance(100_000);
+    const call = { [REACH_META.service]: 'printer', [REACH_META.datacenter]: 'shop' };
+    const Meta = { ...call, [REACH_AS]: 'office', [REACH_PEER_META]: '1' };
+    hub.state.node('desk');
+    hub.state.service('desk', { Service: 'office-sidecar-proxy', Meta });
+    await clock.advance(30_000);
+    expect(shop.ends.get('hub')?.told?.Details?.Calls).toMatchObject([{ Service: 'printer' }]);
+  });
+
+  test('reach it within 30 s after a change in the report of its partner', async () => {
+    const { shop, clock, addPlant } = await linked();
+    const readPartners = () => hubIn(shop.store.view())?.partners;
+    const plant = addPlant().exports({ web: 'shop' });
+    await shop.exports({ web: 'plant' }).clock.advance(100_000);
+    expect(readPartners()).toHaveLength(1);
+    await plant.exports({}).clock.advance(2_000);
+    await clock.advance(30_000);
+    expect(readPartners()).toEqual([]);
+  });
+});
 
 describe('a link', () => {
   test('is published and logged at both ends, with its peering and the report of the site', async () => {

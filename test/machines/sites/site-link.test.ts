@@ -100,12 +100,24 @@ describe('the link at a hub', () => {
     expect(shown()).toBe('offline site.offline');
   });
 
-  test('looks for news every 30 s, and probes the link when a second one is offered', async () => {
-    const { clock, requests, offer } = await linkedHub();
-    await clock.advance(45_000);
+  test('probes the link when a second one is offered', async () => {
+    const { requests, offer } = await linkedHub();
     offer(2);
-    await clock.advance(15_000);
-    expect(requests).toEqual(['review', 'probe', 'review']);
+    expect(requests).toEqual(['probe']);
+  });
+
+  test.each([
+    ['changes', ['news.possible', 'news.possible']],
+    ['a silence', ['link.silent', 'news.possible', 'link.heard']],
+  ] as const)('looks for news once after %s, and otherwise never', async (_, events) => {
+    const { clock, actor, requests } = await linkedHub();
+    await clock.advance(600_000);
+    expect(requests.splice(0)).toEqual(['review']);
+    for (const type of events) actor.send({ type });
+    await clock.advance(30_000);
+    expect(requests.splice(0)).toEqual(['review']);
+    await clock.advance(600_000);
+    expect(requests).toEqual([]);
   });
 
   test('is offline while it is silent, does not dial, and may then be replaced', async () => {

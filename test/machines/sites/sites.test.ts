@@ -18,7 +18,9 @@ it('a link that answers is never replaced, and each offer is taken or refused', 
     events: (snapshot) => [
       { type: 'link.offered', ...OFFER },
       { type: 'site.reported', told: {} },
-      ...['link.silent', 'link.heard', 'link.ended'].map((type) => ({ type })),
+      ...['link.silent', 'link.heard', 'link.ended', 'news.possible'].map(
+        (type) => ({ type }),
+      ),
       ...resultsOf(snapshot, { dial: DIALED, redial: DIALED }),
     ],
     invariant: (step) => {
@@ -40,6 +42,7 @@ it('only the stored sites have links, and only with their stored keys', () => {
       ),
       ...[SHOP, HUB].map(({ name, key }) => ({ type: 'site.proven', name, key, ...OFFER })),
       { type: 'places.changed' },
+      { type: 'partner.changed', askers: ['shop', 'removed'] },
       ...resultsOf(snapshot, { settle: [undefined, new Error('no leader')] }),
     ],
     invariant: (step) => {
@@ -49,6 +52,10 @@ it('only the stored sites have links, and only with their stored keys', () => {
       expect(links).toEqual(rows.map(({ name }) => `site-link.${name}`));
       expect(did(step, 'askForReports')).toBe(step.event.type === 'places.changed');
       const offers = step.effects.filter(({ type }) => type === 'xstate.sendTo').length;
+      if (step.event.type === 'partner.changed') {
+        expect(offers).toBe(rows.filter(({ name }) => name === 'shop').length);
+        return;
+      }
       if (offers > 0) expect([offers, rows]).toEqual([1, [SHOP]]);
       const isTurn =
         step.before.matches({ admission: 'ready' }) || step.event.type.includes('turn');

@@ -64,11 +64,11 @@ test.each([true, false])('the hub finds news for a site if that is quiet: %s', a
   const { hub, end, report } = hubEnd();
   hub.end('plant', wanting('shop'));
   await report({ Wanted: ['plant'], IsQuiet });
-  const found = [end.hasNews()];
+  const found = [end.hasNews(hub.store.view())];
   keepApart(hub);
-  found.push(end.hasNews());
+  found.push(end.hasNews(hub.store.view()));
   await report({ Wanted: ['plant'], IsQuiet });
-  expect([...found, end.hasNews()]).toEqual([false, IsQuiet, false]);
+  expect([...found, end.hasNews(hub.store.view())]).toEqual([false, IsQuiet, false]);
 });
 
 describe('the calls of a site', () => {
