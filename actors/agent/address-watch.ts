@@ -44,6 +44,7 @@ export function addressWatchSpecs(
   if (own === undefined) return [];
   const from = own.address;
   const log = base.log.child('address-watch');
+  const post = base.bus.postFor('address-watch');
   const publish = base.own('lostAddress');
   const node = { datacenter: plan.datacenter, node: plan.node.name };
   const logic = addressWatchMachine.provide({
@@ -68,12 +69,19 @@ export function addressWatchSpecs(
           remedy: remedyText(remedy),
         });
       },
+      announceChange: () => {
+        if (base.managed?.record.dialsOut !== true) return;
+        post.send('sites', { type: 'line.changed' });
+        // A message would start the process of a gateway that this node does not have.
+        if (base.views.gateway.kind === 'listening')
+          post.send('gateway-runner', { type: 'line.changed' });
+      },
       move: (_, step) => {
         const change =
           step.to === RETREAT.address ? 'the site moves to loopback' : 'the host has a new address';
         log.warn(`${change}: starting again there`, { from, to: step.to });
         const move = { ...step, atMs: Math.floor(world.clock.now()) };
-        base.bus.postFor('address-watch').send('agent', { type: 'address.replaced', move });
+        post.send('agent', { type: 'address.replaced', move });
       },
     },
   });

@@ -67,6 +67,7 @@ export function gatewayRunnerSpecs(deps: InsideDeps): readonly ChildSpec[] {
     actions: {
       keep: (_, wanted) => runner.keep(wanted),
       reportListening: () => post.send('own-gateway', { type: 'gateway.listens' }),
+      probe: () => runner.probe(),
       drain: () => runner.drain(),
       fail: (_, { reason }) => {
         const text = reason ?? 'it has ended by itself';
@@ -91,6 +92,8 @@ class GatewayRunner {
   #tellFormerPorts: (() => void) | undefined;
   /** Gives the agent's location to the gateway's watch again, with the present primary. */
   #tellLocation: (() => void) | undefined;
+  /** The gateway has a bus of its own. */
+  #toGateway: Post<'gateway-runner'> | undefined;
   #lastCall = 0;
   #isDraining = false;
 
@@ -144,6 +147,10 @@ class GatewayRunner {
     };
   }
 
+  probe(): void {
+    this.#toGateway?.send('gateway', { type: 'line.changed' });
+  }
+
   drain(): void {
     this.#isDraining = true;
     soon(() => void this.gateway?.shutdown());
@@ -171,12 +178,14 @@ class GatewayRunner {
       reports.delivered(letter);
       if (letter.message.type === 'gateway.opened') opened();
     });
+    const toGateway = bus.postFor('gateway-runner');
+    this.#toGateway = toGateway;
     let told: readonly Address[] = [];
     this.#tellFormerPorts = () => {
       const listenAt = (this.#wanted ?? first).settings.former.flatMap((one) => one.listenAt);
       if (sameValue(listenAt, told) || this.gateway === undefined) return;
       told = listenAt;
-      bus.postFor('gateway-runner').send('gateway', { type: 'former-ports.changed', listenAt });
+      toGateway.send('gateway', { type: 'former-ports.changed', listenAt });
     };
     soon(() => this.#tellFormerPorts?.());
     const agent = createAgentClient({ client, clock, log });

@@ -181,6 +181,10 @@ export function createGatewayActor(deps: GatewayDeps): {
       announceRelay: (_, { address }) =>
         deps.post.send('gateway-registration', { type: 'relay.changed', address }),
       listenAtFormer: (_, { listenAt }) => former.listenAt(listenAt),
+      probeTunnels: () => {
+        const tunnels = [...(paths?.tunnels ?? []), ...(sites?.working ?? [])];
+        for (const { session } of tunnels) session.probe();
+      },
       closeListeners: () => {
         for (const listener of listeners) void listener.close();
         listeners = [];

@@ -13,6 +13,9 @@
  *     resettling → returning → moving
  *          ↑           ↓
  *          └────── retreated
+ *
+ * A change that leaves the node's address alone can still cut its connections, as when a modem dials
+ * again. So each change is also announced to those that rest on the line.
  */
 
 import { fromCallback, fromPromise, setup } from 'xstate';
@@ -69,6 +72,7 @@ const s = setup({
   actions: {
     report: (_, _params: { readonly lost: LostAddress | null }) => {},
     move: (_, _params: Move) => {},
+    announceChange: () => {},
   },
   guards: {
     hasAddress: ({ context, event }) =>
@@ -126,9 +130,19 @@ export const addressWatchMachine = s.createMachine({
   invoke: { src: 'watchHost', input: ({ context }) => context.present },
   on: {
     'addresses.changed': [
-      { guard: 'hasRetreated', target: '.resettling', reenter: true, actions: noteAddresses },
-      { guard: 'hasAddress', target: '.holding', reenter: true, actions: noteHeld },
-      { target: '.settling', reenter: true, actions: noteAddresses },
+      {
+        guard: 'hasRetreated',
+        target: '.resettling',
+        reenter: true,
+        actions: [noteAddresses, 'announceChange'],
+      },
+      {
+        guard: 'hasAddress',
+        target: '.holding',
+        reenter: true,
+        actions: [noteHeld, 'announceChange'],
+      },
+      { target: '.settling', reenter: true, actions: [noteAddresses, 'announceChange'] },
     ],
   },
   initial: 'holding',

@@ -7,7 +7,7 @@ import { fromCallback, setup } from 'xstate';
 import type { Message } from '../messages.ts';
 
 export type GatewayRunnerEvent =
-  | Message<'gateway.prepare' | 'gateway.wanted' | 'gateway.stop'>
+  | Message<'gateway.prepare' | 'gateway.wanted' | 'gateway.stop' | 'line.changed'>
   | { readonly type: 'listeners.opened' }
   /** The gateway's supervisor has ended: in order, or with the `reason` why it has given up. */
   | { readonly type: 'gateway.ended'; readonly reason: string | null }
@@ -22,6 +22,8 @@ const s = setup({
   actions: {
     keep: (_, _params: Message<'gateway.wanted'>) => {},
     reportListening: () => {},
+    /** Makes the gateway ping its resting tunnels. */
+    probe: () => {},
     /** Lets the gateway close its connections; `gateway.ended` follows. */
     drain: () => {},
     /** Tells the agent, and throws, so that the supervisor starts this actor again. */
@@ -68,6 +70,7 @@ export const gatewayRunnerMachine = s.createMachine({
           on: {
             // The agent's actor may have been restarted, and then knows no state.
             'gateway.prepare': { actions: 'reportListening' },
+            'line.changed': { actions: 'probe' },
             'gateway.stop': 'draining',
             shutdown: 'draining',
           },

@@ -19,6 +19,7 @@ export type GatewayEvent =
   /** From the child `paths`: the relay at which this gateway can be reached, if it only dials out. */
   | { readonly type: 'relay.changed'; readonly address: Address | undefined }
   | { readonly type: 'former-ports.changed'; readonly listenAt: readonly Address[] }
+  | { readonly type: 'line.changed' }
   | { readonly type: 'drain.finished' }
   | { readonly type: 'shutdown' };
 
@@ -48,6 +49,8 @@ const s = setup({
     announceRelay: (_, _params: { readonly address: Address | undefined }) => {},
     /** Opens those of these listeners that are not open, and closes other former ones. */
     listenAtFormer: (_, _params: { readonly listenAt: readonly Address[] }) => {},
+    /** Pings the tunnels that rest, so that dead ones are dialed again within seconds. */
+    probeTunnels: () => {},
     closeListeners: () => {},
     drain: (_, _params: { readonly timeoutMs: number }) => {},
     /** Throws; the supervisor decides what follows. */
@@ -131,6 +134,7 @@ export const gatewayMachine = s.createMachine({
       exit: { type: 'listenAtFormer', params: { listenAt: [] } },
       on: {
         'former-ports.changed': { actions: [keepFormer, listenAtFormer] },
+        'line.changed': { actions: 'probeTunnels' },
         // A snapshot without servers is applied too: connections to removed servers are refused.
         'gateway-snapshot.changed': { actions: route },
         shutdown: 'draining',

@@ -28,6 +28,12 @@ export interface GatewayMessages {
 export const GATEWAY_ROUTES = [
   {
     from: 'gateway-runner',
+    type: 'line.changed',
+    to: 'gateway',
+    why: 'a resting tunnel would notice only at its next ping that it is dead',
+  },
+  {
+    from: 'gateway-runner',
     type: 'former-ports.changed',
     to: 'gateway',
     why: 'a gateway that has moved listens at its former address until that is retired',

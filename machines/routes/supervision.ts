@@ -11,6 +11,8 @@ export interface SupervisionMessages {
   'leave.requested': { readonly reply: Reply<null> };
   /** The host has got another address in place of the node's. */
   'address.replaced': { readonly move: AddressMove };
+  /** The addresses or the default route of a host that only dials out have changed. */
+  'line.changed': Record<never, never>;
 }
 
 export const SUPERVISION_ROUTES = [
@@ -26,5 +28,17 @@ export const SUPERVISION_ROUTES = [
     type: 'address.replaced',
     to: 'agent',
     why: "the agent stops, and starts again at its host's new address",
+  },
+  {
+    from: 'address-watch',
+    type: 'line.changed',
+    to: 'sites',
+    why: 'a resting link would notice only at its next ping that it is dead',
+  },
+  {
+    from: 'address-watch',
+    type: 'line.changed',
+    to: 'gateway-runner',
+    why: 'the gateway in the child process has tunnels that rest',
   },
 ] as const satisfies readonly RouteShape[];

@@ -68,6 +68,8 @@ export type SiteLinkEvent =
   | { readonly type: 'link.silent' | 'link.heard' | 'link.ended' }
   /** Something has changed that the hub's answer to the site's report is made from. */
   | { readonly type: 'news.possible' }
+  /** The site's host has other addresses, so the link may be dead. */
+  | { readonly type: 'line.changed' }
   | { readonly type: 'site.reported'; readonly told: SiteReport };
 
 /** `probe`: find out whether the other end is still there. `review`: ask for a report if there is news. */
@@ -206,6 +208,7 @@ export const siteLinkMachine = s.createMachine({
           entry: publish('online'),
           on: {
             'link.silent': 'silent',
+            'line.changed': { actions: probe },
             'site.reported': { actions: [note, publish('online')] },
           },
           type: 'parallel',

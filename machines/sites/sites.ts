@@ -21,6 +21,7 @@ type Proven = Message<'site.proven'>;
 
 export type SitesEvent =
   | Proven
+  | Message<'line.changed'>
   /** The addresses or authorities that sites get with each report are no longer the same. */
   | { readonly type: 'places.changed' }
   /** The report of a site has changed or ended. `askers` have asked for that site as their partner. */
@@ -78,6 +79,11 @@ const tellAskers = s.enqueueActions(({ context, event, enqueue }) => {
     enqueue.sendTo(childOf(row), { type: 'news.possible' } satisfies SiteLinkEvent);
 });
 
+const probeHub = s.enqueueActions(({ context, enqueue }) => {
+  for (const row of context.rows.filter(({ dials }) => dials))
+    enqueue.sendTo(childOf(row), { type: 'line.changed' } satisfies SiteLinkEvent);
+});
+
 function rowOf({ rows }: SitesContext, { name, key }: Proven): LinkRow | undefined {
   return rows.find((one) => !one.dials && one.name === name && one.key === key);
 }
@@ -114,6 +120,7 @@ export const sitesMachine = s.createMachine({
     'rows.changed': { actions: followRows },
     'site.proven': { actions: lineUp },
     'partner.changed': { actions: tellAskers },
+    'line.changed': { actions: probeHub },
     // A site that had to wait for its next report would miss them if this server were lost first.
     'places.changed': { actions: 'askForReports' },
   },

@@ -49,6 +49,8 @@ test('a node moves only after a check, to the one address that has replaced its 
       const context: AddressWatchContext = step.snapshot.context;
       if (step.snapshot.matches('holding')) expect(context.lost).toBeNull();
       if (step.snapshot.matches('stranded')) expect(context.lost).not.toBeNull();
+      const hasChanged = step.event.type === 'addresses.changed' && !step.before.matches('moving');
+      expect(did(step, 'announceChange')).toBe(hasChanged);
       if (!did(step, 'move')) return;
       expect(step.event).toMatchObject({ output: context.own.internal ? WAY_BACK : null });
       if (context.own.internal) return;

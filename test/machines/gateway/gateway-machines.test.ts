@@ -32,6 +32,7 @@ describe('gateway', () => {
         { type: 'relay.changed', address: undefined },
         { type: 'former-ports.changed', listenAt: [] },
         { type: 'former-ports.changed', listenAt: [{ host: '127.0.0.1', port: 443 }] },
+        { type: 'line.changed' },
         { type: 'drain.finished' },
         { type: 'shutdown' },
       ),

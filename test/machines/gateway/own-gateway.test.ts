@@ -48,7 +48,7 @@ test('the runner keeps every order, and ends only after its gateway', () => {
   modelTest(gatewayRunnerMachine, {
     events: [
       ...plain('gateway.prepare', 'gateway.wanted', 'gateway.stop', 'shutdown'),
-      ...plain('listeners.opened', 'gateway.ended'),
+      ...plain('listeners.opened', 'gateway.ended', 'line.changed'),
     ],
     invariant: (step) => {
       const { before, event, snapshot } = step;

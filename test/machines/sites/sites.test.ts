@@ -18,7 +18,7 @@ it('a link that answers is never replaced, and each offer is taken or refused', 
     events: (snapshot) => [
       { type: 'link.offered', ...OFFER },
       { type: 'site.reported', told: {} },
-      ...['link.silent', 'link.heard', 'link.ended', 'news.possible'].map(
+      ...['link.silent', 'link.heard', 'link.ended', 'news.possible', 'line.changed'].map(
         (type) => ({ type }),
       ),
       ...resultsOf(snapshot, { dial: DIALED, redial: DIALED }),
@@ -42,6 +42,7 @@ it('only the stored sites have links, and only with their stored keys', () => {
       ),
       ...[SHOP, HUB].map(({ name, key }) => ({ type: 'site.proven', name, key, ...OFFER })),
       { type: 'places.changed' },
+      { type: 'line.changed' },
       { type: 'partner.changed', askers: ['shop', 'removed'] },
       ...resultsOf(snapshot, { settle: [undefined, new Error('no leader')] }),
     ],
@@ -52,6 +53,10 @@ it('only the stored sites have links, and only with their stored keys', () => {
       expect(links).toEqual(rows.map(({ name }) => `site-link.${name}`));
       expect(did(step, 'askForReports')).toBe(step.event.type === 'places.changed');
       const offers = step.effects.filter(({ type }) => type === 'xstate.sendTo').length;
+      if (step.event.type === 'line.changed') {
+        expect(offers).toBe(rows.filter(({ dials }) => dials).length);
+        return;
+      }
       if (step.event.type === 'partner.changed') {
         expect(offers).toBe(rows.filter(({ name }) => name === 'shop').length);
         return;
