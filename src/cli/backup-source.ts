@@ -2,10 +2,7 @@
 
 import type { Flags } from '../config/flag-syntax.ts';
 import { withBackups } from '../federation/backups/settings.ts';
-import { invitationTicket } from '../federation/backups/tickets.ts';
-import type { Invitation } from '../federation/joining/invitation.ts';
 import { withProxy } from '../federation/paths/far-dial.ts';
-import { hashOf } from '../server/joining/maker.ts';
 import type { FoundBackup } from '../server/restoring/finding/found.ts';
 import { findBackup } from '../server/restoring/finding/sources.ts';
 import type { World } from '../world/world.ts';
@@ -17,21 +14,22 @@ import { loadNodePlan } from './federated/plan.ts';
 interface Fetching {
   /** A host that only dials out reaches a keeper through the proxy of its environment. */
   readonly reach: 'directly' | 'by proxy';
-  readonly invitation: Invitation | undefined;
+  /** The tickets of its invitation, if it has one. */
+  readonly invited: readonly string[];
 }
 
 export async function backupAt(
   world: World,
   flags: Flags,
   source: string,
-  { reach, invitation }: Fetching = { reach: 'by proxy', invitation: undefined },
+  { reach, invited }: Fetching = { reach: 'by proxy', invited: [] },
 ): Promise<FoundBackup> {
   const isDirect = reach === 'directly' || /^s3:/i.test(source);
   const found = await findBackup(isDirect ? world : withProxy(world), source, {
     datacenter: flags.string('datacenter')?.toLowerCase(),
     expectsEncrypted: flags.has('recovery-key'),
     isArgument: flags.rest.includes(source),
-    invited: invitation && invitationTicket(hashOf(invitation.secret)),
+    invited,
     s3: () => s3SettingsOf(world, flags),
     keys: () => openerOf(world.disk, flags),
   });

@@ -17,6 +17,7 @@ import { chooseSuccessorName, lostSidecars } from '../../mesh/own/restored.ts';
 import { isPlain } from '../../server/restoring/contents.ts';
 import { datacenterIn, type RestoreOrder } from '../../server/restoring/datacenter.ts';
 import type { Draft } from '../../server/restoring/draft.ts';
+import { ticketsOfInvitation } from '../../server/restoring/finding/invited.ts';
 import { RestoreRefusal } from '../../server/restoring/refusal.ts';
 import { lostServers } from '../../server/restoring/servers.ts';
 import type { RestoreRisk } from '../../server/restoring/unconfirmed.ts';
@@ -102,7 +103,9 @@ async function restore(
     address: flags.string('address') ?? '',
     find: async () => {
       const invitation = await invitationOf(world, order);
-      return backupAt(surroundings.world, flags, source, { reach, invitation });
+      const files = new NodeFolder(world.disk, folder);
+      const invited = invitation ? await ticketsOfInvitation(files, invitation) : [];
+      return backupAt(surroundings.world, flags, source, { reach, invited });
     },
     orderFor: async (draft) => {
       const datacenter = datacenterIn(draft);

@@ -7,7 +7,8 @@
  * The thief of an untrusted site knows its ticket. `src/server/sites/tickets.ts` ends that ticket.
  */
 
-import { createHash } from 'node:crypto';
+import { createHash, sign, verify } from 'node:crypto';
+import { readPublicKey, type SigningKey } from '../../wire/tls/pki/keys.ts';
 
 export function ticketFor(keeper: string, recipient: string): string {
   return ticketHash(`backup ticket\n${keeper}\n${recipient.toLowerCase()}`);
@@ -28,6 +29,32 @@ export function groupTicketFor(keeper: string, recipient: string, signer: string
  */
 export function invitationTicket(secretHash: string): string {
   return ticketHash(`invitation ticket\n${secretHash}`);
+}
+
+/**
+ * The ticket of a host that has used its invitation, and repeats its restore. Others may have a copy of
+ * that invitation, so the host signs its ticket with the key to which the invitation is bound.
+ */
+export function repetitionTicket(secretHash: string, { key, spki }: SigningKey): string {
+  const signature = sign('sha256', repetitionStatement(secretHash), key);
+  return `${spki.toString('base64')}.${signature.toString('base64')}`;
+}
+
+/** The public key that has made this ticket of a repetition; `undefined` for any other text. */
+export function signerOfRepetition(secretHash: string, ticket: string): Buffer | undefined {
+  const [spki, signature] = ticket.split('.', 2).map((part) => Buffer.from(part, 'base64'));
+  if (spki === undefined || signature === undefined) return undefined;
+  try {
+    const statement = repetitionStatement(secretHash);
+    return verify('sha256', statement, readPublicKey(spki), signature) ? spki : undefined;
+  } catch {
+    // What is no public key has signed nothing.
+    return undefined;
+  }
+}
+
+function repetitionStatement(secretHash: string): Buffer {
+  return Buffer.from(`mobius repeated restore\n${invitationTicket(secretHash)}`);
 }
 
 /**

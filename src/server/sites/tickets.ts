@@ -9,17 +9,27 @@
  * | a removed site | only the ticket of an open invitation for that name |
  * | a later site, or a datacenter | the tickets that this holder has sent, never those of a former one |
  *
+ * A restore may fail after it has used its invitation. The host that has used it can then still fetch the
+ * backups, with a signature of its key, for as long as that key holds the name or may yet get it.
+ *
  * The keeper stores each hash of a ticket twice: plain, for servers of earlier releases, and bound to
  * its holder. A bound hash has the length of a plain one, so those servers pass it on unchanged.
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { invitationTicket, ticketHash } from '../../federation/backups/tickets.ts';
+import {
+  invitationTicket,
+  signerOfRepetition,
+  ticketHash,
+} from '../../federation/backups/tickets.ts';
+import { trustedAuthorities } from '../../federation/joining/access.ts';
+import { spkiOf } from '../../federation/joining/authority.ts';
 import { type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { KeeperRequest } from '../../model/federation/backup.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { type BackupDeps, keeperDirectoryOf } from '../backups/stores.ts';
-import { statusOf, storedInvitations } from '../joining/records.ts';
+import { hashOf } from '../joining/maker.ts';
+import { type InvitationRecord, storedInvitations } from '../joining/records.ts';
 
 /** The first digits of a bound hash. 32 digits of the plain hash follow, and then 24 for the holder. */
 const BOUND = 'ffffffff';
@@ -49,12 +59,32 @@ export async function opensBackups(deps: BackupDeps, owner: string, ticket: stri
     (one) =>
       one.name === owner &&
       (one.kind === 'site' || one.kind === 'datacenter') &&
-      statusOf(one, deps.world.clock.now()).State === 'open' &&
-      invitationTicket(one.secretHash) === ticket,
+      isTicketOf(deps, one, site, ticket),
   );
   if (isInvited) return true;
   const holder = site.removed ? 'datacenter' : 'site';
   return (await kept.of(owner).knownTickets()).includes(bound(ticketHash(ticket), holder, site));
+}
+
+/** Whether this invitation for the name of `site` stands behind the ticket. */
+function isTicketOf(deps: BackupDeps, invitation: InvitationRecord, site: Site, ticket: string) {
+  const { secretHash, used, granted, revoked, expiresAtMs } = invitation;
+  if (revoked !== undefined) return false;
+  const hasExpired = deps.world.clock.now() >= expiresAtMs;
+  if (used === undefined) return !hasExpired && invitationTicket(secretHash) === ticket;
+  const signer = signerOfRepetition(secretHash, ticket);
+  if (signer === undefined || hashOf(signer) !== used.keyHash) return false;
+  const key = signer.toString('base64');
+  // A leader may end between the binding of the invitation and the admission of its key.
+  const isUnfinished = !granted && !hasExpired && site.removed && site.key !== key;
+  return isUnfinished || keyOfHolder(deps, site) === key;
+}
+
+/** The public key, in base64, of the site or the datacenter that has this name now. */
+function keyOfHolder({ store, datacenter }: BackupDeps, { name, key, removed }: Site) {
+  if (!removed) return key;
+  const authority = trustedAuthorities(store.view(), datacenter).get(name);
+  return authority && spkiOf(authority).toString('base64');
 }
 
 /**

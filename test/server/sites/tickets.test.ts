@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import {
   invitationTicket,
+  repetitionTicket,
   ticketFor,
   ticketHash,
 } from '../../../src/federation/backups/tickets.ts';
@@ -10,9 +11,12 @@ import { BackupOrder, TicketRequest } from '../../../src/model/federation/backup
 import { SiteCall } from '../../../src/model/federation/site.ts';
 import { BACKUP_BY_TICKET, BACKUP_KEEP } from '../../../src/rpc/methods/backup.ts';
 import { SITE_KEEP } from '../../../src/rpc/methods/sites.ts';
+import { hashOf } from '../../../src/server/joining/maker.ts';
 import { type InvitationRecord, storeInvitation } from '../../../src/server/joining/records.ts';
 import { refuseForeignKey } from '../../../src/server/sites/recovery-keys.ts';
 import { encode } from '../../../src/wire/msgpack/schema.ts';
+import { createKey } from '../../../src/wire/tls/pki/keys.ts';
+import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { errorOf, HOUR, NOW } from '../../federation/backups/builders.ts';
 import { east, from, westName, writing } from '../backups/keeper-servers.ts';
 import { setSites } from '../restoring/drafts.ts';
@@ -101,6 +105,44 @@ test.each<[string, Partial<InvitationRecord>]>([
   await become(true, 'first');
   await invite(more);
   expect(await opened(INVITED)).toEqual([]);
+});
+
+test('a used invitation opens the backups only to the key that has used it, until its removal', async () => {
+  const { become, send, opened, invite } = await hub();
+  const [own, other] = [
+    createKey(createSeededRandom('own')),
+    createKey(createSeededRandom('other')),
+  ];
+  const ticket = repetitionTicket('hash of the secret', own);
+  const used = { node: 'west-2', keyHash: hashOf(own.spki) };
+  await send(A, ticketHash(OLD));
+  await become(true, 'first');
+  await invite({ used });
+  expect(await opened(ticket)).toEqual([A]);
+  await invite({ used, expiresAtMs: NOW });
+  expect(await opened(ticket)).toEqual([]);
+  await invite({ used, revoked: 'by a newer one for west' });
+  expect(await opened(ticket)).toEqual([]);
+
+  await become(false, own.spki.toString('base64'));
+  await invite({ used, granted: true, expiresAtMs: NOW });
+  expect(await opened(ticket)).toEqual([A]);
+  for (const wrong of [
+    INVITED,
+    repetitionTicket('hash of the secret', other),
+    repetitionTicket('hash of the secret', { key: other.key, spki: own.spki }),
+    repetitionTicket('other', own),
+    'no.key',
+  ])
+    expect(await opened(wrong)).toEqual([]);
+
+  await become(true, own.spki.toString('base64'));
+  for (const state of [{}, { granted: true }] as const) {
+    await invite({ used, ...state });
+    expect(await opened(ticket)).toEqual([]);
+  }
+  await become(false, 'third');
+  expect(await opened(ticket)).toEqual([]);
 });
 
 test('a later site cannot send backups for the recovery key of the stolen one', async () => {

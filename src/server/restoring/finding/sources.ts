@@ -45,8 +45,8 @@ export interface SourceOptions {
   readonly expectsEncrypted: boolean;
   /** The source is an argument of the command, and not the value of `-restore`. */
   readonly isArgument?: boolean;
-  /** The ticket of the host's invitation, which opens the backups of a removed site. */
-  readonly invited?: string | undefined;
+  /** The tickets of the host's invitation, which open the backups of a removed site. */
+  readonly invited?: readonly string[];
   /** The settings of S3 and the recovery keys are read only for a source that needs them. */
   readonly s3: () => Promise<S3Settings>;
   readonly keys: () => Promise<Opener & { readonly recipients: readonly string[] }>;
@@ -140,8 +140,7 @@ async function sourceAt(world: World, place: string, options: SourceOptions, kin
     ticketFor(keeper.datacenter, one),
     ...(signer === undefined ? [] : [groupTicketFor(keeper.datacenter, one, signer)]),
   ]);
-  const tickets = options.invited === undefined ? own : [...own, options.invited];
-  return keeperAt(world, keeper.datacenter, keeper.address, tickets);
+  return keeperAt(world, keeper.datacenter, keeper.address, [...own, ...(options.invited ?? [])]);
 }
 
 /** The datacenter and the gateway that a value of `-restore` names, if it names any. */

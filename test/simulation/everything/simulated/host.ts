@@ -9,6 +9,7 @@ import { openProcessLog } from '../../../../src/cli/process-log.ts';
 import { runCommandLine } from '../../../../src/cli/run.ts';
 import { dialError, systemError } from '../../../../src/world/errors.ts';
 import { pause } from '../../../../src/world/pause.ts';
+import type { DiskFault } from '../../../../src/world/simulated/disk.ts';
 import type { SimulatedHost } from '../../../../src/world/simulated/simulation.ts';
 import type {
   ByteStream,
@@ -266,6 +267,14 @@ export class HostInSimulator implements Host {
     disk.settings = { ...before, capacityBytes: 1 };
     return () => {
       disk.settings = before;
+    };
+  }
+
+  /** Lets single operations of the disk fail. */
+  failDisk(fault: DiskFault): Undo {
+    this.#machine.disk.fault = fault;
+    return () => {
+      this.#machine.disk.fault = undefined;
     };
   }
 
