@@ -3,7 +3,7 @@
  * command, since every node, also the leader and the agent that the command asks, goes away in its
  * course.
  *
- *     preparing → restarting (ordering ⇄ holding → returning) → comparing → preparing → … → done
+ *     preparing → restarting (ordering ⇄ checking, holding → returning) → comparing → preparing → … → done
  *
  * A node is ordered to restart only while all servers are healthy, and the leader only when no other
  * node is left. After a server, the data of all servers are compared. When they differ, or a phase takes
@@ -175,6 +175,11 @@ const finishNode = s.assign(({ context, event }) => {
   return { pending: context.pending.slice(1), restarted, waiting: 'the agent has not answered' };
 });
 
+const ORDER_RESULTS = {
+  'order.failed': { actions: noteError },
+  'order.refused': { target: '#rolling-restart.notBegun', actions: noteError },
+} as const;
+
 export const rollingRestartMachine = s.createMachine({
   id: 'rolling-restart',
   description: 'Restarts the nodes of a datacenter one at a time, with the leader last.',
@@ -211,19 +216,31 @@ export const rollingRestartMachine = s.createMachine({
       initial: 'ordering',
       states: {
         ordering: {
-          description: 'Repeats the order until gossip shows that the old process has ended.',
+          description:
+            'Gives the order, and waits until gossip shows that the old process has ended.',
           entry: {
             type: 'order',
             params: ({ context }) => ({ ...nameOf({ context }), run: context.run }),
           },
-          after: { repeat: { target: 'ordering', reenter: true } },
+          after: { repeat: 'checking' },
           on: {
             'look.succeeded': [
               { guard: 'hasStopped', target: 'returning', actions: noteHealth },
               { guard: 'lacksOtherServer', target: 'holding', actions: noteOtherLoss },
             ],
-            'order.failed': { actions: noteError },
-            'order.refused': { target: '#rolling-restart.notBegun', actions: noteError },
+            ...ORDER_RESULTS,
+          },
+        },
+        checking: {
+          description:
+            'Repeats the order only after a look has found the old process, since one for a stopped node would fail.',
+          on: {
+            'look.succeeded': [
+              { guard: 'hasStopped', target: 'returning', actions: noteHealth },
+              { guard: 'lacksOtherServer', target: 'holding', actions: noteOtherLoss },
+              { target: 'ordering' },
+            ],
+            ...ORDER_RESULTS,
           },
         },
         holding: {

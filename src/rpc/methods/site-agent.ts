@@ -1,8 +1,12 @@
 /** Asks the agent of a server in an untrusted site. `model/federation/site-agent.ts` has the exchange. */
 
+import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { AgentAnswer, AgentRequest, pathOf, useOf } from '../../model/federation/site-agent.ts';
 import { phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
+
+const OK = 200;
+const FORBIDDEN = 403;
 
 export const SITE_ASK_AGENT: RpcMethod<AgentRequest, AgentAnswer> = {
   name: 'Site.AskAgent',
@@ -16,6 +20,10 @@ export const SITE_ASK_AGENT: RpcMethod<AgentRequest, AgentAnswer> = {
       const use = useOf(request);
       if (use === 'looks') return request.Tail === '' ? 'read secrets' : 'read';
       return use === 'reads' ? 'read' : undefined;
+    },
+    failure(_, { Status }) {
+      if (Status === OK) return undefined;
+      return Status === FORBIDDEN ? PERMISSION_DENIED : `status ${Status}`;
     },
     command(request) {
       const use = useOf(request);

@@ -17,8 +17,8 @@ import { encodeConsulEvent } from '../../wire/gossip/consul-event.ts';
 import type { Needs } from './deps.ts';
 
 const ORDER_LIFE_MS = 30_000;
-/** Longer than the pause between two orders of one command, and too short to mend a file. */
-const REFUSAL_LIFE_MS = 5_000;
+/** Longer than the pause between two orders of one command, also on a slow line, and too short to mend a file. */
+const REFUSAL_LIFE_MS = 10_000;
 /** Matches no name, so that Consul and earlier releases neither list the event nor run a watch. */
 const NO_NODE = '^$';
 

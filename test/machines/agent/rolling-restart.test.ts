@@ -56,6 +56,12 @@ test('a node restarts only beside healthy servers, the leader last, and counts o
         expect(node?.Run).toBeTruthy();
         if (node?.Role === 'leader') expect(is?.pending).toHaveLength(1);
       }
+      if (
+        !before.matches({ restarting: 'ordering' }) &&
+        snapshot.matches({ restarting: 'ordering' })
+      ) {
+        expect(node).toMatchObject({ Status: 'alive', Run: is?.run });
+      }
       if (seen !== undefined && snapshot.matches({ restarting: 'ordering' })) {
         expect(seen.nodes.filter((one) => one !== node && !one.Healthy)).toEqual([]);
       }

@@ -190,6 +190,33 @@ test('they need the rights of any call into a site, and the audit stream has the
   );
 });
 
+test('the audit streams tell a failed reload from a good restart', async () => {
+  const audit = { 'audit.enabled': true, 'audit.path': '/data/audit.log' };
+  const scene = await SiteScene.of(6, audit);
+  const shop = declarePorts(scene.host('shop-1', 'dials out'), '');
+  shop.installed = 'sound';
+  for (const [key, value] of Object.entries(audit)) shop.settings.set(key, value);
+  await scene.site('shop', shop);
+  // These hosts have no HTTP listener. The leader records what another server passes on.
+  const other = await scene.add(scene.host('hub-2', 'gateway'), 'kind=server&name=hub-2');
+  const outcomes = async ({ host }: InvitedHost, request: string) => {
+    await scene.simulation.run(2 * SECOND_MS);
+    const stream = await scene.simulation.settle(host.world.disk.readFile('/data/audit.log'));
+    const lines = `${Buffer.from(stream)}`.split('\n').filter((line) => line.includes(request));
+    return lines.map((line) => JSON.parse(line).Outcome);
+  };
+
+  shop.settings.set('log_level', 'loud');
+  expect((await scene.run(other, 'reload -datacenter=shop')).exit).toBe(1);
+  shop.settings.set('log_level', 'info');
+  expect((await scene.run(other, 'reload -datacenter=shop')).exit).toBe(0);
+  expect.soft(await outcomes(shop, 'PUT /v1/agent/reload')).toEqual(['failed', 'done']);
+
+  expect((await scene.run(other, 'operator restart -datacenter=shop -yes')).exit).toBe(0);
+  for (const at of [scene.hub, shop])
+    expect(await outcomes(at, 'PUT /v1/operator/restart')).toEqual(['done']);
+});
+
 describe('a command with the name of a site', () => {
   /** These use the name for what they make or start, or ask no agent. */
   const ASKS_NO_SITE = /^(start|agent|service install|tls |connect proxy)/;
