@@ -45,6 +45,7 @@ import { laneMachine } from './gateway/lane.ts';
 import { ownGatewayMachine } from './gateway/own-gateway.ts';
 import { pathMachine } from './gateway/path.ts';
 import { pathsMachine } from './gateway/paths.ts';
+import { proxyLoginMachine } from './gateway/proxy-login.ts';
 import { siteTunnelsMachine } from './gateway/site-tunnels.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
 import { memberMachine } from './gossip/member.ts';
@@ -173,6 +174,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   gatewayLocatorMachine,
   wanfedTransportMachine,
   pathWatchMachine,
+  proxyLoginMachine,
   packetLinkMachine,
   linksMachine,
   linkMachine,

@@ -4,6 +4,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
 import { moveWarnings } from '../../src/server/moves/followers.ts';
 import { addressTrialEndpoint } from '../../src/server/moves/methods.ts';
+import { proxyLoginBy } from '../gateway/proxy-login.ts';
 import { createAddressMovesActor } from '../leader/address-moves.ts';
 import { child } from './child.ts';
 import type { PortDeps } from './endpoint-deps.ts';
@@ -17,7 +18,8 @@ export function moveDuties(
 ): readonly ChildSpec[] {
   const { store, raftApply, clock, datacenter } = given;
   const primary = () => given.replication()?.primary ?? datacenter;
-  const trial = addressTrialEndpoint({ store, datacenter, world: base.world, primary });
+  const proxyLogin = proxyLoginBy(base.bus.postFor('proxy-dial'));
+  const trial = addressTrialEndpoint({ store, datacenter, world: base.world, proxyLogin, primary });
   for (const method of guardedAll(given, [trial])) rpc.server.registry.add(method);
   base.warnings.derive(
     'moves',

@@ -15,6 +15,7 @@ import type { TunnelTrust } from '../../src/federation/paths/tunnel.ts';
 import { copyWarnings, detourWarnings } from '../../src/federation/paths/view.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { createPathWatchActor } from '../federation/path-watch.ts';
+import { proxyLoginBy } from '../gateway/proxy-login.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
 
@@ -53,7 +54,8 @@ export function withFarDials(base: Foundation, choices: () => GatewayChoices): F
     const { datacenter, primaryDatacenter, primary, fallback } = choices();
     return datacenter !== primaryDatacenter && [...primary, ...fallback].includes(address);
   };
-  const world = withSpareProxy(base.clusterWorld, isFar);
+  const login = proxyLoginBy(base.bus.postFor('proxy-dial'));
+  const world = withSpareProxy(base.clusterWorld, login, isFar);
   const network = base.host?.fenced(world.network, isFar) ?? world.network;
   return { ...base, clusterWorld: { ...world, network } };
 }

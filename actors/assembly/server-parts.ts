@@ -44,6 +44,7 @@ import { addRaftMetrics } from '../agent/agent-metrics.ts';
 import { createGatewayLocatorActor } from '../federation/gateway-locator.ts';
 import { createLinkCounts } from '../federation/packet-links.ts';
 import { createWanfedTransportActor } from '../federation/wanfed-transport.ts';
+import { proxyLoginSpecs } from '../gateway/proxy-login.ts';
 import type { LanListener } from '../gossip/lan.ts';
 import { federationChecksDuty } from '../leader/federation-checks.ts';
 import { createFederationPusherActor } from '../leader/federation-pusher.ts';
@@ -200,6 +201,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     lanListeners: LAN_LISTENERS,
     state: raft.children,
     children: [
+      ...proxyLoginSpecs(base.world.proxies),
       ...(federated ? [locatorSpec(base, raft.store, picker)] : []),
       raft.quota.spec,
       routerSpec(base, rpc),

@@ -16,6 +16,7 @@ import { relayAddresses } from '../../src/server/sites/relays.ts';
 import { linkWarnings, unreportedWarnings } from '../../src/server/sites/status.ts';
 import { withLoggedCuts } from '../../src/world/cuts.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
+import { proxyLoginBy } from '../gateway/proxy-login.ts';
 import { handleOf } from '../handles.ts';
 import { changeRequester } from '../server/record-owner.ts';
 import { createSitesActor } from '../sites/sites.ts';
@@ -57,6 +58,7 @@ export function siteParts(
   const common = {
     ...{ store, clock, random, datacenter, network, node: plan.node.name },
     links: () => views.siteLinks,
+    proxyLogin: proxyLoginBy(bus.postFor('proxy-dial')),
     logRefusal: (reason: string) => warn('refused a connection', reason, { reason }),
     relays: () => relayAddresses(views.lan),
   };

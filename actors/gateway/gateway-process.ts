@@ -32,6 +32,7 @@ import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { createGatewayActor } from './gateway.ts';
 import { createGatewayRegistrationActor } from './gateway-registration.ts';
 import type { Paths, TunnelSettings } from './paths.ts';
+import { proxyLoginBy, proxyLoginSpecs } from './proxy-login.ts';
 
 /** Time beyond the drain limit in which the gateway can close its connections. */
 const SHUTDOWN_SLACK_MS = 2_000;
@@ -86,6 +87,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     world,
     log: log.child('gateway'),
     post: bus.postFor('gateway'),
+    proxyLogin: proxyLoginBy(bus.postFor('proxy-dial')),
     listenAt: deps.listenAt,
     own: deps.own,
     proxySenders: deps.proxySenders ?? [],
@@ -113,9 +115,10 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     publish: (_, snapshot) => post.send('gateway', { type: 'gateway-snapshot.changed', snapshot }),
   });
   const input: SupervisorInput = {
-    // The gateway comes first: a restart of it also restarts the watch, which then sends a new
-    // snapshot.
+    // The gateway comes before the watch: a restart of it also restarts the watch, which then sends
+    // a new snapshot.
     children: [
+      ...proxyLoginSpecs(tunnels?.world.proxies),
       child('gateway', gateway.logic, {
         input: { drainMs: deps.drainMs },
         restart: 'transient',

@@ -19,6 +19,7 @@ import type { SitePaths } from '../../src/federation/gateway/site-calls.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { TrafficCounts } from '../../src/federation/gateway/traffic.ts';
 import { LineCounts } from '../../src/federation/lines/counts.ts';
+import type { ProxyLogin } from '../../src/federation/paths/far-dial.ts';
 import type { Tunnel } from '../../src/federation/paths/tunnel.ts';
 import { createWindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
@@ -50,6 +51,7 @@ export interface GatewayDeps {
   readonly world: Pick<World, 'network' | 'clock' | 'hostCores'>;
   readonly post: Post<'gateway'>;
   readonly log: Log;
+  readonly proxyLogin: ProxyLogin;
   readonly listenAt: readonly Address[];
   /** The gateway's own addresses: a route that leads to one of them is a loop. */
   readonly own: readonly Address[];
@@ -99,6 +101,7 @@ export function createGatewayActor(deps: GatewayDeps): {
       ...tunnels,
       world: fromOwnLoopback(tunnels.world, deps.own),
       parent: self,
+      proxyLogin: deps.proxyLogin,
       lines: new LineCounts(world.clock, 'gateway'),
       windows: createWindowBudget(tunnels.world.hostCores?.().memoryBytes),
     };

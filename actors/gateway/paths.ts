@@ -35,7 +35,11 @@ import {
   originOf,
 } from '../../src/federation/paths/choice.ts';
 import { Destinations } from '../../src/federation/paths/destinations.ts';
-import { withCheckedNames, withProxy } from '../../src/federation/paths/far-dial.ts';
+import {
+  type ProxyLogin,
+  withCheckedNames,
+  withProxy,
+} from '../../src/federation/paths/far-dial.ts';
 import { RelayLimits, type RelaySlot } from '../../src/federation/paths/relay-limits.ts';
 import {
   RestingTunnels,
@@ -100,6 +104,7 @@ export interface PathsDeps extends TunnelSettings {
   /** The actor of the gateway. It gets `relay.changed`. */
   readonly parent: AnyActorRef;
   readonly log: Log;
+  readonly proxyLogin: ProxyLogin;
   /** The addresses of this gateway. */
   readonly own: readonly Address[];
   readonly cores: JoinCores;
@@ -154,7 +159,9 @@ export class Paths implements PathFinder {
     this.#warn = limitedWarnings(log, clock);
     const checked = withCheckedNames(world, () => this.#destinations);
     // Behind an HTTP proxy, the address that a name leads to is not visible, and cannot be checked.
-    this.network = (dialsOut && world.proxies?.https ? withProxy(world) : checked).network;
+    this.network = (
+      dialsOut && world.proxies?.https ? withProxy(world, deps.proxyLogin) : checked
+    ).network;
     this.limits = new RelayLimits(clock, () => this.#table.topology.shape);
     this.proxy = deps.createProxy(this);
     const networkFor = (endpoint: GatewayEndpoint): Network =>

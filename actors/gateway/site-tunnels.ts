@@ -23,7 +23,7 @@ import type { Route } from '../../src/federation/gateway/routes.ts';
 import type { SiteHop, SitePaths } from '../../src/federation/gateway/site-calls.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { LineCounts } from '../../src/federation/lines/counts.ts';
-import { withProxy } from '../../src/federation/paths/far-dial.ts';
+import { type ProxyLogin, withProxy } from '../../src/federation/paths/far-dial.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 import {
   acceptTunnel,
@@ -79,6 +79,7 @@ export interface SiteTunnelsDeps extends SiteSettings, Pick<TunnelSettings, 'wor
   readonly parent: AnyActorRef;
   readonly post: Post<'gateway'>;
   readonly log: Log;
+  readonly proxyLogin: ProxyLogin;
   readonly windows: WindowBudget;
   readonly lines: Pick<LineCounts, 'countSession'>;
   proxy(): Pick<GatewayProxy, 'accept' | 'dropSiteCalls'>;
@@ -118,7 +119,8 @@ export class SiteTunnels implements SitePaths {
     this.#warn = limitedWarnings(log, world.clock);
     this.failing = new FailingHops<SiteHop>(world.clock, ({ gateway }) => gateway);
     this.#dialed = new TunnelTable({
-      networkFor: (to) => (to.datacenter === datacenter ? world : withProxy(world)).network,
+      networkFor: (to) =>
+        (to.datacenter === datacenter ? world : withProxy(world, deps.proxyLogin)).network,
       open: (network, endpoint) => this.#dial(network, endpoint),
     });
   }

@@ -6,6 +6,7 @@
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { PathsView } from '../../src/federation/paths/view.ts';
+import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 
 export interface FederationMessages {
@@ -39,6 +40,10 @@ export interface FederationMessages {
   'primary.moved': { readonly primary: string };
   /** A retry-join has used up its attempts. The agent ends with status 1. */
   'retry-join.exhausted': { readonly error: string };
+  /** A dial is about to ask the HTTP proxy. The answer is the refusal with which it must fail, or `null`. */
+  'proxy-login.wanted': { readonly reply: Reply<string | null> };
+  'proxy-login.accepted': Record<never, never>;
+  'proxy-login.refused': { readonly refusal: string };
 }
 
 const WHY = {
@@ -277,5 +282,23 @@ export const FEDERATION_ROUTES = [
     type: 'retry-join.exhausted',
     to: 'agent',
     why: WHY.exhausted,
+  },
+  {
+    from: 'proxy-dial',
+    type: 'proxy-login.wanted',
+    to: 'proxy-login',
+    why: 'a login that was lately refused is not sent again, so that its account is not locked',
+  },
+  {
+    from: 'proxy-dial',
+    type: 'proxy-login.accepted',
+    to: 'proxy-login',
+    why: 'the next refusal begins with the shortest pause',
+  },
+  {
+    from: 'proxy-dial',
+    type: 'proxy-login.refused',
+    to: 'proxy-login',
+    why: 'the dials of the process pause',
   },
 ] as const satisfies readonly RouteShape[];

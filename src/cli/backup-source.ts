@@ -2,7 +2,7 @@
 
 import type { Flags } from '../config/flag-syntax.ts';
 import { withBackups } from '../federation/backups/settings.ts';
-import { withProxy } from '../federation/paths/far-dial.ts';
+import { createCommandLogin, withProxy } from '../federation/paths/far-dial.ts';
 import type { FoundBackup } from '../server/restoring/finding/found.ts';
 import { findBackup } from '../server/restoring/finding/sources.ts';
 import type { World } from '../world/world.ts';
@@ -25,14 +25,18 @@ export async function backupAt(
   { reach, invited }: Fetching = { reach: 'by proxy', invited: [] },
 ): Promise<FoundBackup> {
   const isDirect = reach === 'directly' || /^s3:/i.test(source);
-  const found = await findBackup(isDirect ? world : withProxy(world), source, {
-    datacenter: flags.string('datacenter')?.toLowerCase(),
-    expectsEncrypted: flags.has('recovery-key'),
-    isArgument: flags.rest.includes(source),
-    invited,
-    s3: () => s3SettingsOf(world, flags),
-    keys: () => openerOf(world.disk, flags),
-  });
+  const found = await findBackup(
+    isDirect ? world : withProxy(world, createCommandLogin()),
+    source,
+    {
+      datacenter: flags.string('datacenter')?.toLowerCase(),
+      expectsEncrypted: flags.has('recovery-key'),
+      isArgument: flags.rest.includes(source),
+      invited,
+      s3: () => s3SettingsOf(world, flags),
+      keys: () => openerOf(world.disk, flags),
+    },
+  );
   refuseUnlessSigned(found, flags);
   return found;
 }

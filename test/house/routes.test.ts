@@ -56,6 +56,7 @@ const SENDERS: ReadonlySet<string> = new Set([
   'http',
   'own-host',
   'peer-port',
+  'proxy-dial',
   'site-port',
   'programs',
   'rpc-endpoints',

@@ -25,7 +25,7 @@ import {
 } from '../../federation/joining/node-folder.ts';
 import { OtherAnswer } from '../../federation/joining/other-answer.ts';
 import { found, foundAgainIfEmpty, join, type Place } from '../../federation/joining/setup.ts';
-import { withProxy } from '../../federation/paths/far-dial.ts';
+import { createCommandLogin, withProxy } from '../../federation/paths/far-dial.ts';
 import { isForNode } from '../../model/federation/invitation.ts';
 import { codeOf } from '../../world/errors.ts';
 import type { World } from '../../world/world.ts';
@@ -146,15 +146,18 @@ async function newNode(
   // refuse that ID from now on.
   if (isForNode(invitation.kind)) await world.disk.remove(`${folder}/node-id`);
   const isFar = !isForNode(invitation.kind) && place.dialsOut;
-  return join(isFar ? withProxy(world) : world, files, place, invitation).catch(
-    (error: unknown) => {
-      if (error instanceof JoinRefusal || codeOf(error) !== undefined) throw error;
-      const step =
-        error instanceof OtherAnswer ? 'Then' : 'Check that this host reaches that address, then';
-      const text = `Cannot join: ${textOf(error)}.\n${step} run the same command again.`;
-      throw new CommandError(text, { cause: error });
-    },
-  );
+  return join(
+    isFar ? withProxy(world, createCommandLogin()) : world,
+    files,
+    place,
+    invitation,
+  ).catch((error: unknown) => {
+    if (error instanceof JoinRefusal || codeOf(error) !== undefined) throw error;
+    const step =
+      error instanceof OtherAnswer ? 'Then' : 'Check that this host reaches that address, then';
+    const text = `Cannot join: ${textOf(error)}.\n${step} run the same command again.`;
+    throw new CommandError(text, { cause: error });
+  });
 }
 
 export function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefined): Place {

@@ -11,7 +11,7 @@ import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { JoinRefusal } from '../../federation/joining/invitation.ts';
 import { hasGateway, ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
-import { withProxy } from '../../federation/paths/far-dial.ts';
+import { createCommandLogin, withProxy } from '../../federation/paths/far-dial.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import { chooseSuccessorName, lostSidecars } from '../../mesh/own/restored.ts';
 import { isPlain } from '../../server/restoring/contents.ts';
@@ -95,7 +95,9 @@ async function restore(
 ): Promise<void> {
   const { flags, folder } = order;
   const say = (text: string): void => tell(surroundings, order, text);
-  const world = flags.has('wan-address') ? surroundings.world : withProxy(surroundings.world);
+  const world = flags.has('wan-address')
+    ? surroundings.world
+    : withProxy(surroundings.world, createCommandLogin());
   const reach = flags.has('wan-address') ? 'directly' : 'by proxy';
   const report = await runRestore(world, {
     folder,

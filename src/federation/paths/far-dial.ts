@@ -5,7 +5,6 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
-import { doubledPauseMs, MINUTE_MS } from '../../base/time.ts';
 import { proxyFor } from '../../wire/http/proxy-choice.ts';
 import { openRoute, ProxyLoginRefused } from '../../wire/http/route.ts';
 import { discard } from '../../world/join.ts';
@@ -16,25 +15,36 @@ import type { Destinations } from './destinations.ts';
 /** A server dials directly for this long before it also tries the HTTP proxy. */
 const DIRECT_FIRST_MS = 300;
 
-/** Directories lock an account after a few wrong logins, and many shops may share one. */
-const LOGIN_PAUSE = { firstMs: 2 * MINUTE_MS, longestMs: 30 * MINUTE_MS };
-
-interface RefusedLogin {
-  readonly error: ProxyLoginRefused;
-  /** The refusals in a row. */
-  readonly count: number;
-  readonly untilMs: number;
+/**
+ * Knows whether the proxy has lately refused the login, which all dials of a process share. In a node or
+ * a gateway, the actor `proxy-login` answers.
+ */
+export interface ProxyLogin {
+  /** The refusal with which a dial must fail now; `null` if it may ask the proxy. */
+  findRefusal(): Promise<string | null>;
+  reportAccepted(): void;
+  reportRefused(refusal: string): void;
 }
-
-/** By the proxy settings of a process, since all its dials use the same login. */
-const REFUSED_LOGINS = new WeakMap<object, RefusedLogin>();
 
 type FarWorld = Pick<World, 'network' | 'clock' | 'disk' | 'proxies'>;
 
 /** Returns a world whose TCP connections go through the HTTP proxy, if one is set. */
-export function withProxy<Given extends FarWorld>(world: Given): Given {
+export function withProxy<Given extends FarWorld>(world: Given, login: ProxyLogin): Given {
   if (!world.proxies?.https) return world;
-  return { ...world, network: { ...world.network, connectTcp: (to) => dialByProxy(world, to) } };
+  const connectTcp = (to: ConnectOptions) => dialByProxy(world, login, to);
+  return { ...world, network: { ...world.network, connectTcp } };
+}
+
+/** The login for one step of a command, such as a join. After a refusal it is never sent again. */
+export function createCommandLogin(): ProxyLogin {
+  let first: string | null = null;
+  return {
+    findRefusal: async () => first,
+    reportAccepted: () => {},
+    reportRefused(refusal) {
+      first ??= refusal;
+    },
+  };
 }
 
 /**
@@ -62,7 +72,11 @@ export function withCheckedNames<Given extends FarWorld>(
  * so the proxy is not tried at all while direct dials work: a proxy that inspects TLS answers at
  * once, and would win every race against a distant primary.
  */
-export function withSpareProxy(world: World, isFar: (address: string) => boolean): World {
+export function withSpareProxy(
+  world: World,
+  login: ProxyLogin,
+  isFar: (address: string) => boolean,
+): World {
   if (!world.proxies?.https) return world;
   const { network, clock } = world;
   const reached = new Set<string>();
@@ -84,7 +98,8 @@ export function withSpareProxy(world: World, isFar: (address: string) => boolean
     const first = direct.then(take);
     const second = Promise.race([first.catch(() => {}), pause(clock, DIRECT_FIRST_MS)]).then(
       () =>
-        winner ?? (proxyOf(world, to) === undefined ? first : dialByProxy(world, to).then(take)),
+        winner ??
+        (proxyOf(world, to) === undefined ? first : dialByProxy(world, login, to).then(take)),
     );
     return Promise.any([first, second]).catch(({ errors: [error, other] }: AggregateError) => {
       if (error !== other) error.message += `; ${textOf(other)}`;
@@ -102,22 +117,16 @@ function proxyOf({ proxies }: FarWorld, to: ConnectOptions): URL | undefined {
   return proxyFor(urlOf(to), proxies);
 }
 
-/** After the proxy has refused the login, dials fail with that refusal for a while, and do not ask it. */
-async function dialByProxy(world: FarWorld, to: ConnectOptions): Promise<ByteStream> {
-  const { proxies, clock } = world;
-  if (proxies === undefined || proxyOf(world, to) === undefined) return openWay(world, to);
-  const last = REFUSED_LOGINS.get(proxies);
-  if (last !== undefined && clock.monotonic() < last.untilMs) throw last.error;
+async function dialByProxy(world: FarWorld, login: ProxyLogin, to: ConnectOptions) {
+  if (proxyOf(world, to) === undefined) return openWay(world, to);
+  const refusal = await login.findRefusal();
+  if (refusal !== null) throw new ProxyLoginRefused(refusal);
   try {
     const stream = await openWay(world, to);
-    REFUSED_LOGINS.delete(proxies);
+    login.reportAccepted();
     return stream;
   } catch (error) {
-    if (error instanceof ProxyLoginRefused) {
-      const count = (last?.count ?? 0) + 1;
-      const pauseMs = doubledPauseMs(count, LOGIN_PAUSE.firstMs, LOGIN_PAUSE.longestMs);
-      REFUSED_LOGINS.set(proxies, { error, count, untilMs: clock.monotonic() + pauseMs });
-    }
+    if (error instanceof ProxyLoginRefused) login.reportRefused(error.message);
     throw error;
   }
 }

@@ -10,7 +10,7 @@ import {
   retirementRow,
 } from '../../federation/moves/former-addresses.ts';
 import { Destinations } from '../../federation/paths/destinations.ts';
-import { withCheckedNames, withProxy } from '../../federation/paths/far-dial.ts';
+import { type ProxyLogin, withCheckedNames, withProxy } from '../../federation/paths/far-dial.ts';
 import { localityIn } from '../../federation/paths/stored.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { presentAuthority } from '../../federation/secrets/succession.ts';
@@ -38,6 +38,7 @@ type HubDeps = Needs<'store' | 'raftApply' | 'clock' | 'datacenter'>;
 
 export interface TrialDeps extends Needs<'store' | 'datacenter'> {
   readonly world: Pick<World, 'network' | 'clock' | 'disk' | 'proxies'>;
+  readonly proxyLogin: ProxyLogin;
   readonly primary: () => string;
 }
 
@@ -85,11 +86,15 @@ async function tryAddress(deps: TrialDeps, trial: AddressTrial): Promise<Address
 }
 
 /** Returns `undefined` unless the site has stored this address for its hub. */
-function planSiteDial({ world }: TrialDeps, reader: StoreReader, { Name, Address }: AddressTrial) {
+function planSiteDial(
+  { world, proxyLogin }: TrialDeps,
+  reader: StoreReader,
+  { Name, Address }: AddressTrial,
+) {
   const hub = hubIn(reader);
   const place = hub?.places.find(({ datacenter }) => datacenter === Name && Name === hub.name);
   if (!place?.addresses.includes(Address)) return undefined;
-  return () => tryHub(withProxy(world), place, Address);
+  return () => tryHub(withProxy(world, proxyLogin), place, Address);
 }
 
 /** The same for a spoke, which dials only what its gateways would. */
@@ -104,6 +109,7 @@ function planSpokeDial(deps: TrialDeps, reader: StoreReader, { Name, Address }: 
   return async () => {
     const violation = destinations.violation(gateway, all);
     if (violation !== undefined) throw new Error(`${Address} ${violation}`);
-    await tryHub(withProxy(withCheckedNames(deps.world, () => destinations)), place, Address);
+    const checked = withCheckedNames(deps.world, () => destinations);
+    await tryHub(withProxy(checked, deps.proxyLogin), place, Address);
   };
 }

@@ -6,7 +6,7 @@
 import type { ClientHello } from '../../federation/gateway/client-hello.ts';
 import { DOMAIN } from '../../federation/joining/authority.ts';
 import { readSeenHub } from '../../federation/lineage/unknown-sites.ts';
-import { withProxy } from '../../federation/paths/far-dial.ts';
+import { type ProxyLogin, withProxy } from '../../federation/paths/far-dial.ts';
 import { dialFault, type LinkFault, refusalFault } from '../../federation/sites/faults.ts';
 import {
   dialHub,
@@ -26,10 +26,11 @@ const FAILURES_BEFORE_OTHERS = 3;
 
 export interface HubDialDeps extends Needs<'store' | 'raftApply' | 'datacenter' | 'random'> {
   readonly world: Pick<World, 'network' | 'clock' | 'disk' | 'proxies'>;
+  readonly proxyLogin: ProxyLogin;
   readonly relays: MeshDeps['relays'];
 }
 
-export type HubRelayDeps = Pick<HubDialDeps, 'store' | 'world'> &
+export type HubRelayDeps = Pick<HubDialDeps, 'store' | 'world' | 'proxyLogin'> &
   Pick<MeshDeps, 'failing' | 'logRefusal'>;
 
 /** One round over the gateways of the hub. `failures` counts the rounds that have failed in a row. */
@@ -54,7 +55,7 @@ export async function dialRound(
   for (const address of addresses) {
     if (signal.aborted) break;
     try {
-      const world = address === relay ? deps.world : withProxy(deps.world);
+      const world = address === relay ? deps.world : withProxy(deps.world, deps.proxyLogin);
       return await dialHub(world, { site, keyPem: hub.keyPem, seen }, place, address);
     } catch (error) {
       if (error instanceof LinkRefused) {
@@ -78,13 +79,13 @@ export function isForHub(reader: StoreReader, { alpn, serverName }: ClientHello)
 
 /** Forwards a link for which `isForHub` holds to a gateway of the hub, which checks the caller's key. */
 export function relayToHub(
-  { store, world, failing, logRefusal }: HubRelayDeps,
+  { store, world, proxyLogin, failing, logRefusal }: HubRelayDeps,
   stream: ByteStream,
 ): Promise<void> {
   const hub = hubIn(store.view());
   const stored = hub?.places.find(({ datacenter }) => datacenter === hub.name)?.addresses ?? [];
   const direct = [...new Set([stored, givenAddressIn(store.view()) ?? []].flat())];
-  return forwardByHello({ ...withProxy(world), logRefusal }, stream, failing, () => ({
+  return forwardByHello({ ...withProxy(world, proxyLogin), logRefusal }, stream, failing, () => ({
     direct,
     relays: [],
   }));
@@ -103,9 +104,12 @@ async function askSuccessor(deps: HubDialDeps, hub: Hub): Promise<void> {
   if (other === undefined) return;
   const own = { site, keyPem: hub.keyPem };
   // The fault of the hub itself is the one to report, so that of another datacenter is dropped.
-  const offer = await dialHub(withProxy(deps.world), own, other.place, other.address).catch(
-    () => {},
-  );
+  const offer = await dialHub(
+    withProxy(deps.world, deps.proxyLogin),
+    own,
+    other.place,
+    other.address,
+  ).catch(() => {});
   if (offer === undefined) return;
   offer.refuse('later');
   await writeHub(raftApply, { ...hub, name: other.place.datacenter });

@@ -27,7 +27,10 @@ import { connectTo, type MeshDeps, splice } from './forwarding.ts';
 import { isForLinkedExport, relayToGateway } from './link-calls/exports.ts';
 import { linkedOwnerOf, openCall } from './link-calls/imports.ts';
 
-export interface SitePortDeps extends ReadDeps, MeshDeps, Pick<HubRelayDeps, 'world'> {
+export interface SitePortDeps
+  extends ReadDeps,
+    MeshDeps,
+    Pick<HubRelayDeps, 'world' | 'proxyLogin'> {
   readonly network: MeshDeps['network'] & Pick<Network, 'tlsServer'>;
   readonly tls: Pick<TlsConfigurator, 'incomingInsecure'>;
   readonly listServers: UnknownSitesDeps['listServers'];

@@ -1,8 +1,16 @@
 /** Goal: an `HTTPS_PROXY` that is set for other purposes does not replace a slow way that works. */
 
 import { expect, it } from 'vitest';
+import { createActor } from 'xstate';
+import { createBus } from '../../../actors/bus.ts';
+import { proxyLoginBy, proxyLoginSpecs } from '../../../actors/gateway/proxy-login.ts';
 import { MINUTE_MS } from '../../../src/base/time.ts';
-import { withProxy, withSpareProxy } from '../../../src/federation/paths/far-dial.ts';
+import {
+  createCommandLogin,
+  withProxy,
+  withSpareProxy,
+} from '../../../src/federation/paths/far-dial.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { ConnectOptions } from '../../../src/world/world.ts';
@@ -28,7 +36,7 @@ it('takes the proxy only until a direct dial has worked, and again after it has 
   };
   const proxies = { http: '', https: `http://${PROXY}:3128`, except: '' };
   const slow = { ...own, proxies, network: { ...own.network, connectTcp } };
-  const { network } = withSpareProxy(slow, () => true);
+  const { network } = withSpareProxy(slow, createCommandLogin(), () => true);
   const dial = async (): Promise<string> => {
     const dialed = network.connectTcp({ host: PRIMARY, port: 443, timeoutMs: 5_000 });
     const reached = await simulation.settle(
@@ -60,9 +68,12 @@ it('tries a refused login ever more rarely, and works again once the proxy takes
   );
   const proxies = { http: '', https: `http://shop:old@${PROXY}:3128`, except: '' };
   const own = { ...worldAt('10.2.0.1'), proxies };
-  const dial = () =>
+  const bus = createBus({ clock: own.clock, log: silentLog });
+  for (const { id, logic } of proxyLoginSpecs(proxies))
+    bus.attach(createActor(logic, { systemId: id, clock: own.clock }).start().system);
+  const dial = (login = proxyLoginBy(bus.postFor('proxy-dial'))) =>
     simulation.settle(
-      withProxy(own).network.connectTcp({ host: PRIMARY, port: 443, timeoutMs: 5_000 }),
+      withProxy(own, login).network.connectTcp({ host: PRIMARY, port: 443, timeoutMs: 5_000 }),
     );
   while (simulation.nowMs - beganMs < 20 * MINUTE_MS) {
     await expect(dial()).rejects.toThrow('check the login');
@@ -72,4 +83,10 @@ it('tries a refused login ever more rarely, and works again once the proxy takes
   status = '200 OK';
   await simulation.run(11 * MINUTE_MS);
   expect((await dial()).remote.address).toBe(PROXY);
+
+  status = '407 Login';
+  const [ofCommand, before] = [createCommandLogin(), triedAtMinute.length];
+  await expect(dial(ofCommand)).rejects.toThrow('check the login');
+  await expect(dial(ofCommand)).rejects.toThrow('check the login');
+  expect(triedAtMinute).toHaveLength(before + 1);
 });

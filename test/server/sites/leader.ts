@@ -3,6 +3,7 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { FailingHops } from '../../../src/federation/gateway/failing-hops.ts';
 import { createAuthority } from '../../../src/federation/joining/authority.ts';
+import { createCommandLogin } from '../../../src/federation/paths/far-dial.ts';
 import type { SiteLink } from '../../../src/federation/sites/link.ts';
 import type { Hub } from '../../../src/federation/sites/records.ts';
 import type { LinkEnd, SiteLinksView } from '../../../src/federation/sites/view.ts';
@@ -55,6 +56,7 @@ export class Leader extends Datacenter {
   override readonly random: Random = createSeededRandom(this.datacenter);
   readonly node = 'server-1';
   readonly log = createMemoryLog();
+  readonly proxyLogin = createCommandLogin();
   readonly registry = new RpcRegistry();
   readonly consensusView = { leading: true, leaderAddress: '', readyForConsistentReads: true };
   /** What the status commands of this datacenter find. */

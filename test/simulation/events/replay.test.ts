@@ -31,6 +31,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   demo: 'starts real processes',
   'gossip-member': 'it is never an actor: a pool looks up its arrows for the rows of its table',
   'group-restart': 'needs a service manager that starts the agents again',
+  'proxy-login': 'runs only behind an HTTP proxy; federation/paths/far-dial.test.ts plays that',
   'rolling-restart': 'needs a service manager that starts the agents again',
 };
 
