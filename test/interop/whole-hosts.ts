@@ -39,12 +39,14 @@ const SSHD = 'rm -f /etc/ssh/ssh_host_*; ssh-keygen -A; mkdir /run/sshd; /usr/sb
 const RESTART_CODE = 75;
 
 export class WholeHost {
+  readonly #name: string;
   readonly #site: Site;
   readonly #init: string;
   readonly #kind: 'hub' | 'shop';
   #node: Program | undefined;
 
-  private constructor(site: Site, init: string, kind: 'hub' | 'shop') {
+  private constructor(name: string, site: Site, init: string, kind: 'hub' | 'shop') {
+    this.#name = name;
     this.#site = site;
     this.#init = init;
     this.#kind = kind;
@@ -58,7 +60,7 @@ export class WholeHost {
       return lines.includes('booted');
     });
     const init = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').trim();
-    const host = new WholeHost(site, init, kind);
+    const host = new WholeHost(name, site, init, kind);
     if (kind === 'shop') await host.output(SSHD);
     return host;
   }
@@ -75,12 +77,20 @@ export class WholeHost {
     return lines.join('\n');
   }
 
+  /** Ends the node as Ctrl-C does. Its service manager leaves it off. */
+  async stopNode(): Promise<void> {
+    await this.output('kill -INT "$(cat /run/node.pid)"');
+    await this.#node?.ended;
+  }
+
+  /** Runs commands that no page shows. They are repeated until they print the lines `shows`. */
+  run(commands: string, ...shows: readonly string[]): Promise<void> {
+    return this.follow({ kind: 'command', place: commands, host: this.#name, commands, shows });
+  }
+
   /** As `ManualHosts.follow`. */
   async follow(step: CommandStep): Promise<void> {
-    if (step.commands.includes('# after Ctrl-C')) {
-      await this.output('kill -INT "$(cat /run/node.pid)"');
-      await this.#node?.ended;
-    }
+    if (step.commands.includes('# after Ctrl-C')) await this.stopNode();
     if (/#.* keeps running$/.test(step.commands)) return this.#leaveRunning(step);
     const endMs = Date.now() + PROMISE_MS;
     const wantedCode = Number(/# exits with (\d+)$/.exec(step.commands)?.[1] ?? 0);
@@ -102,10 +112,11 @@ export class WholeHost {
 
   async #leaveRunning({ commands, place }: CommandStep): Promise<void> {
     if (!commands.startsWith('mobius start')) return void this.#launch(`exec ${commands}`);
+    const once = `echo $BASHPID > /run/node.pid; exec ${commands}`;
     const node = this.#launch(
       this.#kind === 'hub'
-        ? `echo $$ > /run/node.pid; exec ${commands}`
-        : `set +e; while :; do MOBIUS_SUPERVISED=true ${commands}\n[ $? = ${RESTART_CODE} ] || exit; done`,
+        ? once
+        : `set +e; while :; do (export MOBIUS_SUPERVISED=true; ${once}\n); [ $? = ${RESTART_CODE} ] || exit; done`,
     );
     this.#node = node;
     await until(place, READY_MS, () => {
