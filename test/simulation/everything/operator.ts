@@ -3,7 +3,7 @@
 import { MINUTE_MS } from '../../../src/base/time.ts';
 import type { Node } from './node.ts';
 import { type Datacenter, type Scene, serversOf, Violation } from './scene.ts';
-import type { Answer, Outcome, Request } from './stage.ts';
+import type { Answer, Outcome, Request, RunningCommand } from './stage.ts';
 
 /** After this time the operator presses Ctrl-C. */
 const COMMAND_MS = 5 * MINUTE_MS;
@@ -24,15 +24,33 @@ export function nodeAt(scene: Scene, place: Place, random = scene.random): Node 
 }
 
 /** Runs a command once, and leaves it out of the story. */
-export function run(scene: Scene, node: Node, [command, ...rest]: Line): Promise<Outcome> {
-  // Only a node of `start` notes in its data directory how commands reach it.
-  const place = node.agentConfig === undefined ? [`-data-dir=${node.dataDir}`] : [];
-  const words = [...command.split(' '), ...place, ...rest];
+export function run(scene: Scene, node: Node, line: Line): Promise<Outcome> {
   const interrupted = { exit: INTERRUPTED, stdout: '', stderr: 'It does not end.' };
   return Promise.race([
-    node.host.run(words, node.datacenter.token || undefined),
+    node.host.run(wordsAt(node, line), node.datacenter.token || undefined),
     scene.stage.pause(COMMAND_MS).then(() => interrupted),
   ]);
+}
+
+function wordsAt(node: Node, [command, ...rest]: Line): readonly string[] {
+  // Only a node of `start` notes in its data directory how commands reach it.
+  const place = node.agentConfig === undefined ? [`-data-dir=${node.dataDir}`] : [];
+  return [...command.split(' '), ...place, ...rest];
+}
+
+/** Begins a command that does not end by itself, and leaves it out of the story. */
+export function begin(node: Node, line: Line): RunningCommand {
+  return node.host.begin(wordsAt(node, line), node.datacenter.token || undefined);
+}
+
+/** Runs a command once that has no time limit of its own, and kills it after `limitMs`. */
+export async function runFor(scene: Scene, node: Node, line: Line, limitMs: number) {
+  scene.commandBegins();
+  const command = begin(node, line);
+  await Promise.race([command.ended, scene.stage.pause(limitMs)]);
+  const outcome = await command.stop();
+  tell(scene, node, line, outcome);
+  return outcome;
 }
 
 /** Runs a command once. */

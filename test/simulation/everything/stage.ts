@@ -22,6 +22,13 @@ export interface Process {
   output(): string;
 }
 
+/** A command that may not end by itself. */
+export interface RunningCommand {
+  readonly ended: Promise<Outcome>;
+  /** Kills it unless it has ended. Resolves with its outcome, which has all that it has printed. */
+  stop(): Promise<Outcome>;
+}
+
 export interface Request {
   readonly token: string;
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
@@ -65,6 +72,8 @@ export interface Host {
   startByHand?(flags: readonly string[], wanAddress: string | undefined): Process;
   /** Runs `mobius` with other words. `token` is its `CONSUL_HTTP_TOKEN`. */
   run(words: readonly string[], token?: string): Promise<Outcome>;
+  /** The same for a command that the test ends. Its standard input is empty. */
+  begin(words: readonly string[], token?: string): RunningCommand;
   /** Asks the HTTP API of the agent on this host. */
   request(request: Request): Promise<Answer>;
   /** Runs a program at a port of 127.0.0.1 for good. It sends the name of the host to each caller. */

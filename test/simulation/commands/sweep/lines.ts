@@ -26,6 +26,8 @@ interface SweepCase {
   readonly asks?: 'server';
   /** Words on standard output that count as a warning. */
   readonly warns?: string;
+  /** The answer of a line that changes nothing. It prints that or fails with a reason, whatever step fails. */
+  readonly answers?: RegExp;
   /** Objects that may stay, if the command says so. */
   readonly leaves?: { readonly objects: RegExp; readonly saying: RegExp };
   /** Objects that a failed run may leave in a state between, until it is repeated. */
@@ -37,7 +39,7 @@ interface SweepCase {
 }
 
 export interface SweptLine
-  extends Pick<SweepCase, 'warns' | 'leaves' | 'passes' | 'steps' | 'changesNothing'> {
+  extends Pick<SweepCase, 'warns' | 'answers' | 'leaves' | 'passes' | 'steps' | 'changesNothing'> {
   /** The command and its line together. */
   readonly title: string;
   readonly command: string;
@@ -70,7 +72,8 @@ const PERMIT = {
   saying: /keeps? its permit/,
 };
 
-const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
+/** A command with lines of different kinds has a list of cases. */
+const SWEEP_CASES: Readonly<Record<string, SweepCase | readonly SweepCase[]>> = {
   apply: { passes: /^kv\/\?recurse fleet\/applied|^config\/exported-services/ },
   event: { changesNothing: true },
   expose: {
@@ -100,6 +103,7 @@ const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
   'kv put': { lines: ['shop/price 12'] },
   'kv unshare': { before: ['kv share prices/ shop west'] },
   logout: { changesNothing: true },
+  members: { lines: ['-datacenter=shop'], answers: /^Node .*\nshop-1 .* shop .*\n$/ },
   'operator raft remove-peer': { changesNothing: true },
   'operator join-primary': {
     changesNothing: true,
@@ -114,17 +118,28 @@ const SWEEP_CASES: Readonly<Record<string, SweepCase>> = {
     changesNothing: true,
     steps: /site-agent|Site\.|kv|KVS|federation\/sites/,
   },
-  reach: { lines: ['-as=till stock 15432', '-remove 15432'], leaves: PERMIT },
-  reload: { lines: ['-datacenter=shop'], changesNothing: true },
+  reach: [
+    { lines: ['-as=till stock 15432', '-remove 15432'], leaves: PERMIT },
+    { lines: ['-stdio -as=admin ssh.shop'], answers: /^shop-1\n$/ },
+  ],
+  reload: { lines: ['-datacenter=shop'], answers: /^Configuration reload triggered on shop-1\n$/ },
   'services register': { lines: ['/data/service.json', '/data/moved-service.json'] },
   'services deregister': { before: ['services register /data/service.json'] },
   'status accept': { lines: ['spare.server:west'] },
   'status unaccept': { before: ['status accept spare.server:west'], lines: ['spare.server:west'] },
+  'troubleshoot call': {
+    lines: ['-datacenter=shop -as=till ssh.shop'],
+    answers: /The call from till on shop-1 to ssh\S* works/,
+  },
 };
 
 function listLines(described: Command): readonly SweptLine[] {
+  const cases = [SWEEP_CASES[nameOf(described)]].flat();
+  return cases.flatMap((own) => listLinesOfCase(described, own));
+}
+
+function listLinesOfCase(described: Command, own: SweepCase | undefined): readonly SweptLine[] {
   const command = nameOf(described);
-  const own = SWEEP_CASES[command];
   const asksAgent = described.flags.some(({ name }) => name === 'http-addr');
   if (!asksAgent || (own === undefined && ELSEWHERE[command])) return [];
   const before = own?.before ?? CASES[command]?.before ?? [];

@@ -49,6 +49,10 @@ export async function readObjects(stage: Stage): Promise<Objects> {
       objects.set(`${path} ${name.replace(UUID, 'ID') || stableText(row)}`, stableText(row));
     }
   }
+  if (stage.hasMoved) {
+    const moves = await read<Row[]>(stage.asked, 'operator/federation/former-addresses');
+    for (const { Address, MayGo } of moves ?? []) objects.set(`former ${Address}`, `${MayGo}`);
+  }
   const randomKeys = new Set<string>();
   for (const node of stage.nodes) {
     const services = (await read<Record<string, Row>>(node, 'agent/services')) ?? {};

@@ -31,6 +31,8 @@ export class Stage {
   readonly desk: SimulatedHost;
   readonly #token: string;
   readonly #connections = new Map<StageNode, AbortController>();
+  /** Whether the hub has former addresses, which are then among its objects. */
+  hasMoved = false;
   /** What happens just before the command. Its steps are failed like those of the command. */
   prelude = async (): Promise<void> => {};
 
@@ -38,7 +40,11 @@ export class Stage {
     this.simulation = simulation;
     this.nodes = nodes;
     this.#token = token;
-    this.desk = simulation.host({ name: 'desk', addresses: ['10.9.0.1'] });
+    // A gateway takes calls to a site only from the networks of its catalog.
+    this.desk = simulation.host({
+      name: 'desk',
+      addresses: [{ address: '10.1.0.99', segment: 'all' }],
+    });
   }
 
   get asked(): StageNode {
@@ -87,7 +93,7 @@ function invitedNode(invited: InvitedHost): StageNode {
 /**
  * A hub of `start` with the client agent `app-1`, whose calls all cross the network. The datacenter
  * `west` and the site `shop` are there only if the command lines name them. For `retire-address`
- * the hub has moved to port 443, and an open invitation still needs the former one.
+ * the hub has moved to port 443, while the site `kiosk` is off and still needs the former one.
  */
 export async function buildFederation(lines: string, asked: 'client' | 'server'): Promise<Stage> {
   const simulation = createSimulation({ seed: 1 });
@@ -106,9 +112,13 @@ export async function buildFederation(lines: string, asked: 'client' | 'server')
     if (lines.includes('operator restart')) shop.installed = 'sound';
     await shop.join(await hub.invite(token, 'kind=site&name=shop'));
     await hub.until(token, '/v1/catalog/nodes?dc=shop');
+    if (lines.includes('ssh.shop')) await exposeSsh(simulation, shop);
   }
   if (lines.includes('retire-address')) {
-    await hub.invite(token, 'kind=site&name=kiosk');
+    const kiosk = new InvitedHost(simulation, 'kiosk-1', '10.1.0.15', 'dials out');
+    await kiosk.join(await hub.invite(token, 'kind=site&name=kiosk'));
+    await hub.until(token, '/v1/catalog/nodes?dc=kiosk');
+    kiosk.crash();
     await hub.moveTo('10.1.0.11:443');
     const path = '/v1/operator/federation/former-addresses';
     await hub.until(token, path, (text) => text.includes('kiosk'));
@@ -116,7 +126,25 @@ export async function buildFederation(lines: string, asked: 'client' | 'server')
   const client = new InvitedHost(simulation, 'app-1', '10.1.0.14', 'none');
   await client.join(await hub.invite(token, 'kind=client&name=app-1'));
   const hosts = asked === 'client' ? [hub, ...others, client] : [hub];
-  return new Stage(simulation, hosts.map(invitedNode), token);
+  const stage = new Stage(simulation, hosts.map(invitedNode), token);
+  stage.hasMoved = lines.includes('retire-address');
+  return stage;
+}
+
+/** The service `ssh` sends the name of its host. The hub's `admin` and the site's own `till` may call it. */
+async function exposeSsh(simulation: Simulation, shop: InvitedHost): Promise<void> {
+  const listening = shop.host.world.network.listenTcp(
+    { address: '127.0.0.1', port: 22 },
+    (call) => {
+      call.listen({ data: () => {}, end: () => call.end() });
+      call.write(Buffer.from(`${shop.name}\n`));
+    },
+  );
+  await simulation.settle(listening);
+  const token = (await simulation.settle(shop.files.read('managementToken'))).trim();
+  const body = JSON.stringify({ Port: 22, Allow: ['admin@hub', 'till'] });
+  const { status, text } = await shop.ask(token, 'PUT', '/v1/agent/expose/ssh', body);
+  if (status !== 200) throw new Error(`ssh was not exposed: ${text}`);
 }
 
 /** The same hub after its first five seconds, so that its history has a time to go back to. */

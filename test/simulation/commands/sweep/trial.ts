@@ -4,6 +4,7 @@ import { textOf } from '../../../../src/base/errors/text.ts';
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { runCommandLine } from '../../../../src/cli/run.ts';
 import { allCommands, wordsOf } from '../../../support/agents/all-commands.ts';
+import { withEmptyStream } from '../../../support/agents/stdio.ts';
 import { createMemoryTerminal } from '../../../support/agents/terminal.ts';
 import { commandClient } from '../../everything/simulated/commands.ts';
 import { DESK_FILES, type SweptLine } from './lines.ts';
@@ -36,7 +37,7 @@ export async function runLine(stage: Stage, line: string, watch?: StepWatch): Pr
     const client = stage.connect(stage.asked, token);
     return commandClient(watch?.watchRequests(client) ?? client);
   };
-  const terminal = { ...createMemoryTerminal({ HOME: '/data' }), connect };
+  const terminal = withEmptyStream({ ...createMemoryTerminal({ HOME: '/data' }), connect });
   if (watch) watch.phase = () => terminal.stdout().split('\n').length;
   const { world } = stage.desk;
   const running = runCommandLine('mobius', allCommands(world), wordsOf(line), terminal);
@@ -117,10 +118,10 @@ async function play(swept: SweptLine, fault?: Fault, prepared?: PreparedStage) {
 export async function runSoundly(swept: SweptLine): Promise<SoundRun> {
   const { stage, before, watch, outcome } = await play(swept);
   const { exit, stdout, stderr } = outcome;
-  if (exit !== 0 || !stdout.includes(swept.warns ?? '')) {
+  if (exit !== 0 || !stdout.includes(swept.warns ?? '') || swept.answers?.test(stdout) === false) {
     throw new Error(`the command is wrong although no step fails: ${stdout}${stderr}`);
   }
-  if (!swept.changesNothing && watch.steps.every(({ kind }) => kind !== 'disk')) {
+  if (!swept.changesNothing && !swept.answers && watch.steps.every(({ kind }) => kind !== 'disk')) {
     throw new Error(
       `the command writes nothing, so give it a case in lines.ts: ${stdout}${stderr}`,
     );
@@ -153,6 +154,8 @@ export async function runTrial(
     if (prepared !== undefined) return runTrial(swept, sound, fault);
     throw new Error('the step was not reached, so the run is not repeatable');
   }
+  const wrong = judgeAnswer(swept, outcome);
+  if (wrong !== undefined) return { failedSteps, broken: [wrong] };
   const hasWritten = watch.steps.some(({ kind }) => kind === 'disk');
   if (outcome.exit === 1 && !hasWritten && fault.failure !== 'crash') {
     const found = await insist(stage, () => readObjects(stage));
@@ -160,6 +163,13 @@ export async function runTrial(
     if (isUntouched) return { failedSteps, broken: [], untouched: played };
   }
   return { failedSteps, broken: await judgeTrial(swept, sound, fault, played) };
+}
+
+function judgeAnswer({ answers }: SweptLine, { exit, stdout, stderr }: Outcome) {
+  if (answers === undefined) return undefined;
+  if (exit === 'interrupted') return `it does not end: ${stdout}${stderr}`;
+  if (exit === 0) return answers.test(stdout) ? undefined : `it succeeds with: ${stdout}${stderr}`;
+  return `${stdout}${stderr}` === '' ? 'it fails without a word' : undefined;
 }
 
 function listMissingBackups({ nodes }: Stage, stdout: string): readonly string[] {

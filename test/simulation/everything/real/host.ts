@@ -8,7 +8,16 @@ import { createInterface } from 'node:readline';
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { BUNDLE } from '../../../interop/program.ts';
 import { storyTime, Violation } from '../scene.ts';
-import type { Answer, Files, Host, Outcome, Process, Request, Undo } from '../stage.ts';
+import type {
+  Answer,
+  Files,
+  Host,
+  Outcome,
+  Process,
+  Request,
+  RunningCommand,
+  Undo,
+} from '../stage.ts';
 import { KILLED } from '../stage.ts';
 import { Disk } from './disk.ts';
 import { Namespaces } from './namespaces.ts';
@@ -121,6 +130,17 @@ export class RealHost implements Host {
     const command = this.#launch(words, { CONSUL_HTTP_TOKEN: token });
     const limit = setTimeout(command.kill, COMMAND_MS);
     return command.ended.finally(() => clearTimeout(limit));
+  }
+
+  begin(words: readonly string[], token?: string): RunningCommand {
+    const { ended, kill } = this.#launch(words, { CONSUL_HTTP_TOKEN: token });
+    let isOver = false;
+    void ended.then(() => (isOver = true));
+    const stop = () => {
+      if (!isOver) kill();
+      return ended;
+    };
+    return { ended, stop };
   }
 
   async request(request: Request): Promise<Answer> {

@@ -4,6 +4,7 @@ import { EventEmitter, setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { SECOND_MS } from '../../../../src/base/time.ts';
 import type { Command } from '../../../../src/cli/command.ts';
+import { monitorCommand } from '../../../../src/cli/commands/monitor.ts';
 import { startCommand } from '../../../../src/cli/commands/start.ts';
 import { openProcessLog } from '../../../../src/cli/process-log.ts';
 import { runCommandLine } from '../../../../src/cli/run.ts';
@@ -19,10 +20,20 @@ import type {
   TimerId,
   World,
 } from '../../../../src/world/world.ts';
+import { withEmptyStream } from '../../../support/agents/stdio.ts';
 import { createMemoryTerminal } from '../../../support/agents/terminal.ts';
 import { type AgentAtWork, createSimulatedClient } from '../../../support/whole/agent-client.ts';
 import { storyTime } from '../scene.ts';
-import type { Answer, Files, Host, Outcome, Process, Request, Undo } from '../stage.ts';
+import type {
+  Answer,
+  Files,
+  Host,
+  Outcome,
+  Process,
+  Request,
+  RunningCommand,
+  Undo,
+} from '../stage.ts';
 import { KILLED } from '../stage.ts';
 import { agentWithGateway, type NodeSurroundings } from './agent-with-gateway.ts';
 import { commandClient, commandsIn } from './commands.ts';
@@ -142,15 +153,39 @@ export class HostInSimulator implements Host {
     this.log.push(`${storyTime(this.#clock.monotonic())}  ${text}`);
   }
 
-  async run(words: readonly string[], token?: string): Promise<Outcome> {
+  run(words: readonly string[], token?: string): Promise<Outcome> {
+    return this.begin(words, token).ended;
+  }
+
+  begin(words: readonly string[], token?: string): RunningCommand {
     const machine = this.#machine;
     const clock = { ...this.#clock, now: () => this.#clock.now() + machine.clockSkewMs };
     const world = { ...machine.world, clock, disk: this.#disk };
     const terminal = createMemoryTerminal({ CONSUL_HTTP_TOKEN: token });
     const connect = (agent: { readonly token?: string }) =>
       commandClient(this.#client(agent.token ?? ''));
-    const exit = await runCommandLine('mobius', commandsIn(world), words, { ...terminal, connect });
-    return { exit, stdout: terminal.stdout(), stderr: terminal.stderr() };
+    const interrupts: (() => void)[] = [];
+    const commands = [
+      ...commandsIn(world),
+      monitorCommand(world.disk, (stop) => interrupts.push(stop)),
+    ];
+    const outcome = (exit: number) => ({
+      exit,
+      stdout: terminal.stdout(),
+      stderr: terminal.stderr(),
+    });
+    const running = runCommandLine(
+      'mobius',
+      commands,
+      words,
+      withEmptyStream({ ...terminal, connect }),
+    );
+    const ended = running.then(outcome);
+    const stop = () => {
+      for (const interrupt of interrupts) interrupt();
+      return Promise.race([ended, outcome(KILLED)]);
+    };
+    return { ended, stop };
   }
 
   request({ token, ...request }: Request): Promise<Answer> {
