@@ -4,17 +4,23 @@
  * `site-guards.test.ts` does the same against the link.
  */
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { textOf } from '../../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../../src/base/time.ts';
 import { dialHub, siteKeyFrom } from '../../../src/federation/sites/handshake.ts';
 import { LINK_LIMITS } from '../../../src/federation/sites/limits.ts';
 import { SiteLink } from '../../../src/federation/sites/link.ts';
+import { OpenSiteTunnels } from '../../../src/federation/sites/tunnels/open.ts';
 import {
   createGatewayKey,
   type GatewayKey,
 } from '../../../src/federation/sites/tunnels/opening.ts';
-import { SIBLING_ALPN, type TunnelMessage } from '../../../src/wire/tunnel/messages.ts';
+import { askingFor } from '../../../src/federation/sites/tunnels/passing.ts';
+import {
+  SIBLING_ALPN,
+  SITE_TUNNEL_ALPN,
+  type TunnelMessage,
+} from '../../../src/wire/tunnel/messages.ts';
 import { encodeMessage } from '../../../src/wire/tunnel/session.ts';
 import { turnAway } from '../../../src/world/join.ts';
 import { encodeClientHello } from '../../../src/world/simulated/client-hello.ts';
@@ -308,3 +314,34 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     expect(await thief.verdict(key)).toContain('unknown');
   });
 });
+
+test(
+  'whichever gateways a stranger asks for, its dial is passed on at most once',
+  LONG,
+  async () => {
+    const changed = vi.spyOn(OpenSiteTunnels.prototype, 'changed');
+    const scene = await SiteScene.of(1);
+    const { hub, simulation } = scene;
+    await scene.add(scene.host('hub-2', 'gateway'), 'kind=server&name=hub-2');
+    await scene.site('shop');
+    await simulation.run(10 * SECOND_MS);
+    // Each site learns these IDs from the greetings, and its dials show them to all who see its line.
+    const ids = new Map(changed.mock.calls.map(([{ own }]) => [own.id, askingFor(own.id)]));
+    changed.mockRestore();
+    const asks = [...ids].flatMap(([id, protocol]) => (id.startsWith('hub/') ? protocol : []));
+    expect(asks).toHaveLength(2);
+    const { network } = scene.host('stranger', 'none').host.world;
+    const between = () => simulation.network.connections('hub-1', 'hub-2');
+    const passed: number[] = [];
+    for (const asked of [...asks.map((one) => [one]), asks, asks.toReversed()]) {
+      const before = between();
+      const to = { host: hub.address, port: 8443, timeoutMs: SECOND_MS };
+      const stream = await simulation.settle(network.connectTcp(to));
+      const hello = { servername: 'server.hub.consul', alpn: [SITE_TUNNEL_ALPN, ...asked] };
+      stream.write(encodeClientHello({ ...hello, versions: ['TLSv1.3'] }, new Uint8Array(32)));
+      await simulation.run(200);
+      passed.push(between() - before);
+    }
+    expect(Math.max(...passed)).toBe(1);
+  },
+);

@@ -31,8 +31,10 @@ export class PassedTunnels {
 
   /** Resolves with false if the stream is still unread, and this gateway should take it itself. */
   async pass(stream: ByteStream, protocols: readonly string[], siblings: readonly Tunnel[]) {
+    // The sibling reads the same list. If a second name counted, it could pass the dial back, without end.
+    const asked = protocols.find((one) => one.startsWith(`${SITE_TUNNEL_ALPN}/`));
     const sibling = siblings.find(
-      ({ endpoint, peer }) => endpoint !== undefined && protocols.includes(askingFor(peer.id)),
+      ({ endpoint, peer }) => endpoint !== undefined && askingFor(peer.id) === asked,
     );
     if (sibling?.endpoint === undefined) return false;
     sibling.session.probe();
