@@ -32,6 +32,7 @@ import { peekHello } from './peek-hello.ts';
 import type { ListenerSettings, UpstreamSettings } from './settings.ts';
 import { SharedCall } from './shared/call.ts';
 import type { SharedCaller, SharedCallers, Terms } from './shared/callers.ts';
+import { type PeerCall, PeerShares } from './shared/peer-shares.ts';
 
 /** Fixed texts, since anybody can present a certificate. Such a caller is counted without a name. */
 const CERTIFICATE_REFUSALS: Partial<Record<TlsError['failure'], string>> = {
@@ -67,11 +68,17 @@ interface Pair {
   readonly overloaded?: () => void;
 }
 
+/** The agent has answered that the caller may not call. */
+class Denial extends Error {}
+
 export class ProxyConnections {
   readonly #options: ConnectionsOptions;
   readonly #warn: LimitedWarnings;
   /** Handshakes limit how fast other calls reach the agent and the service. Shared ones wait here. */
   readonly #arrivals: DialQueue;
+  readonly #shares: PeerShares;
+  /** The denial that a shared connection has got. It also answers the calls that were waiting then. */
+  readonly #denials = new WeakMap<SharedCaller, Denial>();
   readonly #open = new Set<Joined>();
   /** The trust domain of each open connection that a service of a peer or a site has made. */
   readonly #fromPeers = new Map<Joined, string>();
@@ -88,6 +95,7 @@ export class ProxyConnections {
     this.#options = options;
     this.#warn = limitedWarnings(options.log, options.world.clock);
     this.#arrivals = new DialQueue(options.world.clock);
+    this.#shares = new PeerShares(options.world.clock);
   }
 
   /** Connects an accepted stream with its destination. Failures are logged. */
@@ -100,23 +108,30 @@ export class ProxyConnections {
     );
   }
 
-  /** `connect` resolves with `undefined` if the stream turns out to be no call for this service. */
+  /**
+   * `connect` resolves with `undefined` if the stream turns out to be no call for this service. `ended` is
+   * called once, when the call is over or has failed.
+   */
   async #serve(
     stream: ByteStream,
     { service, identity, listener }: Acceptance,
     connect: () => Promise<Pair | undefined>,
+    ended?: () => void,
   ): Promise<void> {
     if (this.#open.size + this.#opening >= CONNECTIONS_MAX) {
       this.#warn('connection refused: too many', '', { limit: CONNECTIONS_MAX });
       turnAway(stream);
+      ended?.();
       return;
     }
     const era = this.#era;
+    let isJoined = false;
     this.#opening += 1;
     try {
       const pair = await connect();
       if (pair === undefined) return;
-      if (era === this.#era) this.#join(pair, listener, identity);
+      isJoined = era === this.#era;
+      if (isJoined) this.#join(pair, listener, identity, ended);
       else for (const one of [pair.near, pair.far]) turnAway(one);
     } catch (error) {
       // A client that closes before the handshake is not logged, because TCP health checks do that
@@ -137,6 +152,7 @@ export class ProxyConnections {
         });
     } finally {
       this.#opening -= 1;
+      if (!isJoined) ended?.();
     }
   }
 
@@ -167,7 +183,12 @@ export class ProxyConnections {
     this.#warn(`cannot connect to ${name}`, `${name} ${reason}`, { reason });
   }
 
-  #join({ near, far, tls, overloaded }: Pair, settings: ListenerSettings, identity: ProxyIdentity) {
+  #join(
+    { near, far, tls, overloaded }: Pair,
+    settings: ListenerSettings,
+    identity: ProxyIdentity,
+    ended?: () => void,
+  ) {
     // A shared call counts only once it is taken: it may yet fail, or go to another datacenter.
     let tally: Pick<Tally, 'BytesSent' | 'BytesReceived' | 'Open'> = {
       BytesSent: 0,
@@ -200,6 +221,7 @@ export class ProxyConnections {
         tally.Open -= 1;
         this.#open.delete(joined);
         this.#fromPeers.delete(joined);
+        ended?.();
       },
     };
     const { world, cores } = this.#options;
@@ -258,19 +280,33 @@ export class ProxyConnections {
       }
       if (era !== this.#era) turnAway(near);
       else {
-        callers.adopt(near, { ...terms, peer }, (call, caller) => {
-          void this.#serve(call, caller, () => this.#inboundShared(call, caller));
-        });
+        callers.adopt(near, { ...terms, peer }, (call, caller) => this.#takeShared(call, caller));
       }
       return undefined;
     });
   }
 
-  #inboundShared(near: TunnelStream, caller: SharedCaller): Promise<Pair | undefined> {
+  #takeShared(near: TunnelStream, caller: SharedCaller): void {
+    const { connection, peer } = caller;
+    const share = peer === '' ? undefined : this.#shares.admit(peer);
+    if (peer === '' || share !== undefined) {
+      void this.#serve(near, caller, () => this.#inboundShared(near, caller, share), share?.end);
+      return;
+    }
+    connection.noteOverload();
+    connection.decline(near);
+  }
+
+  #inboundShared(near: TunnelStream, caller: SharedCaller, share: PeerCall | undefined) {
     const { connection, identity, tls } = caller;
     const connect = async (): Promise<Pair | undefined> => {
+      // One write can open thousands of calls, so the agent is asked only about those that may succeed.
+      if (near.isClosed) return undefined;
       if (!(await this.#options.callers.admits(caller))) return void connection.decline(near);
+      const denial = this.#denials.get(caller);
+      if (denial !== undefined) throw denial;
       await this.#authorize(caller).catch((error: unknown) => {
+        if (error instanceof Denial) this.#denials.set(caller, error);
         // A caller that is not allowed must not keep a connection.
         connection.retire('a call was refused');
         throw error;
@@ -281,7 +317,8 @@ export class ProxyConnections {
       connection.take(near);
       return { near, far, tls, overloaded: () => connection.noteOverload() };
     };
-    return this.#orRefuse(near, tls, identity, () => this.#arrivals.run(connect));
+    const arrive = () => this.#arrivals.run(connect);
+    return this.#orRefuse(near, tls, identity, () => share?.queue.run(arrive) ?? arrive());
   }
 
   /** Resets and counts an inbound call that cannot be connected. */
@@ -309,7 +346,7 @@ export class ProxyConnections {
       colonHex(serialNumber),
       peer,
     );
-    if (!decision.Authorized) throw new Error(`${uri} is denied: ${decision.Reason}`);
+    if (!decision.Authorized) throw new Denial(`${uri} is denied: ${decision.Reason}`);
   }
 
   #connectService({ listener }: Terms): Promise<ByteStream> {

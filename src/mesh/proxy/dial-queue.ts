@@ -26,18 +26,20 @@ interface Waiter extends Place {
 
 export class DialQueue {
   readonly #clock: Clock;
+  readonly #atOnceMax: number;
   /** Both have the oldest first. The proxy's limit of connections bounds the waiters. */
   readonly #places = new Set<Place>();
   readonly #waiters = new Set<Waiter>();
   #timer: TimerId | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, atOnceMax: number = DIAL_LIMITS.atOnceMax) {
     this.#clock = clock;
+    this.#atOnceMax = atOnceMax;
   }
 
   /** Rejects without calling `dial` if its turn has not come in time. */
   async run<Result>(dial: () => Promise<Result>): Promise<Result> {
-    const isFree = this.#waiters.size === 0 && this.#places.size < DIAL_LIMITS.atOnceMax;
+    const isFree = this.#waiters.size === 0 && this.#places.size < this.#atOnceMax;
     const place = isFree ? this.#take() : await this.#wait();
     try {
       return await dial();
@@ -61,14 +63,14 @@ export class DialQueue {
   }
 
   #advance(): void {
-    const { atOnceMax, placeMs, waitMs } = DIAL_LIMITS;
+    const { placeMs, waitMs } = DIAL_LIMITS;
     const nowMs = this.#clock.monotonic();
     for (const place of this.#places) {
       if (nowMs - place.sinceMs < placeMs) break;
       this.#places.delete(place);
     }
     for (const waiter of this.#waiters) {
-      if (this.#places.size < atOnceMax) waiter.resolve(this.#take());
+      if (this.#places.size < this.#atOnceMax) waiter.resolve(this.#take());
       else if (nowMs - waiter.sinceMs < waitMs) break;
       else waiter.reject(new Error(`too many new connections: it has waited ${waitMs / 1000} s`));
       this.#waiters.delete(waiter);

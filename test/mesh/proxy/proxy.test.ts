@@ -11,12 +11,17 @@ import type { ProxyIdentity } from '../../../src/mesh/proxy/agent-client.ts';
 import { ConnectProxy } from '../../../src/mesh/proxy/proxy.ts';
 import { inboundSettings } from '../../../src/mesh/proxy/settings.ts';
 import { parseUpstreamFlag } from '../../../src/mesh/proxy/upstream-flag.ts';
+import { CALLS_ALPN } from '../../../src/wire/calls/messages.ts';
+import { createCa, signCertificate } from '../../../src/wire/tls/pki/certificate.ts';
+import { createKey } from '../../../src/wire/tls/pki/keys.ts';
 import { createWindowBudget } from '../../../src/wire/tunnel/window-budget.ts';
+import { encodeHeader, FLAG, FRAME } from '../../../src/wire/yamux/frames.ts';
 import type { JoinListener } from '../../../src/world/join-types.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
+import { pause } from '../../../src/world/pause.ts';
 import { simulatedAuthority } from '../../../src/world/simulated/certificates.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
-import type { ByteStream, Network } from '../../../src/world/world.ts';
+import type { ByteStream, Network, World } from '../../../src/world/world.ts';
 
 const API = { host: '10.0.0.2', port: 21_000 };
 const [OLD, NEW] = [simulatedAuthority('old'), simulatedAuthority('new')];
@@ -41,8 +46,8 @@ function identityOf(service: string): ProxyIdentity {
 const echo = (stream: ByteStream): void =>
   stream.listen({ data: (chunk) => stream.write(chunk), end: () => stream.end() });
 
-/** The sidecars of `web` and `api`, on two hosts, with an agent that allows every call. */
-async function sidecars() {
+/** The sidecars of `web` and `api`, on two hosts, with an agent that allows all callers but `thief`. */
+async function sidecars(authorizationMs = 0) {
   const simulation = createSimulation({ seed: 1 });
   const seen = { handshakes: 0, authorizations: 0 };
   const start = (name: string, address: string) => {
@@ -80,15 +85,16 @@ async function sidecars() {
           queueMicrotask(() => changed(INSTANCES));
           return () => {};
         },
-        authorize: async () => {
+        authorize: async (_service, uri) => {
           seen.authorizations += 1;
-          return { Authorized: true, Reason: '' };
+          if (authorizationMs > 0) await pause(world.clock, authorizationMs);
+          return { Authorized: !uri.endsWith('/thief'), Reason: '' };
         },
       },
     });
     const identity = identityOf(name);
     proxy.use(identity);
-    return { proxy, identity, joins, network: world.network };
+    return { proxy, identity, joins, world, network: world.network };
   };
   const [web, api] = [start('web', '10.0.0.1'), start('api', API.host)];
   const inbound = inboundSettings(API, { host: '', port: 80 });
@@ -154,6 +160,92 @@ test.each(['web', 'api'] as const)(
     expect(pair.seen.handshakes).toBe(4);
   },
 );
+
+/** A sidecar tells its peers apart by the fingerprints of their roots, so these certificates are real. */
+function createMesh({ random, clock }: World, domain: string) {
+  const nowMs = clock.now();
+  const ca = createCa({ days: 1 }, { random, nowMs });
+  const issue = (commonName: string) => {
+    const { pem, spki: ownerSpki } = createKey(random);
+    const uris = [`spiffe://${domain}/ns/default/dc/dc1/svc/${commonName}`];
+    const names = { commonName, uris, dnsNames: [], ipAddresses: [], extendedUsage: [] };
+    const content = {
+      ...names,
+      ownerSpki,
+      notBeforeMs: nowMs - HOUR_MS,
+      notAfterMs: nowMs + HOUR_MS,
+    };
+    return { certPem: signCertificate(content, ca, random), keyPem: pem };
+  };
+  return { roots: [ca.certPem], issue };
+}
+
+/** `api` is exported to the site `shop`, and `web` runs in `place`. */
+async function sidecarsWithSite(place: 'shop' | 'mesh') {
+  const pair = await sidecars(100);
+  const { web, api } = pair;
+  const [mesh, shop] = [createMesh(api.world, 'mesh.consul'), createMesh(api.world, 'shop.consul')];
+  const peers = [{ PeerName: 'shop', TrustDomain: 'shop.consul', RootPEMs: shop.roots }];
+  api.proxy.use({ ...api.identity, leaf: mesh.issue('api'), rootsPem: mesh.roots, peers });
+  const leaf = { mesh, shop }[place].issue('web');
+  web.proxy.use({ ...web.identity, leaf, rootsPem: mesh.roots });
+  return { ...pair, mesh, shop };
+}
+
+/** Plays a sidecar that opens 4,000 calls in one write. `otherMs` is the time that a call of `web` then takes. */
+async function flood(place: 'shop' | 'mesh', name: string, flags: readonly number[]) {
+  const pair = await sidecarsWithSite('mesh');
+  const { simulation, web, api, call, mesh, shop } = pair;
+  expect(await call()).toBe(true);
+  const identity = { mesh, shop }[place].issue(name);
+  const plain = await simulation.settle(web.network.connectTcp({ ...API, timeoutMs: 1_000 }));
+  const stream = await simulation.settle(
+    web.network.tlsClient(plain, {
+      ...{ caPem: mesh.roots, identity, verify: 'chain', alpn: [CALLS_ALPN] },
+      ...{ minVersion: 'TLSv1.2', handshakeTimeoutMs: 1_000 },
+    }),
+  );
+  stream.listen({ data: () => {} });
+  const frames = Array.from({ length: 4_000 }, (_, at) =>
+    flags.map((flag) => Buffer.from(encodeHeader(FRAME.windowUpdate, flag, at + 1, 0))),
+  );
+  stream.write(Buffer.concat(frames.flat()));
+  await simulation.run(200);
+  const beganMs = simulation.nowMs;
+  const otherMs = (await call()) ? simulation.nowMs - beganMs : Infinity;
+  await simulation.run(20 * SECOND_MS);
+  const open = api.proxy.traffic.all.reduce((sum, { Open }) => sum + Open, 0);
+  return { otherMs, open, authorizations: pair.seen.authorizations - 2 };
+}
+
+test('the calls of one site neither fill a sidecar nor hold up those of others', async () => {
+  const { otherMs, open } = await flood('shop', 'till', [FLAG.syn]);
+  expect(otherMs).toBeLessThan(300);
+  expect(open).toBe(1_024);
+});
+
+test('a site above its share loses no call, and gets the share back', async () => {
+  const { simulation, seen, open, isEchoed, call } = await sidecarsWithSite('shop');
+  const streams: ByteStream[] = [];
+  for (let count = 0; count < 1_030; count += 1) streams.push(await open());
+  for (const stream of streams) expect(await isEchoed(stream)).toBe(true);
+  expect(seen.handshakes).toBe(1 + 6);
+  for (const stream of streams) stream.reset();
+  await simulation.run(61 * SECOND_MS);
+  expect([await call(), seen.handshakes]).toEqual([true, 7]);
+});
+
+test.each([
+  ['a denied site', 'shop', 'thief', [FLAG.syn]],
+  ['a denied service', 'mesh', 'thief', [FLAG.syn]],
+  ['a site that resets them', 'shop', 'till', [FLAG.syn, FLAG.rst]],
+  ['a service that resets them', 'mesh', 'web', [FLAG.syn, FLAG.rst]],
+] as const)('the calls of %s cost the agent little', async (_, place, name, flags) => {
+  const { otherMs, open, authorizations } = await flood(place, name, flags);
+  expect(otherMs).toBeLessThan(300);
+  expect(open).toBe(0);
+  expect(authorizations).toBeLessThanOrEqual(128);
+});
 
 test('a client that offers other protocols is served without one', async () => {
   const { simulation, web, isEchoed } = await sidecars();
