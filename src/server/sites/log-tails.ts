@@ -4,15 +4,13 @@
  */
 
 import { SECOND_MS } from '../../base/time.ts';
+import { LOG_BATCH } from '../../federation/sites/agent-body.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock, Random, TimerId } from '../../world/world.ts';
 
 const TAILS_MAX = 8;
-/** Further lines are counted and dropped until the next call. */
-const BATCH_BYTES_MAX = 32 * 1024;
-const BATCH_MS = SECOND_MS;
 /** Below the time that a hub waits for a call. */
 const QUIET_MS = 40 * SECOND_MS;
 /** A tail without a call for so long has lost its reader. */
@@ -72,8 +70,8 @@ export class LogTails {
     const isQuiet = () => tail.bytes + tail.dropped === 0 && !tail.isFinished && !signal.aborted;
     let waitedMs = 0;
     do {
-      await pauseUnless(signal, this.#clock, BATCH_MS);
-      waitedMs += BATCH_MS;
+      await pauseUnless(signal, this.#clock, LOG_BATCH.intervalMs);
+      waitedMs += LOG_BATCH.intervalMs;
     } while (isQuiet() && waitedMs < QUIET_MS);
     const { text, dropped } = tail;
     const isOver = tail.isFinished || signal.aborted;
@@ -89,9 +87,10 @@ export class LogTails {
   }
 }
 
+/** Lines beyond a full batch are counted and dropped until the next call. */
 function add(tail: Tail, line: string): void {
   const bytes = Buffer.byteLength(line);
-  if (tail.dropped > 0 || tail.bytes + bytes > BATCH_BYTES_MAX) {
+  if (tail.dropped > 0 || tail.bytes + bytes > LOG_BATCH.bytesMax) {
     tail.dropped += 1;
     return;
   }

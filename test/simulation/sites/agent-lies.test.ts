@@ -34,7 +34,7 @@ async function ask(target: string, body: string | Uint8Array, more: Partial<Agen
   const Body = typeof body === 'string' ? gzipSync(body) : body;
   const answer = AgentAnswer.of({ Node: `a\r\nb: ${ESCAPE}`, Status: 200, Body, ...more });
   answerWith(SITE_ASK_AGENT.name, () => encode(AgentAnswer, answer));
-  const query = new URLSearchParams({ dc: 'shop', verb: 'GET', target });
+  const query = new URLSearchParams({ dc: 'shop', verb: 'GET', target, tail: answer.Tail });
   const asking = scene.hub.answer(scene.token, 'PUT', `${SITE_AGENT_PATH}?${query}`);
   const { status, headers, body: text } = await scene.simulation.settle(asking);
   expect(Object.values(headers).join()).not.toMatch(/\p{Cc}/u);
@@ -62,6 +62,18 @@ test('names, log lines and errors lose their control characters', async () => {
     status: 500,
     text: expect.stringMatching(/^the site shop answers: \P{Cc}{1,5000}$/u),
   });
+});
+
+test('a log arrives no faster than a site may send it', async () => {
+  const batch = '\u0001'.repeat(32 * 1024);
+  expect(await ask('/v1/agent/monitor', batch.repeat(2))).toEqual({
+    status: 500,
+    text: expect.stringMatching(/^the reply of the site shop is refused: .* more than \d+ bytes$/),
+  });
+  const beganMs = scene.simulation.nowMs;
+  for (let count = 0; count < 5; count += 1)
+    expect((await ask('/v1/agent/monitor', batch, { Tail: 'more' })).status).toBe(200);
+  expect(scene.simulation.nowMs - beganMs).toBeGreaterThan(4_900);
 });
 
 test('a site that lacks the method is refused with the next step', async () => {

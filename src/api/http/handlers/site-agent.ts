@@ -5,7 +5,12 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import { printable, printableLines } from '../../../base/text/printable.ts';
-import { unpackAgentBody } from '../../../federation/sites/agent-body.ts';
+import {
+  AGENT_BODY_BYTES_MAX,
+  LOG_BATCH,
+  LOG_BODY_BYTES_MAX,
+  unpackAgentBody,
+} from '../../../federation/sites/agent-body.ts';
 import { defused } from '../../../federation/sites/defused.ts';
 import {
   type AgentAnswer,
@@ -21,6 +26,7 @@ import { fitsSchema } from '../../../model/json/fits-schema.ts';
 import { schemaOf } from '../../../model/json/schema.ts';
 import { isAboutSite, isUnknownMethod, NO_PATH_TO_DATACENTER } from '../../../rpc/errors.ts';
 import { SITE_ASK_AGENT } from '../../../rpc/methods/site-agent.ts';
+import { pauseUnless } from '../../../world/pause.ts';
 import type { HttpContext } from '../context.ts';
 import type { AllRoutes } from '../inner-read.ts';
 import {
@@ -60,7 +66,7 @@ export function siteAgentRoutes(all: AllRoutes) {
   });
 }
 
-async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc }: HttpContext) {
+async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc, clock }: HttpContext) {
   const { query } = http;
   const request = AgentRequest.of({
     Datacenter: given(query.get('dc'), 'dc').toLowerCase(),
@@ -73,12 +79,16 @@ async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc }: HttpCo
   const { Datacenter: site, Verb, Target } = request;
   const found = useOf(request) && operationAt(all(), Verb, pathOf(Target));
   if (!found) throw badRequest('verb and target name no request that is sent to a site');
+  const askedAtMs = clock.monotonic();
   const answer = await rpc.call(SITE_ASK_AGENT, request, http.signal).catch((error: unknown) => {
     const said = textOf(error);
     if (said.endsWith(NO_PATH_TO_DATACENTER) && !isAboutSite(said))
       throw new HttpError(FAILED, `${said}: no untrusted site has the name ${printable(site)}`);
     throw isUnknownMethod(said) ? earlierRelease(site, said) : error;
   });
+  // A command asks again at once while a log goes on, so a site that never waited would keep this agent busy.
+  const earlyMs = askedAtMs + LOG_BATCH.intervalMs - clock.monotonic();
+  if (request.Tail !== '' && earlyMs > 0) await pauseUnless(http.signal, clock, earlyMs);
   try {
     return shown(site, answer, [found.operation.reply].flat()[0]);
   } catch (cause) {
@@ -102,7 +112,8 @@ function shown(
   { Node, Status, Body, Tail }: AgentAnswer,
   content: Parameters<typeof schemaOf>[0] | string | undefined,
 ): HttpAnswer {
-  const body = unpackAgentBody(Body ?? new Uint8Array(0));
+  const bytesMax = typeof content === 'string' ? LOG_BODY_BYTES_MAX : AGENT_BODY_BYTES_MAX;
+  const body = unpackAgentBody(Body ?? new Uint8Array(0), bytesMax);
   if (Status !== OK) {
     // On one line, so that no part of it can pass for the words of the command.
     const said = printable(body.slice(0, ERROR_LENGTH_MAX).trim().replace(/\s+/g, ' '));
