@@ -1,5 +1,6 @@
 /** Goal: a copy reaches several servers of its keeper, and its owner learns the truth if it does not. */
 
+import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { keeperStore } from '../../../src/federation/backups/keeper.ts';
 import { ticketFor, ticketHash } from '../../../src/federation/backups/tickets.ts';
@@ -50,6 +51,17 @@ describe('the owner', () => {
     expect(await store.list()).toMatchObject([stored('a')]);
     expect(asText(await store.piece(stored('b'), 1))).toBe('opy');
     expect(await errorOf(store.piece(stored('c'), 0))).toBe('east has no server "c"');
+  });
+
+  test('gets a proof of the copies on servers of 1.0.0, while its keeper is being upgraded', async () => {
+    const { store, on, fail } = scene(['a', 'b', 'c']);
+    for (const node of ['b', 'c']) fail(`${node} hash`, 'Op must be index, list, read or take');
+    await on('b').put(A, 'copy', { Tickets: [TICKET] });
+    const Hash = createHash('sha256').update('copy').digest('hex');
+    expect(await store.prove?.(A)).toMatchObject({ hashes: [{ Node: 'b', Hash }] });
+
+    await on('c').put(A, 'copy', { Tickets: [TICKET] });
+    expect(await store.prove?.(A)).toMatchObject({ hashes: [{ Hash }, { Hash }], lack: '' });
   });
 
   test('stays with the first server that takes a piece', async () => {
