@@ -124,6 +124,11 @@ export interface TlsClientOptions {
   readonly ciphers?: string;
   /** Accepts a server without secure renegotiation (RFC 5746), and never renegotiates. */
   readonly legacyServers?: true;
+  /**
+   * Offers no post-quantum key exchange. Newer releases of Node offer one by default, and its key makes
+   * the ClientHello larger than a packet. Only for a probe of the path, which sends no secret.
+   */
+  readonly smallHello?: true;
   readonly handshakeTimeoutMs: number;
   /**
    * `tcp`: `end` half-closes only the TCP connection, without TLS's close_notify. For peers that

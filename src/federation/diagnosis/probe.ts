@@ -24,8 +24,13 @@ import { OutOfTime, type Walk } from './walk.ts';
  */
 export const LARGE_BYTES = 32 * 1024;
 
+const ALPN = DIAL_KINDS['rpc-single'].alpn;
+
 /** A server that has waited in vain for the rest of a handshake closes after 5 s. */
 const SILENCE_MS = 3_500;
+
+/** After this long without the end of a handshake, a second one is tried whose first message is small. */
+const SMALL_HELLO_AFTER_MS = 1_500;
 
 export interface PathToProbe {
   readonly from: string;
@@ -56,11 +61,21 @@ export async function probePath(
   };
   let trace: Promise<Trace> | undefined;
   let startMs = Number.POSITIVE_INFINITY;
+  let passesSmallHello = false;
   const throughGateway = async (): Promise<ByteStream> => {
     const stream = await walk.connect(via);
     note({ Failed: 'tls' });
     trace = traceOf(walk, path);
-    return walk.secure(stream, to, node, DIAL_KINDS['rpc-single'].alpn);
+    const timer = clock.setTimeout(() => void trySmallHello(), SMALL_HELLO_AFTER_MS);
+    return walk.secure(stream, to, node, ALPN).finally(() => clock.clearTimeout(timer));
+  };
+  const trySmallHello = async (): Promise<void> => {
+    try {
+      await walk.secure(await walk.connect(via), to, node, ALPN, { smallHello: true });
+      passesSmallHello = true;
+    } catch {
+      // The failure of the first handshake is the one that is reported.
+    }
   };
   try {
     note({ Resolved: await walk.within(network.resolve(splitHostPort(via).host)), Failed: 'tcp' });
@@ -84,6 +99,9 @@ export async function probePath(
     if (error instanceof TlsError) {
       note({ Failed: 'tls', Certificate: seenCertificate(error.certificate) });
     }
+    // The server answers, so the packet that was lost is the usual ClientHello.
+    if (passesSmallHello && seen.Failed === 'tls' && seen.Failure === 'timeout')
+      note({ Failed: 'call' });
   }
   const traced = await trace?.then((first) =>
     seen.Failed === 'tls' && first.notes.length === 0 ? first : confirmed(walk, path, first),

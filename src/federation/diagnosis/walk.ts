@@ -11,7 +11,7 @@ import { RpcError, type RpcMethod } from '../../rpc/method.ts';
 import { encode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import { EXPLAIN_ALPN, type TlsConfigurator } from '../../wire/tls/configurator.ts';
-import type { ByteStream, TimerId, World } from '../../world/world.ts';
+import type { ByteStream, TimerId, TlsClientOptions, World } from '../../world/world.ts';
 
 /**
  * The time limit of a TCP connection. It allows for two lost packets, since the third is sent after
@@ -90,9 +90,15 @@ export class Walk {
    * Makes the TLS handshake with a server of the datacenter. `node` names that server, or is '' for
    * any.
    */
-  async secure(stream: ByteStream, datacenter: string, node: string, alpn: string) {
+  async secure(
+    stream: ByteStream,
+    datacenter: string,
+    node: string,
+    alpn: string,
+    more: Pick<TlsClientOptions, 'smallHello'> = {},
+  ) {
     const target = { datacenter, node: node || '*', alpn };
-    const settings = this.deps.tls.outgoingAlpn(target, HANDSHAKE_TIMEOUT_MS);
+    const settings = { ...this.deps.tls.outgoingAlpn(target, HANDSHAKE_TIMEOUT_MS), ...more };
     // Before a join there are no tags; the server's choice of protocol shows what it can be asked.
     const offered = alpn === DIAL_KINDS['rpc-single'].alpn ? [EXPLAIN_ALPN, alpn] : [alpn];
     return this.keep(this.deps.world.network.tlsClient(stream, { ...settings, alpn: offered }));

@@ -146,7 +146,7 @@ export class TlsContexts {
 
   client(options: TlsClientOptions, stream: ByteStream): Client {
     const key = [...options.caPem, options.identity?.certPem, options.identity?.keyPem].join('|');
-    const rules = `${options.minVersion}|${options.ciphers}|${options.legacyServers}`;
+    const rules = `${options.minVersion}|${options.ciphers}|${options.legacyServers}|${options.smallHello}`;
     return remember(this.#clients, `${rules}|${key}`, (grow) => ({
       sessions: new ClientSessions(options.caPem, options.identity?.certPem ?? '', grow),
       context: orBadIdentity(stream, () =>
@@ -155,6 +155,7 @@ export class TlsContexts {
           minVersion: options.minVersion,
           ...(options.ciphers ? { ciphers: options.ciphers } : {}),
           ...(options.legacyServers && { secureOptions: LEGACY_SERVERS }),
+          ...(options.smallHello && { ecdhCurve: 'X25519:prime256v1' }),
           ...(options.identity
             ? { cert: options.identity.certPem, key: options.identity.keyPem }
             : {}),
