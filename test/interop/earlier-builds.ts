@@ -18,16 +18,23 @@ import { INSTALLED, type Peer } from './peers/find.ts';
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 export const RELEASE_0_2_0 = '55689c09';
+/** It adds fleets, and is the last release whose leaders carry all calls of untrusted sites. */
+export const RELEASE_1_0_0 = '880420d7';
 /**
  * The commits of the releases. The first has no `start`, the third adds backups and spokes, and the fourth
- * sites and the history.
+ * sites, the history and recordings.
  */
-export const RELEASES = ['449ac89', '58d3023a', '18dcdde0', 'dff5078a', RELEASE_0_2_0] as const;
-/** The last release whose leaders carry all calls of untrusted sites. */
-export const RELEASE_1_0_0 = '880420d7';
+export const RELEASES = [
+  '449ac89',
+  '58d3023a',
+  '18dcdde0',
+  'dff5078a',
+  RELEASE_0_2_0,
+  RELEASE_1_0_0,
+] as const;
 /** The last build without `federation explain`. Unlike the first release, it serves a unix socket. */
 export const BEFORE_EXPLAIN = '8480e940';
-type Build = (typeof RELEASES)[number] | typeof BEFORE_EXPLAIN | typeof RELEASE_1_0_0;
+type Build = (typeof RELEASES)[number] | typeof BEFORE_EXPLAIN;
 
 /** The program of a release. It is missing only in a clone that lacks the commit. */
 export function earlierMobiusPeer(commit: Build): Peer {

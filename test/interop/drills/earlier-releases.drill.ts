@@ -1,11 +1,12 @@
-// What each earlier release has stored or issued opens whole: data directories, snapshots, backups, histories
-// and invitations. A federation with spokes and keepers is upgraded host by host under calls, and goes back
+// What each earlier release has stored or issued opens whole: data directories, snapshots, backups, histories,
+// recordings and invitations. A federation with spokes and keepers is upgraded host by host under calls, and goes back
 // in the same way. A hub and its untrusted sites are upgraded under calls in either order.
 
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import type { Flight, FlightNode } from '../../../src/api/inspector/recorded/flight.ts';
 import type { History } from '../../../src/model/history/entry.ts';
 import { newIdentity, recipientOf } from '../../../src/wire/age.ts';
 import { programOf, RELEASES } from '../earlier-builds.ts';
@@ -178,6 +179,36 @@ test.for(RELEASES.slice(3))('the history and the invitation of a site of %s', as
   await shop.start(BUNDLE, `-join=${invitation} ${shop.place}`);
   await untilReaches(hub.address, 'shop', hub.token);
 });
+
+test.for(RELEASES.slice(3))('the recording of %s', async (commit) => {
+  const earlier = programOf(commit);
+  const node = new ReleaseNode(hosts, 'east-1', 1);
+  await node.start(earlier, `-datacenter=east ${node.gateway}`);
+  await node.stop('SIGTERM');
+  await node.run(earlier, 'debug', '-offline -output=before');
+  const { entries: archived } = await inspected(node, 'before.tar.gz');
+  const changes = archived.filter((entry) => entry.kind === 'state');
+  expect(changes).toContainEqual(expect.objectContaining({ cause: expect.any(String) }));
+  expect(JSON.stringify(changes)).toContain('leader');
+
+  // The upgraded node goes on with the same files.
+  await node.start(BUNDLE);
+  await node.stop('SIGTERM');
+  const { entries } = await inspected(node, 'mobius-data');
+  expect(entries.slice(0, archived.length)).toEqual(archived);
+  expect(entries.slice(archived.length)).toContainEqual(expect.objectContaining({ kind: 'begin' }));
+});
+
+/** What `mobius inspect` of this release gives its page for the one node of a recording. */
+async function inspected({ host }: ReleaseNode, path: string): Promise<FlightNode> {
+  const program = host.background(`inspect -print ${path}`);
+  const address = () => /http:\S+/.exec(program.lines.join('\n'))?.[0];
+  await until('the address of the inspector', READY_MS, () => address() !== undefined);
+  const { nodes, notes } = (await (await fetch(`${address()}/recording.json`)).json()) as Flight;
+  expect(notes.join('\n')).not.toMatch(/left out/);
+  expect(nodes).toHaveLength(1);
+  return nodes[0] as FlightNode;
+}
 
 test('a federation with spokes and keepers is upgraded under calls, and goes back', async () => {
   const earlier = programOf('18dcdde0');

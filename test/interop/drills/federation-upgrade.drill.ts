@@ -1,49 +1,101 @@
-// A federation of 0.2.0 is upgraded host by host under calls: a hub of three servers, two spokes and two
-// untrusted sites. One spoke and one site go before the hub, and the others after it.
+// A federation of an earlier release is upgraded host by host under calls: a hub of three servers, two spokes
+// and two untrusted sites. Where the release has fleets, the sites also follow a fleet's file.
 
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { MOBIUS_VERSION } from '../../../src/base/version.ts';
-import { earlierMobiusPeer, RELEASE_0_2_0 } from '../earlier-builds.ts';
+import { earlierMobiusPeer, RELEASE_0_2_0, RELEASE_1_0_0 } from '../earlier-builds.ts';
 import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, pause, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 import { answerAt, ReleaseNode } from './release-node.ts';
 import { SteadyCalls } from './steady-calls.ts';
 
-const earlier = pathOr('the upgrade of a federation', earlierMobiusPeer(RELEASE_0_2_0)) ?? '';
-const [STOCK_PORT, REACH_PORT] = [15_462, 15_463];
+const [STOCK_PORT, FLEET_PORT, REACH_PORT] = [15_462, 15_463, 15_464];
 /** What the second promise allows for the loss of a host. */
 const GAP_MS_MAX = 60_000;
 
-const hosts = new Hosts();
-afterAll(() => hosts.close());
+const FLEET = `
+hub = "hub"
+group "shops" {
+  sites = ["kiosk", "depot"]
+  keys  = ["offers/"]
+  reach "ledger.hub" { as = "till", port = ${FLEET_PORT} }
+}
+service "ledger" { allow = ["till@kiosk", "till@depot"] }
+`;
 
-const [hub, second, third] = [
-  new ReleaseNode(hosts, 'hub-1', 1),
-  new ReleaseNode(hosts, 'hub-2', 2),
-  new ReleaseNode(hosts, 'hub-3', 3),
-];
-const [shop, plant] = [new ReleaseNode(hosts, 'shop-1', 4), new ReleaseNode(hosts, 'plant-1', 5)];
-const [kiosk, depot] = [new ReleaseNode(hosts, 'kiosk-1', 6), new ReleaseNode(hosts, 'depot-1', 7)];
-const SERVERS = [hub, second, third];
-const SITES = [kiosk, depot];
+const UPGRADES = [
+  {
+    what: '0.2.0, the hub in between',
+    commit: RELEASE_0_2_0,
+    order: ['kiosk', 'shop', 'third', 'second', 'hub', 'plant', 'depot'],
+  },
+  {
+    what: '1.0.0, the hub first',
+    commit: RELEASE_1_0_0,
+    order: ['third', 'second', 'hub', 'shop', 'kiosk', 'plant', 'depot'],
+  },
+  {
+    what: '1.0.0, the sites first',
+    commit: RELEASE_1_0_0,
+    order: ['kiosk', 'depot', 'shop', 'plant', 'third', 'second', 'hub'],
+  },
+] as const;
 
-const ROUTES = [
-  { from: shop, to: plant, words: '-as=till parts.plant' },
-  { from: plant, to: second, words: '-as=till stock.hub' },
-  { from: kiosk, to: second, words: '-as=till stock.hub' },
-  { from: third, to: depot, words: '-as=office printer.depot' },
-].map((route, at) => ({ ...route, port: REACH_PORT + at }));
-const DENIED = { from: kiosk, words: '-as=stranger stock.hub', port: REACH_PORT + ROUTES.length };
+/** A local port that leads from one host to a service of another. */
+interface Route {
+  readonly from: ReleaseNode;
+  readonly to: ReleaseNode;
+  readonly port: number;
+  /** The arguments of `reach`; none for a port that the fleet's file opens. */
+  readonly words?: string;
+}
 
-const isReached = async (port: number): Promise<boolean> => (await answerAt(port)) === 'pears';
+function newFederation(hasFleet: boolean) {
+  const hosts = new Hosts();
+  onTestFinished(() => hosts.close());
+  const nodes = {
+    hub: new ReleaseNode(hosts, 'hub-1', 1),
+    second: new ReleaseNode(hosts, 'hub-2', 2),
+    third: new ReleaseNode(hosts, 'hub-3', 3),
+    shop: new ReleaseNode(hosts, 'shop-1', 4),
+    plant: new ReleaseNode(hosts, 'plant-1', 5),
+    kiosk: new ReleaseNode(hosts, 'kiosk-1', 6),
+    depot: new ReleaseNode(hosts, 'depot-1', 7),
+  };
+  const { hub, second, third, shop, plant, kiosk, depot } = nodes;
+  const sites = [kiosk, depot];
+  const byHand = [
+    { from: shop, to: plant, words: '-as=till parts.plant' },
+    { from: plant, to: second, words: '-as=till stock.hub' },
+    { from: kiosk, to: second, words: '-as=till stock.hub' },
+    { from: third, to: depot, words: '-as=office printer.depot' },
+  ].map((route, at) => ({ ...route, port: REACH_PORT + at }));
+  const byFile = hasFleet ? sites.map((from) => ({ from, to: third, port: FLEET_PORT })) : [];
+  const routes: readonly Route[] = [...byHand, ...byFile];
+  const port = REACH_PORT + byHand.length;
+  const denied: Route = { from: kiosk, to: second, words: '-as=stranger stock.hub', port };
+  return { ...nodes, hosts, servers: [hub, second, third], sites, routes, denied, hasFleet };
+}
+type Federation = ReturnType<typeof newFederation>;
+
+/** All hosts share 127.0.0.1, so each site opens the ports of the fleet at its own address. */
+const isReached = async ({ from, port, words }: Route): Promise<boolean> =>
+  (await answerAt(port, words === undefined ? from.address : undefined)) === 'pears';
+const nameOf = ({ from, words }: Route): string =>
+  `the call of ${from.name} ${words ?? "by the fleet's port"}`;
 const runAt = (node: ReleaseNode, program: string, command: string, rest = '') =>
   node.run(program, command, `-token=${node.token} ${rest}`);
 
-async function federate(): Promise<void> {
+async function federate(federation: Federation, earlier: string): Promise<void> {
+  const { hub, second, third, shop, plant, kiosk, depot, servers, sites, hasFleet } = federation;
   await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
-  for (const node of [...SERVERS, shop, plant]) node.token = hub.host.managementToken();
+  for (const node of [...servers, shop, plant]) node.token = hub.host.managementToken();
+  for (const site of hasFleet ? sites : [])
+    site.configure({ follow: { shops: { address: site.address, ports: '15000-15999' } } });
   for (const [node, whom, place] of [
     [second, '-server hub-2', second.gateway],
     [third, '-server hub-3', third.gateway],
@@ -55,22 +107,26 @@ async function federate(): Promise<void> {
     const invitation = await hub.run(earlier, 'federation invite', whom);
     await node.start(earlier, `-join=${invitation} ${place}`);
   }
-  for (const site of SITES) site.token = site.host.managementToken();
-  await untilLinked();
+  for (const site of sites) site.token = site.host.managementToken();
+  await untilLinked(federation);
 
   await runAt(plant, earlier, 'expose', `-allow=till parts ${STOCK_PORT}`);
   await runAt(second, earlier, 'expose', `-allow=till -allow=till@kiosk stock ${STOCK_PORT}`);
   await runAt(depot, earlier, 'expose', `-allow=office@hub printer ${STOCK_PORT}`);
-  for (const { from, words, port } of [...ROUTES, DENIED])
-    await runAt(from, earlier, 'reach', `${words} ${port}`);
+  for (const { from, words, port } of [...federation.routes, federation.denied])
+    if (words !== undefined) await runAt(from, earlier, 'reach', `${words} ${port}`);
   await hub.call('PUT /v1/kv/prices/first', '1');
   await hub.run(earlier, 'kv share', 'prices/ kiosk depot');
   await runAt(shop, earlier, 'backup to', 'hub');
   await hub.run(earlier, 'backup to', 'plant');
   await hub.run(earlier, 'backup to', '-datacenter=kiosk -recovery-key=kiosk.key hub');
+  if (!hasFleet) return;
+  await runAt(third, earlier, 'expose', `ledger ${STOCK_PORT}`);
+  writeFileSync(join(hub.host.folder, 'fleet.hcl'), FLEET);
+  await hub.run(earlier, 'apply', '-yes fleet.hcl');
 }
 
-async function untilLinked(): Promise<void> {
+async function untilLinked({ hub, second, shop, plant }: Federation): Promise<void> {
   await until('three healthy voters', READY_MS, async () => {
     await pause(300);
     return second.answers('GET /v1/operator/autopilot/health', /"FailureTolerance": ?1/);
@@ -80,26 +136,28 @@ async function untilLinked(): Promise<void> {
   for (const spoke of [shop, plant]) await untilReaches(spoke.address, 'hub', hub.token);
 }
 
-async function untilWhole(): Promise<void> {
-  await untilLinked();
-  for (const { words, port } of ROUTES) await until(words, READY_MS, () => isReached(port));
-  for (const site of SITES)
+async function untilWhole(federation: Federation): Promise<void> {
+  await untilLinked(federation);
+  for (const route of federation.routes)
+    await until(nameOf(route), READY_MS, () => isReached(route));
+  for (const site of federation.sites)
     await until('the shared key', READY_MS, () => site.answers('GET /v1/kv/prices/first'));
 }
 
 /** `written` gets each key whose write was acknowledged. */
-function beginCalls(written: string[]): SteadyCalls {
+function beginCalls(federation: Federation, written: string[]): SteadyCalls {
+  const { shop, plant, servers, sites, routes, denied } = federation;
   return new SteadyCalls([
-    ...ROUTES.map(({ from, to, words, port }) => ({
-      ...{ what: `the call of ${from.name} ${words}`, needs: [from, to], passes: SERVERS },
-      works: () => isReached(port),
+    ...routes.map((route) => ({
+      ...{ what: nameOf(route), needs: [route.from, route.to], passes: servers },
+      works: () => isReached(route),
     })),
-    ...SITES.map((site) => ({
+    ...sites.map((site) => ({
       ...{ what: `a read at ${site.name}`, needs: [site] },
       works: () => site.answers('GET /v1/kv/prices/first'),
     })),
     ...[shop, plant].map((spoke) => ({
-      ...{ what: `a write of ${spoke.name}`, needs: [spoke], passes: SERVERS },
+      ...{ what: `a write of ${spoke.name}`, needs: [spoke], passes: servers },
       works: async (round: number) => {
         const key = `prices/${spoke.name}/${round}`;
         const isWritten = await spoke.answers(`PUT /v1/kv/${key}?dc=hub`, /true/);
@@ -107,39 +165,49 @@ function beginCalls(written: string[]): SteadyCalls {
         return isWritten;
       },
     })),
-    {
-      what: 'the refusal of a call',
-      needs: [],
-      works: async () => !(await isReached(DENIED.port)),
-    },
+    { what: 'the refusal of a call', needs: [], works: async () => !(await isReached(denied)) },
   ]);
 }
 
 /** The critical problems that the hub reports, and the release of each datacenter that is online. */
-async function readStatus() {
+async function readStatus(hub: ReleaseNode) {
   // Places with one server get warnings, with which the command fails.
   const text = await hub.run(BUNDLE, 'status', '-all').catch(String);
-  const rows = text.matchAll(/^\S+(?: \(primary\)| \(site of hub\))? +online .* {2}(\S.*)$/gm);
+  const rows = text.match(/^\S+(?: \(primary\)| \(site of hub\))? +online .*/gm) ?? [];
+  const column = /^Name .*/m.exec(text)?.[0].indexOf('Release');
   return {
     critical: text.match(/^Critical: .*/gm) ?? [],
-    releases: Array.from(rows, (row) => row[1]),
+    releases: rows.map((row) => row.slice(column).split('  ')[0]),
     text,
   };
 }
 
-test.skipIf(earlier === '')('a federation of 0.2.0 is upgraded under calls', async () => {
+/** The upgraded hub takes the earlier release's record of the file for its own, and its sites still follow it. */
+async function expectFleetKept({ hub, sites }: Federation): Promise<void> {
+  expect(await hub.run(BUNDLE, 'apply', '-yes fleet.hcl')).toContain(
+    'The hub is as the file says.',
+  );
+  await hub.call('PUT /v1/kv/offers/today', 'pears');
+  for (const site of sites)
+    await until("the fleet's key", READY_MS, () => site.answers('GET /v1/kv/offers/today'));
+}
+
+test.for(UPGRADES)('the upgrade of $what', async ({ what, commit, order }, { skip }) => {
+  const earlier = pathOr(`the upgrade of ${what}`, earlierMobiusPeer(commit)) ?? skip();
   const stock = createServer((_, answer) => answer.end('pears')).listen(STOCK_PORT, '127.0.0.1');
   onTestFinished(() => void stock.close());
-  await federate();
-  await untilWhole();
+  const federation = newFederation(commit === RELEASE_1_0_0);
+  const { hosts, hub, shop, kiosk, servers, sites } = federation;
+  await federate(federation, earlier);
+  await untilWhole(federation);
 
   const written: string[] = [];
-  const calls = beginCalls(written);
+  const calls = beginCalls(federation, written);
   onTestFinished(() => calls.stop());
-  for (const node of [kiosk, shop, third, second, hub, plant, depot]) {
+  for (const node of order.map((name) => federation[name])) {
     await calls.without(node, async () => {
       await node.start(BUNDLE);
-      await untilWhole();
+      await untilWhole(federation);
     });
     for (const owner of [shop, hub, kiosk]) {
       const saved = await runAt(owner, BUNDLE, 'backup now');
@@ -156,16 +224,17 @@ test.skipIf(earlier === '')('a federation of 0.2.0 is upgraded under calls', asy
   expect.soft(calls.wrong).toEqual([]);
   expect.soft(calls.longestGapMs).toBeLessThan(GAP_MS_MAX);
 
-  for (const node of [...SERVERS, ...SITES]) {
+  for (const node of [...servers, ...sites]) {
     await until(`all acknowledged keys at ${node.name}`, READY_MS, async () => {
       const keys = new Set(await node.json<string[]>('GET /v1/kv/prices/?keys&stale'));
       return written.every((key) => keys.has(key));
     });
   }
+  if (federation.hasFleet) await expectFleetKept(federation);
   // The command fails unless all three servers are equal.
   await hub.run(BUNDLE, 'operator raft compare');
-  const commit = /^Revision (\S+)/m.exec(await hosts.host('any').output('version'))?.[1];
+  const revision = /^Revision (\S+)/m.exec(await hosts.host('any').output('version'))?.[1];
   await expect
-    .poll(readStatus, { timeout: READY_MS, interval: 3_000 })
-    .toMatchObject({ critical: [], releases: Array(5).fill(`${MOBIUS_VERSION} (${commit})`) });
+    .poll(() => readStatus(hub), { timeout: READY_MS, interval: 3_000 })
+    .toMatchObject({ critical: [], releases: Array(5).fill(`${MOBIUS_VERSION} (${revision})`) });
 });

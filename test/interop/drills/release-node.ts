@@ -20,7 +20,12 @@ export class ReleaseNode {
     this.name = name;
     this.host = hosts.host(name);
     this.address = `${NETWORK}.89.${number}`;
-    writeFileSync(join(this.host.folder, 'quick.json'), JSON.stringify(QUICK));
+    this.configure({});
+  }
+
+  /** The settings of the next `start`, besides those that shorten its waits. */
+  configure(settings: object): void {
+    writeFileSync(join(this.host.folder, 'quick.json'), JSON.stringify({ ...QUICK, ...settings }));
   }
 
   get place(): string {
@@ -88,9 +93,9 @@ export class ReleaseNode {
 }
 
 /** The answer to a call through a port of `reach`, or the text of its error. */
-export async function answerAt(port: number): Promise<string> {
+export async function answerAt(port: number, address = '127.0.0.1'): Promise<string> {
   const options = { signal: AbortSignal.timeout(READY_MS), headers: { Connection: 'close' } };
-  return fetch(`http://127.0.0.1:${port}`, options)
+  return fetch(`http://${address}:${port}`, options)
     .then((one) => one.text())
     .catch(String);
 }
