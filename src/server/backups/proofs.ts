@@ -5,11 +5,14 @@
 
 import { createHash } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { newestFirst } from '../../federation/backups/names.ts';
 import { piecesOf } from '../../federation/backups/store.ts';
 import { KeeperReply, type KeeperRequest, MirrorRequest } from '../../model/federation/backup.ts';
+import { RpcError } from '../../rpc/method.ts';
 import { BACKUP_MIRROR } from '../../rpc/methods/backup.ts';
 import type { RpcServerEntry } from '../../rpc/router-view.ts';
+import { pause } from '../../world/pause.ts';
 import { absentServers, askServer, otherServers } from './other-servers.ts';
 import { type BackupDeps, keeperDirectoryOf } from './stores.ts';
 
@@ -18,6 +21,43 @@ const LATER_MAX = 4;
 
 /** With this, a server of release 1.0 refuses to hash a copy. */
 const CANNOT_HASH = 'Op must be index, list, read or take';
+
+/** After a proof for a site, its next one waits so many times as long as that one took. */
+const REST_FACTOR = 9;
+/** Well below the 15 s that the owner waits for a proof. */
+const REST_MS_MAX = 5 * SECOND_MS;
+
+/**
+ * Paces the proofs that untrusted sites ask for. One short request makes every server read a whole
+ * copy, so a site gets one proof at a time, with a rest after each.
+ */
+export class SiteProofs {
+  readonly #deps: BackupDeps;
+  readonly #busy = new Set<string>();
+  /** By the name of the site, on the monotonic clock. */
+  readonly #restsUntilMs = new Map<string, number>();
+
+  constructor(deps: BackupDeps) {
+    this.#deps = deps;
+  }
+
+  async prove(request: KeeperRequest): Promise<KeeperReply> {
+    const { Owner } = request;
+    const { clock } = this.#deps.world;
+    if (this.#busy.has(Owner)) throw new RpcError(`another copy of ${Owner} is being read`);
+    this.#busy.add(Owner);
+    const leftMs = (this.#restsUntilMs.get(Owner) ?? 0) - clock.monotonic();
+    if (leftMs > 0) await pause(clock, leftMs);
+    const beganMs = clock.monotonic();
+    try {
+      return await proveCopy(this.#deps, request);
+    } finally {
+      const nowMs = clock.monotonic();
+      this.#restsUntilMs.set(Owner, nowMs + Math.min(REST_FACTOR * (nowMs - beganMs), REST_MS_MAX));
+      this.#busy.delete(Owner);
+    }
+  }
+}
 
 export async function proveCopy(deps: BackupDeps, request: KeeperRequest): Promise<KeeperReply> {
   const { Owner, Name } = request;

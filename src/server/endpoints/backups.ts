@@ -60,7 +60,7 @@ import type { TlsHandshake } from '../../world/world.ts';
 import { countBackupCall } from '../backups/line-bytes.ts';
 import { passOn, serveMirror } from '../backups/mirror.ts';
 import { absentServers, askServer, otherServers, serverNamed } from '../backups/other-servers.ts';
-import { proveCopy } from '../backups/proofs.ts';
+import { proveCopy, SiteProofs } from '../backups/proofs.ts';
 import {
   type BackupDeps,
   keeperDirectoryOf,
@@ -90,6 +90,7 @@ export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod
   // An order reads its record and writes it back, so two at once would lose one of the changes.
   const orders = new WorkQueue();
   const busySites = new Set<string>();
+  const siteProofs = new SiteProofs(deps);
   return [
     serve(method.BACKUP_STATUS, () => statusOf(deps)),
     serve(method.BACKUP_ORDER, (order) => orders.run(() => takeOrder(deps, order))),
@@ -107,7 +108,9 @@ export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod
     }),
     serve(SITE_KEEP, ({ Request }, origin) => {
       const Owner = provenSite(origin);
-      const reply = keepForSite(deps, { ...Request, Owner }, busySites);
+      const request = { ...Request, Owner };
+      const reply =
+        request.Op === 'prove' ? siteProofs.prove(request) : keepForSite(deps, request, busySites);
       return countBackupCall(deps.lines, Owner, Request, reply);
     }),
     serve(method.BACKUP_MIRROR, (request, { tls }) => {
@@ -252,13 +255,6 @@ async function keepForSite(deps: BackupDeps, request: KeeperRequest, busy: Set<s
     await Promise.allSettled(
       others.map((one) => askServer(deps, one, method.BACKUP_KEEP, request)),
     );
-  }
-  if (Op === 'prove') {
-    // A short request makes every server read a whole copy, so a site gets one at a time.
-    const proof = `proof for ${Owner}`;
-    if (busy.has(proof)) throw new RpcError(`another copy of ${Owner} is being read`);
-    busy.add(proof);
-    return keep(deps, request, 'site').finally(() => busy.delete(proof));
   }
   if (Op !== 'write') return keep(deps, request, 'site');
   // Room is checked before a copy is written, so a site must not write several at once.
