@@ -76,6 +76,7 @@ export class CallSession implements StreamCarrier {
       payload: (part, last) => this.#payload(part, last),
     });
     this.#sender = new FrameSender(connection, clock, {
+      layer: 'sidecars',
       gathers: true,
       sending: (id) => listener.sending?.(id),
       stalled: () => this.close(new Error('the other sidecar does not read')),
@@ -86,6 +87,8 @@ export class CallSession implements StreamCarrier {
       end: () => this.close(new Error('the other sidecar has closed the connection')),
       closed: (error) => this.close(error ?? new Error('the connection was closed')),
     });
+    // The pace needs the round trip of an empty line. A first ping among data would measure their queue too.
+    this.#sender.ping();
   }
 
   get streamCount(): number {

@@ -5,7 +5,15 @@
  * trip by a half. The rest waits in the streams, which send in rotation.
  */
 
-const BUDGET_MIN = 32 * 1024;
+/** The lowest budget on an ordinary line. A lower one would slow a transfer wherever delays vary by themselves. */
+const BUDGET_LOW = 32 * 1024;
+/**
+ * A poor line carries less than that in a round trip: with a loss of 2 %, TCP keeps only about 12 kB in
+ * flight. The rest would wait in the socket, ahead of every small call. So the sidecars' budget falls further,
+ * down to `BUDGET_MIN`, while answers are late by more than `LONG_QUEUE_MS`.
+ */
+const BUDGET_MIN = 12 * 1024;
+const LONG_QUEUE_MS = 125;
 const BUDGET_FIRST = 256 * 1024;
 const BUDGET_MAX = 16 * 1024 * 1024;
 /**
@@ -14,8 +22,18 @@ const BUDGET_MAX = 16 * 1024 * 1024;
  */
 const QUEUE_MIN_MS = 25;
 const MARKS_PER_BUDGET = 8;
+/** TCP counts packets, so shorter slices would waste what a lossy line allows. */
+const SLICE_MIN = 2 * 1024;
+/** After a very late answer, the budget falls at once to this multiple of what would have arrived in time. */
+const LATE_MARGIN = 1.5;
 /** How many ticks of the session a large budget lasts without being used. */
 const UNUSED_TICKS_MAX = 4;
+
+/**
+ * A tunnel carries the connections that sidecars share. If it too held bytes back on a poor line, a small
+ * call would wait there behind its own sidecar's transfer, and both layers would slow that down.
+ */
+export type PacedLayer = 'tunnel' | 'sidecars';
 
 interface Mark {
   readonly sent: number;
@@ -25,9 +43,11 @@ interface Mark {
    * Only then may the limit grow.
    */
   readonly isLimited: boolean;
+  readonly budget: number;
 }
 
 export class Pace {
+  readonly #layer: PacedLayer;
   readonly #marks: Mark[] = [];
   #budget = BUDGET_FIRST;
   #sent = 0;
@@ -35,6 +55,10 @@ export class Pace {
   #confirmed = 0;
   #baseMs: number | undefined;
   #unusedTicks = 0;
+
+  constructor(layer: PacedLayer) {
+    this.#layer = layer;
+  }
 
   /**
    * The bytes that may be sent now without exceeding the limit of bytes in flight. It can be
@@ -49,7 +73,7 @@ export class Pace {
    * before the next has its turn.
    */
   get slice(): number {
-    return Math.floor(this.#budget / MARKS_PER_BUDGET);
+    return Math.max(Math.floor(this.#budget / MARKS_PER_BUDGET), SLICE_MIN);
   }
 
   get isMarkDue(): boolean {
@@ -93,7 +117,12 @@ export class Pace {
 
   marked(nowMs: number): void {
     this.#marked = this.#sent;
-    this.#marks.push({ sent: this.#sent, atMs: nowMs, isLimited: this.#isLimited });
+    this.#marks.push({
+      sent: this.#sent,
+      atMs: nowMs,
+      isLimited: this.#isLimited,
+      budget: this.#budget,
+    });
   }
 
   /**
@@ -105,16 +134,25 @@ export class Pace {
     if (mark === undefined) return false;
     const tookMs = nowMs - mark.atMs;
     const bytes = mark.sent - this.#confirmed;
+    const isLimited = mark.isLimited || this.#isLimited;
     this.#confirmed = mark.sent;
+    const isPoor = this.#budget < BUDGET_LOW;
+    const isLate = this.#layer === 'sidecars' && tookMs - (this.#baseMs ?? tookMs) > LONG_QUEUE_MS;
+    const least = isPoor || isLate ? BUDGET_MIN : BUDGET_LOW;
     // If the delay stays high even with the fewest bytes in flight, this tunnel does not cause it.
     // The network has become slower, and the new round trip is taken as the base.
-    const known = this.#budget === BUDGET_MIN ? tookMs : (this.#baseMs ?? tookMs);
-    const baseMs = Math.min(known, tookMs);
+    const isLeast = mark.budget === least && this.#budget === least;
+    const baseMs = isLeast ? tookMs : Math.min(this.#baseMs ?? tookMs, tookMs);
     this.#baseMs = baseMs;
-    const allowedMs = Math.max(baseMs / 2, QUEUE_MIN_MS);
+    const allowedMs = Math.max(baseMs / 2, isPoor ? LONG_QUEUE_MS : QUEUE_MIN_MS);
     const spare = Math.max(-1, 1 - (tookMs - baseMs) / allowedMs);
     if (spare > 0 && !mark.isLimited) return true;
-    this.#budget = Math.min(Math.max(this.#budget + (bytes * spare) / 2, BUDGET_MIN), BUDGET_MAX);
+    const stepped = this.#budget + (bytes * spare) / 2;
+    // By steps alone, a budget that is twenty times too large would refill the queue for many seconds.
+    const inTimeMs = baseMs + Math.max(allowedMs, LONG_QUEUE_MS);
+    const fitting =
+      isLimited && isLate ? (LATE_MARGIN * mark.budget * inTimeMs) / tookMs : Infinity;
+    this.#budget = Math.max(Math.min(stepped, fitting, BUDGET_MAX), least);
     return true;
   }
 }

@@ -7,7 +7,7 @@ import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import { encodeHeader, FLAG, FRAME } from '../yamux/frames.ts';
 import { append, flushOutput } from './output.ts';
-import { Pace } from './pace.ts';
+import { Pace, type PacedLayer } from './pace.ts';
 import type { TunnelStream } from './stream.ts';
 
 /**
@@ -23,6 +23,7 @@ const OVERDRAFT_BYTES = 256 * 1024;
 const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 
 export interface SenderOptions {
+  readonly layer: PacedLayer;
   /**
    * Set to write the frames of all sockets that are read in one pass of the event loop together. By
    * default, those of each read are written at once.
@@ -38,7 +39,7 @@ export interface SenderOptions {
 }
 
 export class FrameSender {
-  readonly pace = new Pace();
+  readonly pace: Pace;
   readonly #connection: ByteStream;
   readonly #clock: Clock;
   readonly #options: SenderOptions;
@@ -47,6 +48,7 @@ export class FrameSender {
   #isStopped = false;
 
   constructor(connection: ByteStream, clock: Clock, options: SenderOptions) {
+    this.pace = new Pace(options.layer);
     this.#connection = connection;
     this.#clock = clock;
     this.#options = options;
@@ -73,6 +75,8 @@ export class FrameSender {
   pinged(flags: number): boolean {
     if (flags & FLAG.syn) this.send(FRAME.ping, FLAG.ack, 0, 0);
     else if (!this.pace.answered(this.#clock.monotonic())) return false;
+    // The budget may have fallen below the bytes that no ping follows, and only an answer makes room.
+    else if (this.pace.isMarkDue) this.ping();
     else if (this.#waiting.size > 0) this.#flushSoon();
     return true;
   }

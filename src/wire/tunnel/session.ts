@@ -121,6 +121,7 @@ export class TunnelSession implements StreamCarrier {
     });
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
     this.#sender = new FrameSender(connection, clock, {
+      layer: 'tunnel',
       sending: () => {
         this.#hasWorked = true;
         this.#wake();

@@ -79,6 +79,44 @@ test.each(seeds([1], [2]))('transfers leave small calls quick, seed %i', async (
   }
 });
 
+test.each(seeds([1], [2]))(
+  'a download on a poor line leaves an open call quick, seed %i',
+  async (seed) => {
+    const BYTES_PER_MS = 100;
+    const calls = await CallScene.of(seed);
+    const { simulation, scene } = calls;
+    const places = [await calls.place('west', 'datacenter'), await calls.place('shop', 'site')];
+    await calls.expose(scene.hub, 'till', 'till@shop');
+    for (const place of places) {
+      calls.slowLine(place, TRIP_MS, BYTES_PER_MS);
+      const port = await calls.reach(place, 'hub');
+      await calls.series(port, 4, SECOND_MS);
+      const open = await simulation.settle(calls.connect(port));
+      const download = await simulation.settle(calls.connect(port));
+      let bytes = 0;
+      download.listen({ data: (chunk) => (bytes += chunk.length) });
+      download.write(Buffer.from('get 1000000000\n'));
+      // The first bytes leave before the rate of the line is known, and take three seconds.
+      await simulation.run(6 * SECOND_MS);
+
+      const before = { bytes, atMs: simulation.nowMs };
+      const timesMs: number[] = [];
+      for (let left = 20; left > 0; left -= 1) {
+        const askedAtMs = simulation.nowMs;
+        expect(await simulation.settle(calls.ask(port, open, 'again'))).toBe('hub-1');
+        timesMs.push(simulation.nowMs - askedAtMs);
+        await simulation.run(SECOND_MS / 4);
+      }
+      timesMs.sort((a, b) => a - b);
+      expect(timesMs[10], place.name).toBeLessThan(2 * TRIP_MS);
+      expect(timesMs[19], place.name).toBeLessThan(3 * TRIP_MS);
+      const rate = (bytes - before.bytes) / (simulation.nowMs - before.atMs);
+      expect(rate, place.name).toBeGreaterThan(0.75 * BYTES_PER_MS);
+      for (const stream of [open, download]) stream.reset();
+    }
+  },
+);
+
 test.each(seeds([1], [2, 3]))('calls leave a detour that has ended, seed %i', async (seed) => {
   const calls = await CallScene.of(seed);
   const { simulation, scene } = calls;
