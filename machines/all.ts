@@ -79,6 +79,7 @@ import { tokenExpiryMachine } from './leader/token-expiry.ts';
 import { tombstoneGcMachine } from './leader/tombstone-gc.ts';
 import { vaultTokenMachine } from './leader/vault-token.ts';
 import { connectProxyMachine } from './mesh/connect-proxy.ts';
+import { connectionPoolMachine } from './mesh/connection-pool.ts';
 import { declaredPortsMachine } from './mesh/declared-ports.ts';
 import { ownSidecarsMachine } from './mesh/own-sidecars.ts';
 import { proxyStreamMachine } from './mesh/proxy-stream.ts';
@@ -166,6 +167,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   connectionMachine,
   connectProxyMachine,
   sharedConnectionMachine,
+  connectionPoolMachine,
   ownSidecarsMachine,
   declaredPortsMachine,
   proxyStreamsMachine,

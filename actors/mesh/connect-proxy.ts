@@ -16,6 +16,7 @@ import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { World } from '../../src/world/world.ts';
 import { tell } from '../tell.ts';
+import { createPausesStarter } from './connection-pool.ts';
 import { createLifeStarter } from './shared-connection.ts';
 
 /** The shortest time between two reports of a failed call to the agent. */
@@ -60,6 +61,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
     windows: deps.windows,
     id: typeof source === 'string' ? source : deps.registersAs,
     startLife: createLifeStarter(() => actor, log),
+    startPauses: createPausesStarter(() => actor),
   });
   const warn = limitedWarnings(log, world.clock);
   /** The listeners that were logged last, as JSON. */

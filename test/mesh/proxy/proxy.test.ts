@@ -5,6 +5,7 @@
 
 import { expect, test } from 'vitest';
 import { createActor, fromCallback } from 'xstate';
+import { createPausesStarter } from '../../../actors/mesh/connection-pool.ts';
 import { createLifeStarter } from '../../../actors/mesh/shared-connection.ts';
 import { HOUR_MS, SECOND_MS } from '../../../src/base/time.ts';
 import type { ProxyIdentity } from '../../../src/mesh/proxy/agent-client.ts';
@@ -76,6 +77,7 @@ async function sidecars(authorizationMs = 0) {
       id: name,
       needsEnvoy: () => {},
       startLife: createLifeStarter(() => parent, silentLog),
+      startPauses: createPausesStarter(() => parent),
       agent: {
         lookUp: async (path) => {
           if (path.includes('discovery-chain')) return { Chain: CHAIN };

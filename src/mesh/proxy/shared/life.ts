@@ -5,6 +5,7 @@
 
 import type { WindowBudget } from '../../../wire/tunnel/window-budget.ts';
 import type { TlsHandshake, World } from '../../../world/world.ts';
+import type { Pauses } from './pauses.ts';
 
 export interface LifeInput {
   /** How long calls may stay unanswered once the connection is silent or lost. */
@@ -59,6 +60,8 @@ export interface SharingDeps {
   readonly windows: WindowBudget;
   /** Starts the chart of one connection. `name` is for the inspector. */
   startLife(name: string, input: LifeInput, steps: LifeSteps): Life;
+  /** Starts the chart of one pool of connections. */
+  startPauses(name: string): Pauses;
 }
 
 /** The most shared connections that a sidecar has dialed, and again that it has accepted. */

@@ -4,10 +4,11 @@
  *
  * A gateway picks the instance of a new connection, so the pool keeps one connection for each instance
  * and takes them in turns. The turn of an instance that it lacks is a dial. Only a call dials: a sidecar
- * that shares no connections calls its service after every handshake.
+ * that shares no connections calls its service after every handshake. The chart `connection-pool` decides
+ * when such dials pause.
  */
 
-import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../../base/time.ts';
+import { SECOND_MS } from '../../../base/time.ts';
 import { GOLDEN_RATIO } from '../../../federation/gateway/candidates.ts';
 import { addressText } from '../../../federation/gateway/routes.ts';
 import { CALLS_ALPN, RECALL_ALPN } from '../../../wire/calls/messages.ts';
@@ -21,6 +22,7 @@ import type { Destination, Hop } from '../destinations.ts';
 import type { Carrier } from './call.ts';
 import { Detours } from './detours.ts';
 import { DialedConnection } from './dialed.ts';
+import type { Pauses } from './pauses.ts';
 
 /** A call waits for another call's dial until that is so old. It may then be stuck in an outage that is over. */
 const FOLLOW_MS = 2 * SECOND_MS;
@@ -28,11 +30,6 @@ const FOLLOW_MS = 2 * SECOND_MS;
 const DIALS_MAX = 8;
 /** The most dials in search of the process of a silent connection. */
 const SEARCHES_MAX = 6;
-/** After a sidecar has declined to share, calls dial for themselves. The time doubles with each refusal. */
-const UNSHARED_MS = [SECOND_MS, MINUTE_MS] as const;
-const CROWDED_MS = MINUTE_MS;
-/** The pause after a round of dials that found only known instances, as with a subset. It doubles too. */
-const UNFOUND_MS = [10 * SECOND_MS, 30 * MINUTE_MS] as const;
 
 /** After a pause of this length, a call first waits for a ping: on a near connection, and on a far one. */
 const PAUSE_MS = { near: 100, far: 10 * SECOND_MS } as const;
@@ -61,6 +58,7 @@ interface Member {
 
 export interface PoolDeps {
   readonly clock: Clock;
+  readonly pauses: Pauses;
   /** Whether the hops are gateways, which choose among the instances. */
   readonly isBehindGateways: boolean;
   /** Starts a shared connection, and adds it to the pool of its hop. */
@@ -80,11 +78,6 @@ export class ConnectionPool {
   readonly #flights = new Set<Flight>();
   readonly #detours = new Detours();
   #turn: number;
-  #unshared = { count: 0, untilMs: 0 };
-  /** The dials that have found a known instance since the pool last changed. */
-  #misses = 0;
-  #searchesAtMs = 0;
-  #count = 1;
 
   /** `turn` differs between callers, so that their first calls do not all go the same way. */
   constructor(deps: PoolDeps, turn: number) {
@@ -94,13 +87,12 @@ export class ConnectionPool {
 
   /** Whether a call would find an open connection. */
   get isReady(): boolean {
-    return this.#nowMs >= this.#unshared.untilMs && this.#usable().length > 0;
+    return this.#deps.pauses.view.shares && this.#usable().length > 0;
   }
 
   /** Whether it has nothing that a new pool would lack for long. */
   get isUnused(): boolean {
-    const isRemembered = this.#nowMs < this.#unshared.untilMs + UNSHARED_MS[1];
-    return this.members.size + this.#flights.size === 0 && !(this.#unshared.count && isRemembered);
+    return this.members.size + this.#flights.size === 0 && !this.#deps.pauses.view.isWorthKeeping;
   }
 
   /** The connection for one call, or the errors of its dial. */
@@ -108,7 +100,7 @@ export class ConnectionPool {
     const arrivedAtMs = this.#nowMs;
     let dialing = wanted;
     for (;;) {
-      if (this.#nowMs < this.#unshared.untilMs) return dialOwn(dialing);
+      if (!this.#deps.pauses.view.shares) return dialOwn(dialing);
       const member = this.#choose();
       if (member !== undefined) {
         const { connection, hop } = member;
@@ -129,7 +121,7 @@ export class ConnectionPool {
       const flight = this.#flightToFollow(arrivedAtMs);
       if (flight === undefined) return this.#orUsable(await this.#dial(dialing));
       // The last dial found a sidecar that does not share, so waiting for this one is probably in vain.
-      if (this.#unshared.count > 0) return dialOwn(dialing);
+      if (this.#deps.pauses.view.wasDeclined) return dialOwn(dialing);
       const outcome = await this.#follow(flight, arrivedAtMs);
       if (outcome !== undefined) return this.#orUsable(outcome);
     }
@@ -137,7 +129,7 @@ export class ConnectionPool {
 
   /** Gives each call a connection of its own for a while, so that workers can carry them. */
   noteCrowded(): void {
-    this.#unshared = { count: this.#unshared.count, untilMs: this.#nowMs + CROWDED_MS };
+    this.#deps.pauses.tell({ type: 'connection.crowded' });
   }
 
   /** An instance may have failed that cannot say so itself. Its connection is found before a call takes it. */
@@ -154,12 +146,14 @@ export class ConnectionPool {
     this.#observeRoundTrips();
     const usable = this.#usable();
     const { count } = this.#counts(usable);
-    if (usable.length >= count) this.#unshared.count = 0;
-    this.#misses = twins.length === 0 ? 0 : this.#misses + 1;
-    const rounds = this.#misses / (2 * count + 2);
-    if (rounds > 0 && Number.isInteger(rounds)) {
-      this.#searchesAtMs = this.#nowMs + doubledPauseMs(rounds, ...UNFOUND_MS);
-    }
+    this.#noteCount(count);
+    const [isKnown, isComplete] = [twins.length > 0, usable.length >= count];
+    this.#deps.pauses.tell({ type: 'instance.greeted', isKnown, isComplete });
+  }
+
+  /** Ends the chart. The connections are closed by their owner. */
+  close(): void {
+    this.#deps.pauses.tell({ type: 'close' });
   }
 
   /** Another connection to the process of `lost`, which is found only by chance behind a gateway. */
@@ -224,14 +218,19 @@ export class ConnectionPool {
     return (this.#deps.isBehindGateways && newest?.counts) || ALONE;
   }
 
+  #noteCount(count: number): void {
+    const { pauses } = this.#deps;
+    if (count !== pauses.view.count) pauses.tell({ type: 'instances.counted', count });
+  }
+
   /** The connection whose turn it is; `undefined` if that is an instance without one. */
   #choose(): Member | undefined {
     const usable = this.#usable();
     const { count, totalWeight } = this.#counts(usable);
-    if (count !== this.#count) [this.#count, this.#misses, this.#searchesAtMs] = [count, 0, 0];
+    this.#noteCount(count);
     if (usable.length === 0 || (usable.length === 1 && count <= 1)) return usable[0];
     const known = usable.reduce((sum, one) => sum + weightOf(one), 0);
-    const lacksOne = usable.length < count && this.#nowMs >= this.#searchesAtMs;
+    const lacksOne = usable.length < count && this.#deps.pauses.view.searches;
     this.#turn = (this.#turn + GOLDEN_RATIO) % 1;
     let rest = this.#turn * (lacksOne ? Math.max(totalWeight, known) : known);
     const chosen = usable.find((one) => {
@@ -276,7 +275,7 @@ export class ConnectionPool {
   #orUsable(outcome: Carrier | Error[]): Carrier | Error[] {
     if (!Array.isArray(outcome)) return outcome;
     const [usable] = this.#usable();
-    if (usable !== undefined) this.#searchesAtMs = this.#nowMs + UNFOUND_MS[0];
+    if (usable !== undefined) this.#deps.pauses.tell({ type: 'search.failed' });
     return usable?.connection ?? outcome;
   }
 
@@ -301,10 +300,7 @@ export class ConnectionPool {
         ? this.#deps.adopt(won, dialing)
         : won.stream;
     flight.outcome = outcome;
-    if (!isShared && !Array.isArray(won) && this.#nowMs >= this.#unshared.untilMs) {
-      const count = this.#unshared.count + 1;
-      this.#unshared = { count, untilMs: this.#nowMs + doubledPauseMs(count, ...UNSHARED_MS) };
-    }
+    if (!isShared && !Array.isArray(won)) this.#deps.pauses.tell({ type: 'offer.declined' });
     if (outcome instanceof DialedConnection) void outcome.greeting.then(end);
     else end();
     return outcome;

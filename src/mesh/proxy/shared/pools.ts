@@ -50,6 +50,7 @@ export class ConnectionPools {
 
   close(reason: string): void {
     for (const connection of [...this.#dialedWith.keys()]) connection.close(reason);
+    for (const { pool } of this.#routes.values()) pool.close();
     this.#routes.clear();
   }
 
@@ -61,6 +62,7 @@ export class ConnectionPools {
     const { clock, random } = this.#deps.world;
     const deps = {
       clock,
+      pauses: this.#deps.startPauses(`to ${hop.service} in ${hop.datacenter}`),
       isBehindGateways: isBehindGateways(dialing.destination),
       adopt: (winner: Winner<Hop>, used: Dialing) => this.#adopt(winner, used),
     };
@@ -70,7 +72,11 @@ export class ConnectionPools {
   }
 
   #sweep(): void {
-    for (const [key, { pool }] of this.#routes) if (pool.isUnused) this.#routes.delete(key);
+    for (const [key, { pool }] of this.#routes) {
+      if (!pool.isUnused) continue;
+      pool.close();
+      this.#routes.delete(key);
+    }
     this.#sweepsAt = 2 * this.#routes.size + 16;
   }
 
