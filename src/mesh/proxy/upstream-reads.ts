@@ -6,6 +6,7 @@
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import { parseJson } from '../../base/json/parse.ts';
+import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import {
   connectPath,
@@ -19,7 +20,7 @@ import {
   CompiledDiscoveryChain,
   type DiscoveryTarget,
 } from '../../model/discovery-chain/discovery-chain.ts';
-import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
+import { type ApartRule, apartRules, SHAPE_KIND } from '../../model/federation/shape.ts';
 import { readLoose } from '../../model/json/input.ts';
 import { inputOf } from '../../model/json/record-input.ts';
 import type { PeerRoots } from '../../model/peering/peering.ts';
@@ -28,6 +29,7 @@ import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { RecentReads } from '../../wire/http/recent-reads.ts';
 import type { Clock } from '../../world/world.ts';
+import { queryWithoutApart, targetWithoutApart } from '../watch/apart-instances.ts';
 import type { Follow } from '../watch/gathered-reads.ts';
 import type { ChainQuestion, TargetInstances, UpstreamReads } from '../watch/upstreams-watch.ts';
 import { isRefusal, peerRootsAnswer } from './agent-client.ts';
@@ -49,6 +51,10 @@ export class HttpUpstreamReads implements UpstreamReads {
   readonly far: RecentReads;
   readonly #agent: Pick<AgentHttp, 'lookUp'>;
   readonly #problems = new Map<object, string>();
+  /** All targets share one read of the shape, which ends with the last of them. */
+  readonly #apartFollowers = new Set<(rules: readonly ApartRule[]) => void>();
+  #apartRules: readonly ApartRule[] = [];
+  #endShape = (): void => {};
 
   constructor(agent: Pick<AgentHttp, 'lookUp'>, clock: Clock, datacenter: string) {
     this.datacenter = datacenter;
@@ -89,7 +95,8 @@ export class HttpUpstreamReads implements UpstreamReads {
         else if (isLinkDown(textOf(error))) changed({ instances, isCutOff: true });
       });
     };
-    return this.#unlessApart(Datacenter, follow, { instances: [], isCutOff: false });
+    if (Datacenter === this.datacenter) return follow;
+    return targetWithoutApart(this.#followApart, Datacenter, follow);
   }
 
   importsOf(service: string, peer: string): Follow<Instances> {
@@ -123,37 +130,32 @@ export class HttpUpstreamReads implements UpstreamReads {
       this.#follow(datacenter, ask, changed, (error) => {
         if (isWithdrawal(error)) changed([]);
       });
-    return this.#unlessApart(datacenter, follow, []);
+    if (datacenter === this.datacenter) return follow;
+    return queryWithoutApart(this.#followApart, datacenter, follow);
   }
 
-  /**
-   * Answers `none` while the shape keeps that datacenter apart from this one. A distant read would fail for
-   * that reason too, but a call on a shared connection waits for none.
-   */
-  #unlessApart<Answer>(datacenter: string, follow: Follow<Answer>, none: Answer): Follow<Answer> {
-    if (datacenter === this.datacenter) return follow;
-    const path = api('GET /v1/config/{kind}', { kind: SHAPE_KIND, stale: true });
-    return (changed) => {
-      let [answer, isApart] = [undefined as Answer | undefined, false];
-      const endShape = this.near.follow({
-        ask: async () => parseShape(await this.#agent.lookUp(path)),
-        answered: (shape) => {
-          if (isApart === areApart(shape, this.datacenter, datacenter)) return;
-          isApart = !isApart;
-          changed(isApart ? none : (answer ?? none));
-        },
-        // The last shape stays in use, and the other reads of this agent report why it does not answer.
-        failed: () => {},
-      });
-      const end = follow((read) => {
-        answer = read;
-        if (!isApart) changed(read);
-      });
-      return () => {
-        endShape();
-        end();
-      };
+  readonly #followApart: Follow<readonly ApartRule[]> = (changed) => {
+    if (this.#apartFollowers.size === 0) this.#endShape = this.#followShape();
+    this.#apartFollowers.add(changed);
+    changed(this.#apartRules);
+    return () => {
+      this.#apartFollowers.delete(changed);
+      if (this.#apartFollowers.size === 0) this.#endShape();
     };
+  };
+
+  #followShape(): () => void {
+    const path = api('GET /v1/config/{kind}', { kind: SHAPE_KIND, stale: true });
+    return this.near.follow({
+      ask: async () => apartRules(parseShape(await this.#agent.lookUp(path)), this.datacenter),
+      answered: (rules) => {
+        if (sameValue(rules, this.#apartRules)) return;
+        this.#apartRules = rules;
+        for (const changed of this.#apartFollowers) changed(rules);
+      },
+      // The last shape stays in use, and the other reads of this agent report why it does not answer.
+      failed: () => {},
+    });
   }
 
   /**

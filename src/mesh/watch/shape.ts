@@ -20,36 +20,3 @@ export function apartFrom(deps: WatchDeps): Follow<readonly ApartRule[]> {
     });
   };
 }
-
-/**
- * The answers of `follow` as `withdraw` leaves them. It gets `undefined` while there is no answer,
- * and may return that to wait for one.
- */
-export function withoutApart<Answer>(
-  deps: WatchDeps,
-  follow: Follow<Answer>,
-  withdraw: (answer: Answer | undefined, rules: readonly ApartRule[]) => Answer | undefined,
-): Follow<Answer> {
-  return (changed) => {
-    let answer: Answer | undefined;
-    let rules: readonly ApartRule[] = [];
-    const report = (): void => {
-      const left = withdraw(answer, rules);
-      if (left !== undefined) changed(left);
-    };
-    const ends = [
-      apartFrom(deps)((read) => {
-        const isChange = read.length + rules.length > 0;
-        rules = read;
-        if (isChange) report();
-      }),
-      follow((read) => {
-        answer = read;
-        report();
-      }),
-    ];
-    return () => {
-      for (const end of ends) end();
-    };
-  };
-}

@@ -6,20 +6,18 @@
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
 import { DiscoveryChainRequest } from '../../model/discovery-chain/discovery-chain.ts';
-import { isApartBy } from '../../model/federation/shape.ts';
 import { PreparedQueryExecuteRequest } from '../../model/prepared-query/prepared-query.ts';
 import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { PEERING_TRUST_BUNDLE } from '../../rpc/methods/peering.ts';
 import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
-import { withoutApart } from './shape.ts';
-import type { TargetInstances, UpstreamReads } from './upstreams-watch.ts';
+import { queryWithoutApart, targetWithoutApart } from './apart-instances.ts';
+import { apartFrom } from './shape.ts';
+import type { UpstreamReads } from './upstreams-watch.ts';
 import { instancesIn, localRead, meshGatewaysOf, query, type WatchDeps } from './watch.ts';
 
 /** How often prepared queries are executed; they do not support blocking queries. */
 const QUERY_EVERY_MS = 5_000;
-
-const WITHDRAWN: TargetInstances = { instances: [], isCutOff: false };
 
 /** A datacenter that does not answer keeps its last instances. One that is apart has none. */
 export function upstreamReads(deps: WatchDeps): UpstreamReads {
@@ -29,15 +27,9 @@ export function upstreamReads(deps: WatchDeps): UpstreamReads {
     instancesOf: (target) =>
       target.Datacenter === deps.datacenter
         ? all.instancesOf(target)
-        : withoutApart(deps, all.instancesOf(target), (found, rules) =>
-            isApartBy(rules, target.Datacenter) ? WITHDRAWN : found,
-          ),
+        : targetWithoutApart(apartFrom(deps), target.Datacenter, all.instancesOf(target)),
     query: (name, datacenter) =>
-      withoutApart(deps, all.query(name, datacenter), (found, rules) =>
-        isApartBy(rules, datacenter)
-          ? []
-          : found?.filter(({ Node }) => !isApartBy(rules, Node.Datacenter || datacenter)),
-      ),
+      queryWithoutApart(apartFrom(deps), datacenter, all.query(name, datacenter)),
   };
 }
 
