@@ -99,6 +99,8 @@ export class SiteTunnels implements SitePaths {
   readonly #throughServers = new Set<string>();
   /** For each tunnel, the unanswered streams that were opened after a rest, and when it was heard before. */
   readonly #doubtful = new WeakMap<Tunnel, Map<ByteStream, number>>();
+  /** The calls that wait for a tunnel, by the function that wakes each. */
+  readonly #waiting = new Map<() => void, SiteCall>();
   /** Made when it is first needed. The ID of this gateway follows from it. */
   #key: GatewayKey | undefined;
   #boundary: SiteBoundary;
@@ -143,6 +145,7 @@ export class SiteTunnels implements SitePaths {
     const boundary = new SiteBoundary(sites ?? NO_SITE_RULES, snapshot);
     this.#boundary = boundary;
     this.#deps.proxy().dropSiteCalls((call) => !boundary.mayGoOn(call));
+    for (const wake of this.#waiting.keys()) wake();
     if (sites === known?.sites) return;
     if (sites?.hub !== undefined && known?.sites?.hub === undefined) {
       const { publicKey } = this.#ownKey;
@@ -206,6 +209,11 @@ export class SiteTunnels implements SitePaths {
     const asksSiblings = own.length === 0 && mayPassSibling;
     if (!asksSiblings || !this.#boundary.placeNamed(to)?.hasTunnels) return own;
     return this.#open.hopsTo(this.#datacenter);
+  }
+
+  followHops(call: SiteCall, changed: () => void): () => void {
+    this.#waiting.set(changed, call);
+    return () => void this.#waiting.delete(changed);
   }
 
   unheardForMs({ to = '' }: SiteCall): number | undefined {
@@ -389,6 +397,8 @@ export class SiteTunnels implements SitePaths {
     this.#passed.changed(tunnel);
     if (endpoint !== undefined) this.#dialed.changed(tunnel);
     if (this.#open.changed(tunnel)) this.#post({ type: 'tunnel.changed', place });
+    for (const [wake, { to = '' }] of this.#waiting)
+      if (place === this.#datacenter || place === this.#boundary.nextPlaceTo(to)) wake();
   }
 
   get #ownKey(): GatewayKey {

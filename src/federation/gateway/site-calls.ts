@@ -6,6 +6,7 @@
 
 import { discard } from '../../world/join.ts';
 import { pauseUnless } from '../../world/pause.ts';
+import { WaitController } from '../../world/signals.ts';
 import type { ByteStream } from '../../world/world.ts';
 import type { Tunnel } from '../paths/tunnel.ts';
 import type { SiteArrival, SiteCall } from '../sites/tunnels/rules.ts';
@@ -22,10 +23,11 @@ import {
 } from './onward.ts';
 import type { Route } from './routes.ts';
 
-/** The pause between two looks for a tunnel. */
+/** The pause after a tunnel has refused a call. The gateway at its other end does not report when it is ready. */
 const RETRY_MS = 200;
 /** If a tunnel has not answered this long after its rest, the link is tried beside it. */
 const DOUBT_MS = 1_000;
+const WOKEN = new Error('the tunnels have changed, or the wait for them is over');
 
 export interface SiteHop {
   /** The ID of the gateway at the other end. */
@@ -48,6 +50,8 @@ export interface SitePaths {
   /** Counts a call that is passed on. Returns what ends the count, or `undefined` above the limits. */
   countRelayed(call: SiteCall): (() => void) | undefined;
   hopsFor(call: SiteCall): readonly SiteHop[];
+  /** Calls `changed` whenever the hops of this call may have changed, until the result is called. */
+  followHops(call: SiteCall, changed: () => void): () => void;
   /** For how long a tunnel of this call has not answered since its rest; `undefined` if all have. */
   unheardForMs(call: SiteCall): number | undefined;
   /** Pings all tunnels of this call that rest, since they share one line. */
@@ -75,7 +79,7 @@ export async function connectSiteCall(
 ): Promise<boolean> {
   const { sites, clock } = options;
   const { signal } = waiting;
-  if (toServers === undefined) return joinTunnel(options, call, waiting);
+  if (toServers === undefined) return (await joinTunnel(options, call, waiting)) === 'joined';
   // The link rests too, and would need as long again to find out that their line is dead.
   let earlyTrial: Promise<boolean> | undefined;
   // A sidecar dials only after its shared connection has waited for that tunnel in vain.
@@ -86,15 +90,16 @@ export async function connectSiteCall(
     const early = throughServers(options, toServers, waiting);
     if (early && !signal.aborted) earlyTrial = isAnswered(options, toServers, early);
   }, doubtInMs);
-  const isJoined = await joinTunnel(options, call, waiting).finally(() =>
-    clock.clearTimeout(timer),
-  );
-  if (isJoined || signal.aborted) return isJoined;
+  const outcome = await joinTunnel(options, call, waiting).finally(() => clock.clearTimeout(timer));
+  if (outcome === 'joined' || signal.aborted) return outcome === 'joined';
   const viaServers = throughServers(options, toServers, waiting);
   if (viaServers === undefined) return false;
   // If only the address has changed, a new tunnel is there before the old link is given up.
   if (earlyTrial !== undefined) {
-    if (await joinTunnelBeside(earlyTrial, options, call, waiting)) return true;
+    // The link may have been found dead already, while the new tunnel is only being dialed.
+    const dialed = pauseUnless(signal, clock, DOUBT_MS);
+    const ended = earlyTrial.then((delivers) => (delivers ? undefined : dialed));
+    if (await joinTunnelUntil(ended, options, call, waiting)) return true;
     if (signal.aborted || !(await earlyTrial)) return false;
   }
   // After a start or an outage, the link works a moment before the tunnels do. Programs open their
@@ -103,32 +108,45 @@ export async function connectSiteCall(
   if (patienceMs > 0) {
     // If the link does not deliver either, the site or its service is down, and the call fails at once.
     if (!(await (earlyTrial ?? isAnswered(options, toServers, viaServers)))) return false;
-    for (const endMs = clock.monotonic() + patienceMs; clock.monotonic() < endMs; ) {
-      if (await joinTunnel(options, call, waiting)) return true;
-      await pauseUnless(signal, clock, RETRY_MS);
-      if (signal.aborted) return false;
-    }
+    const ended = pauseUnless(signal, clock, patienceMs);
+    if (await joinTunnelUntil(ended, options, call, waiting)) return true;
+    if (signal.aborted) return false;
     sites?.noteCarrier(call, 'servers');
   }
   return connectOnward(options, toServers, viaServers);
 }
 
-/** Looks for a tunnel until the trial of the link has ended, and for at least a second unless that succeeds. */
-async function joinTunnelBeside(
-  trial: Promise<boolean>,
+/**
+ * Tries the tunnels at once, after each change of them, and a last time when `ended` resolves. That must
+ * happen at the latest when the caller leaves.
+ */
+async function joinTunnelUntil(
+  ended: Promise<void>,
   options: Options,
   call: SiteCall,
   waiting: WaitingCall,
 ): Promise<boolean> {
-  // The link may have been found dead already, while the new tunnel is only being dialed.
-  const dialed = pauseUnless(waiting.signal, options.clock, DOUBT_MS);
-  const ended = trial.then((delivers) => delivers || dialed.then(() => true));
-  for (let isLast = false; !isLast && !waiting.signal.aborted; ) {
-    const paused = pauseUnless(waiting.signal, options.clock, RETRY_MS).then(() => false);
-    isLast = await Promise.race([ended, paused]);
-    if (!waiting.signal.aborted && (await joinTunnel(options, call, waiting))) return true;
+  let [woken, isOver] = [new WaitController(), false];
+  const stopFollowing = options.sites?.followHops(call, () => woken.abort(WOKEN));
+  void ended.then(() => {
+    isOver = true;
+    woken.abort(WOKEN);
+  });
+  try {
+    while (!waiting.signal.aborted) {
+      const isLast = isOver;
+      // A change during the attempt counts too.
+      woken = new WaitController();
+      const { signal } = woken;
+      const outcome = await joinTunnel(options, call, waiting);
+      if (outcome === 'joined' || isLast) return outcome === 'joined';
+      if (outcome === 'refused') await pauseUnless(signal, options.clock, RETRY_MS);
+      else if (!signal.aborted) await new Promise((wake) => signal.addEventListener('abort', wake));
+    }
+    return false;
+  } finally {
+    stopFollowing?.();
   }
-  return false;
 }
 
 function throughServers(options: Options, route: Route, waiting: WaitingCall): Waiting | undefined {
@@ -137,9 +155,13 @@ function throughServers(options: Options, route: Route, waiting: WaitingCall): W
   return typeof hops === 'string' ? undefined : { ...waiting, hops, use: 'resumable', join };
 }
 
-async function joinTunnel({ sites, clock }: Options, call: SiteCall, waiting: WaitingCall) {
+async function joinTunnel(
+  { sites, clock }: Options,
+  call: SiteCall,
+  waiting: WaitingCall,
+): Promise<'joined' | 'refused' | 'no tunnel'> {
   const hops = sites?.hopsFor(call) ?? [];
-  if (sites === undefined || hops.length === 0) return false;
+  if (sites === undefined || hops.length === 0) return 'no tunnel';
   const { serverName, hello, signal } = waiting;
   const errors = await raceHello({
     ...{ clock, serverName, hello, signal },
@@ -148,8 +170,9 @@ async function joinTunnel({ sites, clock }: Options, call: SiteCall, waiting: Wa
     open: async (hop, over) => sites.openStream(hop, call, over),
     join: ({ stream }) => waiting.join(stream, hello.length),
   });
-  if (errors === undefined) sites.noteCarrier(call, 'tunnel');
-  return errors === undefined;
+  if (errors !== undefined) return 'refused';
+  sites.noteCarrier(call, 'tunnel');
+  return 'joined';
 }
 
 /** Whether the service's sidecar answers the ClientHello on this route. No handshake is completed. */
