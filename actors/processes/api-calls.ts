@@ -11,6 +11,7 @@ import {
   type HttpRequest,
   UnexpectedStatusError,
 } from '../../src/wire/http/client.ts';
+import { WaitController } from '../../src/world/signals.ts';
 import { answer, refuse } from '../replies.ts';
 
 /** For a request without a limit of its own. No blocking query waits longer than ten minutes. */
@@ -57,7 +58,7 @@ export class OpenCalls {
     { call, request, reply }: ApiCall & { readonly reply: Reply<HttpAnswer> },
     make: (request: HttpRequest) => Promise<HttpAnswer>,
   ): void {
-    const stop = new AbortController();
+    const stop = new WaitController();
     this.#calls.set(call, stop);
     make({ signal: stop.signal, ...request })
       // The next process counts its calls from 1 again.

@@ -21,6 +21,7 @@ import { textOf, toError } from '../../src/base/errors/text.ts';
 import type { Channel } from '../../src/world/child-processes.ts';
 import type { Log, LogLine } from '../../src/world/log/log.ts';
 import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
+import { soon } from '../../src/world/microtask.ts';
 import type { Bus } from '../bus.ts';
 import type { AnyMessage, Envelope } from '../envelope.ts';
 import { objectOf } from '../handles.ts';
@@ -31,6 +32,8 @@ import { decodeData, encodeData } from './encoding.ts';
 const LENGTH_BYTES = 4;
 const FRAME_BYTES_MAX = 32 * 1024 * 1024;
 const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+/** Questions and answers wait for those of the same moment up to this size. Each write wakes the other process. */
+const GATHERED_BYTES_MAX = 64 * 1024;
 
 /** The frames that are not about messages. */
 export type Signal =
@@ -83,6 +86,8 @@ export class Bridge {
   #lastQuestion = 0;
   #dropped = 0;
   #isClosed = false;
+  #gathered: Uint8Array[] = [];
+  #gatheredBytes = 0;
   #chunks: Uint8Array[] = [];
   #size = 0;
   /** Bytes that must have arrived before the next frame is looked at. */
@@ -161,7 +166,21 @@ export class Bridge {
     }
     const bytes = Buffer.allocUnsafe(LENGTH_BYTES + body.length);
     bytes.set(body, bytes.writeUInt32BE(body.length));
-    this.#deps.channel.write(bytes);
+    this.#gathered.push(bytes);
+    this.#gatheredBytes += bytes.length;
+    // Any other frame may be the last words of this process.
+    const mayWait = frame.kind === 'question' || frame.kind === 'answer';
+    if (!mayWait || this.#gatheredBytes >= GATHERED_BYTES_MAX) this.#flush();
+    else if (this.#gathered.length === 1) soon(() => this.#flush());
+  }
+
+  #flush(): void {
+    const frames = this.#gathered;
+    const [first] = frames;
+    this.#gathered = [];
+    this.#gatheredBytes = 0;
+    if (first === undefined || this.#isClosed) return;
+    this.#deps.channel.write(frames.length === 1 ? first : Buffer.concat(frames));
   }
 
   #read(chunk: Uint8Array): void {

@@ -23,16 +23,27 @@ export function decodeData(bytes: Uint8Array): unknown {
   return untagged(packr.unpack(bytes));
 }
 
+/** A sidecar's question crosses for each call, so objects and arrays are built without lists in between. */
 function tagged(value: unknown, depth: number): unknown {
+  const type = typeof value;
+  if (value === null || type === 'string' || type === 'number' || type === 'boolean') return value;
   if (value === undefined) return ['undefined'];
-  if (typeof value === 'bigint') return ['bigint', String(value)];
-  if (value === null || ['string', 'number', 'boolean'].includes(typeof value)) return value;
-  if (typeof value !== 'object') throw new TypeError(`a ${typeof value} is not data`);
+  if (type === 'bigint') return ['bigint', String(value)];
+  if (typeof value !== 'object') throw new TypeError(`a ${type} is not data`);
   if (depth > DEPTH_MAX) throw new TypeError('a value that contains itself is not data');
-  const list = (kind: string, items: Iterable<unknown>): unknown[] => [
-    kind,
-    ...Array.from(items, (item) => tagged(item, depth + 1)),
-  ];
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype !== Object.prototype && prototype !== null) return taggedInstance(value, depth);
+  const fields: unknown[] = ['object'];
+  for (const [name, field] of Object.entries(value)) fields.push(name, tagged(field, depth + 1));
+  return fields;
+}
+
+function taggedInstance(value: object, depth: number): unknown {
+  const list = (kind: string, items: Iterable<unknown>): unknown[] => {
+    const all: unknown[] = [kind];
+    for (const item of items) all.push(tagged(item, depth + 1));
+    return all;
+  };
   if (value instanceof Uint8Array) return [Buffer.isBuffer(value) ? 'buffer' : 'bytes', value];
   if (Array.isArray(value)) return list('array', value);
   if (value instanceof Map) return list('map', [...value].flat());
@@ -43,18 +54,12 @@ function tagged(value: unknown, depth: number): unknown {
     const cause = 'cause' in value && { cause: value.cause };
     return list('error', Object.entries({ ...value, name, message, stack, ...cause }).flat());
   }
-  const prototype = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) {
-    throw new TypeError(`an instance of ${value.constructor?.name || 'a class'} is not data`);
-  }
-  return list('object', Object.entries(value).flat());
+  throw new TypeError(`an instance of ${value.constructor?.name || 'a class'} is not data`);
 }
 
 function untagged(value: unknown): unknown {
   if (!Array.isArray(value)) return value;
-  const [kind, ...rest] = value;
-  const items = rest.map(untagged);
-  const [first] = items;
+  const [kind, first] = value;
   switch (kind) {
     case 'undefined':
       return undefined;
@@ -66,22 +71,26 @@ function untagged(value: unknown): unknown {
     case 'bytes':
       return new Uint8Array(first as Uint8Array);
     case 'array':
-      return items;
+      return value.slice(1).map(untagged);
     case 'map':
-      return new Map(pairsOf(items));
+      return new Map(pairsOf(value));
     case 'set':
-      return new Set(items);
+      return new Set(value.slice(1).map(untagged));
     case 'concealed':
-      return new Concealed(first);
+      return new Concealed(untagged(first));
     case 'error':
-      return Object.assign(new Error(), Object.fromEntries(pairsOf(items)));
+      return Object.assign(new Error(), Object.fromEntries(pairsOf(value)));
     case 'object':
-      return Object.fromEntries(pairsOf(items));
+      return Object.fromEntries(pairsOf(value));
     default:
       throw new TypeError(`unknown kind of value: ${String(kind)}`);
   }
 }
 
+/** The keys and values that follow the name of a kind. */
 function pairsOf(items: readonly unknown[]): (readonly [unknown, unknown])[] {
-  return Array.from({ length: items.length / 2 }, (_, at) => [items[2 * at], items[2 * at + 1]]);
+  const pairs: (readonly [unknown, unknown])[] = [];
+  for (let at = 1; at < items.length; at += 2)
+    pairs.push([untagged(items[at]), untagged(items[at + 1])]);
+  return pairs;
 }

@@ -5,6 +5,7 @@ import {
   type HttpRequest,
   UnexpectedStatusError,
 } from '../../wire/http/client.ts';
+import { WaitController } from '../../world/signals.ts';
 import type { HttpContext } from './context.ts';
 import type { HttpAnswer } from './message.ts';
 import type { RouteTable } from './router.ts';
@@ -58,17 +59,13 @@ export async function askOwnApi(
   signal: AbortSignal,
 ): Promise<OwnAnswer> {
   const answer = await serveOwnApi(api, request, token, signal);
-  const headers = Object.entries(answer.headers).map(([name, value]) => [
-    name.toLowerCase(),
-    value,
-  ]);
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of answer.chunks ?? [Buffer.from(answer.body ?? '')]) chunks.push(chunk);
-  return {
-    status: answer.status,
-    headers: Object.fromEntries(headers) as Record<string, string>,
-    body: Buffer.concat(chunks),
-  };
+  const headers: Record<string, string> = {};
+  for (const [name, value] of Object.entries(answer.headers)) headers[name.toLowerCase()] = value;
+  const { status, chunks, body } = answer;
+  if (chunks === undefined) return { status, headers, body: Buffer.from(body ?? '') };
+  const all: Uint8Array[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return { status, headers, body: Buffer.concat(all) };
 }
 
 /** For code that is written as a client of an agent. */
@@ -78,7 +75,7 @@ export function ownApiClient(api: OwnApi, token: string): Pick<HttpClient, 'expe
     expectOk: (request) =>
       new Promise((resolve, reject) => {
         const { signal, timeoutMs } = request;
-        const over = new AbortController();
+        const over = new WaitController();
         const end = (why: string) => (): void => {
           reject(new Error(why));
           over.abort();

@@ -64,6 +64,8 @@ interface Pair {
   readonly far: ByteStream;
   /** The handshake of the caller, if the call is inbound. */
   readonly tls?: TlsHandshake | undefined;
+  /** The peer or site from which an inbound call comes; '' for this mesh. */
+  readonly peer?: string;
   /** Called if this process is overloaded, and the call is among its heavy ones. */
   readonly overloaded?: () => void;
 }
@@ -184,7 +186,7 @@ export class ProxyConnections {
   }
 
   #join(
-    { near, far, tls, overloaded }: Pair,
+    { near, far, tls, peer, overloaded }: Pair,
     settings: ListenerSettings,
     identity: ProxyIdentity,
     ended?: () => void,
@@ -227,8 +229,6 @@ export class ProxyConnections {
     const { world, cores } = this.#options;
     const joined: Joined = world.network.join(near, far, listener, cores);
     this.#open.add(joined);
-    const { uris: [uri = ''] = [], rootFingerprint = '' } = tls?.peer ?? {};
-    const peer = settings.kind === 'inbound' ? callingPeer(identity, uri, rootFingerprint) : '';
     const domain = identity.peers?.find(({ PeerName }) => PeerName === peer)?.TrustDomain;
     if (domain === undefined) return;
     this.#fromPeers.set(joined, domain);
@@ -276,7 +276,7 @@ export class ProxyConnections {
       const peer = callingPeer(identity, uri, tls?.peer?.rootFingerprint ?? '');
       if (shared === undefined) {
         await this.#authorize({ ...terms, tls, peer });
-        return { near, far: await this.#connectService(terms), tls };
+        return { near, far: await this.#connectService(terms), tls, peer };
       }
       if (era !== this.#era) turnAway(near);
       else {
@@ -298,7 +298,7 @@ export class ProxyConnections {
   }
 
   #inboundShared(near: TunnelStream, caller: SharedCaller, share: PeerCall | undefined) {
-    const { connection, identity, tls } = caller;
+    const { connection, identity, tls, peer } = caller;
     const connect = async (): Promise<Pair | undefined> => {
       // One write can open thousands of calls, so the agent is asked only about those that may succeed.
       if (near.isClosed) return undefined;
@@ -315,7 +315,7 @@ export class ProxyConnections {
       if (near.isClosed) return undefined;
       const far = await this.#connectService(caller);
       connection.take(near);
-      return { near, far, tls, overloaded: () => connection.noteOverload() };
+      return { near, far, tls, peer, overloaded: () => connection.noteOverload() };
     };
     const arrive = () => this.#arrivals.run(connect);
     return this.#orRefuse(near, tls, identity, () => share?.queue.run(arrive) ?? arrive());

@@ -74,6 +74,12 @@ export function destinationsOf(
     : [queryDestination(upstream, own)];
 }
 
+/** Whether `share` can change the destinations. */
+export function hasSplits(upstream: UpstreamState): boolean {
+  if (upstream.kind !== 'service') return false;
+  return Object.values(upstream.chain.Nodes ?? {}).some((node) => (node?.Splits?.length ?? 0) > 0);
+}
+
 function chainDestinations(
   upstream: ServiceUpstream,
   own: string,

@@ -9,7 +9,7 @@ import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import type { Clock } from '../../world/world.ts';
 import { GatheredReads } from '../watch/gathered-reads.ts';
 import { UpstreamsWatch } from '../watch/upstreams-watch.ts';
-import { type Destination, destinationsOf } from './destinations.ts';
+import { type Destination, destinationsOf, hasSplits } from './destinations.ts';
 import { envoyPartsOf } from './needs-envoy.ts';
 import { UPSTREAM_CONNECT_TIMEOUT_MS, type UpstreamSettings } from './settings.ts';
 import { HttpUpstreamReads } from './upstream-reads.ts';
@@ -35,6 +35,8 @@ export interface ProxyUpstreamDeps {
 export class ProxyUpstream {
   readonly #reads: HttpUpstreamReads;
   readonly #watch: UpstreamsWatch;
+  /** The destinations until the next answer, if they are the same for every call. */
+  #known: readonly Destination[] | undefined;
 
   /** Makes the first read. Nothing runs between connections, so an upstream need not be stopped. */
   constructor(
@@ -46,6 +48,7 @@ export class ProxyUpstream {
     const gathered = new GatheredReads({
       waitsFor: () => 'never',
       answered: (key) => {
+        this.#known = undefined;
         const [state] = key.startsWith('chain ') ? this.#watch.states() : [];
         if (state?.kind === 'service') needsEnvoy?.(envoyPartsOf(state.chain));
       },
@@ -102,8 +105,12 @@ export class ProxyUpstream {
   }
 
   #destinations(share: number): readonly Destination[] {
+    if (this.#known !== undefined) return this.#known;
     const [state] = this.#watch.states();
-    return state === undefined ? [] : destinationsOf(state, this.#reads.datacenter, share);
+    if (state === undefined) return [];
+    const destinations = destinationsOf(state, this.#reads.datacenter, share);
+    if (!hasSplits(state)) this.#known = destinations;
+    return destinations;
   }
 }
 

@@ -37,10 +37,11 @@ test('secrets stay concealed, errors keep their fields, and live objects are ref
 function bridged(pieceBytes = 1) {
   const [clock, log] = [new ManualClock(), createMemoryLog()];
   const listeners: ((chunk: Uint8Array) => void)[] = [];
-  const wire = { backlogBytes: 0, broken: [] as string[] };
+  const wire = { backlogBytes: 0, writes: 0, broken: [] as string[] };
   const end = (own: number) => {
     const bus = createBus({ clock, log });
     const write = (bytes: Uint8Array): void => {
+      wire.writes += 1;
       for (let at = 0; at < bytes.length; at += pieceBytes) {
         listeners[1 - own]?.(bytes.subarray(at, at + pieceBytes));
       }
@@ -66,6 +67,16 @@ test.each([1, 7, 100_000])('answers and refusals come back, in pieces of %i', as
   );
   expect(await Promise.all([read(1), read(2)])).toEqual([Uint8Array.of(1), Uint8Array.of(2)]);
   await expect(read(0)).rejects.toThrow('no such run');
+});
+
+test('the questions of one moment share a write, and so do their answers', async () => {
+  const { far, read, wire } = bridged(100_000);
+  far.bus.receive<'program.read'>('program-runner', ({ run, reply }) =>
+    answer(reply, Uint8Array.of(run)),
+  );
+  const runs = [1, 2, 3, 4];
+  expect(await Promise.all(runs.map(read))).toEqual(runs.map((run) => Uint8Array.of(run)));
+  expect(wire.writes).toBe(2);
 });
 
 test('a question without an answer leaves nothing behind, and one that is open fails at the end', async () => {
