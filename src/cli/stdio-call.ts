@@ -130,7 +130,11 @@ function joinStreams(clock: Clock, near: StandardStream, far: ByteStream): Promi
       },
       () => {
         isHungUp = true;
-        clock.setTimeout(() => abort({ kind: 'hung up' }), HANG_UP_MS);
+        clock.setTimeout(() => {
+          // The signal may then be that of a terminal that has closed, while ssh goes on.
+          if (near.ignoresHangUp) isHungUp = false;
+          else abort({ kind: 'hung up' });
+        }, HANG_UP_MS);
       },
     );
   });

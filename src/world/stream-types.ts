@@ -56,6 +56,8 @@ export interface ByteStream {
 export interface StandardStream extends Pick<ByteStream, 'write' | 'pause' | 'resume'> {
   /** Whether a person types the input. */
   readonly isTerminal: boolean;
+  /** Whether the program at the other end goes on after a SIGHUP, as under `nohup`. */
+  readonly ignoresHangUp: boolean;
   /** `closed` is called only for a failure of either half. `hungUp` replaces the death by SIGHUP. */
   listen(
     listener: Required<Omit<StreamListener, 'closed'>> & { closed(error: Error): void },

@@ -39,7 +39,11 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('log-file'), /Sync$/, 'for the first file at the start, and later in the thread'],
   [node('launcher'), /Sync$/, 'at the start; and 5 s later, once a release, to save compiled code'],
   [node('packed-launcher'), /^writeFileSync$/, 'at the exit of a trial run of the packaging'],
-  [node('standard-stream'), /^(fstat|close|open)Sync$/, 'once, when a command ends its output'],
+  [
+    node('standard-stream'),
+    /^(fstat|close|open|readFile)Sync$/,
+    'once, as a command begins or ends',
+  ],
   [node('standard-outputs'), /^fstatSync$/, 'once, when the log is opened'],
   [
     node('file-output'),

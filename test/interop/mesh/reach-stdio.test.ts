@@ -151,6 +151,30 @@ test.each(['SIGKILL', 'SIGTERM', 'SIGHUP'] as const)('%s leaves nothing behind',
   expect(await read()).toEqual(before);
 });
 
+test.runIf(process.platform === 'linux').each(['HUP', 'INT'])(
+  'a call outlives a SIG%s that its parent ignores, as ssh does under nohup or sftp',
+  async (signal) => {
+    serve = (socket) => socket.pipe(socket);
+    const words = [process.execPath, BUNDLE, 'reach', '-stdio', '-as=admin', 'ssh.shop'];
+    const parent = spawn('sh', ['-c', `trap '' ${signal}; "$@"; exit $?`, '-', ...words], {
+      cwd: hub.folder,
+      env: { PATH: process.env['PATH'] },
+      detached: true,
+    });
+    const closed = once(parent, 'close');
+    let out = '';
+    parent.stdout.on('data', (chunk) => (out += chunk));
+    parent.stdin.on('error', () => {}).write('a');
+    await once(parent.stdout, 'data');
+    // A terminal signals the whole group.
+    process.kill(-Number(parent.pid), `SIG${signal}`);
+    // Time is the subject: a call gets two seconds after a hang-up.
+    await pause(3_000);
+    parent.stdin.end('b');
+    expect([(await closed)[0], out]).toEqual([0, 'ab']);
+  },
+);
+
 test('each refusal names its cause on standard error, and prints nothing else', async () => {
   serve = (socket) => socket.pipe(socket);
   const refused = async (text: RegExp, ...how: Parameters<typeof call>) =>

@@ -7,6 +7,7 @@ import { soon } from '../../../src/world/microtask.ts';
 export function withEmptyStream<Given extends Terminal>(terminal: Given): Given {
   const openStream: Terminal['openStream'] = () => ({
     isTerminal: false,
+    ignoresHangUp: false,
     listen: ({ end }) => soon(end),
     write(chunk) {
       terminal.out(Buffer.from(chunk).toString());
