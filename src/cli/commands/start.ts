@@ -154,7 +154,7 @@ async function planOnly(surroundings: StartSurroundings, order: StartOrder): Pro
   const { flags, terminal, folder } = order;
   const sources = sourcesOf(surroundings, { ...order, logging: logFlags(flags) });
   const loaded = (await isFederated(flags, world.disk, folder))
-    ? await loadStoredPlan(world, folder, sources)
+    ? await loadStoredPlan(world, order, sources)
     : await loadPlan(requestOf(flags, output), world, hostname);
   return printPlan(world, terminal, loaded);
 }

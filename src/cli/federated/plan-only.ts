@@ -6,13 +6,16 @@ import type { World } from '../../world/world.ts';
 import { CommandError, type Terminal } from '../command.ts';
 import { settingsTable } from '../settings-table.ts';
 import { type PlanSources, planRefusal } from './plan.ts';
+import { checkFlags, type StartOrder } from './prepare.ts';
 import { placeNode } from './site-address.ts';
 
-/** The plan of the node that is stored in `folder`, on the host as it is now. */
-export async function loadStoredPlan(world: World, folder: string, sources: PlanSources) {
+/** The plan of the node that is stored in the folder of `order`, on the host as it is now. */
+export async function loadStoredPlan(world: World, order: StartOrder, sources: PlanSources) {
+  const { folder } = order;
   const node = await ManagedNode.open(new NodeFolder(world.disk, folder));
   if (node === undefined)
     throw new CommandError(`${folder} holds no node of a federation: start it once without -plan.`);
+  await checkFlags(world, order, node);
   return (await placeNode(world, node, sources)).loaded;
 }
 

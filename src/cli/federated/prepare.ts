@@ -46,6 +46,11 @@ export interface StartOrder {
   readonly folder: string;
 }
 
+interface JoinOrder {
+  readonly flags: Flags;
+  readonly terminal: Pick<Terminal, 'readInput' | 'err'>;
+}
+
 export interface Prepared {
   readonly node: ManagedNode;
   readonly data: 'new' | 'continued';
@@ -63,11 +68,8 @@ export async function prepareNode(
   const existed = await disk.exists(folder);
   const giveBack = await surroundings.lockFolder(folder);
   try {
-    // A restore has read the invitation already, and standard input can be read only once.
-    const invitation = flags.has('restore')
-      ? undefined
-      : await invitationOf(surroundings.world, order);
     const kept = await ManagedNode.open(files);
+    const invitation = await invitationFor(surroundings.world, order, kept);
     const opened = kept ?? (await newNode(surroundings, flags, files, invitation));
     if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
     const move = kept && (await awaitedMove(surroundings.world, kept, order));
@@ -94,9 +96,41 @@ async function awaitedMove(world: World, { record }: ManagedNode, { flags, termi
   return move;
 }
 
+/**
+ * Throws if the next start of `node` would refuse these flags. It changes nothing, and leaves out the
+ * ports, which the running node has.
+ */
+export async function checkFlags(world: World, order: StartOrder, node: ManagedNode) {
+  const { flags, terminal } = order;
+  // A note about the invitation would stand before the cause of a refusal.
+  const quiet = { readInput: () => terminal.readInput(), err: () => {} };
+  refuseOtherNode(node, flags, await invitationFor(world, { flags, terminal: quiet }, node));
+  refuseForRole(node.record.role, flags);
+  const { address } = optionsOf(flags, node.record);
+  if (flags.has('address') && !mayRetreat(node.record))
+    await checkAddresses(world.network, { address, wanAddress: '' });
+}
+
+/**
+ * A node that has joined needs its invitation no more. The used secret may be deleted while a service
+ * manager still names its file, and that must not keep the node down.
+ */
+async function invitationFor(world: World, order: JoinOrder, kept: ManagedNode | undefined) {
+  // A restore has read the invitation already, and standard input can be read only once.
+  if (order.flags.has('restore')) return undefined;
+  return invitationOf(world, order).catch((error: unknown) => {
+    if (kept === undefined || !(error instanceof JoinRefusal)) throw error;
+    const { node, datacenter } = kept.record;
+    order.terminal.err(
+      `The node ${node} of ${datacenter} has joined already, and goes on without -join: ${error.message}.\n`,
+    );
+    return undefined;
+  });
+}
+
 export async function invitationOf(
   { disk }: World,
-  { flags, terminal }: StartOrder,
+  { flags, terminal }: JoinOrder,
 ): Promise<Invitation | undefined> {
   const given = flags.string('join');
   if (given === undefined) return undefined;

@@ -73,12 +73,15 @@ beforeAll(async () => {
     install(shop, dirname(shop === 'shop-4' ? `${earlier}` : BUNDLE));
     configure(shop);
     const invitation = await hub.output(`federation invite -untrusted ${shop}`);
-    const flags = [`-join=${invitation}`, `-node=${shop}-box`, `-address=${addressOf(shop)}`];
+    writeFileSync(fileIn(shop, 'invitation'), invitation);
+    const flags = ['-join=@invitation', `-node=${shop}-box`, `-address=${addressOf(shop)}`];
     const words = ['sh', '-c', SUPERVISOR_LOOP, process.execPath, '-config-file=shop.hcl'];
     running.set(shop, hosts.host(shop).launch([...words, ...flags]));
   }
   for (const shop of SHOPS)
     await until(`a call of ${shop}`, 3 * READY_MS, async () => (await call(shop)) === '42');
+  // A careful operator deletes the used secret, while the service manager goes on naming its file.
+  for (const shop of SHOPS) rmSync(fileIn(shop, 'invitation'));
 }, 900_000);
 
 afterAll(async () => {

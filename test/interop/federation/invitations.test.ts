@@ -142,6 +142,29 @@ test('goes on with the same command, and takes more settings from a file', async
   );
 });
 
+test('goes on without its used invitation, which a service manager still names', async () => {
+  writeFileSync(join(west.folder, 'emptied'), '');
+  for (const source of ['@deleted', '@emptied']) {
+    await stop(westProgram);
+    westProgram = await west.start(`-join=${source}`);
+    expect(westProgram.lines.join('\n')).toContain('has joined already');
+  }
+});
+
+test('-plan refuses the flags that the next start would refuse, and no others', async () => {
+  const plan = (flags: string) => west.run(`start -plan ${flags}`);
+  writeFileSync(join(west.folder, 'another'), await east.output('federation invite south'));
+  for (const [flags, cause] of [
+    ['-join=@another', 'cannot take another invitation'],
+    ['-node=west-2', 'cannot take another name'],
+    ['-address=192.0.2.1', '192.0.2.1'],
+  ] as const) {
+    expect(await plan(flags)).toMatchObject({ code: 1, stderr: expect.stringContaining(cause) });
+  }
+  for (const flags of [`-join=${used} -node=west-1 ${place(WEST)}`, '-join=@deleted', '-join=-'])
+    expect(await plan(flags)).toMatchObject({ code: 0, stderr: '' });
+});
+
 test('restores a lone primary from a copy of its folder and a snapshot', async () => {
   const api = `-http-addr=${EAST}:8500 -token=${token}`;
   await east.output(`snapshot save ${api} east.snap`);
