@@ -6,6 +6,9 @@ import type { Operation } from '../operation.ts';
 import { answerOf, insist } from '../operator.ts';
 import type { Route, Scene } from '../scene.ts';
 
+/** The time in which a config entry is replicated, and a sidecar's last read of it becomes old. */
+const MODE_KNOWN_MS = 5 * SECOND_MS;
+
 export const apart: Operation = (scene, places) => {
   const secondaries = scene.members.slice(1);
   const endsOf = ({ from, to }: Route) => [from.datacenter, to.datacenter] as const;
@@ -32,6 +35,9 @@ export const apart: Operation = (scene, places) => {
         };
         const body = JSON.stringify(entry);
         await answerOf(scene, scene.primary, { method: 'PUT', path: '/v1/config', body });
+        // A sidecar that has not used that way yet would fail for lack of a gateway, and prove nothing.
+        await scene.stage.pause(MODE_KNOWN_MS);
+        await route.from.host.call(route.port);
       }
       await insist(scene, scene.primary, ['federation shape', `-apart=${pair}`]);
       await scene.until(`Keeping ${pair} apart`, () => stillPassing(scene, route));
