@@ -14,6 +14,11 @@ import { encode } from '../../../src/wire/msgpack/schema.ts';
 import { SiteScene } from './scene.ts';
 
 const ESCAPE = '\u001b[2J';
+const MEMBER = {
+  ...{ Name: 'shop-1', Addr: '10.0.0.1', Port: 8301, Tags: { role: 'consul' }, Status: 1 },
+  ...{ ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2 },
+  ...{ DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 },
+};
 const { call } = SiteLink.prototype;
 let scene: SiteScene;
 
@@ -45,18 +50,48 @@ test.each([
   ['too long', ' '.repeat(AGENT_BODY_BYTES_MAX + 1)],
   ['not compressed', Buffer.from('[]')],
   ['no JSON', ESCAPE],
-  ['of another type', '[{"Name":{"length":1e9}}]'],
-  ['too deep', `[{"Other":${'['.repeat(1_000)}${']'.repeat(1_000)}}]`],
+  ['of another type', JSON.stringify([{ ...MEMBER, Name: { length: 1e9 } }])],
+  ['too deep', JSON.stringify([{ ...MEMBER, Other: JSON.parse('['.repeat(99) + ']'.repeat(99)) }])],
+  ['incomplete', JSON.stringify([{ ...MEMBER, Addr: undefined }])],
 ])('an answer that is %s is refused', async (_, body) => {
   expect(await ask('/v1/agent/members', body)).toEqual({
     status: 500,
-    text: expect.stringMatching(/^the reply of the site shop is refused: \P{Cc}{1,200}$/u),
+    text: expect.stringMatching(/^the answer of the site shop cannot be read: \P{Cc}{1,200}$/u),
+  });
+});
+
+/** Lets the site answer the requests for `path` with `body`, and all others truly. */
+function answerPathWith(path: string, body: string): void {
+  const answer = encode(AgentAnswer, AgentAnswer.of({ Status: 200, Body: gzipSync(body) }));
+  vi.spyOn(SiteLink.prototype, 'call').mockImplementation(async function (this: SiteLink, ...args) {
+    const isAsked = args[0] === SITE_ASK_AGENT.name && Buffer.from(args[1]).includes(path);
+    return isAsked ? Buffer.from(answer) : call.apply(this, args);
+  });
+}
+
+test.each([
+  ['members', '/v1/agent/members', '[{}]'],
+  ['reload', '/v1/agent/members', '[{}]'],
+  ['debug -output=/unread', '/v1/agent/self', '{"Config":{}}'],
+  ['troubleshoot call', '/v1/agent/sidecars', '[{}]'],
+  ['troubleshoot call -as=till stock', '/v1/agent/troubleshoot/', '[{}]'],
+  ['operator restart -plan', '/v1/operator/restart', '[{}]'],
+])('%s says that it cannot read an answer to %s without fields', async (line, path, body) => {
+  answerPathWith(path, body);
+  expect(await scene.run(scene.hub, `${line} -datacenter=shop`)).toEqual({
+    exit: 1,
+    text: expect.stringMatching(
+      /the answer of the site shop cannot be read: it lacks the field \w/,
+    ),
   });
 });
 
 test('names, log lines and errors lose their control characters', async () => {
-  const members = await ask('/v1/agent/members', JSON.stringify([{ Name: `a\n${ESCAPE}` }]));
-  expect(JSON.parse(members.text)).toEqual([{ Name: 'a\\u000a\\u001b[2J' }]);
+  const members = await ask(
+    '/v1/agent/members',
+    JSON.stringify([{ ...MEMBER, Name: `a\n${ESCAPE}` }]),
+  );
+  expect(JSON.parse(members.text)).toEqual([{ ...MEMBER, Name: 'a\\u000a\\u001b[2J' }]);
   expect((await ask('/v1/agent/monitor', `a\r${ESCAPE}\n`)).text).toBe('a\\u000d\\u001b[2J\n');
   expect(await ask('/v1/agent/self', `${ESCAPE}\n`.repeat(10_000), { Status: 403 })).toEqual({
     status: 500,
@@ -68,7 +103,7 @@ test('a log arrives no faster than a site may send it', async () => {
   const batch = '\u0001'.repeat(32 * 1024);
   expect(await ask('/v1/agent/monitor', batch.repeat(2))).toEqual({
     status: 500,
-    text: expect.stringMatching(/^the reply of the site shop is refused: .* more than \d+ bytes$/),
+    text: expect.stringMatching(/^the answer of the site shop cannot be read: .* than \d+ bytes$/),
   });
   const beganMs = scene.simulation.nowMs;
   for (let count = 0; count < 5; count += 1)

@@ -1,6 +1,7 @@
 /**
  * The hub's end of the exchange in `model/federation/site-agent.ts`. A site's answer is untrusted, so it
- * is passed on only as a limited text without control characters, and JSON only with the types of its route.
+ * is passed on only as a limited text without control characters, and JSON only with the fields and
+ * types of its route.
  */
 
 import { textOf } from '../../../base/errors/text.ts';
@@ -22,7 +23,7 @@ import {
   SITE_TOO_OLD,
   useOf,
 } from '../../../model/federation/site-agent.ts';
-import { fitsSchema } from '../../../model/json/fits-schema.ts';
+import { findMisfit } from '../../../model/json/misfit.ts';
 import { schemaOf } from '../../../model/json/schema.ts';
 import { isAboutSite, isUnknownMethod, NO_PATH_TO_DATACENTER } from '../../../rpc/errors.ts';
 import { SITE_ASK_AGENT } from '../../../rpc/methods/site-agent.ts';
@@ -93,7 +94,7 @@ async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc, clock }:
     return shown(site, answer, [found.operation.reply].flat()[0]);
   } catch (cause) {
     const why = printable(textOf(cause).slice(0, ERROR_LENGTH_MAX));
-    return textAnswer(FAILED, `the reply of the site ${site} is refused: ${why}`);
+    return textAnswer(FAILED, `the answer of the site ${site} cannot be read: ${why}`);
   }
 }
 
@@ -124,6 +125,7 @@ function shown(
   if (content === undefined) return emptyAnswer(OK, headers);
   if (typeof content === 'string') return textAnswer(OK, printableLines(body), headers);
   const value: unknown = JSON.parse(body);
-  if (!fitsSchema(value, schemaOf(content))) throw new Error('it is not what this request answers');
+  const misfit = findMisfit(value, schemaOf(content));
+  if (misfit !== undefined) throw new Error(misfit);
   return jsonAnswer(JSON.stringify(defused(value, site)), headers);
 }
