@@ -27,7 +27,7 @@ const commands = readFileSync(`${ROOT}/docs/reference/commands.md`, 'utf8')
   .split(/^## /m)
   .map((text) => {
     const [name = '', call = '', synopsis = ''] = text.split('\n\n');
-    const hasFormat = /^\| `-format` \|.*json/m.test(text);
+    const hasFormat = /^\| `-format` \|.*json|^Output of `-format=json`: /m.test(text);
     return { name, call, text, hasFormat, isListing: /^Lists\b/.test(synopsis) };
   })
   .filter(({ call }) => call.startsWith('`mobius '));

@@ -82,7 +82,10 @@ function codeLinesOf({ text }: Source): readonly string[] {
 /** The flags of each command. `help.test.ts` checks that their page is current. */
 function commandsOf({ text }: Source): ReadonlyMap<string, readonly string[]> {
   const [connection = '', ...sections] = text.split(/^## /m).slice(1);
-  const flagsIn = (section: string): string[] => section.match(/(?<=^\| `)-[\w-]+/gm) ?? [];
+  const flagsIn = (section: string): string[] => [
+    ...(section.match(/(?<=^\| `)-[\w-]+/gm) ?? []),
+    ...(section.includes('Output of `-format=json`: ') ? ['-format', '-json'] : []),
+  ];
   return new Map(
     sections.map((section) => [
       section.slice(0, section.indexOf('\n')),

@@ -3,11 +3,13 @@
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command, JsonForm } from '../command.ts';
 import { jsonFormsOf } from '../derived.ts';
+import { FORMAT, SHORT_JSON } from '../json-output.ts';
 import { byName, examplesOf, flagsOf, twinsOf } from './usage.ts';
 
 const OUTPUT = `On a terminal, errors, warnings and failed members have colours, unless \`NO_COLOR\` is set, and long
-commands show their progress. In a pipe or a file, the output is plain text. [Scripts](../operate/scripts.md) explains
-\`-format=json\` and \`-datacenter=all\`.`;
+commands show their progress. In a pipe or a file, the output is plain text.
+A command whose section describes an output of \`-format=json\` takes that flag, or \`-json\` for short. The default is
+\`-format=pretty\`. [Scripts](../operate/scripts.md) explains \`-format=json\` and \`-datacenter=all\`.`;
 
 const ORDER = `Flags may stand before or after the arguments, and \`--\` ends them. In \`lock\`, \`exec\`, \`watch\` and
 \`connect envoy\`, all words from the first argument on belong to the program. A single word after the first argument of
@@ -58,6 +60,7 @@ export function markdown(program: string, commands: readonly Command[]): string 
 function section(program: string, command: Command): readonly string[] {
   const name = command.path.join(' ');
   const { own, connection } = flagsOf(command);
+  const listed = own.filter((flag) => flag !== FORMAT && flag !== SHORT_JSON);
   const call = `${program} ${name} [flags] ${command.parameters}`.trimEnd();
   return [
     `## ${name}`,
@@ -66,7 +69,7 @@ function section(program: string, command: Command): readonly string[] {
     command.explanation?.trim() ?? '',
     ...twinsOf(program, command),
     `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
-    own.length === 0 ? '' : table(own),
+    listed.length === 0 ? '' : table(listed),
     ...jsonFormsOf(command).flatMap(formParagraphs),
     connection.length === 0
       ? ''
