@@ -116,6 +116,8 @@ interface Described {
   readonly examples: readonly string[];
   /** The arguments, for the usage line; '' if there are none. */
   readonly parameters: string;
+  /** In a command without arguments: the flag that a user has probably left out before a stray word. */
+  readonly flagOfStrays?: string;
   /** Needed if there can be more than one argument. */
   readonly argumentKind?: ArgumentKind;
   readonly flags: readonly FlagSpec[];

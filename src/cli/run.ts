@@ -58,9 +58,11 @@ export async function runCommandLine(
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
     warnOfIdleFlags(command, flags, terminal);
+    // Most warn afterwards, because some commands refuse such arguments.
+    const warnsFirst = command.flagOfStrays !== undefined;
+    if (cutOff === '' && warnsFirst) warnOfStrays(command, flags, terminal);
     const exitCode = await runCommand(command, flags, terminal);
-    // Afterwards, because some commands refuse such arguments.
-    if (cutOff === '') warnOfStrays(command, flags, terminal);
+    if (cutOff === '' && !warnsFirst) warnOfStrays(command, flags, terminal);
     return exitCode;
   } catch (error) {
     terminal.err(`${tinted(terminal, 'red', textOf(error))}\n`);
@@ -124,7 +126,7 @@ function warnOfIdleFlags(command: Command, flags: Flags, terminal: Terminal): vo
 /** A command that runs until it is stopped refuses stray arguments, or warns of them at its start. */
 function warnOfStrays(command: Command, flags: Flags, terminal: Terminal): void {
   if (command.does === 'runs' || (command.argumentKind ?? 'one') !== 'one') return;
-  const warning = strayWarning(flags, command.parameters === '' ? 0 : 1);
+  const warning = strayWarning(flags, command.parameters === '' ? 0 : 1, command.flagOfStrays);
   if (warning !== '') terminal.err(warning);
 }
 

@@ -8,8 +8,8 @@ import type { Flags } from '../config/flag-syntax.ts';
 /** A word that is too short or too plain for a token, a key or an invitation. */
 const HARMLESS = /^\w[\w./:@-]{0,23}$/;
 
-/** A line about the arguments after the first `taken`; empty if there are none. */
-export function strayWarning(flags: Flags, taken: 0 | 1): string {
+/** A line about the arguments after the first `taken`; empty if there are none. It may suggest `flag`. */
+export function strayWarning(flags: Flags, taken: 0 | 1, flag?: string): string {
   const [first, ...more] = flags.rest.slice(taken).filter((word) => word !== '');
   if (first === undefined) return '';
   // After `-token= SECRET`, the stray word is the secret.
@@ -17,8 +17,9 @@ export function strayWarning(flags: Flags, taken: 0 | 1): string {
   const shown = mayBeSecret ? 'a word that may be a secret' : JSON.stringify(first);
   const others = more.length > 0 ? ` and ${more.length} more` : '';
   const takes = taken === 0 ? 'no arguments' : 'one argument';
-  return (
-    `Warning: this command takes ${takes}, and ignores ${shown}${others}. ` +
-    'Join a value to its flag with "=", and quote one that has spaces.\n'
-  );
+  const advice =
+    flag === undefined || mayBeSecret || flags.has(flag)
+      ? 'Join a value to its flag with "=", and quote one that has spaces.'
+      : `Did you mean: -${flag}=${first}`;
+  return `Warning: this command takes ${takes}, and ignores ${shown}${others}. ${advice}\n`;
 }

@@ -100,6 +100,7 @@ export function backupCommands(world: World): readonly Command[] {
       group: 'Data',
       examples: ['', '-datacenter=west'],
       parameters: '',
+      flagOfStrays: 'datacenter',
       flags: COMMON,
       json: RESULTS,
       run: running(async (session) => shown(session, await order(session.api, {}))),

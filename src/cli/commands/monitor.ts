@@ -24,6 +24,7 @@ With -datacenter, it shows the log of a server of that untrusted site. Lines
 then arrive once a second, and those beyond 32 KiB a second are left out.`,
     examples: ['-log-level=debug', '-datacenter=shop'],
     parameters: '',
+    flagOfStrays: SITE_FLAG.name,
     flags: [
       ...AGENT_FLAGS,
       SITE_FLAG,

@@ -33,6 +33,9 @@ const LIMIT_MIN_MS = 10_000;
 const LIMIT_MAX_MS = 86_400_000;
 /** With fewer, the majority is gone while one server restarts. */
 const SERVERS_WITHOUT_PAUSE = 3;
+/** To ignore the name of a site or a node would restart the whole datacenter of the agent. */
+const NO_ARGUMENTS =
+  'This command takes no arguments. Name a site with -datacenter, a group of sites with -group, or a node with -node.';
 
 const PLAN = jsonForm(
   'With -plan: a list with one object for each node, in the order of restarts.',
@@ -98,6 +101,7 @@ sites that were offline.`,
     ],
     json: [PLAN, GROUP_PLAN],
     run: withAgentApi(disk, (own, flags, terminal) => {
+      if (flags.rest.length > 0) throw new UsageError(NO_ARGUMENTS);
       const [site, group] = [siteOf({ flags }), flags.string('group')];
       const api = site === undefined ? own : inSite(own, site);
       const session = { api, clock, flags, terminal, limitMs: limitOf(flags) };

@@ -47,6 +47,23 @@ function begin(scene: SiteScene, at: InvitedHost, line: string, token = scene.to
   return Object.assign(command, { end });
 }
 
+test('a name of a site without its flag is pointed out first, and restarts nothing', async () => {
+  const { scene, hub } = await openShop(1);
+  const warning = /^Warning: .* ignores "shop"\. Did you mean: -datacenter=shop$/m;
+  for (const line of ['members shop', 'reload shop', 'backup now shop'])
+    expect((await scene.run(hub, line)).text).toMatch(warning);
+  const monitor = begin(scene, hub, 'monitor shop');
+  await scene.simulation.run(SECOND_MS);
+  expect(monitor.text()).toMatch(warning);
+  monitor.stop();
+  await monitor.end();
+  for (const line of ['operator restart -yes shop', 'operator restart -yes shop -plan']) {
+    const { exit, text } = await scene.run(hub, line);
+    expect([exit, text]).toEqual([1, expect.stringContaining('Name a site with -datacenter')]);
+    expect(text).not.toContain('leader');
+  }
+});
+
 test('members, troubleshoot call, reload and debug act in the site, and not at the hub', async () => {
   const { scene, hub, shop } = await openShop(1);
   const members = await scene.run(hub, 'members -datacenter=Shop');
