@@ -321,7 +321,7 @@ export const SERVER_PROBLEMS = {
   'server.cloned': problem({
     ...OF_SERVER,
     means:
-      'a second host runs with the node ID of a server, or as [a copy of a spoke](../operate/dial-out.md#a-second-copy-of-a-spoke)',
+      'a second host runs with the node ID of a server, or as [a copy of a spoke](../concepts/lineage.md#a-second-copy-of-a-spoke)',
     health: 'critical',
     traits: ['of-path', 'spare-used'],
     /** Either `node` is set, or `spoke`, whose second host `datacenter` refuses. */
