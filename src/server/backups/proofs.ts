@@ -3,15 +3,14 @@
  * gets their hashes in place of the bytes.
  */
 
-import { createHash } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import { CANNOT_PROVE } from '../../federation/backups/keeper.ts';
 import { newestFirst } from '../../federation/backups/names.ts';
-import { piecesOf } from '../../federation/backups/store.ts';
 import { KeeperReply, type KeeperRequest, MirrorRequest } from '../../model/federation/backup.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { BACKUP_MIRROR } from '../../rpc/methods/backup.ts';
-import type { RpcServerEntry } from '../../rpc/router-view.ts';
 import { pause } from '../../world/pause.ts';
 import { absentServers, askServer, otherServers } from './other-servers.ts';
 import { type BackupDeps, keeperDirectoryOf } from './stores.ts';
@@ -62,11 +61,18 @@ export class SiteProofs {
 export async function proveCopy(deps: BackupDeps, request: KeeperRequest): Promise<KeeperReply> {
   const { Owner, Name } = request;
   const directory = keeperDirectoryOf(deps);
+  const asked = MirrorRequest.of({ Op: 'hash', Owner, Name });
   const answers = await Promise.all([
     directory.hashCopy(Owner, Name).then((Hash) => ({ Node: deps.node, Hash })),
     ...otherServers(deps).map(async (server) => {
-      // The owner is told of a server that cannot answer, as of one that lacks the copy.
-      return { Node: server.node, Hash: await hashAt(deps, server, request).catch(() => '') };
+      const reply = await askServer(deps, server, BACKUP_MIRROR, asked).catch((cause: unknown) => {
+        // An earlier release may well have the copy, so the owner must verify it in the earlier way.
+        if (isUnknownMethod(textOf(cause)) || textOf(cause).includes(CANNOT_HASH))
+          throw new RpcError(`${server.node} ${CANNOT_PROVE}`, { cause });
+        // The owner is told of a server that cannot answer, as of one that lacks the copy.
+        return undefined;
+      });
+      return { Node: server.node, Hash: Buffer.from(reply?.Data ?? []).toString('hex') };
     }),
   ]);
   const all = newestFirst([{ Name, Bytes: 0, Node: '' }, ...(await directory.of(Owner).list())]);
@@ -79,27 +85,4 @@ export async function proveCopy(deps: BackupDeps, request: KeeperRequest): Promi
     Unasked: [...answers.flatMap(({ Node, Hash }) => (Hash ? [] : Node)), ...absentServers(deps)],
     Backups: later.slice(-LATER_MAX),
   });
-}
-
-/** The SHA-256 of a copy as another server reads it from its disk; empty if it has no usable copy. */
-async function hashAt(
-  deps: BackupDeps,
-  server: RpcServerEntry,
-  { Owner, Name }: KeeperRequest,
-): Promise<string> {
-  const ask = (Op: string, Offset = 0) =>
-    askServer(deps, server, BACKUP_MIRROR, MirrorRequest.of({ Op, Owner, Name, Offset }));
-  try {
-    return Buffer.from((await ask('hash')).Data ?? []).toString('hex');
-  } catch (error) {
-    if (!textOf(error).includes(CANNOT_HASH)) throw error;
-  }
-  // That server has not been upgraded yet. Its copy is read over the local network instead.
-  const copy = (await ask('list')).Copies.find((one) => one.Name === Name && one.RemovedMs === 0);
-  if (copy === undefined) return '';
-  const piece = async (_: unknown, offset: number) =>
-    (await ask('read', offset)).Data ?? new Uint8Array();
-  const hash = createHash('sha256');
-  for await (const chunk of piecesOf({ piece }, copy)) hash.update(chunk);
-  return hash.digest('hex');
 }

@@ -6,6 +6,7 @@ import { keeperStore } from '../../../src/federation/backups/keeper.ts';
 import { ticketFor, ticketHash } from '../../../src/federation/backups/tickets.ts';
 import { writeMember } from '../../../src/federation/members/records.ts';
 import { KeeperReply, MirrorRequest } from '../../../src/model/federation/backup.ts';
+import { unknownMethodText } from '../../../src/rpc/errors.ts';
 import { BACKUP_MIRROR } from '../../../src/rpc/methods/backup.ts';
 import { catchUp, passOn } from '../../../src/server/backups/mirror.ts';
 import { absentServers, otherServers } from '../../../src/server/backups/other-servers.ts';
@@ -53,15 +54,22 @@ describe('the owner', () => {
     expect(await errorOf(store.piece(stored('c'), 0))).toBe('east has no server "c"');
   });
 
-  test('gets a proof of the copies on servers of 1.0.0, while its keeper is being upgraded', async () => {
-    const { store, on, fail } = scene(['a', 'b', 'c']);
-    for (const node of ['b', 'c']) fail(`${node} hash`, 'Op must be index, list, read or take');
+  test.for([
+    ['1.0.0', 'Op must be index, list, read or take, got "hash"'],
+    ['0.1.0', unknownMethodText(BACKUP_MIRROR.name)],
+  ] as const)('gets no proof while its keeper has a server of %s', async ([, refusal]) => {
+    const { store, on, fail, faults } = scene(['a', 'b']);
     await on('b').put(A, 'copy', { Tickets: [TICKET] });
+    fail('b hash', refusal);
+    fail('b prove', 'Op must be list, read, write or remove, got "prove"');
+    expect(await store.prove?.(A)).toBeUndefined();
+    // The upgraded server also answers alone, as the leader does for a site.
+    fail('b prove');
+    expect(await store.prove?.(A)).toBeUndefined();
+
+    faults.clear();
     const Hash = createHash('sha256').update('copy').digest('hex');
     expect(await store.prove?.(A)).toMatchObject({ hashes: [{ Node: 'b', Hash }] });
-
-    await on('c').put(A, 'copy', { Tickets: [TICKET] });
-    expect(await store.prove?.(A)).toMatchObject({ hashes: [{ Hash }, { Hash }], lack: '' });
   });
 
   test('stays with the first server that takes a piece', async () => {
