@@ -40,9 +40,10 @@ const typeTwice = (line: string): string => `{ echo "${line}"; $IDLE; echo "${li
 const withWebSockets = (code: string): string =>
   `"${process.execPath}" -e 'const WebSocket = require("${createRequire(import.meta.url).resolve('ws')}"); ${code}'`;
 
+/** Two of these start at once, so each has its own directory for temporary tables. */
 const MARIADB = {
   serve: `
-    set -- --no-defaults --basedir="$TREE/usr" --datadir="$PWD/mariadb"
+    set -- --no-defaults --basedir="$TREE/usr" --datadir="$PWD/mariadb" --tmpdir="$PWD"
     echo "create user till identified by 'pw';" >init.sql
     mariadb-install-db "$@" --force --skip-test-db >install.log 2>&1 || cat install.log
     exec mariadbd "$@" --socket="$PWD/mariadb.sock" --init-file="$PWD/init.sql"`,
