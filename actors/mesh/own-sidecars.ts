@@ -44,7 +44,8 @@ interface Running {
   token: string;
   /** When it was last seen to listen, or was set up, on the monotonic clock. */
   openAtMs: number;
-  renewal?: { readonly atMs: number; readonly done: Promise<void> };
+  /** The last attempt to replace the token `gone`. */
+  renewal?: { readonly gone: string; readonly atMs: number; readonly done: Promise<void> };
 }
 
 export function ownSidecarsSpec(base: Foundation, api: OwnApi): ChildSpec {
@@ -200,7 +201,10 @@ class SidecarPool {
     this.#publish(new Map(all));
   }
 
-  /** A request that is refused for a deleted token is repeated with a new one. */
+  /**
+   * A request that is refused for a deleted token is repeated with a new one. A rotation may delete that
+   * one too, if it was made while the old tokens of agents could still fetch it.
+   */
   async #ask(running: Running, request: HttpRequest): Promise<HttpAnswer> {
     const { token } = running;
     try {
@@ -209,13 +213,14 @@ class SidecarPool {
       if (token === '' || !textOf(error).includes(ACL_NOT_FOUND)) throw error;
       if (running.token === token) await this.#renewal(running);
       if (running.token === token) throw error;
-      return ownApiClient(this.#api, running.token).expectOk(request);
+      return this.#ask(running, request);
     }
   }
 
   #renewal(running: Running): Promise<void> {
     const atMs = this.#base.world.clock.monotonic();
-    if (running.renewal === undefined || atMs - running.renewal.atMs >= RENEWAL_PAUSE_MS) {
+    const gone = running.token;
+    if (running.renewal?.gone !== gone || atMs - running.renewal.atMs >= RENEWAL_PAUSE_MS) {
       const { ID: id, As: service } = running.sidecar;
       const done = this.#renew(running).catch((error: unknown) =>
         this.#warn('the token of a sidecar is gone, and it gets no new one', id, {
@@ -223,7 +228,7 @@ class SidecarPool {
           reason: textOf(error),
         }),
       );
-      running.renewal = { atMs, done };
+      running.renewal = { gone, atMs, done };
     }
     return running.renewal.done;
   }

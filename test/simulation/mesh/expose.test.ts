@@ -7,6 +7,7 @@
 import { expect, test } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { ManagedNode } from '../../../src/federation/joining/node-folder.ts';
+import type { ACLToken } from '../../../src/model/acl/acl.ts';
 import { hostUseOf } from '../../../src/model/acl/host-access.ts';
 import type { CallHop, OwnSidecar } from '../../../src/model/catalog/own-sidecar.ts';
 import type { Calls } from '../../../src/model/catalog/traffic.ts';
@@ -314,6 +315,29 @@ test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (se
   await hub.at.until(token, '/v1/catalog/services?dc=shop', (text) => !text.includes('api'));
   expect((await hub.ask('DELETE', '/v1/agent/reach/7000')).text).toContain('deleted');
   expect(await hostTokens()).toEqual([]);
+});
+
+test('calls go on while a rotation deletes the tokens of sidecars twice', {
+  timeout: 600_000,
+}, async () => {
+  const { simulation, hub, shop, token } = await federation(1);
+  for (const [user, other, name] of [
+    [hub, shop, 'stock'],
+    [shop, hub, 'printer'],
+  ] as const) {
+    await user.serve(5432);
+    await user.make(`/v1/agent/expose/${name}`, { Port: 5432, Allow: ['till'] });
+    await other.make('/v1/agent/reach/15432', { As: 'till', Service: name });
+    await other.reaches(15432, user.at.name);
+  }
+  // A rotation deletes them with the old tokens of agents, and again when all datacenters have followed.
+  for (const pauseMs of [0, 50, 300, 1_000]) {
+    await simulation.run(pauseMs);
+    const tokens: ACLToken[] = JSON.parse((await hub.at.ask(token, 'GET', '/v1/acl/tokens')).text);
+    for (const { AccessorID, Description } of tokens)
+      if (hostUseOf(Description)) await hub.at.ask(token, 'DELETE', `/v1/acl/token/${AccessorID}`);
+    for (const user of [hub, shop]) expect(await user.call(15432), user.at.name).not.toBe('');
+  }
 });
 
 test('calls work again after all hosts were suspended for longer than their certificates last', {
