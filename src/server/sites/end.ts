@@ -1,6 +1,6 @@
 /** What the two ends of a site's link have in common: their needs, and the streams of peerings. */
 
-import { SECOND_MS } from '../../base/time.ts';
+import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { StreamKind } from '../../federation/sites/link.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
@@ -15,6 +15,9 @@ import { linkedPeering, peerLinkOver } from './peerings.ts';
 
 /** Each new stream of a peering costs a write to the Raft log, so they may not follow faster. */
 const PEERING_PAUSE_MS = SECOND_MS / 2;
+/** The pause before a site opens a stream again, which doubles with each one that has not lasted. */
+const REOPEN = { firstMs: PEERING_PAUSE_MS, mostMs: 5 * MINUTE_MS };
+const STEADY_MS = MINUTE_MS;
 
 export interface EndDeps extends MeshDeps, Needs<'datacenter' | 'raftApply' | 'random' | 'log'> {
   /** The methods of this server. */
@@ -42,28 +45,45 @@ export class PeeringStreams {
   readonly #address: string;
   readonly #open = new Map<string, ByteStream>();
   readonly #openedAtMs = new Map<string, number>();
+  /** How many streams in a row have ended soon, as those to a partner that is off do. */
+  readonly #failures = new Map<string, number>();
 
   constructor(deps: EndDeps, address: string) {
     this.#deps = deps;
     this.#address = address;
   }
 
-  has(peer: string): boolean {
-    return this.#open.has(peer);
+  /** Whether the peering has no stream, and the pause after its last one is over. */
+  isDue(peer: string): boolean {
+    const pauseMs = doubledPauseMs(this.#failures.get(peer) ?? 0, REOPEN.firstMs, REOPEN.mostMs);
+    return !this.#open.has(peer) && this.#ageMs(peer) >= pauseMs;
+  }
+
+  endPauses(): void {
+    this.#failures.clear();
   }
 
   take(stream: ByteStream, peer: string): void {
     const { store, datacenter, clock, peeringOpened } = this.#deps;
     const peering = linkedPeering(store.view(), datacenter, peer);
-    const sinceMs = clock.monotonic() - (this.#openedAtMs.get(peer) ?? Number.NEGATIVE_INFINITY);
-    if (peering === undefined || sinceMs < PEERING_PAUSE_MS) {
+    if (peering === undefined || this.#ageMs(peer) < PEERING_PAUSE_MS) {
       turnAway(stream);
       return;
     }
     this.#openedAtMs.set(peer, clock.monotonic());
     this.#open.get(peer)?.destroy();
     this.#open.set(peer, stream);
-    const over = (): void => void (this.#open.get(peer) === stream && this.#open.delete(peer));
+    const over = (): void => {
+      if (this.#open.get(peer) !== stream) return;
+      this.#open.delete(peer);
+      const isSteady = this.#ageMs(peer) >= STEADY_MS;
+      this.#failures.set(peer, isSteady ? 0 : (this.#failures.get(peer) ?? 0) + 1);
+    };
     peeringOpened(peering.ID, peerLinkOver(stream, { address: this.#address, clock }, over));
+  }
+
+  /** The time since the last stream was opened. */
+  #ageMs(peer: string): number {
+    return this.#deps.clock.monotonic() - (this.#openedAtMs.get(peer) ?? Number.NEGATIVE_INFINITY);
   }
 }

@@ -63,8 +63,11 @@ export class SiteEnd implements LinkServer {
   #details: { readonly sent?: LinkDetails } | undefined;
   #sendsSummary = false;
   #abilities: readonly string[] = [];
-  /** All that went into the last report whose answer is stored. Absent unless the link is quiet. */
-  #settled: unknown;
+  /**
+   * All that went into the last report that was answered, and the answer for as long as it is not stored.
+   * Absent unless the link is quiet.
+   */
+  #settled: { readonly state: unknown; unstored?: HubNews | undefined } | undefined;
   /** The address through which this link was dialed. */
   readonly #address: string;
   readonly #openedAtMs: number;
@@ -92,7 +95,10 @@ export class SiteEnd implements LinkServer {
     else if (kind === 'mesh' && linkedPeering(deps.store.view(), deps.datacenter, peer)) {
       void passToGateway(deps, stream, peer);
     } else turnAway(stream);
-    if (kind === 'news' && party === undefined) this.hasNews = true;
+    if (kind !== 'news' || party !== undefined) return;
+    this.hasNews = true;
+    // The hub also asks for a report when a partner has returned.
+    this.#peerings.endPauses();
   }
 
   /** Opens the streams of peerings that have none. Of two sites, that with the lower name opens it. */
@@ -101,7 +107,7 @@ export class SiteEnd implements LinkServer {
     const partners = (hubIn(store.view())?.partners ?? []).filter(({ name }) => datacenter < name);
     for (const party of [undefined, ...partners.map(({ name }) => name)]) {
       const peer = party ?? this.#hub;
-      if (this.#peerings.has(peer) || !linkedPeering(store.view(), datacenter, peer)) continue;
+      if (!this.#peerings.isDue(peer) || !linkedPeering(store.view(), datacenter, peer)) continue;
       const stream = link.open('peering', party);
       if (!(stream instanceof Error)) this.#peerings.take(stream, peer);
     }
@@ -143,7 +149,13 @@ export class SiteEnd implements LinkServer {
     };
     const view = store.view();
     const state = [said, details, hubIn(view), givenAddressIn(view), view.restores];
-    if (sameValue(state, this.#settled)) return;
+    const settled = this.#settled;
+    if (settled && sameValue(state, settled.state)) {
+      // While the disk is full, only the write is repeated, and not the report.
+      if (settled.unstored) await this.#storeNews(settled.unstored, details);
+      settled.unstored = undefined;
+      return;
+    }
     // Until the answer has come, it is not known what the hub has.
     this.#settled = undefined;
     if (known) this.#details = {};
@@ -161,10 +173,12 @@ export class SiteEnd implements LinkServer {
     this.hasNews ||= news.WantsDetails;
     if (news.Details) this.#heard(news.Details);
     if (signal.aborted) return;
+    if (said.IsQuiet) {
+      this.#settled = { state, unstored: news };
+      link.allowRest();
+    }
     await this.#storeNews(news, details);
-    if (!said.IsQuiet) return;
-    this.#settled = state;
-    link.allowRest();
+    if (this.#settled) this.#settled.unstored = undefined;
   }
 
   async #storeNews(news: HubNews, details: LinkDetails | undefined): Promise<void> {

@@ -99,10 +99,11 @@ test('a peer has one stream, and gets a new one at most twice a second', async (
     [id, '10.0.0.2'],
     [id, '10.0.0.2'],
   ]);
-  expect([streams.has('shop'), streams.has('other')]).toEqual([true, false]);
+  await hub.clock.advance(500);
+  expect([streams.isDue('shop'), streams.isDue('other')]).toEqual([false, true]);
   taken.at(-1)?.destroy();
   await settle();
-  expect(streams.has('shop')).toBe(false);
+  expect(streams.isDue('shop')).toBe(true);
 });
 
 describe('the stream of a peering', () => {
