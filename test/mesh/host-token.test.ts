@@ -37,3 +37,18 @@ test('does not blame replication while the servers do not answer', async () => {
   };
   expect(await fetchWith(withoutLeader)).toEqual(MADE);
 });
+
+test('takes the next token if a rotation has deleted the first before it was seen', async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const { clock } = simulation.host({ name: 'app', addresses: [] }).world;
+  const beganMs = clock.monotonic();
+  const offers = [HostToken.of({ SecretID: 'deleted' })];
+  const call = async (method: unknown, { TokenID }: { readonly TokenID?: string }) =>
+    method === HOST_TOKEN
+      ? (offers.shift() ?? MADE)
+      : { Token: TokenID === MADE.SecretID ? {} : null };
+  const agent = { own: { node: 'app', datacenter: 'shop' } };
+  const host = { rpc: { call } as RpcCaller, clock, agent };
+  expect(await simulation.settle(fetchHostToken(host, 'stock', 'agent-token'))).toEqual(MADE);
+  expect(clock.monotonic() - beganMs).toBeLessThan(1000);
+});

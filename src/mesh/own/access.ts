@@ -54,6 +54,7 @@ import type { Clock } from '../../world/world.ts';
 const PATIENCE_MS = 10_000;
 const INTENTION_PATIENCE_MS = 2_000;
 const LOOK_MS = 50;
+const ASK_AGAIN_MS = 500;
 
 export interface Host {
   readonly rpc: RpcCaller;
@@ -95,27 +96,35 @@ export async function holdsWithin(
  */
 export async function fetchHostToken(host: Host, service: string, Token: string) {
   const request = { Use: useOf(host, service), Token, AllowStale: true };
-  const made = await host.rpc.call(HOST_TOKEN, request);
-  await untilReplicated(host, made);
-  return made;
+  const ask = () => host.rpc.call(HOST_TOKEN, request);
+  return untilReplicated(host, await ask(), ask);
 }
 
 /**
  * Waits until the local servers have a new token. If it were used earlier, a client agent would
  * remember for a while that it is unknown. Rejects if they still lack it, because the "ACL not found"
- * of its first use would seem to be about the operator's own token.
+ * of its first use would seem to be about the operator's own token. A rotation may have deleted the
+ * token meanwhile, so `askAgain` gets the present one, with which this then resolves.
  */
-async function untilReplicated({ rpc, clock, agent }: Host, { SecretID }: HostToken) {
-  const which = { TokenID: SecretID, TokenIDType: 'secret', Token: SecretID };
-  const request = ACLTokenGetRequest.of({ ...which, Datacenter: agent.own.datacenter });
-  let isMissing = false;
+async function untilReplicated(
+  { rpc, clock, agent }: Host,
+  first: HostToken,
+  askAgain?: () => Promise<HostToken>,
+): Promise<HostToken> {
+  let [made, askedAtMs, isMissing] = [first, clock.monotonic(), false];
   await holdsWithin(clock, PATIENCE_MS, async () => {
+    if (askAgain && isMissing && clock.monotonic() - askedAtMs >= ASK_AGAIN_MS) {
+      made = await askAgain().catch(() => made);
+      askedAtMs = clock.monotonic();
+    }
+    const which = { TokenID: made.SecretID, TokenIDType: 'secret', Token: made.SecretID };
+    const request = ACLTokenGetRequest.of({ ...which, Datacenter: agent.own.datacenter });
     // An error only ends this attempt. If the cause lasts, the sidecar logs it.
     const answer = await rpc.call(ACL_TOKEN_READ, request).catch(() => undefined);
     isMissing = answer?.Token === null;
     return answer !== undefined && !isMissing;
   });
-  if (!isMissing) return;
+  if (!isMissing) return made;
   const status = inSentence(mobius('federation status'));
   throw new RpcError(
     `The token for this host was made in the primary datacenter, but has not reached ${agent.own.datacenter}. Run ${status} to see why replication is behind, and then try again.`,
