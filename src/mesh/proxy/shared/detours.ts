@@ -9,12 +9,19 @@ import { HOUR_MS, SECOND_MS } from '../../../base/time.ts';
 const FIRST_TRY_MS = 30 * SECOND_MS;
 /** After so long, a slower round trip counts as that of the line itself. */
 const PATIENCE_MS = HOUR_MS;
+/**
+ * The first call after such a pause is not made to wait for a handshake. A mobile line also becomes slower by
+ * itself, and a rare caller would then pay for the search with most of its calls.
+ */
+const PAUSE_MS = 30 * SECOND_MS;
 /** A round trip is slow if it exceeds the best one by this factor, and then by this margin. */
 const SLOW = { factor: 1.5, marginMs: 20 } as const;
 
 export interface TimedConnection {
   readonly roundTripMs: number;
   readonly openedAtMs: number;
+  /** For how long nothing has arrived. */
+  readonly quietMs: number;
 }
 
 export class Detours {
@@ -33,6 +40,7 @@ export class Detours {
   /** Whether the next call should dial a replacement. The time between two such dials doubles. */
   isDue(connection: TimedConnection, nowMs: number): boolean {
     if (this.#slowSinceMs === undefined || !this.#isSlow(connection)) return false;
+    if (connection.quietMs >= PAUSE_MS) return false;
     const triedForMs = connection.openedAtMs - this.#slowSinceMs;
     if (triedForMs < PATIENCE_MS) {
       return nowMs - connection.openedAtMs >= Math.max(FIRST_TRY_MS, triedForMs);

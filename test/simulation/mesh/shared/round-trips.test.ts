@@ -50,6 +50,23 @@ test.each(seeds([1], [2, 3]))('a new call takes one round trip a line, seed %i',
   calls.expectNoneTwice();
 });
 
+test.each(seeds([1], [2]))('rare calls seek no better path, seed %i', async (seed) => {
+  const calls = await CallScene.of(seed);
+  const shop = await calls.place('shop', 'site');
+  await calls.expose(calls.scene.hub, 'till', 'till@shop');
+  const port = await calls.reach(shop, 'hub');
+  await calls.series(port, 4, SECOND_MS);
+  // A mobile line becomes slower by itself, which the sidecar cannot tell from a detour.
+  calls.slowLine(shop, TRIP_MS);
+  // These calls show the sidecar that the line is no longer short enough for a ping before a call.
+  await calls.series(port, 10, SECOND_MS);
+  await calls.simulation.run(15 * MINUTE_MS);
+  const outcomes = await calls.series(port, 4, 2 * MINUTE_MS);
+  expect(outcomes.filter(({ by }) => by === '')).toEqual([]);
+  expect(outcomes.map(({ tookMs }) => Math.ceil(tookMs / TRIP_MS - 0.1))).toEqual([1, 1, 1, 1]);
+  calls.expectNoneTwice();
+});
+
 test.each(seeds([1], [2]))('transfers leave small calls quick, seed %i', async (seed) => {
   const BYTES_PER_MS = 1_000;
   const calls = await CallScene.of(seed);
