@@ -13,6 +13,11 @@ import { ExactReader } from '../state/store/exact-reader.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { Cache } from '../world/cache.ts';
 
+/**
+ * A question counts as repeated only among this many. Answers to rarer ones would mostly be evicted
+ * before their next use, which costs more than reading them again.
+ */
+const QUESTIONS_MAX = 8192;
 /** The answer to a longer question is not cached: it would evict too many others. */
 const QUESTION_LENGTH_MAX = 64 * 1024;
 /** A character of a question takes up to two bytes, in the key and in what is watched. */
@@ -110,6 +115,7 @@ class KeptAnswers {
   /** Remembers a question that is new. */
   #isRepeated(question: string): boolean {
     if (this.#asked.get(question)) return true;
+    if (this.#asked.size >= QUESTIONS_MAX) this.#asked.clear();
     this.#asked.set(question, true, 0);
     return false;
   }

@@ -36,6 +36,7 @@ const file = (path: string): RegExp => new RegExp(`^(src/)?${path}\\.ts$`);
 const EXCEPTIONS: readonly Exception[] = [
   // Caches that count their bytes.
   [file('world/cache'), /^this$/, 'it is the mechanism, and its limit by count is a further one'],
+  [file('rpc/kept-answers'), /^#asked$/, 'a Cache; the count says how soon a question must return'],
   [
     file('model/filter/patterns'),
     /^cache$/,

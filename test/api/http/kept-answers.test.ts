@@ -265,4 +265,15 @@ describe('cached responses', () => {
     harness.kv('delete-tree', 'large/');
     expect(keptAnswers(harness.store).bytes).toBe(0);
   });
+
+  it('are not made for questions that return only after thousands of others', () => {
+    const answers = keptAnswers(new StoreHarness().store);
+    const read = () => ({ index: 1, result: {} });
+    const put = (question: string) =>
+      answers.read({ question, read, finish: () => ({}), bytesOf: () => 0, comesAgain: false });
+    for (let at = 0; at < 20_000; at++) put(`key ${at % 10_000}`);
+    expect(answers.bytes).toBe(0);
+    put('key 9999');
+    expect(answers.find('key 9999')).toBeDefined();
+  });
 });
