@@ -109,8 +109,10 @@ test('a data directory with records beyond the limits', async () => {
   };
   const read = (path: string) => timed(path, () => call('GET', path));
   await untilCheckIs('critical');
-  // The agent writes its own checks again after a start, which changes their indexes.
-  const plain = (text = '') => text.replaceAll(/"(Create|Modify)Index":\d+/g, '');
+  // The agent writes its own checks again after a start, which changes their indexes. Its upgraded
+  // gateway announces one more ability.
+  const plain = (text = '') =>
+    text.replaceAll(/"(Create|Modify)Index":\d+|"mobius-site-tunnels":"1",/g, '');
   for (const [at, path] of STORED.entries()) {
     expect.soft(plain(await read(path)) === plain(stored[at]), path.slice(0, 60)).toBe(true);
   }
