@@ -24,7 +24,10 @@ interface ConnectionPoolContext {
   readonly count: number;
 }
 
-/** A gateway picks by chance, so a round has twice as many dials as there are instances, and two more. */
+/**
+ * The rounds of dials that have found no new instance. A gateway picks an instance at random, so one
+ * dial each would miss some: a round has twice as many dials as there are instances, plus two.
+ */
 const roundsOf = (misses: number, count: number): number => misses / (2 * count + 2);
 
 const s = setup({

@@ -1,4 +1,4 @@
-/** Checks that parsed JSON of a stranger has the fields and types that its readers rely on. */
+/** Checks that parsed JSON from an untrusted sender has the fields and types that its readers rely on. */
 
 import type { JsonSchema } from './schema.ts';
 

@@ -69,7 +69,7 @@ export async function proveCopy(deps: BackupDeps, request: KeeperRequest): Promi
         // An earlier release may well have the copy, so the owner must verify it in the earlier way.
         if (isUnknownMethod(textOf(cause)) || textOf(cause).includes(CANNOT_HASH))
           throw new RpcError(`${server.node} ${CANNOT_PROVE}`, { cause });
-        // The owner is told of a server that cannot answer, as of one that lacks the copy.
+        // A server that does not answer is reported to the owner as one without the copy.
         return undefined;
       });
       return { Node: server.node, Hash: Buffer.from(reply?.Data ?? []).toString('hex') };

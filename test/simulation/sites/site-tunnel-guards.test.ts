@@ -325,7 +325,7 @@ test(
     await scene.add(scene.host('hub-2', 'gateway'), 'kind=server&name=hub-2');
     await scene.site('shop');
     await simulation.run(10 * SECOND_MS);
-    // Each site learns these IDs from the greetings, and its dials show them to all who see its line.
+    // The gateways' IDs are no secret: every site is told them, and sends them unencrypted when it dials.
     const ids = new Map(changed.mock.calls.map(([{ own }]) => [own.id, askingFor(own.id)]));
     changed.mockRestore();
     const asks = [...ids].flatMap(([id, protocol]) => (id.startsWith('hub/') ? protocol : []));

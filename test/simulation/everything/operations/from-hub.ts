@@ -88,7 +88,7 @@ async function troubleshoot(scene: Scene, hub: Datacenter, site: Datacenter): Pr
   );
 }
 
-/** An allowed caller gets the answer of the right host, and a stranger gets no byte. */
+/** Checks `reach -stdio`: an allowed caller reaches the right host, and a denied one receives nothing. */
 async function callOverStdio(scene: Scene, hub: Datacenter, site: Datacenter): Promise<void> {
   const [from, to] = [nodeAt(scene, hub), scene.pick(site.nodes) as Node];
   await connect(scene, from, to, 'works');
