@@ -8,19 +8,18 @@ import { describe, expect, it } from 'vitest';
 import type { CommandClient } from '../../src/cli/command.ts';
 import { allFlagsOf, jsonFormsOf, removalFlagOf } from '../../src/cli/derived.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import { newIdentity } from '../../src/wire/age.ts';
 import { systemError } from '../../src/world/errors.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { allCommands, nameOf, wordsOf } from '../support/agents/all-commands.ts';
 import { createMemoryTerminal } from '../support/agents/terminal.ts';
 import { ROOT } from '../support/bundle.ts';
+import { useSynchronousAge } from '../support/world/repeatable.ts';
 
 const LINES_MAX = 12;
 /** For proxies, which open a client of their own. */
 const NO_AGENT = 'unix:///nonexistent/agent.sock';
 
-// Commands load the library for keys when they first need it. That takes real time, which a simulation lacks.
-await newIdentity();
+useSynchronousAge();
 
 const simulation = createSimulation({ seed: 1 });
 const addresses = [{ address: '10.0.0.1', segment: 'all' }];

@@ -6,7 +6,7 @@
  * while their clocks jump. Every removal is judged by the promise of the manual, in true time.
  */
 
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { BackupDirectory } from '../../../src/federation/backups/directory.ts';
 import { factsOf } from '../../../src/federation/backups/names.ts';
@@ -26,13 +26,13 @@ import {
   leaderOf,
   makeBackup,
   type State,
-  withoutWebCrypto,
 } from '../../support/federation/backed-up.ts';
 import { recordIn } from '../../support/raw-rows.ts';
 import { seeds } from '../../support/seeds.ts';
-import { useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();
+useSynchronousAge();
 
 const STORES = ['directory', 's3'] as const;
 const STEPS = 50;
@@ -85,14 +85,6 @@ async function withBeat<T>({ world: { clock } }: SimulatedHost, work: Promise<T>
   let timer = clock.setTimeout(beat, BEAT_MS);
   return work.finally(() => clock.clearTimeout(timer));
 }
-
-let spy: ReturnType<typeof withoutWebCrypto>;
-beforeAll(async () => {
-  spy = withoutWebCrypto();
-  // Loading the libraries takes real time.
-  await recipientOf(await markedIdentity(new Uint8Array(24)));
-});
-afterAll(() => spy.mockRestore());
 
 class StoreScene {
   readonly simulation;

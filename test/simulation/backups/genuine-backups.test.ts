@@ -4,7 +4,7 @@
  */
 
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { DAY_MS, HOUR_MS } from '../../../src/base/time.ts';
 import { timeAndAge } from '../../../src/cli/backup-origin.ts';
 import { LABEL_STANZA, readLabel } from '../../../src/federation/backups/label.ts';
@@ -28,12 +28,12 @@ import {
   leaderOf,
   makeBackup,
   type State,
-  withoutWebCrypto,
 } from '../../support/federation/backed-up.ts';
 import { recordIn } from '../../support/raw-rows.ts';
-import { useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { useSynchronousAge, useSynchronousZlib } from '../../support/world/repeatable.ts';
 
 useSynchronousZlib();
+useSynchronousAge();
 
 const simulation = createSimulation({ seed: 1 });
 const { world } = simulation.host({ name: 'any', addresses: [] });
@@ -94,17 +94,14 @@ async function restore(copies: readonly Copy[], given: Partial<Trust> & { wanted
   return { ...found, draft, owner: recordIn(draft.store.view(), 'owner') };
 }
 
-let spy: ReturnType<typeof withoutWebCrypto>;
 let [own, stranger] = [] as unknown as [State, State];
 let [old, newest, forged, ofStaging] = [] as unknown as [Made, Made, Made, Made];
 beforeAll(async () => {
-  spy = withoutWebCrypto();
   [own, stranger] = [await freshState(world, 'own'), await freshState(world, 'stranger')];
   await giveProofKey(own, identity);
   [old, newest] = [await backUp(own), await backUp(own)];
   [forged, ofStaging] = [await backUp(stranger), await backUp(stranger, otherRecipient)];
 });
-afterAll(() => spy.mockRestore());
 
 describe('a forgery', () => {
   const FORGERIES: Record<string, () => Promise<Copy>> = {

@@ -1,6 +1,5 @@
 /** A datacenter that is no more than its replicated state and the leader's run of a backup. */
 
-import { vi } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { createBackupActor, planStores } from '../../../actors/leader/backup.ts';
 import { buildPlan } from '../../../src/config/build.ts';
@@ -16,12 +15,6 @@ import type { World } from '../../../src/world/world.ts';
 import { writeRecord } from '../raw-rows.ts';
 
 export type State = Pick<Draft, 'store' | 'raftApply' | 'freeze'>;
-
-/** Without WebCrypto, the library of age computes at once, and so can run in simulated time. */
-export function withoutWebCrypto() {
-  const refusal = new DOMException('not in a simulation', 'NotSupportedError');
-  return vi.spyOn(crypto.subtle, 'importKey').mockRejectedValue(refusal);
-}
 
 /** `owner` is stored in the row `owner`, by which a test knows whose state it has restored. */
 export async function freshState({ random }: World, owner: string): Promise<State> {

@@ -7,6 +7,7 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import zlib from 'node:zlib';
 import { afterAll, beforeAll, vi } from 'vitest';
+import { newIdentity } from '../../../src/wire/age.ts';
 import { deterministicSign } from './deterministic-sign.ts';
 import { synchronousZlib } from './synchronous-zlib.ts';
 
@@ -18,10 +19,13 @@ export function useSynchronousZlib(): void {
   replace(zlib, synchronousZlib);
 }
 
-/** Without WebCrypto, which works in other threads, the library of age computes in JavaScript. */
+/**
+ * Lets keys and files of age be made in simulated time. Loading the library and WebCrypto's threads
+ * both take real time, so it is loaded first, and then made to compute in JavaScript.
+ */
 export function useSynchronousAge(): void {
   beforeAll(async () => {
-    await import('age-encryption');
+    await newIdentity();
     const refusal = new DOMException('WebCrypto needs real time', 'NotSupportedError');
     const spy = vi.spyOn(crypto.webcrypto.subtle, 'importKey').mockRejectedValue(refusal);
     return () => spy.mockRestore();
