@@ -2,7 +2,7 @@
 # docs/start/containers.md explains it. Put the invitation beside this file, as mobius.invitation.
 services:
   mobius:
-    image: mobius:1.0.0
+    image: mobius:1.1.0
     # On loopback, nothing that the node stores depends on the container's address.
     command: [start, -node=compose-1, -address=127.0.0.1, -join=@/run/secrets/invitation]
     secrets: [invitation]

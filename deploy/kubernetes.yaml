@@ -27,7 +27,7 @@ spec:
       containers:
         - name: mobius
           # Where you have pushed the image of "npm run image".
-          image: mobius:1.0.0
+          image: mobius:1.1.0
           # On loopback, no other pod reaches the node's own ports, and a new pod may have any address.
           args: [start, -address=127.0.0.1, -join=@/invitation/invitation]
           readinessProbe:

@@ -2,7 +2,7 @@
 global:
   name: consul
   # Where you have pushed the image of "npm run image".
-  image: mobius:1.0.0
+  image: mobius:1.1.0
   tls:
     enabled: true
   acls:

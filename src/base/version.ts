@@ -1,6 +1,6 @@
 /** The version of this program, and the Consul version whose protocol it speaks. */
 
-export const MOBIUS_VERSION = '1.0.0';
+export const MOBIUS_VERSION = '1.1.0';
 
 /** The build defines it. */
 declare const BUILD_COMMIT: string | undefined;
