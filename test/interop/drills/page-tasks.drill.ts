@@ -150,6 +150,8 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
       scope.getByText(text).filter({ visible: true }).first().waitFor();
 
     it('invites a machine, shows its release and its death, and expels it', async () => {
+      // The machine that died on the previous screen would delay the detection of this one's death.
+      await agent.act(() => shops.untilDeadNodesAreDropped());
       const page = await open();
       let click = await task(page, 'Machines');
       await click(button(page, 'Invite'));

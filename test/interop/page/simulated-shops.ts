@@ -1,7 +1,8 @@
 // A simulated federation of `start` for the tests of the page: a hub with a client agent, spokes that
 // call its services and keep their backups there, and one peer.
 
-import { DAY_MS } from '../../../src/base/time.ts';
+import type { PoolContext } from '../../../machines/gossip/pool.ts';
+import { DAY_MS, MINUTE_MS } from '../../../src/base/time.ts';
 import { ManagedNode } from '../../../src/federation/joining/node-folder.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
@@ -100,6 +101,21 @@ export class SimulatedShops {
         () => '',
       );
     return this.simulation.settle(answer, 180_000);
+  }
+
+  /**
+   * Runs until the gossip of the hub's datacenter has dropped its dead nodes, which it keeps for 30 s.
+   * As in memberlist, they count among the nodes that could confirm a suspicion. In so small a pool,
+   * the next suspicion would wait for a confirmation that cannot come, and last 34 s instead of 12.
+   */
+  untilDeadNodesAreDropped(): Promise<void> {
+    const hasOnlyLiveNodes = ({ agent }: InvitedHost): boolean => {
+      if (agent === undefined) return false;
+      const { pool }: PoolContext = agent.root.actor.system.get('gossip.lan').getSnapshot().context;
+      return [...pool.nodes.values()].every(({ state }) => state === 'alive');
+    };
+    const hosts = [this.hub, this.app];
+    return this.simulation.runUntil(() => hosts.every(hasOnlyLiveNodes), 2 * MINUTE_MS);
   }
 
   async #asHost(host: InvitedHost, path: string, body: object): Promise<void> {
