@@ -13,10 +13,13 @@ export const TINYPROXY = pathOr(
 );
 
 export async function behindProxy(network: WideNetwork, name: string): Promise<Site> {
+  if (TINYPROXY === null) {
+    throw new Error("This test needs Debian's package tinyproxy-bin, which could not be fetched.");
+  }
   const proxy = await network.site('proxy', { openPort: 3128 });
   const settings = 'Port 3128\nTimeout 4\nConnectPort 443\nBasicAuth plant open.sesame\n';
   writeFileSync(join(proxy.host.folder, 'proxy.conf'), settings);
-  proxy.host.launch([TINYPROXY ?? '', '-d', '-c', 'proxy.conf']);
+  proxy.host.launch([TINYPROXY, '-d', '-c', 'proxy.conf']);
   await until('the proxy', READY_MS, () => proxy.shell('ss -ltn').includes(':3128'));
   const environment = ['HTTPS_PROXY=http://plant:open.sesame@proxy.example.com:3128', 'NO_PROXY='];
   const site = await network.site(name, { environment });
