@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { remedyText } from '../../../src/base/shell/remedy.ts';
 import { connectFault } from '../../../src/federation/diagnosis/path-faults.ts';
 import { fitted } from '../../../src/federation/diagnosis/start-remedies.ts';
+import { connectResultOf } from '../../../src/federation/gateway/connect-result.ts';
 import { found } from '../../../src/federation/problems/found.ts';
 import { createPortsJudge } from '../../../src/federation/sites/fleet.ts';
 import type { LinkEnd } from '../../../src/federation/sites/view.ts';
@@ -15,7 +16,9 @@ it.each([true, false])(
     const dialed = { from: 'west', to: 'hq', via: '10.0.0.9:8443', local: [], remote: [] };
     const server = { Node: 'h1', Renews, DataDir: '', ConfigFiles: [], RunsGateway: true };
     const setup = { datacenter: 'hq', primary: 'hq', gateways: [] };
-    const { cause, remedy } = fitted(connectFault('unreachable', dialed), {
+    // A host without power answers no ARP, which the system reports with this code.
+    const result = connectResultOf(Object.assign(new Error('connect'), { code: 'EHOSTUNREACH' }));
+    const { cause, remedy } = fitted(connectFault(result, dialed), {
       ...setup,
       server: { ...server, GatewayTokenLost: false },
     });

@@ -5,7 +5,7 @@
  */
 
 import { expect, test } from 'vitest';
-import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { DAY_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { seeds } from '../../support/seeds.ts';
 import {
   useRepeatableSignatures,
@@ -13,6 +13,7 @@ import {
   useSynchronousZlib,
 } from '../../support/world/repeatable.ts';
 import type { Host } from '../everything/stage.ts';
+import { LineMeter } from '../idle/line-meter.ts';
 import { createShopScene, DATA } from './shop-scene.ts';
 
 useRepeatableSignatures();
@@ -20,6 +21,9 @@ useSynchronousZlib();
 useSynchronousAge();
 
 const KEPT = `${DATA}/backups/kept/shop`;
+const INTERVAL_MS = 30 * SECOND_MS;
+/** Random bytes among the shop's keys, so that a backup on its line cannot be missed. */
+const CATALOG_BYTES = 100_000;
 const SETTLED_MS = 50 * SECOND_MS;
 
 test.each(seeds([1]))(
@@ -29,6 +33,7 @@ test.each(seeds([1]))(
     const { stage, settle, read, host, start, succeed, put, until } = createShopScene(seed);
     const [hub, second, shop] = [host('hub-1'), host('hub-2'), host('box')];
     const { random } = stage.simulation.host({ name: 'dice', addresses: [] }).world;
+    const meter = new LineMeter(stage.simulation, [shop.name]);
     const pass = (ms: number) => stage.simulation.run(ms);
     const listBackups = async (at: Host, directory: string) =>
       (await at.files.below(directory)).filter((path) => /\.snap(\.age)?$/.test(path));
@@ -45,10 +50,12 @@ test.each(seeds([1]))(
     await start(second, `-join=${asServer} -address=${second.address}`);
     const invitation = await succeed(hub, 'federation invite -untrusted shop');
     await start(shop, `-join=${invitation} -address=${shop.address}`, {
-      backup: { interval: '30s' },
+      backup: { interval: `${INTERVAL_MS}ms` },
     });
     await untilOnline();
     await succeed(hub, 'kv put prices/tea 1');
+    const catalog = Buffer.from(stage.simulation.random.fork('catalog').bytes(CATALOG_BYTES));
+    await put(hub, '/v1/kv/prices/catalog', { catalog: catalog.toString('base64') });
     await succeed(hub, 'kv share -yes prices/ shop');
     await succeed(shop, 'kv put old 1');
     await succeed(hub, 'backup to -datacenter=shop -recovery-key=/home/shop.key hub');
@@ -56,10 +63,13 @@ test.each(seeds([1]))(
 
     // This is longer than the time after which the status calls a backup old.
     const before = await all();
+    meter.reset();
     for (let minute = 0; minute < 7; minute += 1) {
       await succeed(hub, `kv put private ${minute}`);
       await pass(MINUTE_MS);
     }
+    const bytesEachInterval = (meter.dailyBytes * INTERVAL_MS) / DAY_MS;
+    expect(bytesEachInterval, meter.describe()).toBeLessThan(CATALOG_BYTES / 10);
     expect(await all()).toEqual(before);
     expect(await succeed(shop, 'status')).not.toMatch(/no recent backup|Backups of shop/);
 

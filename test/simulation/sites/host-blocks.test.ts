@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import type { Overview } from '../../../src/model/federation/overview.ts';
+import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { declarePorts, FleetScene } from './fleet-scene.ts';
 
@@ -34,8 +35,30 @@ test('a call to a name with capitals works, and the status says nothing else', L
   await fleet.succeed('reach -as=office DB 15432');
   for (const caller of [shop, hub]) await scene.reaches(caller, 15_432, hub);
   await scene.simulation.run(60_000);
-  const { Problems } = await scene.json<Overview>(hub, 'GET', '/v1/overview');
-  expect(Problems.filter(({ Kind }) => Kind.startsWith('calls.'))).toEqual([]);
+  for (const at of [shop, hub]) {
+    const { Problems } = await scene.own<Overview>(at, 'GET', '/v1/overview');
+    expect(
+      Problems.filter(({ Kind }) => Kind.startsWith('calls.')),
+      at.name,
+    ).toEqual([]);
+  }
+});
+
+test('two commands open one port number on two addresses, each to its service', LONG, async () => {
+  const fleet = await FleetScene.start(1, ['db']);
+  const { scene, hub } = fleet;
+  // Each service answers with the name of its host.
+  const app = await scene.add(scene.host('app', 'none'), 'kind=client&name=app');
+  await scene.serve(app, 9091);
+  await scene.json(app, 'PUT', '/v1/agent/expose/wiki', { Port: 9091, Allow: ['till'] });
+  await fleet.succeed('intention create till db');
+  const expectAnswer = (address: string, { name }: InvitedHost) =>
+    scene.eventually(async () => expect(await scene.call(hub, 4430, address)).toBe(name));
+  await fleet.succeed('reach -as=till db 127.0.0.2:4430');
+  await expectAnswer('127.0.0.2', hub);
+  await fleet.succeed('reach -as=till wiki 127.0.0.3:4430');
+  await expectAnswer('127.0.0.3', app);
+  await expectAnswer('127.0.0.2', hub);
 });
 
 test('one port number is open on several addresses, and each closes alone', LONG, async () => {

@@ -127,9 +127,9 @@ export class SiteScene {
   }
 
   /** Calls a port of `reach`, and keeps the connection. `answer` is '' if no host has answered. */
-  async connect({ host }: InvitedHost, port: number) {
+  async connect({ host }: InvitedHost, port: number, address = '127.0.0.1') {
     const call = { answer: '', isOpen: true, close: () => {} };
-    const opened = host.world.network.connectTcp({ host: '127.0.0.1', port, timeoutMs: SECOND_MS });
+    const opened = host.world.network.connectTcp({ host: address, port, timeoutMs: SECOND_MS });
     const answered = opened.then(
       (stream) =>
         new Promise<void>((resolve) => {
@@ -155,8 +155,8 @@ export class SiteScene {
     return call;
   }
 
-  async call(from: InvitedHost, port: number): Promise<string> {
-    const { answer, close } = await this.connect(from, port);
+  async call(from: InvitedHost, port: number, address?: string): Promise<string> {
+    const { answer, close } = await this.connect(from, port, address);
     close();
     return answer;
   }
