@@ -5,13 +5,14 @@
  * and dials as a sidecar does. It opens no port and registers nothing, so a kill leaves nothing behind.
  */
 
+import { ACL_NOT_FOUND } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import { printable } from '../base/text/printable.ts';
 import { SECOND_MS } from '../base/time.ts';
 import { reachSettings } from '../mesh/own/registrations.ts';
 import { ProxyAgentClient } from '../mesh/proxy/agent-client.ts';
 import { UpstreamDialer } from '../mesh/proxy/dialer.ts';
-import { type HttpRequest, ok } from '../wire/http/client.ts';
+import { type HttpAnswer, type HttpRequest, ok } from '../wire/http/client.ts';
 import { silentLog } from '../world/log/log.ts';
 import type { StandardStream } from '../world/stream-types.ts';
 import type { ByteStream, Clock, World } from '../world/world.ts';
@@ -42,8 +43,7 @@ export async function callOverStdio(
   call: StdioCall,
   near: StandardStream,
 ): Promise<number> {
-  const asked = { service: call.Service, as: call.As, in: call.Datacenter };
-  const { Token, ...place } = await api.read('GET /v1/agent/call-access/{service}', asked);
+  const { Token, ...place } = await readAccess(api, call);
   const far = await dial(world, api, { ...call, ...place }, Token).catch(async (error: unknown) => {
     throw await explainRefusal(api, call, error);
   });
@@ -60,6 +60,28 @@ export async function callOverStdio(
   });
 }
 
+function readAccess(api: AgentApi, call: StdioCall) {
+  const asked = { service: call.Service, as: call.As, in: call.Datacenter };
+  return api.read('GET /v1/agent/call-access/{service}', asked);
+}
+
+/** A client with the token of the call. A rotation may delete that meanwhile, so it then takes the next one. */
+function clientOfCall(api: AgentApi, call: StdioCall, firstToken: string) {
+  let present = firstToken;
+  const expectOk = async (request: HttpRequest): Promise<HttpAnswer> => {
+    const token = present;
+    try {
+      return ok(await api.ask({ ...request, ...(token !== '' && { token }) }));
+    } catch (error) {
+      if (token === '' || !textOf(error).includes(ACL_NOT_FOUND)) throw error;
+      if (present === token) present = (await readAccess(api, call)).Token;
+      if (present === token) throw error;
+      return expectOk(request);
+    }
+  };
+  return { expectOk };
+}
+
 function describe(call: StdioCall): string {
   return printable(`The call from ${call.As} to ${targetText(call)}`);
 }
@@ -70,9 +92,8 @@ async function dial(
   call: StdioCall & { readonly IsPeer: boolean },
   token: string,
 ): Promise<ByteStream> {
-  const expectOk = (request: HttpRequest) =>
-    api.ask({ ...request, ...(token !== '' && { token }) }).then(ok);
-  const agent = new ProxyAgentClient({ client: { expectOk }, clock: world.clock, log: silentLog });
+  const client = clientOfCall(api, call, token);
+  const agent = new ProxyAgentClient({ client, clock: world.clock, log: silentLog });
   const [settings] = reachSettings({ ...call, Host: '', Port: 0 }).listeners;
   const dialer = new UpstreamDialer({ world, agent, needsEnvoy: () => {} });
   return dialer.dial(settings, await agent.identity(call.As));

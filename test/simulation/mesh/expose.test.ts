@@ -6,15 +6,20 @@
 
 import { expect, test } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { exposeCommands } from '../../../src/cli/commands/expose.ts';
+import { runCommandLine } from '../../../src/cli/run.ts';
 import { ManagedNode } from '../../../src/federation/joining/node-folder.ts';
 import type { ACLToken } from '../../../src/model/acl/acl.ts';
 import { hostUseOf } from '../../../src/model/acl/host-access.ts';
 import type { CallHop, OwnSidecar } from '../../../src/model/catalog/own-sidecar.ts';
 import type { Calls } from '../../../src/model/catalog/traffic.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
+import { withEmptyStream } from '../../support/agents/stdio.ts';
+import { createMemoryTerminal } from '../../support/agents/terminal.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
+import { commandClient } from '../everything/simulated/commands.ts';
 
 useRepeatableSignatures();
 
@@ -337,6 +342,37 @@ test('calls go on while a rotation deletes the tokens of sidecars twice', {
     for (const { AccessorID, Description } of tokens)
       if (hostUseOf(Description)) await hub.at.ask(token, 'DELETE', `/v1/acl/token/${AccessorID}`);
     for (const user of [hub, shop]) expect(await user.call(15432), user.at.name).not.toBe('');
+  }
+});
+
+test('reach -stdio outlives the deletion of its token', { timeout: 600_000 }, async () => {
+  const { simulation, hub, token } = await federation(1);
+  await hub.serve(5432);
+  await hub.make('/v1/agent/expose/stock', { Port: 5432, Allow: ['till'] });
+  await hub.make('/v1/agent/reach/15432', { As: 'till', Service: 'stock' });
+  await hub.reaches(15432, 'hub-1');
+  const node = await simulation.settle(ManagedNode.open(hub.at.files));
+  const client = hub.at.client(node?.record.agentToken ?? '');
+  for (const before of ['/ca/leaf/', '/health/']) {
+    // As in a rotation, the token is deleted twice, each time after the command has got it.
+    let deletions = 0;
+    const request: typeof client.request = async (asked) => {
+      if (asked.path.includes(before) && deletions < 2) {
+        const own = await hub.at.request(asked.token ?? '', 'GET', '/v1/acl/token/self');
+        const id = own.status === 200 && JSON.parse(own.text).AccessorID;
+        if (id) await hub.at.request(token, 'DELETE', `/v1/acl/token/${id}`);
+        if (id) deletions += 1;
+      }
+      return client.request(asked);
+    };
+    const terminal = createMemoryTerminal({ CONSUL_HTTP_TOKEN: node?.record.agentToken });
+    const connect = () => commandClient({ ...client, request });
+    const words = ['reach', '-stdio', '-as=till', 'stock.hub'];
+    const commands = exposeCommands(hub.at.host.world);
+    await simulation.settle(
+      runCommandLine('mobius', commands, words, withEmptyStream({ ...terminal, connect })),
+    );
+    expect([terminal.stdout(), terminal.stderr(), deletions], before).toEqual(['hub-1', '', 2]);
   }
 });
 
