@@ -48,6 +48,7 @@ async function leaf(http: HttpRequest, context: HttpContext, service: string): P
     context.cache.get<IssuedCert>(
       {
         key: `leaf ${service}`,
+        token: options.Token,
         options: cache ?? { maxAgeMs: null, mustRevalidate: false },
         minIndex: options.MinQueryIndex,
         timeoutMs: waitMs(options.MaxQueryTime, context),
