@@ -161,6 +161,7 @@ const TABLE = {
       federation/secrets/ server/secrets/ agent/secrets-keeper simulation/rotation/
       simulation/access/recovery simulation/access/token-purposes`,
     names: `secrets rotation federation-rotate`,
+    also: 'simulation/everything/rotations.test.ts',
     sample: 'simulation/rotation/secrets-upkeep',
   },
   certificates: {
@@ -180,7 +181,8 @@ const TABLE = {
     names: `
       config-entry connect- discovery-chain intention envoy expose permit sidecar own-sidecar
       troubleshoot api-gateway dataplanes`,
-    also: `simulation/access/callers simulation/rotation/renewals`,
+    also: `simulation/access/callers simulation/rotation/renewals
+      simulation/everything/rotations.test.ts`,
     sample: 'simulation/mesh/mesh-followers',
   },
   peering: {

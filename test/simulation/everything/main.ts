@@ -13,6 +13,7 @@
  *     --leader NAME     like --lasting, but plays only this lasting fault, on the primary's leader;
  *                       may be repeated
  *     --images NAME     play old images: primary, hub, spoke, site, removals, access, rotated, unseen or ordinary
+ *     --rotations NAME  play rotations under dense calls, without faults: tokens or secrets
  *     --bug NAME        plant a bug of ../mutants first
  */
 
@@ -29,6 +30,7 @@ import {
   Tally,
   wholeNumber,
 } from './report.ts';
+import { parseRotations } from './rotations.ts';
 import { bundleWorker, Player } from './simulated/player.ts';
 import type { Result } from './simulated/worker.ts';
 
@@ -42,6 +44,7 @@ const { values: options, positionals: named } = parseArgs({
     seeds: { type: 'string', default: '20' },
     jobs: { type: 'string', default: String(availableParallelism()) },
     images: { type: 'string' },
+    rotations: { type: 'string' },
     bug: { type: 'string' },
     lasting: { type: 'boolean', default: false },
     leader: { type: 'string', multiple: true, default: [] },
@@ -50,7 +53,8 @@ const { values: options, positionals: named } = parseArgs({
 
 const lasting = readLastingOptions();
 const { images } = options;
-const modeFlags = images === undefined ? lastingFlags(lasting) : [`--images=${images}`];
+const rotations = options.rotations === undefined ? undefined : parseRotations(options.rotations);
+const modeFlags = listModeFlags();
 const tally = new Tally(options);
 const waiting = named.map(wholeNumber);
 
@@ -59,6 +63,11 @@ function readLastingOptions(): LastingOptions | undefined {
   if (options.with !== undefined)
     throw new Error('--with does not apply to faults that stay. Use --leader.');
   return { leaderFaults: options.leader.map(parseFaultName) };
+}
+
+function listModeFlags(): readonly string[] {
+  if (rotations !== undefined) return [`--rotations=${rotations}`];
+  return images === undefined ? lastingFlags(lasting) : [`--images=${images}`];
 }
 
 function report(result: Result): void {
@@ -83,7 +92,8 @@ async function job(): Promise<void> {
       for (let left = SEEDS_OF_A_PROCESS; left > 0; left -= 1) {
         const seed = waiting.shift();
         if (seed === undefined) return;
-        report(await player.play({ seed, lasting, images, withLogs: options.logs !== undefined }));
+        const withLogs = options.logs !== undefined;
+        report(await player.play({ seed, lasting, images, rotations, withLogs }));
       }
     } finally {
       player.close();

@@ -11,7 +11,14 @@ export type Operation = (
   scene: Scene,
   /** Those of the kind of place that was drawn. The operation takes its subject from them. */
   places: Places,
-) => { readonly text: string; run(): Promise<void> } | undefined;
+) => Planned | undefined;
+
+export interface Planned {
+  readonly text: string;
+  /** Set if calls must go on meanwhile. Plays without faults then demand that, in `checks/outage.ts`. */
+  readonly isUndisturbing?: true;
+  run(): Promise<void>;
+}
 
 export interface Places {
   readonly kind: Datacenter['kind'];

@@ -5,8 +5,10 @@
 
 import { Callers } from './checks/calls.ts';
 import { untilHealed } from './checks/healing.ts';
+import { withOutageCheck } from './checks/outage.ts';
 import { keepWriting } from './checks/writes.ts';
 import { applies, checkRefusals, KINDS } from './kinds.ts';
+import type { Operation } from './operation.ts';
 import { OPERATIONS, type OperationName } from './operations/all.ts';
 import { sendCopies } from './operations/back-up.ts';
 import { connect } from './operations/expose.ts';
@@ -77,7 +79,11 @@ async function operate(scene: Scene, pair: Pair): Promise<void> {
     (typeof OPERATIONS)[number],
   ];
   const kind = pair.slice(name.length + 1) as Kind;
-  const tries = Array.from({ length: TRIES }, () => [name, operation, kind] as const);
+  const checked: Operation = (_, places) => {
+    const planned = operation(scene, places);
+    return planned && withOutageCheck(scene, planned);
+  };
+  const tries = Array.from({ length: TRIES }, () => [name, checked, kind] as const);
   for await (const _ of growth(scene, name, kind)) {
     // Some operations apply only after healing, which takes too long to do after each step.
     scene.isAsHealed = true;

@@ -57,6 +57,14 @@ export interface Files {
   remove(path: string): Promise<void>;
 }
 
+/** A connection to a program of `serve`. */
+export interface HeldCall {
+  isOpen(): boolean;
+  /** Asks the program for another line, and resolves with whether that comes within some seconds. */
+  answersAgain(): Promise<boolean>;
+  close(): void;
+}
+
 export interface Host {
   readonly name: string;
   readonly address: string;
@@ -81,7 +89,7 @@ export interface Host {
   /** Resolves with the line that a port of 127.0.0.1 sends; '' if there is none within some seconds. */
   call(port: number): Promise<string>;
   /** Connects to a port of 127.0.0.1, and keeps the connection. Only the simulator has this. */
-  hold?(port: number): Promise<{ isOpen(): boolean; close(): void }>;
+  hold?(port: number): Promise<HeldCall>;
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void;
   /** Ends the process at once. Its peers get no reset, and writes without an fsync may be lost. */
@@ -105,6 +113,8 @@ export interface Stage {
   name(name: string, host: Host): void;
   /** Drops all packets from the first hosts to the second ones. */
   cut(from: readonly Host[], to: readonly Host[]): Undo;
+  /** Lets each packet between them take about this time, for good. Only the simulator has this. */
+  delay?(one: readonly Host[], other: readonly Host[], ms: number): void;
   /** Resets all connections between them, as a firewall does that has lost its state. */
   reset(one: readonly Host[], other: readonly Host[]): void;
 }

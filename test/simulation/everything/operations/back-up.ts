@@ -10,9 +10,13 @@ export const backUp: Operation = (scene, places) => {
   if (!owner || !keeper) return undefined;
   if (owner.copies === undefined) {
     const text = `lets ${keeper.name} keep the backups of ${owner.name}`;
-    return { text, run: () => sendCopies(scene, owner, keeper) };
+    return { text, isUndisturbing: true, run: () => sendCopies(scene, owner, keeper) };
   }
-  return { text: `backs ${owner.name} up`, run: async () => void (await backUpNow(scene, owner)) };
+  return {
+    text: `backs ${owner.name} up`,
+    isUndisturbing: true,
+    run: async () => void (await backUpNow(scene, owner)),
+  };
 };
 
 export async function sendCopies(scene: Scene, owner: Datacenter, keeper: Datacenter) {

@@ -18,7 +18,7 @@ export const expose: Operation = (scene, places) => {
   const [from, to] = scene.random.chance(0.5) ? [own, other] : [other, own];
   const state = scene.random.chance(0.25) ? 'denied' : 'works';
   const text = `connects ${from.name} to ${to.name}${state === 'denied' ? ', for a caller that is not allowed' : ''}`;
-  return { text, run: () => connect(scene, from, to, state) };
+  return { text, isUndisturbing: true, run: () => connect(scene, from, to, state) };
 };
 
 /** A site or a peer exchanges services only with its partner. */

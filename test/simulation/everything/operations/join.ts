@@ -13,7 +13,11 @@ export const joinDatacenter: Operation = (scene, { kind }) => {
   if (kind === 'peer' || scene.nodes.length >= NODES_MAX) return undefined;
   // The hub of a site must accept connections.
   if (scene.primary.kind !== 'hub') return undefined;
-  return { text: `adds a ${kind}`, run: async () => void (await addDatacenter(scene, kind)) };
+  return {
+    text: `adds a ${kind}`,
+    isUndisturbing: true,
+    run: async () => void (await addDatacenter(scene, kind)),
+  };
 };
 
 export const joinNode: Operation = (scene, places) => {
@@ -21,7 +25,7 @@ export const joinNode: Operation = (scene, places) => {
   const role = scene.random.chance(0.6) ? 'server' : 'client';
   if (datacenter === undefined || scene.nodes.length >= NODES_MAX) return undefined;
   const text = `adds a ${role} to ${datacenter.name}`;
-  return { text, run: () => addNode(scene, datacenter, role) };
+  return { text, isUndisturbing: true, run: () => addNode(scene, datacenter, role) };
 };
 
 /** A server of a hub or a peer runs a gateway, unless it is a `server without a gateway`. */

@@ -16,6 +16,7 @@ export const share: Operation = (scene, places) => {
   };
   return {
     text: `shares ${prefix} of ${source.name} with ${replica.name}`,
+    isUndisturbing: true,
     async run() {
       for (const key of ['a', 'b']) await insist(scene, source, ['kv put', prefix + key, '1']);
       await insist(scene, source, ['kv share', prefix, replica.name]);

@@ -27,6 +27,7 @@ import { storyTime } from '../scene.ts';
 import type {
   Answer,
   Files,
+  HeldCall,
   Host,
   Outcome,
   Process,
@@ -42,6 +43,8 @@ const REQUEST_MS = 15 * SECOND_MS;
 const CALL_MS = 5 * SECOND_MS;
 /** Two tries of five seconds, as glibc makes by default. */
 const LOOKUP_MS = 10 * SECOND_MS;
+/** A served port answers this byte with its line once more. No other caller sends it. */
+const ASK_AGAIN = 0x05;
 
 interface Running {
   readonly signals: EventEmitter;
@@ -218,8 +221,12 @@ export class HostInSimulator implements Host {
 
   #listen(port: number): void {
     void this.#machine.world.network.listenTcp({ address: '127.0.0.1', port }, (stream) => {
-      stream.listen({ data: () => {}, end: () => stream.end() });
-      stream.write(Buffer.from(`${this.name}\n`));
+      const greet = (): void => void stream.write(Buffer.from(`${this.name}\n`));
+      const data = (chunk: Uint8Array): void => {
+        if (chunk.length === 1 && chunk[0] === ASK_AGAIN) greet();
+      };
+      stream.listen({ data, end: () => stream.end() });
+      greet();
     });
   }
 
@@ -245,18 +252,26 @@ export class HostInSimulator implements Host {
     });
   }
 
-  async hold(port: number) {
+  async hold(port: number): Promise<HeldCall> {
     const to = { host: '127.0.0.1', port, timeoutMs: CALL_MS };
     const stream = await this.#machine.world.network.connectTcp(to);
     let isOpen = true;
+    let wake = (): void => {};
     await new Promise<void>((resolve) => {
+      wake = resolve;
       const over = (): void => {
         isOpen = false;
-        resolve();
+        wake();
       };
-      stream.listen({ data: () => resolve(), end: over, closed: over });
+      stream.listen({ data: () => wake(), end: over, closed: over });
     });
-    return { isOpen: () => isOpen, close: () => stream.destroy() };
+    const answersAgain = async (): Promise<boolean> => {
+      if (!isOpen) return false;
+      const answered = new Promise<boolean>((resolve) => (wake = () => resolve(isOpen)));
+      stream.write(Uint8Array.of(ASK_AGAIN));
+      return Promise.race([answered, pause(this.#clock, CALL_MS).then(() => false)]);
+    };
+    return { isOpen: () => isOpen, answersAgain, close: () => stream.destroy() };
   }
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void {

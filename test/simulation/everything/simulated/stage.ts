@@ -58,6 +58,10 @@ export class SimulatedStage implements Stage {
     };
   }
 
+  delay(one: readonly Host[], other: readonly Host[], ms: number): void {
+    this.simulation.network.link(namesOf(one), namesOf(other), { latencyMs: [0.9 * ms, 1.1 * ms] });
+  }
+
   reset(one: readonly Host[], other: readonly Host[]): void {
     this.simulation.network.reset(namesOf(one), namesOf(other));
   }

@@ -7,6 +7,7 @@ import { type LastingOptions, playLasting } from '../lasting/play.ts';
 import { type Pair, playPair } from '../pairs.ts';
 import { play } from '../play.ts';
 import type { Played } from '../report.ts';
+import { playRotations, type Rotations } from '../rotations.ts';
 import { Scene, Violation } from '../scene.ts';
 import { parseOnce } from './parse-once.ts';
 import { makeRepeatable } from './repeatable.ts';
@@ -16,6 +17,8 @@ export interface Order {
   readonly seed: number;
   /** Plays only this operation for this kind of place. */
   readonly pair?: Pair;
+  /** Plays only these rotations, under calls and without faults. */
+  readonly rotations?: Rotations | undefined;
   /** Plays faults that stay. */
   readonly lasting?: LastingOptions | undefined;
   /** Plays only these rows of the manual's table of what still works after a failure. */
@@ -37,8 +40,10 @@ let uncaught = (_: unknown): void => {};
 process.on('unhandledRejection', (error) => uncaught(error));
 process.on('uncaughtException', (error) => uncaught(error));
 
-function playOrder(scene: Scene, { pair, lasting, failures, images }: Order): Promise<void> {
+function playOrder(scene: Scene, order: Order): Promise<void> {
+  const { pair, rotations, lasting, failures, images } = order;
   if (pair !== undefined) return playPair(scene, pair);
+  if (rotations !== undefined) return playRotations(scene, rotations);
   if (lasting !== undefined) return playLasting(scene, lasting);
   if (failures !== undefined) return playFailures(scene, failures);
   if (images !== undefined) return playImages(scene, images);
