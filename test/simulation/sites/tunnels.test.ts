@@ -97,6 +97,12 @@ class Sessions {
     return [...new Set(this.#open.filter(({ isOpen }) => !isOpen).map(({ text }) => text))].sort();
   }
 
+  /** The routes on which a connection is still open, but lacks an answer. It sends nothing. */
+  get hanging(): readonly string[] {
+    const waiting = this.#open.filter(({ isOpen, sent, echoed }) => isOpen && sent !== echoed);
+    return [...new Set(waiting.map(({ text }) => text))].sort();
+  }
+
   async #connect(text: string, { host }: InvitedHost, port: number): Promise<void> {
     const { simulation } = this.#scene;
     const to = { host: '127.0.0.1', port, timeoutMs: SECOND_MS };
@@ -208,8 +214,10 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
       await sessions.open(4);
       second.crash();
       await sessions.work(16 * SECOND_MS);
-      // The sidecar of a host whose gateway has lost its power is not told, so only the sites are judged.
-      expect(sessions.ended).toEqual(expect.arrayContaining(['plant to hub', 'shop to hub']));
+      // The plant has used that gateway since the partition. Chance decides whether other routes do,
+      // but each connection must have ended or still get its answers.
+      expect(sessions.ended).toContain('plant to hub');
+      expect(sessions.hanging).toEqual([]);
       await sessions.open();
 
       // Without a second server the hub has no leader. Open calls go on, and new ones are made.
