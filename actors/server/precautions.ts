@@ -107,7 +107,7 @@ async function checkDisk(
   if (space?.totalBytes === 0) return [[], trials];
   const low = space === undefined ? [] : lowDisk(directory, space);
   const isSuspect = !space || isExhausted(space) || sources.obstacle() === 'disk-failing';
-  if (!isSuspect && clock.monotonic() < trials.nextAtMs) return [[], trials];
+  if (!isSuspect && clock.monotonic() < trials.nextAtMs) return [low, trials];
   const trial = isSuspect || trials.passed % TRIALS_PER_FILE === 0 ? 'new file' : 'overwrite';
   const failed = await unwritableDisk(world, directory, trial);
   if (failed.length > 0) return [failed, { nextAtMs: 0, passed: 0 }];

@@ -10,8 +10,9 @@ useSynchronousZlib();
 
 const SEED = 1;
 const LIMIT_MS = 600_000;
+const STAY_MS = 70_000;
 
-describe('status names the fault first, and is green again', () => {
+describe('status names the fault first and for as long as it lasts, and is green again', () => {
   let lab: SimulatedStartedLab;
   beforeAll(async () => {
     lab = new SimulatedStartedLab(SEED);
@@ -20,7 +21,7 @@ describe('status names the fault first, and is green again', () => {
 
   for (const row of STATUS_ROWS.filter(({ needsEarlier }) => !needsEarlier)) {
     it(`when ${row.name}`, { timeout: LIMIT_MS }, async () => {
-      const played = await playStatusRow(lab, row);
+      const played = await playStatusRow(lab, row, STAY_MS);
       expect(played.namedMs).toBeLessThan(30_000);
     });
   }

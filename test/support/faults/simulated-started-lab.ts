@@ -126,12 +126,13 @@ export class SimulatedStartedLab extends StartedLab {
 
   async setDisk(name: HostName, state: 'full' | 'nearly full' | 'roomy'): Promise<void> {
     const { disk } = this.host(name).host;
-    const filler = 40 * 2 ** 20;
+    // That leaves more than the 16 MiB below which a server tries its disk at every look.
+    const filler = 200 * 2 ** 20;
     const { world } = this.host(name).host;
     const write = world.disk.writeFileAtomic;
     if (state === 'nearly full')
       await this.simulation.settle(write('/filler', new Uint8Array(filler)));
-    const free = { full: 0, 'nearly full': filler / 20, roomy: Number.POSITIVE_INFINITY }[state];
+    const free = { full: 0, 'nearly full': filler / 10, roomy: Number.POSITIVE_INFINITY }[state];
     disk.settings = { ...disk.settings, capacityBytes: disk.usedBytes + free };
   }
 

@@ -412,8 +412,10 @@ export interface Played {
   readonly greenAgainMs: number;
 }
 
-export async function playStatusRow(lab: StartedLab, row: StatusRow): Promise<Played> {
+/** Once the status names the fault, it must go on doing so for `stayMs`, before the fault is mended. */
+export async function playStatusRow(lab: StartedLab, row: StatusRow, stayMs = 0): Promise<Played> {
   const { at = 'hub-1' } = row;
+  const Key = typeof row.key === 'string' ? row.key : expect.stringMatching(row.key);
   await lab.untilWell(at);
   await row.make(lab);
   const madeMs = lab.now();
@@ -426,7 +428,6 @@ export async function playStatusRow(lab: StartedLab, row: StatusRow): Promise<Pl
       if (overview.Health !== 'passing') leftGreenMs ??= lab.now() - madeMs;
       const [first, ...others] = overview.Problems.slice(row.outage ? 1 : 0);
       const all = overview.Problems.map(({ Key, Cause }) => `${Key}: ${Cause}`).join('\n');
-      const Key = typeof row.key === 'string' ? row.key : expect.stringMatching(row.key);
       expect(first, all).toMatchObject({
         Key,
         Health: row.health,
@@ -442,6 +443,11 @@ export async function playStatusRow(lab: StartedLab, row: StatusRow): Promise<Pl
       expect(overview.Health).toBe(row.outage ? 'critical' : row.health);
       row.shows?.(overview);
     }, 90_000);
+    // Some causes are looked for only once a minute. They must be named in between, too.
+    for (const endMs = lab.now() + stayMs; lab.now() < endMs; await lab.pause(5_000)) {
+      await row.meanwhile?.(lab);
+      expect((await lab.overview(at)).Problems.map((one) => one.Key)).toContainEqual(Key);
+    }
   } finally {
     // The next rows share the federation.
     await row.mend(lab);
