@@ -12,8 +12,9 @@ import { SECOND_MS } from '../base/time.ts';
 import { reachSettings } from '../mesh/own/registrations.ts';
 import { ProxyAgentClient } from '../mesh/proxy/agent-client.ts';
 import { UpstreamDialer } from '../mesh/proxy/dialer.ts';
-import { type HttpAnswer, type HttpRequest, ok } from '../wire/http/client.ts';
+import { type HttpRequest, ok } from '../wire/http/client.ts';
 import { silentLog } from '../world/log/log.ts';
+import { pause } from '../world/pause.ts';
 import type { StandardStream } from '../world/stream-types.ts';
 import type { ByteStream, Clock, World } from '../world/world.ts';
 import type { AgentApi } from './agent-api.ts';
@@ -22,6 +23,9 @@ import { targetText } from './own-sidecars.ts';
 
 /** ssh sends SIGHUP as it exits. Its last bytes and the end of its input then get this long. */
 const HANG_UP_MS = 2 * SECOND_MS;
+/** How long a call waits for the token that replaces a deleted one, and how often it asks for that. */
+const NEXT_TOKEN_MS = 10 * SECOND_MS;
+const ASK_AGAIN_MS = 100;
 
 type CallWorld = Pick<World, 'network' | 'clock' | 'random'>;
 
@@ -36,18 +40,57 @@ type Ending =
   | { readonly kind: 'cut'; readonly error: Error; readonly hasAnswered: boolean }
   | { readonly kind: 'unusable'; readonly error: Error };
 
-/** Resolves with the exit code, and rejects if the call is refused or cut off. */
+/** Runs `work` with the agent and the token that the command finds at this moment. */
+type UsingAgent = <Result>(work: (api: AgentApi) => Promise<Result>) => Promise<Result>;
+
+interface NotOpened {
+  readonly error: unknown;
+  /** Whether the agent had let the command call under this name. */
+  readonly hasAccess: boolean;
+  /** Set if an agent has answered that it does not know this token. */
+  readonly unknown: 'token of the command' | 'token of the call' | undefined;
+}
+
+/**
+ * Resolves with the exit code, and rejects if the call is refused or cut off.
+ *
+ * A rotation deletes both tokens that the call needs, and may do so while it is set up. Nothing has been
+ * sent by then, so the command begins again. It then finds its own next token in the data directory at
+ * once, but a secondary offers the deleted token of the call until replication has caught up.
+ */
 export async function callOverStdio(
   world: CallWorld,
-  api: AgentApi,
+  usingAgent: UsingAgent,
   call: StdioCall,
   near: StandardStream,
 ): Promise<number> {
-  const { Token, ...place } = await readAccess(api, call);
-  const far = await dial(world, api, { ...call, ...place }, Token).catch(async (error: unknown) => {
-    throw await explainRefusal(api, call, error);
-  });
-  const ending = await joinStreams(world.clock, near, far);
+  const { clock } = world;
+  const untilMs = clock.monotonic() + NEXT_TOKEN_MS;
+  let refusedToken: string | undefined;
+  for (;;) {
+    const exitCode = await usingAgent(async (api) => {
+      const opened = await open(world, api, call);
+      if ('far' in opened) return carry(clock, api, call, near, opened.far);
+      const { token } = api.connection;
+      const isNew = opened.unknown === 'token of the command' && token !== refusedToken;
+      const mayPass = isNew || opened.unknown === 'token of the call';
+      if (isNew) refusedToken = token;
+      if (mayPass && clock.monotonic() < untilMs) return undefined;
+      throw opened.hasAccess ? await explainRefusal(api, call, opened.error) : opened.error;
+    });
+    if (exitCode !== undefined) return exitCode;
+    await pause(clock, ASK_AGAIN_MS);
+  }
+}
+
+async function carry(
+  clock: Clock,
+  api: AgentApi,
+  call: StdioCall,
+  near: StandardStream,
+  far: ByteStream,
+): Promise<number> {
+  const ending = await joinStreams(clock, near, far);
   if (ending.kind === 'unusable') {
     const text = `The standard input or output has failed: ${textOf(ending.error)}.`;
     throw new CommandError(text, { cause: ending.error });
@@ -60,43 +103,41 @@ export async function callOverStdio(
   });
 }
 
-function readAccess(api: AgentApi, call: StdioCall) {
-  const asked = { service: call.Service, as: call.As, in: call.Datacenter };
-  return api.read('GET /v1/agent/call-access/{service}', asked);
-}
-
-/** A client with the token of the call. A rotation may delete that meanwhile, so it then takes the next one. */
-function clientOfCall(api: AgentApi, call: StdioCall, firstToken: string) {
-  let present = firstToken;
-  const expectOk = async (request: HttpRequest): Promise<HttpAnswer> => {
-    const token = present;
-    try {
-      return ok(await api.ask({ ...request, ...(token !== '' && { token }) }));
-    } catch (error) {
-      if (token === '' || !textOf(error).includes(ACL_NOT_FOUND)) throw error;
-      if (present === token) present = (await readAccess(api, call)).Token;
-      if (present === token) throw error;
-      return expectOk(request);
-    }
-  };
-  return { expectOk };
-}
-
 function describe(call: StdioCall): string {
   return printable(`The call from ${call.As} to ${targetText(call)}`);
 }
 
-async function dial(
+/** Gets the token for the call, reads a certificate and the instances with it, and dials. */
+async function open(
   world: CallWorld,
   api: AgentApi,
-  call: StdioCall & { readonly IsPeer: boolean },
-  token: string,
-): Promise<ByteStream> {
-  const client = clientOfCall(api, call, token);
-  const agent = new ProxyAgentClient({ client, clock: world.clock, log: silentLog });
-  const [settings] = reachSettings({ ...call, Host: '', Port: 0 }).listeners;
-  const dialer = new UpstreamDialer({ world, agent, needsEnvoy: () => {} });
-  return dialer.dial(settings, await agent.identity(call.As));
+  call: StdioCall,
+): Promise<{ readonly far: ByteStream } | NotOpened> {
+  let hasAccess = false;
+  let unknown: NotOpened['unknown'];
+  // The dialer sums up what has failed, so its own error may no longer name the token.
+  const noting = <Answer>(token: string, answer: Promise<Answer>): Promise<Answer> =>
+    answer.catch((error: unknown) => {
+      if (textOf(error).includes(ACL_NOT_FOUND)) {
+        unknown = token === '' ? 'token of the command' : 'token of the call';
+      }
+      throw error;
+    });
+  try {
+    const asked = { service: call.Service, as: call.As, in: call.Datacenter };
+    const access = api.read('GET /v1/agent/call-access/{service}', asked);
+    const { Token: token, ...place } = await noting('', access);
+    hasAccess = true;
+    const expectOk = (request: HttpRequest) =>
+      noting(token, api.ask({ ...request, ...(token !== '' && { token }) }).then(ok));
+    const { clock } = world;
+    const agent = new ProxyAgentClient({ client: { expectOk }, clock, log: silentLog });
+    const [settings] = reachSettings({ ...call, ...place, Host: '', Port: 0 }).listeners;
+    const dialer = new UpstreamDialer({ world, agent, needsEnvoy: () => {} });
+    return { far: await dialer.dial(settings, await agent.identity(call.As)) };
+  } catch (error) {
+    return { error, hasAccess, unknown };
+  }
 }
 
 /** A closed connection gives no reason, so the agent walks the call hop by hop, as `troubleshoot call` does. */

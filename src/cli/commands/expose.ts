@@ -17,7 +17,7 @@ import { isUnknownMethod, PEERING_DISABLED } from '../../rpc/errors.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { World } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, type ApiWork } from '../agent-api.ts';
 import { declaredCalls, problemText } from '../call-problems.ts';
 import { CHANGED, difference, nothingToRemove, ONLY_SHOWN } from '../changes.ts';
 import { columns } from '../columns.ts';
@@ -212,7 +212,7 @@ function callerIn(flags: Flags): string {
 }
 
 function callingOnce(world: World): Run<Change> {
-  return asHost(world.disk, async (api, flags, terminal) => {
+  return async (flags, terminal) => {
     const other = ['remove', 'json', 'format'].find((name) => flags.has(name));
     if (other !== undefined) throw new UsageError(`-${other} cannot be given with -stdio.`);
     const [name, port] = flags.rest;
@@ -222,8 +222,10 @@ function callingOnce(world: World): Run<Change> {
     const call = { As: callerIn(flags), ...calledName(name) };
     const near = terminal.openStream?.();
     if (near === undefined) throw new CommandError('-stdio needs a standard input and output.');
-    return { ...ONLY_SHOWN, exitCode: await stdioCallCode().callOverStdio(world, api, call, near) };
-  });
+    const usingAgent = <Result>(work: ApiWork<Result>) => asHost(world.disk, work)(flags, terminal);
+    const exitCode = await stdioCallCode().callOverStdio(world, usingAgent, call, near);
+    return { ...ONLY_SHOWN, exitCode };
+  };
 }
 
 function portOf(text: string): number {

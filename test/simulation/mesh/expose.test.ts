@@ -6,118 +6,16 @@
 
 import { expect, test } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
-import { exposeCommands } from '../../../src/cli/commands/expose.ts';
-import { runCommandLine } from '../../../src/cli/run.ts';
-import { ManagedNode } from '../../../src/federation/joining/node-folder.ts';
 import type { ACLToken } from '../../../src/model/acl/acl.ts';
 import { hostUseOf } from '../../../src/model/acl/host-access.ts';
-import type { CallHop, OwnSidecar } from '../../../src/model/catalog/own-sidecar.ts';
+import type { OwnSidecar } from '../../../src/model/catalog/own-sidecar.ts';
 import type { Calls } from '../../../src/model/catalog/traffic.ts';
-import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
-import { withEmptyStream } from '../../support/agents/stdio.ts';
-import { createMemoryTerminal } from '../../support/agents/terminal.ts';
-import { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
-import { commandClient } from '../everything/simulated/commands.ts';
+import { federation, User } from './users.ts';
 
 useRepeatableSignatures();
-
-const PATIENCE_MS = 180 * SECOND_MS;
-
-/** A host as its user sees it. */
-class User {
-  readonly at: InvitedHost;
-  readonly #simulation: Simulation;
-
-  constructor(simulation: Simulation, name: string, address: string, gateway: 'gateway' | 'none') {
-    this.#simulation = simulation;
-    this.at = new InvitedHost(simulation, name, address, gateway);
-  }
-
-  /** With the token that the commands take from the data directory. */
-  async ask(method: 'GET' | 'PUT' | 'DELETE', path: string, body?: object) {
-    const node = await this.#simulation.settle(ManagedNode.open(this.at.files));
-    const token = node?.record.replicationToken || node?.record.agentToken || '';
-    return this.at.ask(token, method, path, body && JSON.stringify(body));
-  }
-
-  async make(path: string, body?: object) {
-    const { status, text } = await this.ask('PUT', path, body);
-    expect(status, text).toBe(200);
-    return JSON.parse(text);
-  }
-
-  /** A service that sends the name of its host, and keeps the connection. */
-  serve(port: number) {
-    const listening = this.at.host.world.network.listenTcp(
-      { address: '127.0.0.1', port },
-      (stream) => {
-        stream.listen({ data: () => {}, end: () => stream.end() });
-        stream.write(Buffer.from(this.at.name));
-      },
-    );
-    return this.#simulation.settle(listening);
-  }
-
-  /** The host that answers; '' if none does. */
-  call(port: number): Promise<string> {
-    const { network } = this.at.host.world;
-    const answer = network.connectTcp({ host: '127.0.0.1', port, timeoutMs: SECOND_MS }).then(
-      (stream) =>
-        new Promise<string>((resolve) => {
-          const end = (text: string): void => {
-            resolve(text);
-            stream.destroy();
-          };
-          stream.listen({
-            data: (chunk) => end(Buffer.from(chunk).toString()),
-            end: () => end(''),
-            closed: () => resolve(''),
-          });
-        }),
-      () => '',
-    );
-    return this.#simulation.settle(answer, PATIENCE_MS);
-  }
-
-  async until(read: () => Promise<string>, wanted: string): Promise<void> {
-    const endMs = this.#simulation.nowMs + PATIENCE_MS;
-    for (let found = await read(); found !== wanted; found = await read()) {
-      if (this.#simulation.nowMs > endMs) expect(found, `at ${this.at.name}`).toBe(wanted);
-      await this.#simulation.run(500);
-    }
-  }
-
-  reaches(port: number, host: string): Promise<void> {
-    return this.until(() => this.call(port), host);
-  }
-
-  /** Waits until `troubleshoot` names the hop; '' for none. Resolves with its text and remedy. */
-  async failsAt(hop: string, query: string): Promise<string> {
-    let failed: CallHop | undefined;
-    await this.until(async () => {
-      const { status, text } = await this.ask('GET', `/v1/agent/troubleshoot/${query}`);
-      if (status !== 200) return text;
-      failed = (JSON.parse(text) as CallHop[]).find(({ OK }) => !OK);
-      return failed?.Hop === hop || failed === undefined ? (failed?.Hop ?? '') : failed.Text;
-    }, hop);
-    return `${failed?.Text} ${failed?.Remedy}`;
-  }
-}
-
-async function federation(seed: number) {
-  const simulation = createSimulation({ seed });
-  const hub = new User(simulation, 'hub-1', '10.1.0.11', 'gateway');
-  const shop = new User(simulation, 'shop-1', '10.2.0.11', 'gateway');
-  const token = await hub.at.found('hub', DAY_MS);
-  const isWhole = () =>
-    hub.at.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
-  await shop.at.join(await hub.at.invite(token, 'name=shop'));
-  await hub.at.until(token, '/v1/catalog/nodes?dc=shop');
-  await isWhole();
-  return { simulation, hub, shop, token, isWhole };
-}
 
 test('troubleshoot names a maintenance, and its remedy ends it', { timeout: 600_000 }, async () => {
   const { hub, token } = await federation(1);
@@ -342,37 +240,6 @@ test('calls go on while a rotation deletes the tokens of sidecars twice', {
     for (const { AccessorID, Description } of tokens)
       if (hostUseOf(Description)) await hub.at.ask(token, 'DELETE', `/v1/acl/token/${AccessorID}`);
     for (const user of [hub, shop]) expect(await user.call(15432), user.at.name).not.toBe('');
-  }
-});
-
-test('reach -stdio outlives the deletion of its token', { timeout: 600_000 }, async () => {
-  const { simulation, hub, token } = await federation(1);
-  await hub.serve(5432);
-  await hub.make('/v1/agent/expose/stock', { Port: 5432, Allow: ['till'] });
-  await hub.make('/v1/agent/reach/15432', { As: 'till', Service: 'stock' });
-  await hub.reaches(15432, 'hub-1');
-  const node = await simulation.settle(ManagedNode.open(hub.at.files));
-  const client = hub.at.client(node?.record.agentToken ?? '');
-  for (const before of ['/ca/leaf/', '/health/']) {
-    // As in a rotation, the token is deleted twice, each time after the command has got it.
-    let deletions = 0;
-    const request: typeof client.request = async (asked) => {
-      if (asked.path.includes(before) && deletions < 2) {
-        const own = await hub.at.request(asked.token ?? '', 'GET', '/v1/acl/token/self');
-        const id = own.status === 200 && JSON.parse(own.text).AccessorID;
-        if (id) await hub.at.request(token, 'DELETE', `/v1/acl/token/${id}`);
-        if (id) deletions += 1;
-      }
-      return client.request(asked);
-    };
-    const terminal = createMemoryTerminal({ CONSUL_HTTP_TOKEN: node?.record.agentToken });
-    const connect = () => commandClient({ ...client, request });
-    const words = ['reach', '-stdio', '-as=till', 'stock.hub'];
-    const commands = exposeCommands(hub.at.host.world);
-    await simulation.settle(
-      runCommandLine('mobius', commands, words, withEmptyStream({ ...terminal, connect })),
-    );
-    expect([terminal.stdout(), terminal.stderr(), deletions], before).toEqual(['hub-1', '', 2]);
   }
 });
 
