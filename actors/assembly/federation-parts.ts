@@ -111,6 +111,7 @@ function partsOfEpoch({ base, rpc, primary, copies, ...lasting }: Lasting, epoch
       unchecked: rpc.router.forwarder,
       raftApply,
       store: raft.store,
+      isDiskFailing: () => raft.consensus.view().obstacle === 'disk-failing',
       supported: () => base.views.federationStatesSupported,
       datacenter,
       node: plan.node.name,

@@ -69,6 +69,7 @@ export function shareParts(
     room: raft.quota.room,
     requireRoom: (growth) => raft.quota.admission.requireRoom(growth),
     barrier: () => raft.consensus.barrier(),
+    isDiskFailing: () => raft.consensus.view().obstacle === 'disk-failing',
     isRestoring: () => raft.consensus.view().snapshotIndex > store.view().appliedIndex,
     change: changeRequester(bus, 'key-sharing', 'share-record'),
     publish: base.own('sharedKeys'),

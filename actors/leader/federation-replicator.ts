@@ -56,6 +56,7 @@ export function createFederationReplicatorActor(
       await writeInTurn(steps, { clock, signal }, (step) => write(deps, step));
     },
     retryEarlier: (signal) => whenRecordsChange(deps, signal),
+    probesPath: true,
     reached: (index) => post.send('gateway-locator', { type: 'replication.succeeded', index }),
     unreachable: (error) => {
       // An answer that was refused has come over a working path.

@@ -59,9 +59,10 @@ const s = setup({
     published: fromCallback(() => {}),
     /**
      * Resolves when the records of the primary may replace those of this datacenter. It is started
-     * again after each message that may have changed this.
+     * again after each message that may have changed this. After a round that has failed, it also
+     * waits for a disk that refuses writes.
      */
-    permitted: fromPromise<void>(async () => {}),
+    permitted: fromPromise<void, { readonly hasFailed: boolean }>(async () => {}),
     /** Long poll of the primary's list for a change after `minIndex`. */
     fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(() => new Promise(() => {})),
     /** Writes what differs. */
@@ -150,11 +151,13 @@ export const replicatorMachine = s.createMachine({
   initial: 'waiting',
   states: {
     waiting: {
-      description: 'Waits until the records of the primary may replace those of this datacenter.',
+      description:
+        'Waits until the records of the primary may replace those of this datacenter, and can be stored.',
       entry: s.assign({ retryDue: false }),
       on: { ...onRetry(AGAIN), 'federation-states.supported': AGAIN },
       invoke: {
         src: 'permitted',
+        input: ({ context }) => ({ hasFailed: context.failures > 0 }),
         onDone: 'fetching',
         onError: { target: 'backingOff', actions: noteFailure },
       },

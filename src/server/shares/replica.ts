@@ -53,6 +53,8 @@ export interface ReplicaDeps extends TrackerDeps {
   /** Throws if the quota would refuse a write that adds so much. */
   readonly requireRoom: (growth: StoreSize) => void;
   readonly barrier: () => Promise<void>;
+  /** Whether the disk refuses the writes of the Raft log, as when it is full. */
+  readonly isDiskFailing: () => boolean;
   /** Whether raft has taken a snapshot that is about to replace the store. */
   readonly isRestoring: () => boolean;
   readonly change: RequestChange<ShareChanges>;
@@ -156,7 +158,10 @@ export class KeyReplica {
   }
 
   async fetch(prefix: string, signal: AbortSignal): Promise<Fetched> {
-    const { datacenter, pull } = this.#deps;
+    const { datacenter, pull, isDiskFailing, barrier } = this.#deps;
+    // A page that cannot be stored would cross the line at each attempt. The barrier fails in its
+    // place, and with the disk's error, which the next call reports to the source.
+    if (isDiskFailing()) await barrier();
     const base = await this.#tally(prefix);
     this.#makeRoom(prefix, base);
     const kept = this.#drafts.get(prefix);

@@ -136,6 +136,7 @@ describe('federation replicator', () => {
       rpc,
       raftApply,
       store: t.fsm.store,
+      isDiskFailing: () => false,
       supported,
       datacenter: 'dc2',
       primaryDatacenter: 'dc1',

@@ -43,6 +43,7 @@ function federation(...shares: readonly Share[]) {
     room: () => NO_QUOTA.limit,
     requireRoom: () => {},
     barrier: async () => {},
+    isDiskFailing: () => false,
     isRestoring: () => false,
     olderServers: () => [],
     sharing: () => now.view,

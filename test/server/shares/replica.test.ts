@@ -58,6 +58,7 @@ function replicating(claims: readonly Claim[] | null, more: Partial<ReplicaDeps>
     room: () => NO_QUOTA.limit,
     requireRoom: () => {},
     barrier: async () => {},
+    isDiskFailing: () => false,
     isRestoring: () => false,
     olderServers: () => [],
     ...more,

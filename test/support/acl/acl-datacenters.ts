@@ -196,6 +196,7 @@ export class AclDatacenter {
       clock,
       random,
       store: this.fsm.store,
+      isDiskFailing: () => false,
       raftApply: this.raftApply,
       rpc: this.rpc,
       datacenter: this.name,

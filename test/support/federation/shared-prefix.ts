@@ -77,6 +77,7 @@ export async function sharedPrefix(world: Needs, keys: number) {
       const shop = datacenterOf(world, name);
       const deps = {
         ...{ ...shop, barrier: async () => {}, isRestoring: () => false, olderServers: () => [] },
+        isDiskFailing: () => false,
         pull: (_: string, request: PullRequest) => pull(name, request),
         ...{ room: () => NO_QUOTA.limit, requireRoom: () => {}, ...limits },
       };
