@@ -23,6 +23,7 @@ import { CHANGED, difference, nothingToRemove, ONLY_SHOWN } from '../changes.ts'
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Run, UsageError } from '../command.ts';
 import { formatted, jsonForm } from '../json-output.ts';
+import { withLastingPipes } from '../lasting-pipes.ts';
 import { judged, type Look, look } from '../look.ts';
 import {
   asHost,
@@ -222,7 +223,8 @@ function callingOnce(world: World): Run<Change> {
     const call = { As: callerIn(flags), ...calledName(name) };
     const near = terminal.openStream?.();
     if (near === undefined) throw new CommandError('-stdio needs a standard input and output.');
-    const usingAgent = <Result>(work: ApiWork<Result>) => asHost(world.disk, work)(flags, terminal);
+    const disk = withLastingPipes(world.disk);
+    const usingAgent = <Result>(work: ApiWork<Result>) => asHost(disk, work)(flags, terminal);
     const exitCode = await stdioCallCode().callOverStdio(world, usingAgent, call, near);
     return { ...ONLY_SHOWN, exitCode };
   };

@@ -3,10 +3,11 @@
  * direction by itself, and an exit code that tells a complete call from a refused or cut one.
  */
 
-import { spawn } from 'node:child_process';
-import { createHash, randomBytes } from 'node:crypto';
+import { execFile, spawn } from 'node:child_process';
+import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BUNDLE, NETWORK, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
@@ -101,6 +102,20 @@ test.each(['sockets', 'pipes'] as const)(
     await expect.poll(() => received).toBe('later');
   },
 );
+
+test.each([
+  ['an unnamed', 'exec "$@" -token-file=<(echo $TOKEN) ssh.shop'],
+  [
+    'a named',
+    'mkfifo token.pipe; echo $TOKEN >token.pipe & exec "$@" -token-file=token.pipe ssh.shop',
+  ],
+])('a wrong token from %s pipe is refused as such', async (_, script) => {
+  const words = [process.execPath, BUNDLE, 'reach', '-stdio', '-data-dir=mobius-data', '-as=admin'];
+  const env = { PATH: process.env['PATH'], TOKEN: randomUUID() };
+  const options = { cwd: hub.folder, env, timeout: READY_MS, killSignal: 'SIGKILL' } as const;
+  const ended = promisify(execFile)('bash', ['--norc', '-c', script, '-', ...words], options);
+  await expect(ended).rejects.toMatchObject({ stderr: expect.stringMatching(/^ACL not found/) });
+});
 
 test('a reader that stalls holds the service back', async () => {
   let sent = 0;
