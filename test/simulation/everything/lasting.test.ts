@@ -10,7 +10,7 @@ import { ROOT } from '../../support/bundle.ts';
 import { seeds } from '../../support/seeds.ts';
 import { FAILURES } from './lasting/failure-table.ts';
 import { LASTING_FAULT_NAMES, type LastingFaultName } from './lasting/faults.ts';
-import { lastingFlags } from './lasting/play.ts';
+import { isByHand, lastingFlags } from './lasting/play.ts';
 import { failureText } from './report.ts';
 import { bundleWorker, Player } from './simulated/player.ts';
 
@@ -42,7 +42,8 @@ async function expectCoreToWork(seed: number, leaderFaults: readonly LastingFaul
     expect.fail(failureText(result, 'sim:everything', lastingFlags(lasting)));
   }
   expect(result.played).toContainEqual(expect.stringMatching(/^lasting /));
-  if (leaderFaults.length > 0) expect(result.played).toContain('elections');
+  // That check holds the connections of sites, and the federation that is set up by hand has none.
+  if (leaderFaults.length > 0 && !isByHand(seed)) expect(result.played).toContain('elections');
 }
 
 // Every fourth seed is set up by hand.

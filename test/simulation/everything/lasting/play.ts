@@ -65,12 +65,14 @@ async function playDrawn(scene: Scene): Promise<void> {
   await playRound(scene, await drawRound(scene, 1));
   await untilHealed(scene);
   const operations = OPERATIONS.filter(([name]) => {
-    if (isByHand(scene)) return OPERATIONS_BY_HAND.includes(name);
+    if (isByHand(scene.seed)) return OPERATIONS_BY_HAND.includes(name);
     return layout.gateways === 3 || !NEED_THREE_GATEWAYS.includes(name);
   });
   await playAct(scene, callers, {
     number: 1,
-    faults: FAULTS.filter(([name]) => !isByHand(scene) || !FAULTS_ONLY_OF_START.includes(name)),
+    faults: FAULTS.filter(
+      ([name]) => !isByHand(scene.seed) || !FAULTS_ONLY_OF_START.includes(name),
+    ),
     work: () => operate(scene, 1, operations),
   });
   await playRound(scene, await drawRound(scene, 2));
@@ -107,7 +109,7 @@ async function electServerWithGateway(scene: Scene): Promise<Node> {
   }
 }
 
-function isByHand({ seed }: Scene): boolean {
+export function isByHand(seed: number): boolean {
   return seed % BY_HAND_EVERY === 0;
 }
 
@@ -122,7 +124,7 @@ function drawLayout(scene: Scene): Layout {
 }
 
 async function begin(scene: Scene, layout: Layout): Promise<Callers> {
-  await (isByHand(scene) ? buildByHand(scene) : buildWithSpares(scene, layout));
+  await (isByHand(scene.seed) ? buildByHand(scene) : buildWithSpares(scene, layout));
   const callers = new Callers(scene);
   scene.beside(keepWriting(scene));
   scene.beside(callers.keepCalling());
