@@ -262,7 +262,7 @@ const TABLE = {
   },
   project: {
     paths: `
-      .ci/ .github .gitignore CONTRIBUTING.md LICENSE biome.json tsconfig.json vitest.config.ts
+      .ci/ .github .gitignore CHANGELOG.md CONTRIBUTING.md LICENSE biome.json tsconfig.json vitest.config.ts
       docs/internals/ docs/reference/ docs/concepts/ bench/ house/ mutation/ runs/ support/
       long-files. places. subjects. simulation/mutants interop/peers/`,
   },
