@@ -77,7 +77,7 @@ try {
   writeFileSync(join(east.folder, 'copies.json'), '{"backup": {"directory": "copies"}}');
   await east.start(`-datacenter=east -config-file=copies.json ${place(EAST)}`);
   token = east.managementToken();
-  await west.start(`-join=${await east.output('federation invite west')} ${place(WEST)}`);
+  await west.start(`-join=${await east.output('federation invite -trusted west')} ${place(WEST)}`);
   await untilReaches(EAST, 'west', token);
   await east.output('backup to west');
   await fill();

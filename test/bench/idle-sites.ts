@@ -64,7 +64,7 @@ build();
 try {
   const hubs = [
     await hubWith(1, 0, ''),
-    await hubWith(2, MEMBERS, ''),
+    await hubWith(2, MEMBERS, '-trusted '),
     await hubWith(3, MEMBERS, '-untrusted '),
   ];
   await pause(Number(values.settle) * 1_000);

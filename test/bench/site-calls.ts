@@ -71,7 +71,9 @@ try {
     [];
   for (const [at, name] of ['spoke', 'site'].entries()) {
     const [host, isSite] = [hosts.host(name), name === 'site'];
-    const invitation = await hub.output(`federation invite ${isSite ? '-untrusted ' : ''}${name}`);
+    const invitation = await hub.output(
+      `federation invite ${isSite ? '-untrusted ' : '-trusted '}${name}`,
+    );
     await hub.output(`expose -allow=till${isSite ? ',till@site' : ''} files-hub ${SERVICE_PORT}`);
     const far = await host.start(`-join=${invitation} -address=${addressOf(at + 1)}`);
     await host.output(

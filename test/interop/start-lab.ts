@@ -47,7 +47,7 @@ export class StartLab {
     writeFileSync(this.path('bin', 'mobius'), shim, { mode: 0o755 });
     await this.start('east-1', `-datacenter=east -node=east-1 ${this.place('east-1')}`);
     this.#token = readFileSync(this.path('east-1', 'data', 'management.token'), 'utf8').trim();
-    const invitation = await this.output('east-1', 'mobius federation invite west');
+    const invitation = await this.output('east-1', 'mobius federation invite -trusted west');
     await this.start('west-1', `-join=${invitation} -node=west-1 ${this.place('west-1')}`);
     await this.healed();
   }

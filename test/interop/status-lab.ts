@@ -114,8 +114,8 @@ export class ProcessStartedLab extends StartedLab {
       ['hub-2', '-server hub-2', open('hub-2')],
       ['hub-3', '-server hub-3', open('hub-3')],
       ['app-1', '-client app-1', place('app-1')],
-      ['shop-1', 'shop', place('shop-1')],
-      ['plant-1', 'plant', open('plant-1')],
+      ['shop-1', '-trusted shop', place('shop-1')],
+      ['plant-1', '-trusted plant', open('plant-1')],
     ] as const;
     for (const [name, what, flags] of invitations) {
       const invitation = await this.host('hub-1').output(

@@ -20,7 +20,7 @@ import {
   tableOf,
 } from '../all-datacenters.ts';
 import { removeUnless } from '../changes.ts';
-import { type Change, type Command, type Terminal, UsageError } from '../command.ts';
+import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { consulOrderOf, redeemFor, writeConsulFiles } from '../federated/consul-files.ts';
 import { writeKubernetesFiles } from '../federated/kubernetes-files.ts';
 import { formatted, jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
@@ -46,8 +46,7 @@ const FOR_OTHERS = ['for-consul', 'for-kubernetes'];
 
 /** What an invitation of each kind gives away. */
 const GIVES: Readonly<Record<InvitationKind, string>> = {
-  datacenter:
-    'Its servers will hold every token of the federation. If its host may be stolen, invite it with -untrusted.',
+  datacenter: 'Its servers will hold every token of the federation.',
   server: 'The server will hold every token of its federation.',
   client: 'The agent will hold its own token, and the gossip key.',
   site: 'The site will hold no secret of this federation. It only dials out, and needs no open port.',
@@ -84,15 +83,16 @@ export function invitationCommands(world: World): readonly Command[] {
       synopsis: 'Prints an invitation with which a datacenter, a server or a client agent joins',
       explanation: `
 Run it beside a node of "mobius start", and give the output to the new host
-as "mobius start -join=INVITATION". NAME is a new datacenter, unless -server
-or -client makes it a node.
+as "mobius start -join=INVITATION". One flag must say what NAME is.
+
+A -trusted datacenter holds every token of the federation. For a shop, a plant
+or a laptop that may be stolen, use -untrusted: such a site has its own tokens
+and keys, and gets only the services and keys that are shared with it.
 
 An invitation works once, for that name. Keep it as secret as a management
-token: an invited datacenter or server can read every token. For a shop, a
-plant or a laptop that may be stolen, use -untrusted: such a site has its own
-tokens and keys, and gets only the services and keys that are shared with it.`,
+token: an invited datacenter or server can read every token.`,
       examples: [
-        'west',
+        '-trusted west',
         '-untrusted shop',
         '-server east-2',
         '-client -datacenter=west app-1',
@@ -101,6 +101,11 @@ tokens and keys, and gets only the services and keys that are shared with it.`,
       ],
       parameters: 'NAME',
       flags: [
+        {
+          name: 'trusted',
+          kind: 'bool',
+          help: 'NAME is a datacenter that holds every token of this federation.',
+        },
         {
           name: 'untrusted',
           kind: 'bool',
@@ -161,16 +166,29 @@ tokens and keys, and gets only the services and keys that are shared with it.`,
   ];
 }
 
-function kindOf(flags: Flags): InvitationKind {
+/** Trust is never implied. Consul's servers cannot be a site, so `-trusted` is optional for them. */
+function kindOf(flags: Flags, name: string): InvitationKind {
   const chosen = (['untrusted', 'server', 'client'] as const).filter((kind) => flags.bool(kind));
-  if (chosen.length + FOR_OTHERS.filter((name) => flags.has(name)).length > 1) {
+  const others = FOR_OTHERS.filter((one) => flags.has(one)).length;
+  const kinds = chosen.length + Math.max(others, Number(flags.bool('trusted')));
+  if (kinds > 1) {
     throw new UsageError(
-      'Only one of -untrusted, -server, -client, -for-consul and -for-kubernetes can be given.',
+      'Only one of -trusted, -untrusted, -server, -client, -for-consul and -for-kubernetes can be given.',
     );
   }
   if (flags.has('node') && !flags.has('for-consul'))
     throw new UsageError('-node requires -for-consul.');
+  if (kinds === 0) throw new CommandError(trustQuestion(name));
   return chosen[0] === 'untrusted' ? 'site' : (chosen[0] ?? 'datacenter');
+}
+
+function trustQuestion(name: string): string {
+  const line = (flag: string) => commandLine(mobius('federation invite', { [flag]: true }, name));
+  return (
+    `Say whether ${printable(name)} is trusted:\n` +
+    `  ${line('trusted')}    # a datacenter, whose disk holds every token of the federation\n` +
+    `  ${line('untrusted')}  # a site, such as a shop, which gets only what you share with it`
+  );
 }
 
 async function invite(
@@ -181,7 +199,7 @@ async function invite(
 ): Promise<number> {
   const [name] = flags.rest;
   if (name === undefined || flags.rest.length > 1) throw new UsageError('One name is needed.');
-  const kind = kindOf(flags);
+  const kind = kindOf(flags, name);
   const isForOthers = FOR_OTHERS.some((one) => flags.has(one));
   const consul = isForOthers ? await consulOrderOf(flags, name, world.disk) : undefined;
   const earlier = await look<readonly Invitation[] | null>(api, INVITATIONS);

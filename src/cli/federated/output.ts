@@ -36,7 +36,7 @@ function suggestions(
     ...(api === DEFAULT_API ? [] : [`export CONSUL_HTTP_ADDR=${quote(api)}`]),
     `export CONSUL_HTTP_TOKEN_FILE=${quote(tokenFile)}`,
     `${program} federation status`,
-    isSite ? `${program} federation sites` : `${program} federation invite NAME`,
+    isSite ? `${program} federation sites` : `${program} federation invite -trusted NAME`,
   ];
 }
 

@@ -180,7 +180,7 @@ export function needsInvitation(lost: string, causeAndOtherWay: string): Restore
   const [promote, remove, invite] = [
     mobius('federation promote', { force: true }, blank('NAME')),
     mobius('federation remove', {}, lost),
-    mobius('federation invite', {}, lost),
+    mobius('federation invite', { trusted: true }, lost),
   ].map(inSentence);
   return new RestoreRefusal(
     `${causeAndOtherWay}, or a new invitation: in ` +

@@ -76,7 +76,7 @@ export async function startFederation(
   };
   const programs = [await start(HUB, `-datacenter=${HUB}`)];
   for (const name of names.filter((one) => one !== HUB)) {
-    const trust = KINDS[name] === 'site' ? '-untrusted ' : '';
+    const trust = KINDS[name] === 'site' ? '-untrusted ' : '-trusted ';
     const invitation = await network.place(HUB).host.output(`federation invite ${trust}${name}`);
     programs.push(await start(name, `-join=${invitation}`));
   }

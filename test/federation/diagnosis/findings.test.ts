@@ -94,14 +94,14 @@ describe('a server that renews its certificate by itself', () => {
     );
     const probe = PathProbe.of({ Failed: 'tls', Failure: 'untrusted', Certificate });
     expect(remedyText(trustFault(probe, self, 'north')?.remedy ?? [])).toMatch(
-      /"mobius federation invite NAME"/,
+      /"mobius federation invite -trusted NAME"/,
     );
   });
 
   it.each([
     ['expired', /^Under "mobius start", it renews its own/, /^Create one with "mobius tls cert/],
     ['name-mismatch', /^Under "mobius start", .* correct the address of east/, /^Create one/],
-    ['untrusted', /"mobius federation invite NAME"/, /^Use one ca_file/],
+    ['untrusted', /"mobius federation invite -trusted NAME"/, /^Use one ca_file/],
   ] as const)('has its own remedy for a link that fails as %s', (failure, underStart, byHand) => {
     const ends = { from: 'west', to: 'east', local: [], remote: [] };
     const remedy = (renews: boolean): string =>

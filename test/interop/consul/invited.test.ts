@@ -58,7 +58,7 @@ describe.each([
 
       await hosts
         .host('north')
-        .start(`-join=${await east.output('federation invite north')} -address=${NORTH}`);
+        .start(`-join=${await east.output('federation invite -trusted north')} -address=${NORTH}`);
       await untilReaches(WEST, 'north', token).catch(logged);
       await untilReaches(NORTH, 'west', token).catch(logged);
       await east.output('federation shape -relays=east');

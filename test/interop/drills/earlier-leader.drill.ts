@@ -32,7 +32,7 @@ test.skipIf(!earlier)(
       expect(said).not.toMatch(/not confirmed|not heard/);
     };
     const ofHub = await hub.start(`-datacenter=hub -node=hub-1 ${place(1)}`);
-    const invitation = await hub.output('federation invite west');
+    const invitation = await hub.output('federation invite -trusted west');
     const ofWest = await west.start(`-node=west-1 -join=${invitation} ${place(2)}`);
     const ofSite = await hub.output('federation invite -untrusted shop');
     await shop.start(`-node=shop-1 -join=${ofSite} -address=${NETWORK}.67.3`);

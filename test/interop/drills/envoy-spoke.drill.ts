@@ -33,11 +33,12 @@ test.skipIf(envoy === null)('an Envoy calls a spoke in both modes of gateways', 
   const [hub, west, plant] = [hosts.host('hub'), hosts.host('west'), hosts.host('plant')];
   await hub.start(`-datacenter=hub -address=${HUB} -wan-address=${HUB}:8443`);
   const token = hub.managementToken();
-  const invited = async (name: string) => `-join=${await hub.output(`federation invite ${name}`)}`;
+  const invited = async (name: string) =>
+    `-join=${await hub.output(`federation invite -trusted ${name}`)}`;
   writeFileSync(join(west.folder, 'grpc.hcl'), 'ports { grpc = 8502 }');
-  await plant.start(`${await invited('plant')} -address=${PLANT}`);
+  await plant.start(`${await invited('-trusted plant')} -address=${PLANT}`);
   await west.start(
-    `${await invited('west')} -address=${WEST} -wan-address=${WEST}:8443 -config-file=grpc.hcl`,
+    `${await invited('-trusted west')} -address=${WEST} -wan-address=${WEST}:8443 -config-file=grpc.hcl`,
   );
   await untilReaches(WEST, 'plant', token);
   stock.listen(15_432, '127.0.0.1');

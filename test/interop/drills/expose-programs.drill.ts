@@ -66,7 +66,7 @@ async function startFederation(network: WideNetwork) {
     const isDialed = name === 'datacenter';
     const site = await network.site(name, isDialed ? { openPort: 443 } : {});
     const invitation = await hub.host.output(
-      `federation invite ${name === 'site' ? '-untrusted ' : ''}${name}`,
+      `federation invite ${name === 'site' ? '-untrusted ' : '-trusted '}${name}`,
     );
     await site.host.start(
       `-join=${invitation} ${isDialed ? `-wan-address=${name}.example.com:443` : ''}`,

@@ -157,7 +157,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     await killProgram(programs.get(east) as Program);
     await start(east);
     for (const [node, words] of [
-      [west, 'west'],
+      [west, '-trusted west'],
       [second, '-server east-2'],
       [third, '-server east-3'],
     ] as const) {

@@ -27,7 +27,7 @@ beforeAll(async () => {
   await once(service.listen({ port: 0, host: '127.0.0.1', backlog: 4_096 }), 'listening');
   const { port } = service.address() as AddressInfo;
   server = await hub.start(`-datacenter=hub -node=hub-1 -address=${HUB} -wan-address=${HUB}:8443`);
-  const invitation = await hub.output('federation invite -data-dir=mobius-data shop');
+  const invitation = await hub.output('federation invite -trusted -data-dir=mobius-data shop');
   spoke = await shop.start(`-join=${invitation} -node=shop-1 -address=${SHOP}`);
   await untilReaches(HUB, 'shop', hub.managementToken());
   await shop.output(`expose -data-dir=mobius-data -allow=till stock ${port}`);

@@ -65,7 +65,7 @@ test('the history tells an incident in order, after all servers have restarted',
     );
   }
   const gateway = `-wan-address=${door}:8443 -gateway-address=${shopAddress}:8443`;
-  await start('shop-1', `${placed('shop-1')} ${gateway} ${await invited('shop')}`);
+  await start('shop-1', `${placed('shop-1')} ${gateway} ${await invited('-trusted shop')}`);
   const token = hub.managementToken();
   const told = (name: string, part: string) =>
     until(part, READY_MS, async () =>

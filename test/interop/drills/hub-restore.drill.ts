@@ -15,7 +15,7 @@ test('a hub returns twice', { timeout: 4 * READY_MS }, async () => {
   const [second, third] = [hosts.host('second'), hosts.host('third')];
   const first = await hub.start(`-datacenter=hub -node=hub-1 ${place(HUB)}`);
   const token = hub.managementToken();
-  await shop.start(`-join=${await hub.output('federation invite shop')} -address=${SHOP}`);
+  await shop.start(`-join=${await hub.output('federation invite -trusted shop')} -address=${SHOP}`);
   await untilReaches(HUB, 'shop', token);
   const headers = { 'X-Consul-Token': token };
   const state = `http://${HUB}:8500/v1/internal/federation-state/shop`;

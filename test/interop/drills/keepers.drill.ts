@@ -43,7 +43,7 @@ test.skipIf(earlier === null).for(['keeper', 'owner'] as const)(
       const flags = `-join=${invitation} -address=${at(number)}`;
       others.push({ name, host, program: await start(host, programOf('keeper'), flags) });
     }
-    const invitation = await east.output('federation invite west');
+    const invitation = await east.output('federation invite -trusted west');
     const owner = await start(west, programOf('owner'), `-join=${invitation} ${place(10)}`);
     const token = east.managementToken();
     await untilReaches(at(10), 'east', token);

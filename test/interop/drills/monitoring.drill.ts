@@ -40,7 +40,7 @@ async function scrape(): Promise<string> {
 beforeAll(async () => {
   await hub.start(`-datacenter=hub -node=hub-1 -address=${HUB} -wan-address=${HUB}:8443`);
   await shop.start(
-    `-join=${await hub.output('federation invite shop')} -node=shop-1 -address=${SHOP}`,
+    `-join=${await hub.output('federation invite -trusted shop')} -node=shop-1 -address=${SHOP}`,
   );
   await untilReaches(HUB, 'shop', hub.managementToken());
   const all = (kind: string): string => `${kind}_prefix "" { policy = "read" }`;
@@ -174,7 +174,11 @@ test('listings and reports print nothing but JSON', async () => {
   const reports = [
     ...['members', 'info', 'maint', 'keyring -list', 'expose', 'reach', 'permit -datacenter=all'],
     ...['backup now', 'backup verify', 'backup fetch hub', 'federation shape', 'federation status'],
-    ...['federation invite plant', 'federation rotate -plan', 'federation remove -plan shop'],
+    ...[
+      'federation invite -trusted plant',
+      'federation rotate -plan',
+      'federation remove -plan shop',
+    ],
     ...['federation promote -plan shop', 'operator restart -plan', 'intention check a b'],
     ...['operator usage instances -datacenter=all', 'operator autopilot get-config'],
   ];
@@ -188,7 +192,7 @@ test('listings and reports print nothing but JSON', async () => {
 });
 
 test.skipIf(!earlier || !consul)('Consul and an earlier release are reported as such', async () => {
-  const invitation = await hub.output('federation invite old');
+  const invitation = await hub.output('federation invite -trusted old');
   const old = hosts
     .host('old')
     .launch([process.execPath, earlier ?? '', 'start', `-join=${invitation}`, `-address=${OLD}`]);

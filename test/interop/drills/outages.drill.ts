@@ -90,7 +90,7 @@ test('calls and shared keys outlive an outage with a change of address', async (
   );
   const invited = async (words: string) =>
     `-join=${await hub.output(`federation invite ${words}`)}`;
-  await plant.start(`${await invited('plant')} -address=${at(2)}`);
+  await plant.start(`${await invited('-trusted plant')} -address=${at(2)}`);
   await shop.start(`${await invited('-untrusted shop')} -address=${at(3)}`);
   // With a token alone, a command would not look for the agent of its directory.
   const token = `-data-dir=mobius-data -token=${hub.managementToken()} `;
@@ -136,7 +136,7 @@ test('calls and shared keys outlive an outage with a change of address', async (
 
   const old = hosts.host('old');
   const words = (rest: string) => [process.execPath, earlier, ...rest.split(' ')];
-  const started = old.launch(words(`start ${await invited('old')} -address=${at(4)}`));
+  const started = old.launch(words(`start ${await invited('-trusted old')} -address=${at(4)}`));
   await until('its start', READY_MS, () => started.lines.some((one) => one.includes('"ready"')));
   await old.output(`reach ${token}-as=till stock 15474`);
   await (await transfer({ host: '127.0.0.1', port: 15_474 }))();

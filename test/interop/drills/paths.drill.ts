@@ -24,7 +24,7 @@ async function federate(hub: Site, others: Readonly<Record<string, readonly [Sit
   await hub.host.start('-datacenter=hub -node=hub-1 -wan-address=hub.example.com:443');
   await Promise.all(
     Object.entries(others).map(async ([name, [{ host }, flags]]) => {
-      const invitation = await hub.host.output(`federation invite ${name}`);
+      const invitation = await hub.host.output(`federation invite -trusted ${name}`);
       await host.start(`-node=${name}-1 -join=${invitation} ${flags}`);
     }),
   );

@@ -183,7 +183,7 @@ const PLAYS: Readonly<Record<string, Play>> = {
     /^Check the MTU/,
   ),
   'a second group of servers calls itself west': async () => {
-    const { code, text } = await lab.run('east-1', 'mobius federation invite west');
+    const { code, text } = await lab.run('east-1', 'mobius federation invite -trusted west');
     expect([code, text]).toEqual([1, expect.stringContaining('has a datacenter named')]);
   },
   'the servers of the primary are down': killed('east-1'),

@@ -103,7 +103,7 @@ describe.skipIf(!weed || !age)('three datacenters', () => {
     await Promise.all([startStore(), start('east', '-datacenter=east')]);
     token = at('east').host.managementToken();
     for (const name of ['west', 'north'] as const) {
-      await start(name, `-join=${await command('east', 'federation invite', name)}`);
+      await start(name, `-join=${await command('east', 'federation invite -trusted', name)}`);
     }
     for (const from of NAMES)
       for (const to of NAMES) await untilReaches(at(from).address, to, token);

@@ -72,7 +72,7 @@ beforeAll(async () => {
     await start(name, 'supervised', await invited(`-server ${name}`));
   await start('app-1', 'supervised', await invited('-client app-1'));
   await start('app-2', BUNDLE, await invited('-client app-2'));
-  await start('west-1', BUNDLE, await invited('west'));
+  await start('west-1', BUNDLE, await invited('-trusted west'));
   if (earlier) await start('old-1', earlier, await invited('-client old-1'));
   await first.output('permit -allow=till app-2 stock');
   await hosts.host('app-2').output(`expose stock ${SERVICE_PORT}`);

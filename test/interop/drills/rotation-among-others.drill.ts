@@ -41,7 +41,7 @@ test.skipIf(consul === '' || earlier === '')(
       }
     };
     const oldEast = await startEarlier(east, `-datacenter=east -node=e ${place(EAST)}`);
-    const invitation = await east.output('federation invite north');
+    const invitation = await east.output('federation invite -trusted north');
     let ofNorth = await startEarlier(north, `-join=${invitation} -node=n ${place(NORTH)}`);
     await killProgram(oldEast);
     let ofEast = await east.start('');

@@ -49,7 +49,10 @@ describe.skipIf(!debian)('a host with systemd', () => {
     await hub.start(
       `-datacenter=hub -node=hub-1 -address=${OUTSIDE_ADDRESS} -wan-address=${OUTSIDE_ADDRESS}`,
     );
-    [invitation, token] = [await hub.output('federation invite shop'), hub.managementToken()];
+    [invitation, token] = [
+      await hub.output('federation invite -trusted shop'),
+      hub.managementToken(),
+    ];
     writeFileSync(join(shop.root, 'etc/hostname'), 'shop-1\n');
     writeFileSync(join(shop.root, 'root/shop.invitation'), invitation, { mode: 0o600 });
     copyFileSync(archive, join(shop.root, 'root/mobius_1.deb'));

@@ -91,7 +91,7 @@ beforeAll(async () => {
   nodes.push(
     await hub.start(`-datacenter=hub -node=hub-1 -address=${HUB} -wan-address=${HUB}:8443`),
   );
-  const invitation = await hub.output('federation invite -data-dir=mobius-data shop');
+  const invitation = await hub.output('federation invite -trusted -data-dir=mobius-data shop');
   nodes.push(await shop.start(`-join=${invitation} -node=shop-1 -address=${SHOP}`));
   await untilReaches(HUB, 'shop', hub.managementToken());
   await shop.output(`expose -data-dir=mobius-data -allow=till stock ${port}`);

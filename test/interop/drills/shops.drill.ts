@@ -93,7 +93,7 @@ test.skipIf(!hasAll)('the page on shops works as printed', LONG, async () => {
 });
 
 test.skipIf(!hasAll)('the page on the move of a hub works as printed', LONG, async () => {
-  const places = { plant: '', kiosk: '-untrusted', shop: '-untrusted' };
+  const places = { plant: '-trusted', kiosk: '-untrusted', shop: '-untrusted' };
   const { hub, hostNamed } = await bootHosts(Object.keys(places), 'hub');
   await hub.run(START_HUB);
   for (const [name, flag] of Object.entries(places)) {
@@ -205,7 +205,7 @@ test.skipIf(!earlier)('a site and a spoke of 1.0.0 are reached, and follow a mov
   let node = await hub.start(`-datacenter=hq -node=hq-1 -address=${at(1)} -wan-address=${at(1)}`);
   const join = async (host: typeof hub, what: string, last: number) =>
     host.start(`-join=${await hub.output(`federation invite ${what}`)} -address=${at(last)}`);
-  const running = [await join(shop, '-untrusted shop', 2), await join(plant, 'plant', 3)];
+  const running = [await join(shop, '-untrusted shop', 2), await join(plant, '-trusted plant', 3)];
   const off = await join(kiosk, '-untrusted kiosk', 4);
   const exposes = async () => (await shop.run(`expose -allow=admin@hq ssh ${echoPort}`)).code;
   await expect.poll(exposes, SLOW).toBe(0);

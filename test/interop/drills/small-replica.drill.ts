@@ -19,7 +19,7 @@ afterAll(() => hosts.close());
 test('a small server survives the largest share and the largest undo', async () => {
   const [hub, shop] = [hosts.host('hub'), hosts.host('shop', [], withHeap(128))];
   await hub.start(`-datacenter=hub -address=${HUB} -wan-address=${HUB}:8443`);
-  const invitation = await hub.output('federation invite -data-dir=mobius-data shop');
+  const invitation = await hub.output('federation invite -trusted -data-dir=mobius-data shop');
   const server = await shop.start(`-join=${invitation} -node=shop-1 -address=${SHOP}`);
   const token = hub.managementToken();
   await untilReaches(HUB, 'shop', token);

@@ -34,8 +34,8 @@ test('spokes call each other after rotate, restarts, promote and the removal of 
   const invited = async (words: string) =>
     `-join=${await hub.output(`federation invite ${words}`)}`;
   const [caller] = await Promise.all([
-    shop.start(`${await invited('shop')} -address=${at(2)}`),
-    plant.start(`${await invited('plant')} -address=${at(3)}`),
+    shop.start(`${await invited('-trusted shop')} -address=${at(2)}`),
+    plant.start(`${await invited('-trusted plant')} -address=${at(3)}`),
   ]);
   await untilReaches(at(1), 'plant', hub.managementToken());
   const client = await invited('-client -datacenter=plant app-1');
@@ -58,7 +58,7 @@ test('spokes call each other after rotate, restarts, promote and the removal of 
   await callsPass('a restart of hub and caller');
 
   const token = hub.managementToken();
-  await west.start(`${await invited('west')} ${accepting(5)}`);
+  await west.start(`${await invited('-trusted west')} ${accepting(5)}`);
   await Promise.all([2, 3].map((spoke) => untilReaches(at(spoke), 'west', token)));
   await hub.output('federation promote -yes west');
   await callsPass('a promotion');

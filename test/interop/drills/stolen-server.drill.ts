@@ -53,7 +53,7 @@ test('the copy of an expelled server is worthless after a rotation', async () =>
     until(`${line}: ${wanted}`, READY_MS, async () => wanted.test((await east.run(line)).stdout));
   await east.start(`-datacenter=east -node=east-1 ${place(EAST)}`);
   const victim = await second.start(`-join=${await invited('-server east-2')} ${place(SECOND)}`);
-  await west.start(`-join=${await invited('west')} -node=west-1 ${place(WEST)}`);
+  await west.start(`-join=${await invited('-trusted west')} -node=west-1 ${place(WEST)}`);
   await app.start(`-join=${await invited('-client app-1')} -address=${APP}`);
   await untilReaches(APP, 'west', east.managementToken());
   await untilPrints('operator raft list-peers', /east-2 .* true/);

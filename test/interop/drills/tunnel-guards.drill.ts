@@ -43,7 +43,7 @@ test('the image of a spoke is refused, until it takes over', LIMIT, async () => 
   let ofHub = await hub.start(`-datacenter=hub -node=hub-1 ${place(HUB)}`);
   const ask = apiOf(hub);
   let original = await shop.start(
-    `-join=${await hub.output('federation invite shop')} -node=shop-1 -address=${SHOP}`,
+    `-join=${await hub.output('federation invite -trusted shop')} -node=shop-1 -address=${SHOP}`,
   );
   await untilReaches(HUB, 'shop', hub.managementToken());
   await ask(SHOP, 'kv/who', 'original');
@@ -96,8 +96,14 @@ test.skipIf(earlier === null).each(['hub', 'shop'])(
       return host;
     };
     const hub = await start('hub', `-datacenter=hub ${place(HUB)}`);
-    await start('shop', `-join=${await hub.output('federation invite shop')} -address=${SHOP}`);
-    await start('plant', `-join=${await hub.output('federation invite plant')} -address=${PLANT}`);
+    await start(
+      'shop',
+      `-join=${await hub.output('federation invite -trusted shop')} -address=${SHOP}`,
+    );
+    await start(
+      'plant',
+      `-join=${await hub.output('federation invite -trusted plant')} -address=${PLANT}`,
+    );
     await untilReaches(SHOP, 'plant', hub.managementToken());
     await untilReaches(PLANT, 'shop', hub.managementToken());
     await expect.poll(async () => (await hub.run('federation status')).code, POLL).toBe(0);
@@ -114,7 +120,7 @@ test.skipIf(envoy === null)('-apart parts Envoys that already run', LIMIT, async
   ] as const) {
     writeFileSync(join(host.folder, 'grpc.hcl'), 'ports { grpc = 8502 }');
     await host.start(
-      `-join=${await hub.output(`federation invite ${name}`)} ${place(address)} -config-file=grpc.hcl`,
+      `-join=${await hub.output(`federation invite -trusted ${name}`)} ${place(address)} -config-file=grpc.hcl`,
     );
   }
   await untilReaches(SHOP, 'plant', hub.managementToken());

@@ -91,7 +91,7 @@ test.skipIf(!HAS_NAMESPACES).each(['spoke', 'site'])(
     }
     const ofHub = await hub.host.start('-datacenter=hub -wan-address=hub.example.com:443');
     const invitation = await hub.host.output(
-      `federation invite ${kind === 'site' ? '-untrusted ' : ''}shop`,
+      `federation invite ${kind === 'site' ? '-untrusted ' : '-trusted '}shop`,
     );
     const ofShop = await shop.host.start(`-join=${invitation}`);
     // Namespaces do not hide sockets in the file system from this process.

@@ -73,8 +73,8 @@ test.skipIf(!earlier)('three datacenters of an earlier mobius', async () => {
   for (const [node, what] of [
     [second, '-server east-2'],
     [third, '-server east-3'],
-    [west, 'west'],
-    [north, 'north'],
+    [west, '-trusted west'],
+    [north, '-trusted north'],
     [app, '-client app-1'],
   ] as const) {
     const invitation = await run(`federation invite ${what}`);

@@ -79,7 +79,7 @@ test.skipIf(!NODE)(
     writeFileSync(join(windows.folder, 'fleet.hcl'), fleet);
     writes('apply -yes -invitations=invitations fleet.hcl', /shop-1\.invitation$/);
 
-    const invitation = await hub.output('federation invite west');
+    const invitation = await hub.output('federation invite -trusted west');
     await hosts.host('west').start(`-join=${invitation} -address=${NETWORK}.91.1`);
     writes('backup to -recovery-key=recovery.key west', /^recovery\.key$/);
     await until('a copy', READY_MS, async () => (await hub.run('backup now')).code === 0);

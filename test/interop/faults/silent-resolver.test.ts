@@ -45,7 +45,7 @@ describe.skipIf(!HAS_NAMESPACES)('a silent resolver', () => {
     const [east, west] = [host('east'), host('west')];
     const place = (at: number) => `-address=127.0.0.${at} -wan-address=host${at}.corp.test:8443`;
     await east.start(`-datacenter=east ${place(11)}`);
-    await west.start(`-join=${await east.output('federation invite west')} ${place(12)}`);
+    await west.start(`-join=${await east.output('federation invite -trusted west')} ${place(12)}`);
     await west.output('expose -allow=web api 9090');
     await east.output('reach -as=web api 9191');
     const isAnswered = async (): Promise<boolean> => {

@@ -123,7 +123,7 @@ test('the largest and deepest messages of a tunnel', { timeout: 4 * READY_MS }, 
     `-datacenter=hub -node=hub-1 -address=${HUB} -wan-address=${HUB}`,
   );
   const [ofShop, ofApp] = [
-    await hub.output('federation invite shop'),
+    await hub.output('federation invite -trusted shop'),
     await hub.output('federation invite -client app-1'),
   ];
   const [shopProgram, appProgram] = await Promise.all([

@@ -30,7 +30,7 @@ test.skipIf(!HAS_NAMESPACES || TINYPROXY === null)(
     const spokes = { shop, plant, pod };
     await Promise.all(
       Object.entries(spokes).map(async ([name, { host }]) => {
-        const invitation = await hub.host.output(`federation invite ${name}`);
+        const invitation = await hub.host.output(`federation invite -trusted ${name}`);
         const address = name === 'pod' ? ' -address=127.0.0.1' : '';
         await host.start(`-node=${name}-1 -join=${invitation}${address}`);
       }),

@@ -116,7 +116,7 @@ test('a spoke is told to restore with -dial-out, and the hub writes no key for i
   const [hub, spoke] = [hosts.host('hub'), hosts.host('spoke')];
   const [atHub, atSpoke] = [`${NETWORK}.65.3`, `${NETWORK}.65.4`];
   await hub.start(`-datacenter=hub -node=hub-1 -address=${atHub} -wan-address=${atHub}:8443`);
-  const invitation = await hub.output('federation invite plant');
+  const invitation = await hub.output('federation invite -trusted plant');
   await spoke.start(`-join=${invitation} -node=plant-1 -address=${atSpoke} -dial-out`);
   const token = hub.managementToken();
   await untilReaches(atHub, 'plant', token);

@@ -39,7 +39,7 @@ beforeAll(async () => {
   const life = RENEWAL_MS === 0 ? '24h' : '1m';
   eastProgram = await east.start(`-datacenter=east -certificate-ttl=${life} ${place(EAST)}`);
   token = east.managementToken();
-  used = await east.output('federation invite west');
+  used = await east.output('federation invite -trusted west');
   westProgram = await west.start(`-join=${used} -node=west-1 ${place(WEST)}`);
   await untilReaches(EAST, 'west', token);
   // As PowerShell saves it.
@@ -61,7 +61,7 @@ test('keeps secrets from other users', () => {
 });
 
 test('ends a refused join with the cause, and leaves no file', async () => {
-  const north = await east.output('federation invite north');
+  const north = await east.output('federation invite -trusted north');
   const refusal = async (flags: string, input = ''): Promise<string> => {
     const { code, stdout, stderr } = await other.run(`start ${flags}`, input);
     expect({ code, stdout, left: readdirSync(other.folder) }).toEqual({
@@ -153,7 +153,10 @@ test('goes on without its used invitation, which a service manager still names',
 
 test('-plan refuses the flags that the next start would refuse, and no others', async () => {
   const plan = (flags: string) => west.run(`start -plan ${flags}`);
-  writeFileSync(join(west.folder, 'another'), await east.output('federation invite south'));
+  writeFileSync(
+    join(west.folder, 'another'),
+    await east.output('federation invite -trusted south'),
+  );
   for (const [flags, cause] of [
     ['-join=@another', 'cannot take another invitation'],
     ['-node=west-2', 'cannot take another name'],

@@ -36,7 +36,7 @@ beforeAll(async () => {
   await east.output('kv put early 1');
   await east.output('snapshot save early.snap');
   const invited = (what: string) => east.output(`federation invite ${what}`);
-  await start(west, `-join=${await invited('west')} -node=west-1 ${place(WEST)}`);
+  await start(west, `-join=${await invited('-trusted west')} -node=west-1 ${place(WEST)}`);
   await start(app, `-join=${await invited('-client app-1')} -address=${APP}`);
   await start(second, `-join=${await invited('-server east-2')} -address=${SECOND}`);
   await untilReaches(APP, 'west', east.managementToken());

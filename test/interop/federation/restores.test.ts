@@ -40,7 +40,9 @@ beforeAll(async () => {
   eastServer = await east.start(`-datacenter=east -node=east-1 ${place(EAST)}`);
   token = east.managementToken();
   const invited = (what: string) => east.output(`federation invite ${what}`);
-  const first = await west.start(`-join=${await invited('west')} -node=west-1 ${place(WEST)}`);
+  const first = await west.start(
+    `-join=${await invited('-trusted west')} -node=west-1 ${place(WEST)}`,
+  );
   await untilReaches(EAST, 'west', token);
   const [second] = await Promise.all([
     west2.start(`-join=${await invited('-server -datacenter=west west-2')} -address=${WEST_2}`),

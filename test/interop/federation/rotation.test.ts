@@ -48,7 +48,7 @@ function serves(address: string, identity: { cert: string; key: string }): Promi
 
 beforeAll(async () => {
   running.set(east, await east.start(`-datacenter=east -node=east-1 ${place(EAST)}`));
-  const invitation = await east.output('federation invite west');
+  const invitation = await east.output('federation invite -trusted west');
   running.set(west, await west.start(`-join=${invitation} -node=west-1 ${place(WEST)}`));
   await untilReaches(EAST, 'west', east.managementToken());
   const ofApp = await east.output('federation invite -client -datacenter=west app');

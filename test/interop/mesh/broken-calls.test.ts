@@ -26,7 +26,8 @@ function endingOf(socket: Socket): Promise<string> {
 test('a reset, a denial, a stop and a killed relay are errors', { timeout: 600_000 }, async () => {
   const [hub, plant, shop] = [hosts.host('hub'), hosts.host('plant'), hosts.host('shop')];
   const relay = await hub.start(`-datacenter=hub -address=${HUB} -wan-address=${HUB}:8443`);
-  const join = async (name: string) => `-join=${await hub.output(`federation invite ${name}`)}`;
+  const join = async (name: string) =>
+    `-join=${await hub.output(`federation invite -trusted ${name}`)}`;
   const atPlant = await plant.start(`${await join('plant')} -node=plant-1 -address=${PLANT}`);
   await shop.start(`${await join('shop')} -node=shop-1 -address=${SHOP}`);
   const accepted: Socket[] = [];

@@ -44,7 +44,7 @@ test('a call is allowed, refused, restarted and failed over', { timeout: 600_000
   const [till, guest] = [15_439, 15_440];
   const atHub = await hub.start(`-datacenter=hub -node=hub-1 ${flags(HUB)}`);
   await plant.start(
-    `-join=${await hub.output('federation invite plant')} -node=plant-1 ${flags(PLANT)}`,
+    `-join=${await hub.output('federation invite -trusted plant')} -node=plant-1 ${flags(PLANT)}`,
   );
 
   expect(await plant.output(`expose -allow=till stock ${far.port}`)).toMatch(/Callers +till/);

@@ -47,7 +47,7 @@ export function federationTests(lab: PageLab): void {
 
   it('shows how to add a second datacenter, without ACLs', async () => {
     const page = await lab.open('', 'open');
-    await page.getByText('mobius federation invite dc2').waitFor();
+    await page.getByText('mobius federation invite -trusted dc2').waitFor();
     await page.getByText('1, led by lone').waitFor();
     expect(await flawsOf(page, 'alone')).toEqual([]);
   });

@@ -78,7 +78,7 @@ function untilAnswers(host: Host, url: string, text: string, limitMs: number): P
 test.skipIf(!CAN_RUN).each([
   ['a site', '-untrusted shop', '', 'shop'],
   ['a site with two lines', '-untrusted shop', ` -address=${OLD}`, 'shop'],
-  ['a spoke', 'shop', ` -address=${OLD}`, 'shop'],
+  ['a spoke', '-trusted shop', ` -address=${OLD}`, 'shop'],
   ['a client agent', '-client shop-1', ` -address=${OLD}`, 'east'],
 ])(
   'calls to and from %s return within a minute',

@@ -191,7 +191,7 @@ describe('the other datacenters', () => {
   ])('stop even a forced restore by a lasting refusal', async (north, refusals) => {
     const { names } = await both(['denied'], [north]);
     expect(await errorOf(names({ silence: 'force' }))).toBe(
-      `the backup is too old to be trusted (${refusals}). Take a newer one, or a new invitation: in another datacenter run "mobius federation promote -force NAME" if east was the primary, "mobius federation remove east" and "mobius federation invite east". Then add -join=INVITATION to this command`,
+      `the backup is too old to be trusted (${refusals}). Take a newer one, or a new invitation: in another datacenter run "mobius federation promote -force NAME" if east was the primary, "mobius federation remove east" and "mobius federation invite -trusted east". Then add -join=INVITATION to this command`,
     );
   });
 

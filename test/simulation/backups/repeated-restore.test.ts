@@ -83,7 +83,7 @@ test('a site is restored by the same command after a failure at any step', LONG,
 
 test.each([
   ['a site', '-untrusted '],
-  ['a trusted datacenter', ''],
+  ['a trusted datacenter', '-trusted '],
 ])('as %s, only the host that has used the invitation goes on', LONG, async (_, kind) => {
   const { hub, spare, inviteAgain, tryStart, start, succeed } = await loseShop();
   const [host, other] = [await spare(), await spare()];

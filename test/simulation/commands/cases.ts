@@ -135,10 +135,10 @@ export const CASES: Readonly<Record<string, Case>> = {
   'federation admit': { lines: ['west'], last: 5 },
   'federation expel': { lines: ['-yes app-1'], last: 1 },
   'federation explain': { lines: ['hub west'] },
-  'federation invite': { lines: ['north', '-untrusted kiosk', '-client app-2'] },
+  'federation invite': { lines: ['-trusted north', '-untrusted kiosk', '-client app-2'] },
   'federation promote': { lines: ['-yes west', '-yes hub'], last: 3 },
   'federation remove': { lines: ['-yes shop', '-yes west'], last: 4 },
-  'federation revoke': { before: ['federation invite -json plant'], lines: ['$ID'] },
+  'federation revoke': { before: ['federation invite -trusted -json plant'], lines: ['$ID'] },
   'federation rotate': { lines: ['-yes -gossip-key'] },
   'federation shape': {
     lines: ['-relays=hub', '-relay-rate=10MB', '-through=hub:west', '-direct=hub:west', '-reset'],

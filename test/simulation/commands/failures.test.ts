@@ -76,6 +76,13 @@ test('a recovery key is replaced only on request, and a site gets no other hub t
   expect(stage.desk.disk.files).toEqual(['/safe.key']);
   expect((await runLine(stage, 'backup key -replace-key')).stdout).toContain('It replaces');
 
+  expect(await runLine(stage, 'federation invite shop')).toMatchObject({
+    exit: 1,
+    stdout: '',
+    stderr: expect.stringMatching(
+      /invite -trusted shop .*every token.*\n.*invite -untrusted shop /,
+    ),
+  });
   const invite = (hub: string) =>
     runLine(stage, `federation invite -untrusted -datacenter=${hub} shop`);
   expect((await invite('west')).stderr).toContain('west cannot be the hub of a new site');

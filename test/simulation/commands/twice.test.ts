@@ -294,8 +294,8 @@ describe('what a command has replaced', () => {
   });
 
   test('a second invitation names the first, which it revokes', async () => {
-    const { ID } = JSON.parse((await succeed('federation invite -json south')).stdout);
-    expect((await succeed('federation invite south')).stderr).toContain(
+    const { ID } = JSON.parse((await succeed('federation invite -trusted -json south')).stdout);
+    expect((await succeed('federation invite -trusted south')).stderr).toContain(
       `The earlier invitation ${ID} for south is revoked.`,
     );
   });

@@ -26,7 +26,8 @@ async function hubScene(seed = 1) {
   east.host.serve(9090);
   /** A site or a spoke whose till calls the hub. */
   const join = async (name: string, kind: 'site' | 'spoke', invitation?: string) => {
-    const flag = invitation ?? (await invited(kind === 'site' ? `-untrusted ${name}` : name));
+    const flag =
+      invitation ?? (await invited(`${kind === 'site' ? '-untrusted' : '-trusted'} ${name}`));
     const host = await add(`${name}-1`, `10.${2 + count++}.0.50`, flag);
     callers.push(kind === 'site' ? `till@${name}` : 'till');
     await east.output(`expose ${callers.map((one) => `-allow=${one}`).join(' ')} app 9090`);
@@ -254,7 +255,7 @@ test('among datacenters that can be dialed, the former address goes by itself', 
   const west = await add(
     'west-1',
     '10.2.0.50',
-    `${await invited('west')} -wan-address=west.example:8443`,
+    `${await invited('-trusted west')} -wan-address=west.example:8443`,
   );
   await simulation.run(20 * SECOND_MS);
   west.host.cutPower();

@@ -12,8 +12,13 @@ const LIMIT = { timeout: 300_000 };
 
 test.each([
   ['a site', '-untrusted shop', '', 'shop'],
-  ['a spoke with -address', 'shop', '-address=10.2.0.50', 'shop'],
-  ['a lone server that others dial by name', 'shop', '-wan-address=shop.example:8443', 'shop'],
+  ['a spoke with -address', '-trusted shop', '-address=10.2.0.50', 'shop'],
+  [
+    'a lone server that others dial by name',
+    '-trusted shop',
+    '-wan-address=shop.example:8443',
+    'shop',
+  ],
   ['a client agent', '-client shop-1', '', 'east'],
 ])('calls to and from %s return within a minute', LIMIT, async (_, kind, flags, datacenter) => {
   const { simulation, settle, add, east, token, invited, untilCalls } = await federation();
@@ -54,7 +59,11 @@ test.each([
 
 test('a node that cannot move names the cause and the step', LIMIT, async () => {
   const { simulation, add, east, token, invited } = await federation('10.1.0.11:8443');
-  const spoke = await add('shop-1', '10.2.0.50', `${await invited('shop')} -address=10.2.0.50`);
+  const spoke = await add(
+    'shop-1',
+    '10.2.0.50',
+    `${await invited('-trusted shop')} -address=10.2.0.50`,
+  );
   const expectTold = async (node: typeof east, ...parts: readonly string[]) => {
     await simulation.run(10 * SECOND_MS);
     const { stdout, exit } = await node.run('status', token);
@@ -85,7 +94,11 @@ test('a node that cannot move names the cause and the step', LIMIT, async () => 
 
 test('a spoke whose host boots with another address moves, and remembers it', LIMIT, async () => {
   const { simulation, settle, add, invited } = await federation();
-  const spoke = await add('shop-1', '10.2.0.50', `${await invited('shop')} -address=10.2.0.50`);
+  const spoke = await add(
+    'shop-1',
+    '10.2.0.50',
+    `${await invited('-trusted shop')} -address=10.2.0.50`,
+  );
   spoke.host.cutPower();
   spoke.lease('10.9.0.7');
   expect((await settle(spoke.start().ended)).stderr).toContain('-address must be an address');

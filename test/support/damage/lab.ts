@@ -72,7 +72,7 @@ export abstract class DamageLab {
   async build(): Promise<void> {
     await this.ready('hub', `-datacenter=hub -node=hub -wan-address=${this.addressOf('hub')}:8443`);
     this.token = String((await this.files('hub')).get('management.token')).trim();
-    await this.ready('spoke', `-node=spoke -join=${await this.invite('shop')}`);
+    await this.ready('spoke', `-node=spoke -join=${await this.invite('-trusted shop')}`);
     await this.ready('client', `-join=${await this.invite('-client client')}`);
     await this.ask('client', 'PUT', '/v1/agent/expose/web', { Port: 8080 });
     const beat = { Name: 'job', Check: { CheckID: 'beat', TTL: '24h' } };

@@ -97,7 +97,7 @@ export const AGREEMENT_PROBLEMS = {
     remedy: ({ datacenter, hasJoined }) =>
       advice`${hasJoined ? 'Stop the new group, and start it with another "datacenter" and empty data directories' : 'Give the new group another "datacenter" and an empty data directory'}. If its servers belong to ${datacenter}, join them to it with retry_join.`,
     underStart: () =>
-      advice`Stop the new group, unless it was restored from a backup: then stop the servers that were taken for lost. To make the new group a datacenter of its own, run ${mobius('federation invite', {}, blank('NAME'))}, and start it with that invitation and an empty -data-dir.`,
+      advice`Stop the new group, unless it was restored from a backup: then stop the servers that were taken for lost. To make the new group a datacenter of its own, run ${mobius('federation invite', { trusted: true }, blank('NAME'))}, and start it with that invitation and an empty -data-dir.`,
   }),
   'datacenter.name-claimed': problem({
     ...ON_PATH,

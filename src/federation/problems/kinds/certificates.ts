@@ -32,7 +32,7 @@ function renewal({ to, renews }: Handshake, underStart: string): Remedy {
 }
 
 function copiedCas(primary: string): Remedy {
-  return advice`Each datacenter replicates the CAs of the others from ${primary}. Run ${mobius('federation status')}: mend the replication that fails, or add a missing datacenter with ${mobius('federation invite', {}, blank('NAME'))}. If one of the two runs on data from before a rotation, restore a later backup of it.`;
+  return advice`Each datacenter replicates the CAs of the others from ${primary}. Run ${mobius('federation status')}: mend the replication that fails, or add a missing datacenter with ${mobius('federation invite', { trusted: true }, blank('NAME'))}. If one of the two runs on data from before a rotation, restore a later backup of it.`;
 }
 
 function oneCa({ datacenter, node, primary, domain, renews }: Handshake): Remedy {

@@ -117,7 +117,7 @@ export const FAILURES: Readonly<Record<string, (failure: Failure) => Promise<Exp
         ...writeGlobally('after'),
         runCommand(scene, host, ['expose', '-allow=web', 'new', '4001']),
         runCommand(scene, host, ['reach', '-as=web', 'new', '4002']),
-        runCommand(scene, host, ['federation invite', 'north']),
+        runCommand(scene, host, ['federation invite', '-trusted', 'north']),
         runCommand(scene, host, ['federation rotate', '-yes']),
       ],
       goesOn: switchOff(east.nodes),

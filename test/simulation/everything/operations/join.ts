@@ -73,7 +73,7 @@ export async function addDatacenter(scene: Scene, kind: keyof typeof NAMES): Pro
   const own = kind === 'site' ? { partner: primary, token: '' } : { token: primary.token };
   const datacenter: Datacenter = { name, kind, nodes: [], ...own };
   const node = newNode(scene, datacenter, 'server');
-  await redeem(scene, node, primary, kind === 'site' ? ['-untrusted', name] : [name]);
+  await redeem(scene, node, primary, [kind === 'site' ? '-untrusted' : '-trusted', name]);
   await takeOver(scene, node);
   scene.claims.set(`joined ${name}`, {
     text: `${name} has joined`,

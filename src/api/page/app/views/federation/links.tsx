@@ -92,7 +92,7 @@ function Alone({ status, paths }: MapProps) {
           )}
           <li>
             <p>Make an invitation here. It works once.</p>
-            <Command text={command('federation invite', {}, other)} />
+            <Command text={command('federation invite', { trusted: true }, other)} />
           </li>
           <li>
             <p>Start the other host with it. It then appears on this page.</p>

@@ -19,8 +19,8 @@ import { type Invitation, isNodeRole } from './rows.ts';
 type Invited = ReplyOf<'PUT /v1/operator/federation/invitations'>;
 
 const KINDS = [
-  ['datacenter', 'A new datacenter'],
   ['site', 'An untrusted site, which gets no secret'],
+  ['datacenter', 'A trusted datacenter, which holds every token'],
   ['server', 'Another server of a datacenter'],
   ['client', 'A client agent of a datacenter'],
 ] as const;
@@ -36,7 +36,7 @@ interface InviteProps {
 }
 
 export function InviteDialog({ onChange, onClose }: InviteProps) {
-  const [kind, setKind] = useState<string>('datacenter');
+  const [kind, setKind] = useState<string>('site');
   const [typed, setTyped] = useState('');
   const [ttl, setTtl] = useState<string>('1h');
   const [chosen, setChosen] = useState(parameter('dc') || settings.datacenter);
@@ -49,6 +49,7 @@ export function InviteDialog({ onChange, onClose }: InviteProps) {
   if (attempt.value)
     return <Made invited={attempt.value} dc={dc} onChange={onChange} onClose={onClose} />;
   const flags = {
+    trusted: kind === 'datacenter',
     untrusted: kind === 'site',
     server: kind === 'server',
     client: kind === 'client',
