@@ -138,7 +138,8 @@ const TABLE = {
     paths: `
       acl/ model/acl/ rpc/permits/ rpc/tokens/ rpc/changed-rights rpc/guard rpc/needs rpc/visible
       api/http/cache-rights api/http/lasting-rights api/http/local-guard api/http/rights agent/acls
-      agent/own-tokens simulation/access/ interop/consul/acl- interop/clients/acl-`,
+      agent/own-tokens model/rights simulation/access/ simulation/withdrawals/
+      interop/consul/acl- interop/clients/acl-`,
     names: `acl initial-acls token-expiry tokens-by-hand`,
     also: `simulation/rotation/lifetimes`,
     sample: 'simulation/access/acl-tokens',

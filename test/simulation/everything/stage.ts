@@ -90,6 +90,8 @@ export interface Host {
   call(port: number): Promise<string>;
   /** Connects to a port of 127.0.0.1, and keeps the connection. Only the simulator has this. */
   hold?(port: number): Promise<HeldCall>;
+  /** The same for a command with `reach -stdio`, whose standard input stays open. */
+  holdStdio?(words: readonly string[], token?: string): Promise<HeldCall>;
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void;
   /** Ends the process at once. Its peers get no reset, and writes without an fsync may be lost. */

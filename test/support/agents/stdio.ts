@@ -2,6 +2,7 @@
 
 import type { Terminal } from '../../../src/cli/command.ts';
 import { soon } from '../../../src/world/microtask.ts';
+import type { StandardStream } from '../../../src/world/stream-types.ts';
 
 /** The same terminal with a stream whose input is empty, as `/dev/null` is. */
 export function withEmptyStream<Given extends Terminal>(terminal: Given): Given {
@@ -18,4 +19,33 @@ export function withEmptyStream<Given extends Terminal>(terminal: Given): Given 
     end: async () => {},
   });
   return { ...terminal, openStream };
+}
+
+/** A stream whose input stays open, as that of an ssh session does. `attach` gives it to a terminal. */
+export function openStream() {
+  let input: Parameters<StandardStream['listen']>[0] | undefined;
+  let wake = (_: true): void => {};
+  const stream: StandardStream = {
+    isTerminal: false,
+    ignoresHangUp: false,
+    listen(listener) {
+      input = listener;
+    },
+    write() {
+      wake(true);
+      return true;
+    },
+    pause: () => {},
+    resume: () => {},
+    end: async () => {},
+  };
+  return {
+    attach: <Given extends Terminal>(terminal: Given): Given => ({
+      ...terminal,
+      openStream: () => stream,
+    }),
+    nextOutput: () => new Promise<true>((resolve) => (wake = resolve)),
+    type: (chunk: Uint8Array) => input?.data(chunk),
+    end: () => input?.end(),
+  };
 }

@@ -20,7 +20,7 @@ import type {
   TimerId,
   World,
 } from '../../../../src/world/world.ts';
-import { withEmptyStream } from '../../../support/agents/stdio.ts';
+import { openStream, withEmptyStream } from '../../../support/agents/stdio.ts';
 import { createMemoryTerminal } from '../../../support/agents/terminal.ts';
 import { type AgentAtWork, createSimulatedClient } from '../../../support/whole/agent-client.ts';
 import { storyTime } from '../scene.ts';
@@ -160,7 +160,7 @@ export class HostInSimulator implements Host {
     return this.begin(words, token).ended;
   }
 
-  begin(words: readonly string[], token?: string): RunningCommand {
+  begin(words: readonly string[], token?: string, withStream = withEmptyStream): RunningCommand {
     const machine = this.#machine;
     const clock = { ...this.#clock, now: () => this.#clock.now() + machine.clockSkewMs };
     const world = { ...machine.world, clock, disk: this.#disk };
@@ -177,12 +177,7 @@ export class HostInSimulator implements Host {
       stdout: terminal.stdout(),
       stderr: terminal.stderr(),
     });
-    const running = runCommandLine(
-      'mobius',
-      commands,
-      words,
-      withEmptyStream({ ...terminal, connect }),
-    );
+    const running = runCommandLine('mobius', commands, words, withStream({ ...terminal, connect }));
     const ended = running.then(outcome);
     const stop = () => {
       for (const interrupt of interrupts) interrupt();
@@ -272,6 +267,21 @@ export class HostInSimulator implements Host {
       return Promise.race([answered, pause(this.#clock, CALL_MS).then(() => false)]);
     };
     return { isOpen: () => isOpen, answersAgain, close: () => stream.destroy() };
+  }
+
+  async holdStdio(words: readonly string[], token?: string): Promise<HeldCall> {
+    const stream = openStream();
+    let isOpen = true;
+    const ended = this.begin(words, token, stream.attach).ended.then(() => (isOpen = false));
+    const answer = () =>
+      Promise.race([stream.nextOutput(), ended, pause(this.#clock, CALL_MS).then(() => false)]);
+    await answer();
+    const answersAgain = (): Promise<boolean> => {
+      const answered = answer();
+      if (isOpen) stream.type(Uint8Array.of(ASK_AGAIN));
+      return answered;
+    };
+    return { isOpen: () => isOpen, answersAgain, close: stream.end };
   }
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void {

@@ -1,6 +1,7 @@
 /** A process that plays the seeds which it is sent in the simulator, and reports each. */
 
 import { HOUR_MS } from '../../../../src/base/time.ts';
+import { type Docket, playWithdrawals } from '../../withdrawals/play.ts';
 import { playImages } from '../images/play.ts';
 import { playFailures } from '../lasting/failure-table.ts';
 import { type LastingOptions, playLasting } from '../lasting/play.ts';
@@ -25,6 +26,8 @@ export interface Order {
   readonly failures?: readonly string[];
   /** Plays only this one of the plays with old images. */
   readonly images?: string | undefined;
+  /** Plays only these cases of the judge of withdrawals. */
+  readonly withdrawals?: Docket;
   readonly withLogs: boolean;
 }
 
@@ -41,7 +44,8 @@ process.on('unhandledRejection', (error) => uncaught(error));
 process.on('uncaughtException', (error) => uncaught(error));
 
 function playOrder(scene: Scene, order: Order): Promise<void> {
-  const { pair, rotations, lasting, failures, images } = order;
+  const { pair, rotations, lasting, failures, images, withdrawals } = order;
+  if (withdrawals !== undefined) return playWithdrawals(scene, withdrawals);
   if (pair !== undefined) return playPair(scene, pair);
   if (rotations !== undefined) return playRotations(scene, rotations);
   if (lasting !== undefined) return playLasting(scene, lasting);

@@ -1,0 +1,51 @@
+/**
+ * The rights that an operator can grant: what each lets its holder do, and how it is withdrawn. A new
+ * kind of right is declared here. The simulation in `test/simulation/withdrawals` crosses these lists,
+ * and does not compile until it can play each withdrawal and each use.
+ */
+
+/** What the holder of a right can do with it. */
+export type Use =
+  | 'new call'
+  | 'open call'
+  | 'new -stdio call'
+  | 'open -stdio call'
+  | 'request'
+  | 'stale read'
+  | 'blocking query'
+  | 'private key';
+
+interface Right {
+  /** The uses that end with the right. */
+  readonly uses: readonly [Use, ...Use[]];
+  /** The ways to take it from its holder. Each has a name that no other right uses. */
+  readonly withdrawals: readonly [string, ...string[]];
+}
+
+const PORT_CALLS = ['new call', 'open call'] as const;
+const CALLS = [...PORT_CALLS, 'new -stdio call', 'open -stdio call'] as const;
+
+export const RIGHTS = {
+  /** A caller may call a service. */
+  intention: {
+    uses: CALLS,
+    withdrawals: ['intention-delete', 'intention-deny', 'fleet-edit', 'allow-edit', 'suspend'],
+  },
+  /** A port of a host leads to a service. */
+  port: { uses: PORT_CALLS, withdrawals: ['reach-remove'] },
+  /** A program of a host takes the calls of a service. */
+  exposure: { uses: CALLS, withdrawals: ['expose-remove'] },
+  /** A client agent may use the name of a service. */
+  permit: { uses: CALLS, withdrawals: ['permit-remove-caller', 'permit-remove-service'] },
+  /** A host is a member of its datacenter. */
+  node: { uses: CALLS, withdrawals: ['expel-caller', 'expel-service'] },
+  /** A datacenter, a site or a peer is connected to this one. */
+  place: { uses: CALLS, withdrawals: ['place-remove'] },
+  /** A token may read keys, and act as a service. */
+  token: {
+    uses: [...CALLS, 'request', 'stale read', 'blocking query', 'private key'],
+    withdrawals: ['token-delete', 'token-expire', 'token-narrow', 'policy-delete'],
+  },
+} as const satisfies Record<string, Right>;
+
+export type WayToWithdraw = (typeof RIGHTS)[keyof typeof RIGHTS]['withdrawals'][number];

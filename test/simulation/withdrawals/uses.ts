@@ -1,0 +1,94 @@
+/** Tries each use of a right, as its holder would. */
+
+import { SECOND_MS } from '../../../src/base/time.ts';
+import type { Use } from '../../../src/model/rights.ts';
+import { ask } from '../everything/operator.ts';
+import type { Scene } from '../everything/scene.ts';
+import type { HeldCall } from '../everything/stage.ts';
+import { callWords, firstServer, type Holder, wordsOn } from './setting.ts';
+
+/** The keys that the tokens of holders may read. */
+export const KEYS = 'secret/';
+
+/** One use by one holder. What stays open is opened when the trial is made. */
+export interface Trial {
+  works(): Promise<boolean>;
+  close?(): void;
+}
+
+type Begin = (scene: Scene, holder: Holder) => Promise<Trial>;
+
+export const USES: Readonly<Record<Use, Begin>> = {
+  'new call': async (_, { node, port, service }) => ({
+    works: async () => (await node.host.call(port)) === service.node.name,
+  }),
+  'open call': (_, { node, port }) => trialOfCall(node.host.hold?.(port)),
+  'new -stdio call': async (_, holder) => ({
+    works: async () => {
+      const { stdout } = await holder.node.host.run(stdioWords(holder), holder.token);
+      return stdout.trim() === holder.service.node.name;
+    },
+  }),
+  'open -stdio call': (_, holder) =>
+    trialOfCall(holder.node.host.holdStdio?.(stdioWords(holder), holder.token)),
+  request: (_, holder) => trialOfRead(holder, ''),
+  'stale read': (_, holder) => trialOfRead(holder, '&stale'),
+  'blocking query': followKey,
+  'private key': async (_, holder) => ({
+    works: async () => {
+      const { text } = await get(holder, `/v1/agent/connect/ca/leaf/${holder.name}`);
+      return text.includes('PRIVATE KEY');
+    },
+  }),
+};
+
+function stdioWords(holder: Holder): readonly string[] {
+  return wordsOn(holder.node, ['reach', '-stdio', ...callWords(holder)]);
+}
+
+async function trialOfCall(opening: Promise<HeldCall> | undefined): Promise<Trial> {
+  const call = await opening?.catch(() => undefined);
+  return { works: async () => (await call?.answersAgain()) === true, close: () => call?.close() };
+}
+
+function get({ node, token = '' }: Holder, path: string) {
+  return node.host.request({ token, method: 'GET', path });
+}
+
+function put({ node }: Holder, key: string, value: string) {
+  return ask(firstServer(node.datacenter), 'PUT', `/v1/kv/${key}`, value);
+}
+
+async function trialOfRead(holder: Holder, more: string): Promise<Trial> {
+  const key = `${KEYS}${holder.name}`;
+  await put(holder, key, 'hush');
+  return { works: async () => (await get(holder, `/v1/kv/${key}?raw${more}`)).text === 'hush' };
+}
+
+/** The query is repeated until it is refused once. It works if it delivers a value that is written now. */
+async function followKey(scene: Scene, holder: Holder): Promise<Trial> {
+  const key = `${KEYS}followed/${holder.name}`;
+  let [written, delivered, isOpen] = [0, 0, true];
+  await put(holder, key, '0');
+  const follow = async (): Promise<void> => {
+    for (let index = 0; isOpen; ) {
+      const { status, text } = await get(holder, `/v1/kv/${key}?index=${index}&wait=12s`);
+      if (status !== 200) return;
+      const [{ ModifyIndex, Value }] = JSON.parse(text);
+      index = ModifyIndex;
+      delivered = Number(atob(Value));
+    }
+  };
+  scene.beside(follow());
+  return {
+    works: async () => {
+      written += 1;
+      await put(holder, key, `${written}`);
+      await scene.stage.pause(SECOND_MS / 2);
+      return delivered === written;
+    },
+    close: () => {
+      isOpen = false;
+    },
+  };
+}

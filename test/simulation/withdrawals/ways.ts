@@ -1,0 +1,226 @@
+/** Grants each kind of right, and then withdraws it in each of the declared ways. */
+
+import { MINUTE_MS } from '../../../src/base/time.ts';
+import type { WayToWithdraw } from '../../../src/model/rights.ts';
+import type { Node } from '../everything/node.ts';
+import { answerOf, insist, type Line } from '../everything/operator.ts';
+import {
+  addClient,
+  callerAt,
+  expose,
+  firstServer,
+  type Holder,
+  insistAs,
+  reach,
+  type Service,
+  type Setting,
+  startProgram,
+} from './setting.ts';
+import { KEYS } from './uses.ts';
+
+export interface Grant {
+  readonly holder: Holder;
+  /** Other callers of the same service. They keep their right. */
+  readonly neighbours: readonly Holder[];
+  /** Resolves when the operator has been told that the right is withdrawn. */
+  withdraw(): Promise<unknown>;
+}
+
+/** Resolves with `undefined` if the setting has no such right. */
+type Way = (setting: Setting) => Promise<Grant | undefined>;
+
+export const WAYS: Readonly<Record<WayToWithdraw, Way>> = {
+  'intention-delete': (setting) => byIntention(setting, ['intention delete']),
+  'intention-deny': (setting) => byIntention(setting, ['intention create', '-replace', '-deny']),
+  'fleet-edit': (setting) => byFleetFile(setting, 'edit'),
+  'allow-edit': byAllowList,
+  suspend: (setting) => byFleetFile(setting, 'suspend'),
+  'reach-remove': async (setting) => {
+    const grant = await twoCallers(setting);
+    const line = ['reach', '-remove', `${grant.holder.port}`] as const;
+    return { ...grant, withdraw: () => insist(setting.scene, setting.desk, line) };
+  },
+  'expose-remove': async (setting) => {
+    const { holder } = await twoCallers(setting);
+    const line = ['expose', '-remove', holder.service.name] as const;
+    return { holder, neighbours: [], withdraw: () => insist(setting.scene, setting.server, line) };
+  },
+  'permit-remove-caller': (setting) => byCallersHost(setting, permitRemoval),
+  'permit-remove-service': (setting) => byServicesHost(setting, permitRemoval),
+  'expel-caller': (setting) => byCallersHost(setting, expulsion),
+  'expel-service': (setting) => byServicesHost(setting, expulsion),
+  'place-remove': byPlace,
+  'token-delete': (setting) => byToken(setting, ({ AccessorID }) => ['token', AccessorID]),
+  'token-expire': (setting) => byToken(setting, 'expires'),
+  'token-narrow': (setting) =>
+    byToken(setting, ({ AccessorID }) => ['token', AccessorID, { Policies: [] }]),
+  'policy-delete': (setting) => byToken(setting, ({ Policies }) => ['policy', Policies[0].ID]),
+};
+
+function newNames({ scene }: Setting): readonly [holder: string, neighbour: string] {
+  const number = scene.number();
+  return [`till${number}`, `scale${number}`];
+}
+
+/** A caller on the desk, whose port the operator opens. */
+function deskCaller({ scene, desk, from }: Setting, name: string, service: Service) {
+  return reach(scene, { name, node: desk, service, token: from.token });
+}
+
+export function exposeFor(setting: Setting, names: readonly string[]) {
+  const allowed = names.map((name) => callerAt(setting, name));
+  return expose(setting.scene, setting.server, allowed);
+}
+
+async function callersOf(setting: Setting, names: readonly [string, string], service: Service) {
+  const holder = await deskCaller(setting, names[0], service);
+  return { holder, neighbours: [await deskCaller(setting, names[1], service)] };
+}
+
+async function twoCallers(setting: Setting) {
+  const names = newNames(setting);
+  return callersOf(setting, names, await exposeFor(setting, names));
+}
+
+async function byIntention(setting: Setting, line: Line): Promise<Grant> {
+  const grant = await twoCallers(setting);
+  const pair = [callerAt(setting, grant.holder.name), grant.holder.service.name];
+  return { ...grant, withdraw: () => insist(setting.scene, setting.to, [...line, ...pair]) };
+}
+
+/** The file of a hub names callers of its federation and of its sites. Only a site can be suspended. */
+async function byFleetFile(setting: Setting, how: 'edit' | 'suspend'): Promise<Grant | undefined> {
+  const { scene, from, to, server, position } = setting;
+  if (to.kind !== 'hub' || position === 'peer') return undefined;
+  if (how === 'suspend' && position !== 'site') return undefined;
+  const names = newNames(setting);
+  const service = await exposeFor(setting, []);
+  const apply = async (callers: readonly string[], suspended: readonly string[]) => {
+    const file = {
+      hub: to.name,
+      ...(position === 'site' && { group: { shops: { sites: [from.name], suspended } } }),
+      service: { [service.name]: { allow: callers.map((name) => callerAt(setting, name)) } },
+    };
+    const path = `${server.host.home}/fleet.json`;
+    await server.host.files.write(path, JSON.stringify(file));
+    await insist(scene, server, ['apply', '-yes', path]);
+  };
+  await apply(names, []);
+  const grant = await callersOf(setting, names, service);
+  if (how === 'edit') return { ...grant, withdraw: () => apply([names[1]], []) };
+  return { ...grant, neighbours: [], withdraw: () => apply(names, [from.name]) };
+}
+
+/** The block `expose` in the configuration of the service's host. */
+async function byAllowList(setting: Setting): Promise<Grant> {
+  const { scene, server } = setting;
+  const names = newNames(setting);
+  const service = startProgram(scene, server);
+  const reload = async (callers: readonly string[]) => {
+    const block = { to: `${service.port}`, allow: callers.map((name) => callerAt(setting, name)) };
+    const settings = { ...scene.stage.settings, expose: { [service.name]: block } };
+    await server.host.files.write(`${server.host.home}/settings.json`, JSON.stringify(settings));
+    await insist(scene, server, ['reload']);
+  };
+  await reload(names);
+  return { ...(await callersOf(setting, names, service)), withdraw: () => reload([names[1]]) };
+}
+
+type TakeName = (node: Node, name: string) => Line;
+
+const permitRemoval: TakeName = (node, name) => ['permit', '-remove', node.name, name];
+const expulsion: TakeName = (node) => ['federation expel', '-yes', node.name];
+
+/** The neighbour has the same name as the holder, on another host. */
+async function byCallersHost(setting: Setting, take: TakeName): Promise<Grant> {
+  const { scene, from } = setting;
+  const [name] = newNames(setting);
+  const service = await exposeFor(setting, [name]);
+  const node = await addClient(scene, from);
+  await insist(scene, from, ['permit', node.name, name]);
+  return {
+    holder: await reach(scene, { name, node, service, token: undefined }),
+    neighbours: [await deskCaller(setting, name, service)],
+    withdraw: () => insist(scene, from, take(node, name)),
+  };
+}
+
+async function byServicesHost(setting: Setting, take: TakeName): Promise<Grant> {
+  const { scene, to } = setting;
+  const [name] = newNames(setting);
+  const node = await addClient(scene, to);
+  const service = startProgram(scene, node);
+  await insist(scene, to, ['permit', `-allow=${callerAt(setting, name)}`, node.name, service.name]);
+  await insistAs(scene, { node, token: undefined }, ['expose', service.name, `${service.port}`]);
+  return {
+    holder: await deskCaller(setting, name, service),
+    neighbours: [],
+    withdraw: () => insist(scene, to, take(node, service.name)),
+  };
+}
+
+/** The removed place goes on running. The primary is never the one that is removed. */
+async function byPlace(setting: Setting): Promise<Grant | undefined> {
+  const { scene, from, to, position } = setting;
+  if (position === 'local') return undefined;
+  const { holder } = await twoCallers(setting);
+  const { name } = from === scene.primary ? to : from;
+  const line: Line =
+    position === 'peer' ? ['peering delete', `-name=${name}`] : ['federation remove', '-yes', name];
+  return { holder, neighbours: [], withdraw: () => insist(scene, scene.primary, line) };
+}
+
+interface Token {
+  readonly AccessorID: string;
+  readonly SecretID: string;
+  readonly Policies: readonly [{ readonly ID: string }];
+}
+
+/** A row to delete, or to replace by the body. */
+type Edit = readonly [table: 'token' | 'policy', id: string, body?: object];
+
+/** The holder of a new token, with which it has opened its port. */
+export async function tokenHolder(setting: Setting, name: string, service: Service, more = {}) {
+  const { scene, from, desk } = setting;
+  const Rules = `agent "${desk.name}" { policy = "write" }
+    key_prefix "${KEYS}" { policy = "read" }
+    service "${name}" { policy = "write" }
+    service "${name}-sidecar-proxy" { policy = "write" }
+    service_prefix "" { policy = "read" }
+    node_prefix "" { policy = "read" }`;
+  const create = async (table: string, body: object) => {
+    const request = {
+      method: 'PUT',
+      path: `/v1/acl/${table}`,
+      body: JSON.stringify(body),
+    } as const;
+    return JSON.parse((await answerOf(scene, from, request)).text);
+  };
+  const { ID } = await create('policy', { Name: `user-${name}`, Rules });
+  const token: Token = await create('token', { Policies: [{ ID }], ...more });
+  return {
+    token,
+    holder: await reach(scene, { name, node: desk, service, token: token.SecretID }),
+  };
+}
+
+async function byToken(setting: Setting, edit: ((token: Token) => Edit) | 'expires') {
+  const { scene, from } = setting;
+  const [name] = newNames(setting);
+  const service = await exposeFor(setting, [name]);
+  const expiresMs = scene.stage.nowMs() + MINUTE_MS;
+  const lifetime = edit === 'expires' ? { ExpirationTTL: '1m' } : {};
+  const { token, holder } = await tokenHolder(setting, name, service, lifetime);
+  const withdraw = async (): Promise<unknown> => {
+    if (edit === 'expires') return scene.stage.pause(expiresMs - scene.stage.nowMs());
+    const [table, id, body] = edit(token);
+    scene.say(`The operator ${body ? 'changes' : 'deletes'} the ${table} of ${name}.`);
+    const path = `/v1/acl/${table}/${id}`;
+    const request = body
+      ? ({ method: 'PUT', path, body: JSON.stringify(body) } as const)
+      : ({ method: 'DELETE', path } as const);
+    return answerOf(scene, firstServer(from.partner ? from : scene.primary), request);
+  };
+  // The neighbour has the same name on the same host, by another token.
+  return { holder, neighbours: [await deskCaller(setting, name, service)], withdraw };
+}
