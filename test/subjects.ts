@@ -136,7 +136,7 @@ const TABLE = {
   },
   rights: {
     paths: `
-      acl/ model/acl/ rpc/permits/ rpc/tokens/ rpc/changed-rights rpc/guard rpc/needs rpc/visible
+      acl/ model/acl/ model/foreign-pages rpc/permits/ rpc/tokens/ rpc/changed-rights rpc/guard rpc/needs rpc/visible
       api/http/cache-rights api/http/lasting-rights api/http/local-guard api/http/rights agent/acls
       agent/own-tokens model/rights simulation/access/ simulation/withdrawals/
       interop/consul/acl- interop/clients/acl-`,

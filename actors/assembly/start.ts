@@ -128,7 +128,9 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   const programs = programsInChild(bus.postFor('programs'));
   const foundation = await layFoundation({ ...request, world: { ...world, programs } });
   const { capture, recordings } = given;
-  const base = { ...foundation, recordings, inspectorUrl: () => inspector?.url ?? '' };
+  // The web page needs no token, so it must not learn the secret.
+  const inspectorUrl = () => (inspector === undefined ? '' : new URL(inspector.url).origin);
+  const base = { ...foundation, recordings, inspectorUrl };
   if (plan.autoEncrypt.tls && plan.role === 'client') {
     base.tls.give(await awaitFirstCertificate(base));
   }

@@ -37,6 +37,8 @@ const RENEWAL_PAUSE_MS = 2_000;
 /** A port that has not listened for so long is reported. A restart of its process takes less. */
 const OPENING_MS = 15_000;
 const REGISTER_TIMEOUT_MS = 30_000;
+/** Nobody on the internet can have a name below these, so browsers may call a port by such a name. */
+const PRIVATE_DOMAINS = ['*.consul', '*.internal', '*.home.arpa'];
 
 interface Running {
   readonly sidecar: RegisteredSidecar;
@@ -184,12 +186,17 @@ class SidecarPool {
   }
 
   #tellRunner(): void {
-    const { bus, world } = this.#base;
+    const { bus, world, plan } = this.#base;
     this.#told = this.#keys();
+    const pagesOf = ({ Service }: RegisteredSidecar) => ({
+      hosts: plan.http.allowedHosts,
+      ownHosts: [plan.node.name, Service, ...PRIVATE_DOMAINS],
+      origins: plan.http.reachOrigins,
+    });
     const sidecars = Array.from(this.#running, ([key, { sidecar }]) => ({
       key,
       id: sidecar.ID,
-      source: sidecar.Kind === 'expose' ? sidecar.ID : reachSettings(sidecar),
+      source: sidecar.Kind === 'expose' ? sidecar.ID : reachSettings(sidecar, pagesOf(sidecar)),
     }));
     const localDials = world.localDials ?? [];
     const wanted = { type: 'sidecars.wanted', sidecars, localDials } as const;

@@ -8,6 +8,7 @@ import { startInspector } from '../../actors/inspector.ts';
 import { buildPage } from '../../src/api/inspector/build-page.mjs';
 import type { PageFiles } from '../../src/api/inspector/page.ts';
 import { silentLog } from '../../src/world/log/log.ts';
+import { inspectorSecret } from '../../src/world/node/inspector-secret.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { Onlooker } from './cluster/cluster.ts';
 import type { Plan } from './cluster/plan.ts';
@@ -56,7 +57,7 @@ async function openPages(servers: number): Promise<readonly Page[]> {
   const numbers = Array.from({ length: servers }, (_, at) => at);
   const urls = numbers.map((at) => ({
     name: `s${at + 1}`,
-    url: `http://127.0.0.1:${PORT + at}/`,
+    url: `http://127.0.0.1:${PORT + at}/${inspectorSecret()}`,
   }));
   const { files } = await buildPage();
   return Promise.all(numbers.map((at) => openPage(at, files, urls.toSpliced(at, 1))));

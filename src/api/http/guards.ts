@@ -1,7 +1,7 @@
 /** What an operator allows over HTTP, besides ACLs: `http_config` and related settings. */
 
+import { type PageTest, pageTest } from '../../model/foreign-pages.ts';
 import { addressTest } from '../../world/filtered-network.ts';
-import { type PageTest, pageTest } from './foreign-pages.ts';
 
 export interface HttpGuards {
   /** Whether `http_config.block_endpoints` blocks a path. */

@@ -1,18 +1,22 @@
 /**
  * The inspector's HTTP server: a page, its layout library and two WebSockets, on loopback only.
+ * Every path begins with a secret, so that other users of the host, and callers of an exposed port, get nothing.
  *
  * `/stream` serves our page: one message every 100 ms, an array of changes. `/` serves Stately's
  * inspector: the same changes in its protocol, one object per message. Without viewers, nothing is
  * converted to text. Only the demo's inspector also takes orders, to stop and start its processes.
  */
 
+import { createHash, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { joinHostPort } from '../../base/text/host-port.ts';
+import { pageTest } from '../../model/foreign-pages.ts';
 import { isLoopback } from '../../model/ip.ts';
 import type { Log } from '../../world/log/log.ts';
+import { inspectorSecret } from '../../world/node/inspector-secret.ts';
 import type { Clock, Endpoint } from '../../world/world.ts';
 import type { PageFiles } from './page.ts';
 import { forStately, Reader } from './reader.ts';
@@ -47,7 +51,7 @@ export interface DemoSwitch {
 }
 
 export interface ConsoleServer {
-  /** URL of the page. */
+  /** URL of the page, with the secret. */
   readonly url: string;
   close(): Promise<void>;
 }
@@ -62,13 +66,10 @@ export class NotLoopbackError extends Error {
 /** Rejects if the address is not loopback or cannot be used (`EADDRINUSE`). */
 export async function listenConsole(options: ConsoleServerOptions): Promise<ConsoleServer> {
   if (!isLoopback(options.at.address)) throw new NotLoopbackError(options.at.address);
-  const server = createServer((request, response) => {
+  const server = createGuardedServer((path, request, response) => {
     if (options.demo === undefined || request.method !== 'POST') {
-      answer(request, response, options.files);
-      return;
-    }
-    const [status, text] = obey(request, options.demo);
-    response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' }).end(text);
+      answer(path, request, response, options.files);
+    } else sendText(response, ...obey(path, request, options.demo));
   });
   const sockets = new WebSocketServer({ noServer: true, maxPayload: INCOMING_BYTES_MAX });
   const viewers = new Viewers(options);
@@ -78,7 +79,7 @@ export async function listenConsole(options: ConsoleServerOptions): Promise<Cons
       socket.end(`HTTP/1.1 ${refusal}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
       return;
     }
-    const dialect = request.url === '/stream' ? 'page' : 'stately';
+    const dialect = pathBehindSecret(request) === '/stream' ? 'page' : 'stately';
     sockets.handleUpgrade(request, socket, head, (viewer) => viewers.add(viewer, dialect));
   });
   return listening(server, options.at, () => viewers.close());
@@ -91,21 +92,21 @@ export function listenWithRecording(
   recording: string,
 ): Promise<ConsoleServer> {
   const page = files.page.replace('<div id="page">', '<div id="page" data-source="recording">');
-  const server = createServer((request, response) => {
-    const isAsked = request.url === '/recording.json' && request.method === 'GET';
-    if (isAsked && isLocal(request.headers.host)) {
+  const server = createGuardedServer((path, request, response) => {
+    if (path === '/recording.json' && request.method === 'GET') {
       response.writeHead(200, {
         'Content-Type': 'application/json',
         'X-Content-Type-Options': 'nosniff',
         'Cache-Control': 'no-store',
       });
       response.end(recording);
-    } else answer(request, response, { ...files, page });
+    } else answer(path, request, response, { ...files, page });
   });
   return listening(server, at, () => {});
 }
 
 async function listening(server: Server, at: Endpoint, closing: () => void) {
+  const secret = inspectorSecret();
   await new Promise<void>((resolve, reject) => {
     // Later errors mean that a connection could not be accepted. The server stays open.
     server.on('error', reject);
@@ -113,7 +114,7 @@ async function listening(server: Server, at: Endpoint, closing: () => void) {
   });
   const { address, port } = server.address() as AddressInfo;
   return {
-    url: `http://${joinHostPort(address, port)}`,
+    url: `http://${joinHostPort(address, port)}/${secret}`,
     close: () =>
       new Promise<void>((resolve) => {
         closing();
@@ -123,16 +124,45 @@ async function listening(server: Server, at: Endpoint, closing: () => void) {
   };
 }
 
-/**
- * Loopback does not protect against other pages in a browser on this machine: they can use a host
- * name that resolves to loopback (DNS rebinding), or open a WebSocket from another origin.
- */
+const PAGES = { hosts: [], corsOrigin: '', isOnlyForBrowsers: true };
+const NO_SECRET =
+  'Open the inspector at the whole address that its process has printed at its start. That address ends in a secret.';
+
+/** Whether a page of another site has sent the request. `origins` are allowed nevertheless. */
+function isForeign({ method = '', headers }: IncomingMessage, origins: readonly string[] = []) {
+  const texts = Object.entries(headers).map(([name, value]) => [name, String(value)] as const);
+  const request = { method, headers: Object.fromEntries(texts) };
+  return pageTest({ ...PAGES, origins })(request, 'claimed') !== null;
+}
+
+/** The path of a request without the secret and the query; `undefined` if it lacks the secret. */
+function pathBehindSecret({ url = '' }: IncomingMessage): string | undefined {
+  const [, given = '', path = ''] = /^\/([^/?]*)(\/[^?]*)?/.exec(url) ?? [];
+  const hash = (text: string) => createHash('sha256').update(text).digest();
+  return timingSafeEqual(hash(given), hash(inspectorSecret())) ? path : undefined;
+}
+
+function createGuardedServer(
+  serve: (path: string, request: IncomingMessage, response: ServerResponse) => void,
+): Server {
+  return createServer((request, response) => {
+    const path = pathBehindSecret(request);
+    if (path === undefined) sendText(response, 403, NO_SECRET);
+    else if (isForeign(request)) sendText(response, 403, 'The inspector serves only its own page.');
+    else serve(path, request, response);
+  });
+}
+
+function sendText(response: ServerResponse, status: number, text: string): void {
+  response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' }).end(text);
+}
+
+/** The demo's page reads the inspectors of its processes, so a page of this host may open a WebSocket. */
 function refusalOf(request: IncomingMessage, viewers: number): string | null {
-  if (!isLocal(request.headers.host)) return '403 Forbidden';
-  const { origin } = request.headers;
-  if (origin !== undefined && !isLocal(hostOf(origin))) return '403 Forbidden';
-  if (viewers >= VIEWERS_MAX) return '503 Service Unavailable';
-  return null;
+  const { origin = '' } = request.headers;
+  const isKnown = pathBehindSecret(request) !== undefined;
+  if (!isKnown || isForeign(request, isLocal(origin) ? [origin] : [])) return '403 Forbidden';
+  return viewers >= VIEWERS_MAX ? '503 Service Unavailable' : null;
 }
 
 /**
@@ -140,28 +170,24 @@ function refusalOf(request: IncomingMessage, viewers: number): string | null {
  * request, also a page on another port of this machine, so only the demo's own origin is obeyed.
  */
 function obey(
-  { url = '', headers, socket }: IncomingMessage,
+  path: string,
+  { headers, socket }: IncomingMessage,
   demo: DemoSwitch,
 ): readonly [number, string] {
-  const isOwnPage = isLocal(headers.host) && headers.origin === `http://${headers.host}`;
+  const isOwnPage = headers.origin === `http://${headers.host}`;
   if (!isOwnPage || !isLoopback(socket.remoteAddress ?? '')) {
     return [403, "Only the demo's own page, on its own machine, may stop and start its processes."];
   }
-  const [, order, name] = /^\/demo\/(stop|start)\/([\w-]+)$/.exec(url) ?? [];
+  const [, order, name] = /^\/demo\/(stop|start)\/([\w-]+)$/.exec(path) ?? [];
   const known = demo.processes.find((one) => one.name === name);
   if (known === undefined) return [404, 'The demo has no such server or gateway.'];
   if (demo.switchProcess(order === 'stop' ? 'stop' : 'start', known.name)) return [202, ''];
   return [409, 'The demo is starting or ending. Try again when its federation stands.'];
 }
 
-function hostOf(origin: string): string | undefined {
-  return URL.canParse(origin) ? new URL(origin).host : undefined;
-}
-
-/** Whether `host[:port]` is a loopback address or `localhost`, without a DNS query. */
-function isLocal(host: string | undefined): boolean {
-  if (host === undefined) return false;
-  const name = host.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+/** Whether an origin has a loopback address or `localhost` as its host, without a DNS query. */
+function isLocal(origin: string): boolean {
+  const name = URL.canParse(origin) ? new URL(origin).hostname.replace(/^\[(.*)\]$/, '$1') : '';
   return name === 'localhost' || isLoopback(name);
 }
 
@@ -169,11 +195,16 @@ function isLocal(host: string | undefined): boolean {
 const POLICY =
   "default-src 'none'; script-src 'unsafe-inline'; worker-src 'self'; style-src 'unsafe-inline'; connect-src 'self' ws:; img-src data:";
 
-function answer(request: IncomingMessage, response: ServerResponse, files: PageFiles): void {
-  const path = request.url?.split('?')[0];
+function answer(
+  path: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+  files: PageFiles,
+): void {
   const isRead = request.method === 'GET' || request.method === 'HEAD';
-  if (!isLocal(request.headers.host)) {
-    response.writeHead(403).end();
+  if (isRead && path === '') {
+    // The page names its other files relative to its own address.
+    response.writeHead(307, { Location: request.url?.replace(/\?|$/, '/$&') }).end();
   } else if (!isRead || (path !== '/' && path !== '/layout.js')) {
     response.writeHead(404).end();
   } else if (path === '/layout.js') {
@@ -190,6 +221,7 @@ function answer(request: IncomingMessage, response: ServerResponse, files: PageF
       'Content-Security-Policy': POLICY,
       'Cache-Control': 'no-store',
       'X-Frame-Options': 'DENY',
+      'Referrer-Policy': 'same-origin',
     });
     response.end(request.method === 'HEAD' ? undefined : files.page);
   }

@@ -5,7 +5,7 @@ export interface PageSettings {
   readonly datacenter: string;
   /** The datacenter that writes config entries, intentions and global ACL objects. */
   readonly primary: string;
-  /** The address of the agent's inspector; empty if it has none. */
+  /** The address of the agent's inspector, without its secret; empty if it has none. */
   readonly inspector: string;
   readonly acls: boolean;
   /** What holds where no intention does. */

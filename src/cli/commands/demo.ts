@@ -18,6 +18,7 @@ import {
 } from '../../federation/demo/plan.ts';
 import { jsonReport, textReport } from '../../federation/demo/report.ts';
 import { silentLog } from '../../world/log/log.ts';
+import { inspectorSecret } from '../../world/node/inspector-secret.ts';
 import type { World } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { jsonForm, wantsJson } from '../json-output.ts';
@@ -128,6 +129,7 @@ async function run(
     folder,
     encrypt: Buffer.from(world.random.bytes(GOSSIP_KEY_BYTES)).toString('base64'),
     inspect: flags.bool('inspect') || (mode === 'stay' && 'first'),
+    inspectSecret: inspectorSecret(),
     ...(envoy !== undefined && { envoy }),
   });
   const beganMs = world.clock.monotonic();

@@ -17,7 +17,7 @@ import {
   since,
   text,
 } from './description.ts';
-import { networks, positive, storeLimit } from './rules.ts';
+import { networks, origins, positive, storeLimit } from './rules.ts';
 
 const PARTS = 'actors/assembly/agent-parts.ts';
 const LISTENER = 'actors/agent/http-listener.ts';
@@ -47,9 +47,16 @@ export const HTTP_KEYS = {
   'http_config.allowed_hosts': list(
     atStart(
       LISTENER,
-      'host names under which browsers may use the API, as `a.example` or `*.example`; mobius only',
+      'host names under which browsers may use the API and the ports of `reach`, as `a.example` or `*.example`; mobius only',
     ),
     { plan: 'http.allowedHosts' },
+  ),
+  'http_config.reach_origins': list(
+    atStart(
+      'actors/mesh/own-sidecars.ts',
+      'sites whose pages may call the ports of `reach`, as `https://a.example`, or `*` for all; mobius only',
+    ),
+    { plan: 'http.reachOrigins', rule: origins },
   ),
   disable_http_unprintable_char_filter: bool(
     false,

@@ -37,6 +37,20 @@ export function networks(cidrs: readonly string[], key: string): readonly Findin
   );
 }
 
+/** Sites as a browser names them in `Origin`. Another spelling would never match. */
+export function origins(sites: readonly string[], key: string): readonly Finding[] {
+  return sites.map(
+    (site) =>
+      site !== '*' &&
+      !(URL.canParse(site) && new URL(site).origin === site) &&
+      valueIssue(
+        'origin.invalid',
+        key,
+        `${key}: write a site as https://a.example or http://a.example:3000, not as ${site}`,
+      ),
+  );
+}
+
 export function nodeMeta(meta: Readonly<Record<string, string>>): readonly Finding[] {
   const pairs = Object.entries(meta);
   const wrong = (text: string): ConfigIssue =>

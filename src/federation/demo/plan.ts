@@ -33,6 +33,8 @@ export interface DemoSettings {
   readonly encrypt: string;
   /** Which processes serve an inspector page: all, none, or the first server. */
   readonly inspect: boolean | 'first';
+  /** The secret in the addresses of all its inspectors. */
+  readonly inspectSecret?: string;
   /** The Envoy binary for gateways and sidecars; if absent, they are the built-in ones. */
   readonly envoy?: string;
 }
@@ -206,7 +208,7 @@ function planServer(
   };
   const isFirst = dcNumber === 1 && number === 1;
   const isInspected = settings.inspect === 'first' ? isFirst : settings.inspect;
-  const inspected = isInspected ? inspection(host) : NOT_INSPECTED;
+  const inspected = isInspected ? inspection(settings, host) : NOT_INSPECTED;
   return {
     kind: 'server',
     id,
@@ -328,17 +330,18 @@ interface Inspection {
 
 const NOT_INSPECTED: Inspection = { url: null, args: [] };
 
-function inspection(host: DemoHost): Inspection {
+function inspection({ inspectSecret = '' }: DemoSettings, host: DemoHost): Inspection {
   const { address, port } = host.at('inspector');
   return {
-    url: `http://${address}:${port}`,
+    url: `http://${address}:${port}/${inspectSecret}`,
     args: ['-inspect', `-inspect-address=${address}`, `-inspect-port=${port}`],
   };
 }
 
 /** An Envoy has its own admin port instead of an inspector. */
-function proxyInspection({ inspect, envoy }: DemoSettings, host: DemoHost): Inspection {
-  return inspect === true && envoy === undefined ? inspection(host) : NOT_INSPECTED;
+function proxyInspection(settings: DemoSettings, host: DemoHost): Inspection {
+  const { inspect, envoy } = settings;
+  return inspect === true && envoy === undefined ? inspection(settings, host) : NOT_INSPECTED;
 }
 
 function certificatePath(folder: string, id: string, part: 'cert' | 'key'): string {

@@ -4,6 +4,7 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { INSPECT_SECRET_VARIABLE, inspectorSecret } from '../../world/node/inspector-secret.ts';
 import type { Clock } from '../../world/world.ts';
 
 /** Number of output lines kept for a crash report. */
@@ -38,6 +39,7 @@ export class Children {
   start(spec: ChildSpec): void {
     if (this.#stopping) return;
     const child = spawn(process.execPath, [...this.#script, ...spec.args], {
+      env: { ...process.env, [INSPECT_SECRET_VARIABLE]: inspectorSecret() },
       // Children detect by the closed channel that the demo has ended, for whatever reason.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       // Children must not receive the terminal's Ctrl-C: the demo stops them in its own order.

@@ -88,7 +88,8 @@ function suggestions(plan: DemoPlan, program: string, pids: ReadonlyMap<string, 
     .map((gateway) => `  ${gateway.dc}: ${gateway.wan || 'none, it only dials out'}\n`)
     .join('');
   const { address, port } = demoInspectorAt(plan);
-  const actors = plan.settings.inspect === true ? `http://${address}:${port}` : first.inspector;
+  const { inspect, inspectSecret = '' } = plan.settings;
+  const actors = inspect === true ? `http://${address}:${port}/${inspectSecret}` : first.inspector;
   const inspector = actors === null ? '' : `Its actors:  ${actors}\n`;
   const choices = plan.gateways.map(({ dc }, at) => `${at + 1} for ${dc}`).join(', ');
   return `

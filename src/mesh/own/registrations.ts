@@ -32,6 +32,7 @@ import {
 import { isAnyAddress } from '../../model/catalog/service-rules.ts';
 import { decodeJson } from '../../model/json/input.ts';
 import type { Endpoint } from '../../world/world.ts';
+import type { PortPages } from '../proxy/browser-requests.ts';
 import {
   IPV6_LOOPBACK,
   type ProxySettings,
@@ -292,20 +293,17 @@ export function described({ service }: Pick<LocalService, 'service'>): OwnSideca
   return OwnSidecar.of({ Kind: 'reach', ID, As, Service, Datacenter, IsPeer, Host, Port, Origin });
 }
 
-export function reachSettings({
-  As,
-  Service,
-  Datacenter,
-  IsPeer,
-  Host,
-  Port,
-}: Reached): ProxySettings & { readonly listeners: readonly [UpstreamSettings] } {
+export function reachSettings(
+  { As, Service, Datacenter, IsPeer, Host, Port }: Reached,
+  pages?: PortPages,
+): ProxySettings & { readonly listeners: readonly [UpstreamSettings] } {
   const upstream = {
     kind: 'upstream',
     at: { host: isSocket(Host) || Host === '' ? UPSTREAM_HOST : Host, port: Port },
     ...(isSocket(Host) && { socket: { path: Host, mode: SOCKET_MODE } }),
     // Many programs take "localhost" for this address.
     ...(Host === '' && { alsoAt: IPV6_LOOPBACK }),
+    ...(pages && !isSocket(Host) && { pages }),
     by: 'service',
     name: Service,
     datacenter: IsPeer ? '' : Datacenter,

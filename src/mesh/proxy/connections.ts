@@ -28,6 +28,7 @@ import { chooseCallerRoots } from './caller-roots.ts';
 import { DialQueue } from './dial-queue.ts';
 import type { UpstreamDialer } from './dialer.ts';
 import { handshakesFor } from './handshakes.ts';
+import { PageGuard } from './page-guard.ts';
 import { peekHello } from './peek-hello.ts';
 import type { ListenerSettings, UpstreamSettings } from './settings.ts';
 import { SharedCall } from './shared/call.ts';
@@ -68,6 +69,7 @@ interface Pair {
   readonly peer?: string;
   /** Called if this process is overloaded, and the call is among its heavy ones. */
   readonly overloaded?: () => void;
+  readonly guard?: PageGuard | undefined;
 }
 
 /** The agent has answered that the caller may not call. */
@@ -186,7 +188,7 @@ export class ProxyConnections {
   }
 
   #join(
-    { near, far, tls, peer, overloaded }: Pair,
+    { near, far, tls, peer, overloaded, guard }: Pair,
     settings: ListenerSettings,
     identity: ProxyIdentity,
     ended?: () => void,
@@ -227,7 +229,8 @@ export class ProxyConnections {
       },
     };
     const { world, cores } = this.#options;
-    const joined: Joined = world.network.join(near, far, listener, cores);
+    const joined: Joined =
+      guard?.join(far, listener, cores) ?? world.network.join(near, far, listener, cores);
     this.#open.add(joined);
     const domain = identity.peers?.find(({ PeerName }) => PeerName === peer)?.TrustDomain;
     if (domain === undefined) return;
@@ -364,10 +367,11 @@ export class ProxyConnections {
     identity: ProxyIdentity,
     upstream: UpstreamSettings,
   ): Promise<Pair> {
+    const guard = upstream.pages && new PageGuard(this.#options.world, near, upstream.pages);
     try {
       const far = await this.#options.dialer.dial(upstream, identity);
-      if (!(far instanceof SharedCall)) return { near, far };
-      return { near, far, overloaded: () => far.noteOverload() };
+      if (!(far instanceof SharedCall)) return { near, far, guard };
+      return { near, far, guard, overloaded: () => far.noteOverload() };
     } catch (error) {
       turnAway(near);
       throw error;

@@ -6,6 +6,7 @@
 import * as z from 'zod/mini';
 import type { Address } from '../../federation/gateway/instances.ts';
 import { Settings } from '../xds/settings.ts';
+import type { PortPages } from './browser-requests.ts';
 import { envoySettings } from './needs-envoy.ts';
 
 /** Consul's defaults. */
@@ -36,6 +37,8 @@ export interface UpstreamSettings {
   readonly socket?: { readonly path: string; readonly mode: string };
   /** A second host for the port of `at`. The listener does without it if that cannot be opened. */
   readonly alsoAt?: string;
+  /** The web pages that may call. Absent: requests of browsers are not told from other bytes. */
+  readonly pages?: PortPages;
   readonly by: 'service' | 'prepared query';
   readonly name: string;
   /** The datacenter of the upstream; '' means that of the agent. */

@@ -23,13 +23,18 @@ async function inspectorOf(whose: 'an agent' | 'a demo' | 'a demo that starts') 
     ...(whose !== 'an agent' && { demo }),
   });
   onTestFinished(close);
-  const send = (path: string, headers: Record<string, string> = { Origin: url }, method = 'POST') =>
+  const { origin } = new URL(url);
+  const send = (
+    path: string,
+    headers: Record<string, string> = { Origin: origin },
+    method = 'POST',
+  ) =>
     new Promise<number | undefined>((resolve, reject) => {
       request(url + path, { method, headers }, (response) => resolve(response.resume().statusCode))
         .on('error', reject)
         .end();
     });
-  return { url, orders, send };
+  return { url: origin, orders, send };
 }
 
 it("obeys the demo's own page", async () => {

@@ -180,7 +180,28 @@ it('rejects connections from other pages in a browser on this machine', async ()
   expect(await refused({ Origin: 'https://example.com' })).toBe(403);
   expect(await refused({ Origin: 'null' })).toBe(403);
   expect(await refused({ Host: 'rebound.example.com' })).toBe(403);
-  expect(await refused({ Origin: house.inspector.url })).toBe(101);
+  expect(await refused({ Origin: new URL(house.inspector.url).origin })).toBe(101);
+});
+
+it('shows nothing without the secret of its address', async () => {
+  const { origin, pathname: secret } = new URL(house.inspector.url);
+  expect(secret).toMatch(/^\/[0-9a-f]{32}$/);
+  for (const start of ['', secret.slice(0, -1), `${secret}0`]) {
+    for (const path of ['/', '/layout.js', '/stream']) {
+      const answer = await fetch(origin + start + path);
+      expect([answer.status, await answer.text()]).toEqual([
+        403,
+        expect.stringContaining('secret'),
+      ]);
+      const status = await new Promise((resolve) => {
+        const socket = new WebSocket(origin.replace('http', 'ws') + start + path);
+        socket.on('unexpected-response', (_, response) => resolve(response.statusCode));
+        socket.on('open', () => resolve(101));
+        socket.on('error', () => {});
+      });
+      expect(status).toBe(403);
+    }
+  }
 });
 
 it('serves the page and nothing else', async () => {

@@ -11,8 +11,11 @@ it('prints the state of each actor, and then each change', async () => {
   onTestFinished(() => house.close());
   const page = readFileSync('docs/internals/inspector.md', 'utf8');
   const example = page.split('```js\n')[1]?.split('```')[0] ?? '';
-  expect(example).toContain('127.0.0.1:8599');
-  const program = example.replace('127.0.0.1:8599', new URL(house.inspector.url).host);
+  expect(example).toContain('ws://127.0.0.1:8599/SECRET');
+  const program = example.replace(
+    '://127.0.0.1:8599/SECRET',
+    house.inspector.url.slice('http'.length),
+  );
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program]);
   onTestFinished(() => void child.kill());
   let printed = '';

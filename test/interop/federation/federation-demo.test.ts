@@ -144,7 +144,8 @@ test('the demo logs no error, a typed number stops and starts a gateway, and SIG
       () => false,
     );
   expect(await answers(`http://${NETWORK}.1.1:8500/ui/`)).toBe(true);
-  expect(await answers(`http://${NETWORK}.1.1:8599`)).toBe(true);
+  const [secret] = /(?<=:8599\/)\w{32}/.exec(logs.join('')) ?? [];
+  expect(await answers(`http://${NETWORK}.1.1:8599/${secret}`)).toBe(true);
   const calls = () => answers(`http://${NETWORK}.1.50:9191`);
   expect(await calls()).toBe(true);
   writeFileSync(typed, '2\n');

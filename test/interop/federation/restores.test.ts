@@ -156,12 +156,14 @@ test('a server without a federation returns from its own backups', async () => {
   const damaged = await lone.run(`start -restore=mobius-data/backups ${address}`);
   const earlier = /cannot be read: .*The backup before it is (\S+\.snap)/.exec(damaged.stderr);
   const inspect = `-inspect -inspect-address=${at('63.1')}`;
-  await lone.start(`-restore=${earlier?.[1]} ${address} ${inspect}`);
+  const restored = await lone.start(`-restore=${earlier?.[1]} ${address} ${inspect}`);
+  // The first address is that of the restore's inspector.
+  const [secret] = /(?<=:8599\/)\w{32}/.exec(restored.lines.join('\n')) ?? [];
   expect(await lone.output(`kv get ${agent} greeting`)).toBe('alone');
 
   // The restore has ended before the agent's start, and the agent's inspector has its phases.
   let shown = '';
-  const viewer = new WebSocket(`ws://${at('63.1')}:8599/stream`).on('message', (data) => {
+  const viewer = new WebSocket(`ws://${at('63.1')}:8599/${secret}/stream`).on('message', (data) => {
     shown += String(data);
   });
   const phases = () => Array.from(shown.matchAll(/"name":"restore","state":"(\w+)"/g), (m) => m[1]);

@@ -44,7 +44,8 @@ export async function startInspectedDemo(servers = 1): Promise<InspectedDemo> {
     await stop();
     throw new Error(`the demo did not start:\n${program.lines.join('\n')}`, { cause: error });
   }
-  return { url: `http://${NETWORK}.0.1:8599`, program, stop };
+  const [, url = ''] = /Its actors: +(\S+)/.exec(program.lines.join('\n')) ?? [];
+  return { url, program, stop };
 }
 
 export async function openInspector(browser: Browser, url: string): Promise<Tab> {

@@ -31,7 +31,7 @@ export function operateTests(lab: PageLab): void {
     expect(await flawsOf(page, 'operate-snapshots')).toEqual([]);
   });
 
-  it('follows the log, and links to the inspector', async () => {
+  it('follows the log, and names the inspector without its secret', async () => {
     const page = await lab.open('operate', 'open');
     await Promise.all([page.waitForResponse(/agent\/monitor/), press(page, 'Log')]);
     // The agent logs a request that fails with the status 500.
@@ -39,10 +39,8 @@ export function operateTests(lab: PageLab): void {
     await page.getByRole('log').getByText(MARKUP).waitFor();
     expect(await flawsOf(page, 'operate-log')).toEqual([]);
     await press(page, 'Inspector');
-    const address = await page
-      .getByRole('link', { name: 'Open the inspector' })
-      .getAttribute('href');
-    expect(address).toMatch(/^http:\/\/127\.0\.0\.1:[1-9]/);
+    const address = await page.locator('code', { hasText: 'http://' }).textContent();
+    expect(address).toMatch(/^http:\/\/127\.0\.0\.1:[1-9]\d*$/);
     await press(page, 'Gossip keys');
     await page.getByText('Gossip is not encrypted').waitFor();
   });

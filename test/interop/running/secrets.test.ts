@@ -64,7 +64,7 @@ beforeAll(async () => {
     },
   });
   await server.complete(ROOT);
-  const url = /http:\/\/127\.0\.0\.1:\d+/.exec(server.program.lines.join('\n'))?.[0] ?? '';
+  const url = /http:\/\/127\.0\.0\.1:\d+\/\w{32}/.exec(server.program.lines.join('\n'))?.[0] ?? '';
   for (const path of ['/', '/stream']) {
     const viewer = new WebSocket(`${url.replace('http', 'ws')}${path}`);
     viewer.on('message', (data) => {

@@ -8,23 +8,25 @@ const RECONNECT_MS = 1000;
 
 type Followed = { -readonly [Key in keyof Process]: Process[Key] };
 
-export function liveSource(host: string): Source {
+/** `page` is the URL of the page, with its secret. */
+export function liveSource(page: string): Source {
   const watchers = new Set<() => void>();
   const others = new Map<string, Followed>();
   const changed = (): void => {
     for (const watcher of watchers) watcher();
   };
-  const own: Followed = follow(host, host, () => {
+  const { host } = new URL(page);
+  const own: Followed = follow(host, page, () => {
     own.name = own.model.hello?.name ?? host;
     for (const { name, url } of own.model.hello?.neighbours ?? []) {
-      if (!others.has(url)) others.set(url, follow(name, new URL(url).host, changed));
+      if (!others.has(url)) others.set(url, follow(name, url, changed));
     }
     changed();
   });
   return {
     processes: () => [own, ...others.values()],
     switchProcess: async (order, name) => {
-      const response = await fetch(`/demo/${order}/${name}`, { method: 'POST' });
+      const response = await fetch(`demo/${order}/${name}`, { method: 'POST' });
       if (!response.ok) throw new Error(await response.text());
     },
     watch: (watcher) => {
@@ -35,10 +37,11 @@ export function liveSource(host: string): Source {
 }
 
 /** Keeps the model of one process up to date, also across its restarts. */
-function follow(name: string, host: string, changed: () => void): Followed {
+function follow(name: string, url: string, changed: () => void): Followed {
+  const { host, pathname } = new URL(url);
   const process: Followed = { name, model: new ProcessModel(), status: 'connecting' };
   const connect = (): void => {
-    const socket = new WebSocket(`ws://${host}/stream`);
+    const socket = new WebSocket(`ws://${host}${pathname.replace(/\/$/, '')}/stream`);
     socket.onmessage = (message) => {
       process.status = 'live';
       process.model.apply(JSON.parse(String(message.data)) as ForPage[]);

@@ -16,4 +16,4 @@ if (page.dataset['source'] === 'recording') {
     (error: unknown) =>
       render(<p class="empty">The recording did not load: {String(error)}</p>, page),
   );
-} else render(<App source={liveSource(location.host)} />, page);
+} else render(<App source={liveSource(location.href)} />, page);

@@ -3,7 +3,7 @@
 import './operate.css';
 import type { FunctionComponent } from 'preact';
 import { settings } from '../../data/settings.ts';
-import { Button, DatacenterFilter } from '../../parts/controls.tsx';
+import { DatacenterFilter } from '../../parts/controls.tsx';
 import { Page, Tabs } from '../../parts/page.tsx';
 import { Empty } from '../../parts/states.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
@@ -75,10 +75,10 @@ function Inspector() {
   }
   return (
     <Empty icon="operate" title="Inspector">
-      <p>{purpose} It listens on the agent's loopback address, so it opens only on that machine.</p>
-      <Button kind="primary" icon="external" href={settings.inspector}>
-        Open the inspector
-      </Button>
+      <p>
+        {purpose} It listens at <code>{settings.inspector}</code> on the agent's machine. Open the
+        whole address that the agent has printed at its start, which ends in a secret.
+      </p>
     </Empty>
   );
 }

@@ -1,7 +1,7 @@
 /** Goal: pages of other sites cannot use the API, while all other clients can. */
 
 import { expect, it } from 'vitest';
-import { type PageSettings, pageTest } from '../../../src/api/http/foreign-pages.ts';
+import { type PageSettings, pageTest } from '../../src/model/foreign-pages.ts';
 
 type Headers = Readonly<Record<string, string>>;
 

@@ -1,10 +1,10 @@
 /**
- * Keeps web pages of other sites away from the API. A browser lets any page send requests to an
- * agent on its machine or network: directly, or under a host name of the page's own site that
- * resolves to the agent (DNS rebinding). Requests of other clients are not affected.
+ * Keeps web pages of other sites away from the API, the inspector and the ports of `reach`. A browser
+ * lets any page send requests to a port on its machine or network: directly, or under a host name of the
+ * page's own site that resolves to this host (DNS rebinding). Requests of other clients are not affected.
  */
 
-import { ipFamily } from '../../model/ip.ts';
+import { ipFamily } from './ip.ts';
 
 /** Names in lower case. */
 type Headers = Readonly<Record<string, string | undefined>>;
@@ -16,6 +16,12 @@ export interface PageSettings {
   readonly ownHosts?: readonly string[];
   /** The configured value of `Access-Control-Allow-Origin`; empty if there is none. */
   readonly corsOrigin: string;
+  /** More sites whose pages may send requests, as `https://host:port`; `*` stands for all. */
+  readonly origins?: readonly string[];
+  /** What an operator does to allow a site, as a clause. */
+  readonly allowSite?: string;
+  /** Judges the requests of all clients, for a port that no program calls under another name. */
+  readonly isOnlyForBrowsers?: boolean;
 }
 
 /** `verified`: over TLS, where the browser has compared the host name with the certificate. */
@@ -29,15 +35,23 @@ export type PageTest = (
 
 const OWN_HOSTS = ['localhost', '*.localhost'];
 
-export function pageTest({ hosts, ownHosts = [], corsOrigin }: PageSettings): PageTest {
-  if (corsOrigin === '*') return () => null;
+const ALLOW_SITE = 'set Access-Control-Allow-Origin in http_config.response_headers';
+
+export function pageTest(settings: PageSettings): PageTest {
+  const { hosts, ownHosts = [], corsOrigin, origins = [], allowSite = ALLOW_SITE } = settings;
+  if (corsOrigin === '*' || origins.includes('*')) return () => null;
+  const otherSite = (site: string): string =>
+    `Refused: the request comes from a page of ${site}. To allow that site, ${allowSite}`;
   const isListed = nameTest([...ownHosts, ...hosts]);
   const isOwn = nameTest([...OWN_HOSTS, ...ownHosts, ...hosts]);
   const isProxied = proxyTest(hosts);
   return ({ method, headers }, trust) => {
-    if (!isFromBrowser(headers)) return null;
+    if (!settings.isOnlyForBrowsers && !isFromBrowser(headers)) return null;
     const { origin } = headers;
     if (corsOrigin !== '' && origin === corsOrigin) return null;
+    // An image or a script is loaded without `Origin`.
+    const sender = origin === undefined ? headers['referer'] : `${origin}/`;
+    if (origins.some((one) => sender?.startsWith(`${one}/`))) return null;
     const host = (headers[':authority'] ?? headers['host'] ?? '').toLowerCase();
     const name = nameOf(host);
     if (trust === 'claimed' && name !== '' && ipFamily(name) === 0 && !isOwn(name)) {
@@ -61,7 +75,20 @@ const PROXY_HINT =
   'If that is a reverse proxy before this agent, add its name to http_config.allowed_hosts instead, and let it send X-Forwarded-Host';
 
 /** Proxies add these. A page of another site cannot, because its preflight is refused. */
-const PROXY_HEADERS = ['x-forwarded-host', 'x-forwarded-for', 'forwarded', 'x-real-ip', 'via'];
+export const PROXY_HEADERS = [
+  'x-forwarded-host',
+  'x-forwarded-for',
+  'forwarded',
+  'x-real-ip',
+  'via',
+];
+
+/** All headers that the test reads. */
+export const PAGE_HEADERS = [
+  ...['host', 'origin', 'referer', 'user-agent', 'accept-language'],
+  ...['sec-fetch-site', 'sec-fetch-mode', 'sec-fetch-dest'],
+  ...PROXY_HEADERS,
+];
 
 /** Proxies may name the default port, which browsers leave out. */
 function isHostOf(page: URL, host: string): boolean {
@@ -95,15 +122,11 @@ function otherHost(name: string): string {
   return `Refused: a browser used the host name ${JSON.stringify(name)}. If this is a name of the agent, add it to http_config.allowed_hosts`;
 }
 
-function otherSite(site: string): string {
-  return `Refused: the request comes from a page of ${site}. To allow that site, set Access-Control-Allow-Origin in http_config.response_headers`;
-}
-
 /**
  * A read of the page's own site over plain HTTP has neither `Origin` nor `Sec-Fetch-…`. It still
  * has `Accept-Language`, which Node's `fetch` sends too, but together with `Sec-Fetch-Mode`.
  */
-function isFromBrowser(headers: Headers): boolean {
+export function isFromBrowser(headers: Headers): boolean {
   if (headers['origin'] !== undefined || headers['sec-fetch-site'] !== undefined) return true;
   if (headers['accept-language'] !== undefined) return headers['sec-fetch-mode'] === undefined;
   const program = headers['user-agent'];
