@@ -17,8 +17,8 @@ import {
   SERVERS_MAX,
 } from '../../federation/demo/plan.ts';
 import { jsonReport, textReport } from '../../federation/demo/report.ts';
+import { inspectorSecret } from '../../world/inspector-secret.ts';
 import { silentLog } from '../../world/log/log.ts';
-import { inspectorSecret } from '../../world/node/inspector-secret.ts';
 import type { World } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { jsonForm, wantsJson } from '../json-output.ts';

@@ -4,7 +4,7 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { INSPECT_SECRET_VARIABLE, inspectorSecret } from '../../world/node/inspector-secret.ts';
+import { INSPECT_SECRET_VARIABLE, inspectorSecret } from '../../world/inspector-secret.ts';
 import type { Clock } from '../../world/world.ts';
 
 /** Number of output lines kept for a crash report. */
