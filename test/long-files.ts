@@ -21,7 +21,6 @@ const LISTED = new Set([
   'test/acl/routes.test.ts',
   'test/acl/store-tokens.test.ts',
   'test/acl/templates.test.ts',
-  'test/acl/translate.test.ts',
   'test/actors/acl/replication-check.test.ts',
   'test/actors/agent/acls.test.ts',
   'test/actors/agent/auto-config.test.ts',

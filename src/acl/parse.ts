@@ -56,8 +56,8 @@ export function doubtsAbout(text: string, syntax: RulesSyntax = 'current'): read
 }
 
 /** Throws a `RulesError` unless all of the text is understood: a skipped part might deny access. */
-export function checkNewRules(text: string, syntax: RulesSyntax = 'current'): void {
-  const [doubt] = doubtsAbout(text, syntax);
+export function checkNewRules(text: string): void {
+  const [doubt] = doubtsAbout(text);
   if (doubt !== undefined) throw new RulesError(`Failed to parse ACL rules: ${doubt}`);
 }
 

@@ -36,10 +36,6 @@ it.each([
   expect(() => parseRules(text)).not.toThrow();
 });
 
-it('a prefix rule in a token of the old kind is refused', () => {
-  expect(() => checkNewRules('key_prefix "x" { policy = "deny" }', 'legacy')).toThrow('key_prefix');
-});
-
 it.each([
   'key "x" { policy = "deny", policy = "write" }',
   'key "x" { policy = "deny", Policy = "write" }',

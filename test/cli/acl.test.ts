@@ -33,28 +33,12 @@ beforeAll(async () => {
     'good.jwt': `${sent('login')['BearerToken']}\n`,
     'bad.jwt': sent('login, wrong signature')['BearerToken'] ?? '',
     'rules.hcl': 'service "web" {\n  policy = "write"\n}\n',
-    'legacy.hcl': LEGACY,
   };
   for (const [name, text] of Object.entries(files)) {
     await disk.writeFileAtomic(name, Buffer.from(text));
   }
 });
 afterAll(() => server.close());
-
-const LEGACY = `# keys
-key "" { policy = "read" }
-key "foo/" {
-  policy = "write" # all
-}
-
-// services
-service "" { policy = "read" }
-operator = "read"
-keyring = "write"
-event "x" { policy = "read" }
-service "a" { policy = "write"
- intentions = "read" }
-`;
 
 async function run(line: string, at = server): Promise<Omit<RecordedRun, 'command'>> {
   const args = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain);

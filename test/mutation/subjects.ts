@@ -43,7 +43,6 @@ const TABLE: Readonly<Record<string, Omit<Subject, 'name'>>> = {
       'test/acl/parse.',
       'test/acl/refusal.',
       'test/acl/token-',
-      'test/acl/translate.',
       'test/api/http/cache-rights.',
       'test/api/http/local-guard.',
       'test/api/http/rights.',

@@ -70,7 +70,10 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
   '13-config': ['put same again moves the index'],
   // Later versions expose one path at several ports, as the checks of two instances need it.
   '22-edges': ['proxy with bad exposed paths', 'overrides that nobody knows'],
+  // Consul has removed the ACL API from before 1.4.
+  '21-acl-disabled': ['PUT create', 'GET list', 'POST rules/translate'],
   '34-acl-permissions': [
+    ...['rules translate', 'rules translate without a right'],
     // Consul reports index 1 and no known leader, at once, also to a client that waits for a
     // change. Such a client would repeat its request without a pause.
     'catalog connect without service:read on the destination is empty',

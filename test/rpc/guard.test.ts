@@ -107,7 +107,6 @@ it('only these methods are answered with any token', () => {
   expect([...new Set(open.map(({ name }) => name))].sort()).toEqual([
     'ACL.Authorize',
     'ACL.BootstrapTokens',
-    'ACL.Get',
     'ACL.Login',
     'ACL.Logout',
     'ACL.PolicyResolve',

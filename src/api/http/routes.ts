@@ -3,7 +3,6 @@
 import type { HttpContext } from './context.ts';
 import { ACCESS_ROUTES } from './handlers/access.ts';
 import { ACL_ROUTES } from './handlers/acl.ts';
-import { ACL_LEGACY_ROUTES } from './handlers/acl-legacy.ts';
 import { ACL_LOGIN_ROUTES } from './handlers/acl-login.ts';
 import { ACL_TEMPLATE_ROUTES } from './handlers/acl-templates.ts';
 import { whyRoutes } from './handlers/acl-why.ts';
@@ -87,7 +86,6 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...ACL_LOGIN_ROUTES,
   ...ACL_TEMPLATE_ROUTES,
   ...ONE_TIME_CODE_ROUTES,
-  ...ACL_LEGACY_ROUTES,
   ...whyRoutes(() => HTTP_ROUTE_TABLE),
   ...CATALOG_ROUTES,
   ...CATALOG_SUM_ROUTES,

@@ -5,7 +5,6 @@
 
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole, ACLToken } from '../acl/acl.ts';
-import { LegacyACL } from '../acl/legacy.ts';
 import { ACLLoginParams } from '../acl/rpc.ts';
 import { CAConfiguration } from '../ca/connect-ca.ts';
 import { AgentCheckRegistration, AgentServiceRegistration } from '../catalog/agent-registration.ts';
@@ -30,7 +29,6 @@ export const STORED_RECORDS: ReadonlyMap<string, Codec<unknown>> = new Map<strin
   ['prepared query', PreparedQuery],
   ['intention', Intention],
   ['token', ACLToken],
-  ['legacy token', LegacyACL],
   ['policy', ACLPolicy],
   ['role', ACLRole],
   ['auth method', ACLAuthMethod],

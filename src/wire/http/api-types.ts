@@ -17,11 +17,6 @@ export interface Operations {
   'DELETE /v1/acl/binding-rule/{id}': { values: { id: string; dc?: Text }; body: null; reply: boolean };
   'GET /v1/acl/binding-rules': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; authmethod?: Text }; body: null; reply: readonly (Schemas['ACLBindingRule'])[] };
   'PUT /v1/acl/bootstrap': { values: Record<string, never>; body: Schemas['BootstrapRequestInput']; reply: Readonly<{ ID: string; Name?: string; AccessorID: string; SecretID: string; Description: string; Policies?: readonly (Schemas['ACLLink'])[] | null; Roles?: readonly (Schemas['ACLLink'])[] | null; ServiceIdentities?: readonly (Schemas['ACLServiceIdentity'])[] | null; NodeIdentities?: readonly (Schemas['ACLNodeIdentity'])[] | null; TemplatedPolicies?: readonly (Schemas['ACLTemplatedPolicy'])[] | null; Rules?: string; Local: boolean; AuthMethod?: string; ExpirationTime?: string | null; ExpirationTTL?: string; CreateTime: string; Hash: string | null; CreateIndex: number; ModifyIndex: number }> };
-  'PUT /v1/acl/clone/{id}': { values: { id: string; dc?: Text }; body: null; reply: Readonly<{ ID: string }> };
-  'PUT /v1/acl/create': { values: { dc?: Text }; body: Schemas['ACLInput']; reply: Readonly<{ ID: string }> };
-  'PUT /v1/acl/destroy/{id}': { values: { id: string; dc?: Text }; body: null; reply: boolean };
-  'GET /v1/acl/info/{id}': { values: { id: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['ACL'])[] };
-  'GET /v1/acl/list': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['ACL'])[] };
   'POST /v1/acl/login': { values: { dc?: Text }; body: Schemas['ACLLoginParamsInput']; reply: Schemas['ACLToken'] };
   'POST /v1/acl/logout': { values: { dc?: Text }; body: null; reply: boolean };
   'POST /v1/acl/one-time-code': { values: Record<string, never>; body: null; reply: Readonly<{ Code: string; ExpiresAt: string }> };
@@ -39,8 +34,6 @@ export interface Operations {
   'PUT /v1/acl/role/{id}': { values: { id: string; dc?: Text }; body: Schemas['ACLRoleInput']; reply: Schemas['ACLRole'] };
   'DELETE /v1/acl/role/{id}': { values: { id: string; dc?: Text }; body: null; reply: boolean };
   'GET /v1/acl/roles': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; policy?: Text }; body: null; reply: readonly (Schemas['ACLRole'])[] };
-  'POST /v1/acl/rules/translate': { values: Record<string, never>; body: null; reply: null };
-  'GET /v1/acl/rules/translate/{accessor}': { values: { accessor: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: null };
   'GET /v1/acl/templated-policies': { values: Record<string, never>; body: null; reply: unknown };
   'GET /v1/acl/templated-policy/name/{name}': { values: { name: string }; body: null; reply: unknown };
   'POST /v1/acl/templated-policy/preview/{name}': { values: { name: string }; body: Schemas['ACLTemplatedPolicyVariablesInput']; reply: Schemas['ACLPolicy'] };
@@ -51,7 +44,6 @@ export interface Operations {
   'DELETE /v1/acl/token/{accessor}': { values: { accessor: string; dc?: Text }; body: null; reply: boolean };
   'PUT /v1/acl/token/{accessor}/clone': { values: { accessor: string; dc?: Text }; body: Schemas['ACLTokenInput']; reply: Schemas['ACLToken'] };
   'GET /v1/acl/tokens': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; policy?: Text; role?: Text; authmethod?: Text; servicename?: Text }; body: null; reply: readonly (Schemas['ACLTokenListStub'])[] };
-  'PUT /v1/acl/update': { values: { dc?: Text }; body: Schemas['ACLInput']; reply: Readonly<{ ID: string }> };
   'GET /v1/agent/call-access/{service}': { values: { service: string; as?: Text; in?: Text }; body: null; reply: Schemas['CallAccess'] };
   'PUT /v1/agent/check/deregister/{id}': { values: { id: string }; body: null; reply: null };
   'PUT /v1/agent/check/fail/{id}': { values: { id: string; note?: Text }; body: null; reply: null };
@@ -252,14 +244,12 @@ export interface Operations {
 }
 
 export interface Schemas {
-  ACL: Readonly<{ ID: string; Name: string; Type: string; Rules: string; CreateIndex: number; ModifyIndex: number }>;
   ACLAuthMethodInput: Readonly<{ Name?: string | null; Type?: string | null; DisplayName?: string | null; Description?: string | null; MaxTokenTTL?: string | number | null; TokenLocality?: string | null; TokenNameFormat?: string | null; Config?: Readonly<Record<string, unknown>> | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   ACLAuthMethodListStub: Readonly<{ MaxTokenTTL?: string; Name: string; Type: string; DisplayName?: string; Description?: string; TokenLocality?: string; TokenNameFormat?: string; CreateIndex: number; ModifyIndex: number }>;
   ACLAuthorizationRequestInput: Readonly<{ Resource?: string | null; Segment?: string | null; Access?: string | null }>;
   ACLAuthorizationResponse: Readonly<{ Resource: string; Segment?: string; Access: string; Allow: boolean }>;
   ACLBindingRule: Readonly<{ ID: string; Description: string; AuthMethod: string; Selector: string; BindType: string; BindName: string; BindVars?: Schemas['ACLTemplatedPolicyVariables'] | null; CreateIndex: number; ModifyIndex: number }>;
   ACLBindingRuleInput: Readonly<{ ID?: string | null; Description?: string | null; AuthMethod?: string | null; Selector?: string | null; BindType?: string | null; BindName?: string | null; BindVars?: Schemas['ACLTemplatedPolicyVariablesInput'] | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
-  ACLInput: Readonly<{ ID?: string | null; Name?: string | null; Type?: string | null; Rules?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   ACLLink: Readonly<{ ID: string; Name: string }>;
   ACLLinkInput: Readonly<{ ID?: string | null; Name?: string | null }>;
   ACLLoginParamsInput: Readonly<{ AuthMethod?: string | null; BearerToken?: string | null; Meta?: Readonly<Record<string, string | null>> | null }>;

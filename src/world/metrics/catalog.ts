@@ -236,7 +236,6 @@ const CONSENSUS: readonly MetricEntry[] = [
 
 /** RPC method → the timer of its calls. */
 export const TIMED_METHODS: ReadonlyMap<string, string> = new Map([
-  ['ACL.Apply', 'acl.apply'],
   ['ACL.TokenSet', 'acl.token.upsert'],
   ['ACL.PolicySet', 'acl.policy.upsert'],
   ['ACL.RoleSet', 'acl.role.upsert'],

@@ -226,10 +226,6 @@ const ACLS: readonly Write[] = [
     [`DELETE /v1/acl/${kind}/${id}`],
   ]),
   ['PUT /v1/acl/token/{token}/clone', {}],
-  ['PUT /v1/acl/create', { Name: 'new' }],
-  ['PUT /v1/acl/update', { ID: SOME_ID }],
-  [`PUT /v1/acl/destroy/${SOME_ID}`],
-  ['PUT /v1/acl/clone/{secret}'],
 ];
 
 const service = (body: object): Write => [
@@ -323,7 +319,6 @@ export const OPEN: Readonly<Record<string, string>> = {
   'Invitation.Redeem': 'the secret of the invitation is the proof',
   'Invitation.RenewCertificate': 'needs node:write, on the port for agents without certificate',
   'FederationState.Push': 'the certificate of a server of the primary is the proof',
-  'POST /v1/acl/rules/translate': 'a read',
   'POST /v1/acl/templated-policy/preview/': 'a read',
   'POST /v1/internal/acl/authorize': 'a read',
   'POST /v1/internal/acl/why': 'a read',

@@ -60,7 +60,6 @@ const REQUIRED: Readonly<Record<string, string>> = {
 };
 const BODIES: Readonly<Record<string, unknown>> = {
   '/v1/agent/service/register': { Name: 'web' },
-  '/v1/acl/update': { ID: 'web' },
   '/v1/config': { Kind: 'service-defaults', Name: 'web' },
   '/v1/internal/acl/authorize': [],
   '/v1/txn': [{ KV: { Verb: 'get', Key: 'web' } }],

@@ -13,19 +13,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { NO_POLICY, withShortRefusals } from '../../replay/later-acls.ts';
 import { AclServer } from '../acl-server.ts';
 import type { Maker } from '../mixed-datacenter.ts';
-import { debianFiles, givenConsulPeer, goPeer, pathOr, pythonPackages } from '../peers/find.ts';
+import { givenConsulPeer, goPeer, pathOr, pythonPackages } from '../peers/find.ts';
 import { temporaryFolder } from '../program.ts';
 import { createPythonEnvironment } from './python-environment.ts';
 
 const CONSUL = pathOr("ACL clients on Consul's own server", givenConsulPeer());
 const GO = pathOr('the ACL calls of the Go client', goPeer('api'));
 const PY_CONSUL = pathOr('the ACL calls of py-consul', pythonPackages('py-consul==1.8.0'));
-const DEBIAN = pathOr(
-  "the ACL calls of Debian's client for Python",
-  debianFiles('python3-consul', 'usr/lib/python3/dist-packages'),
-);
-/** The packages that Debian's client needs. */
-const BESIDE_DEBIAN = pathOr('the same', pythonPackages('python-consul==1.1.0'));
 const PYTHON_TOUR = fileURLToPath(new URL('../peers/python/access.py', import.meta.url));
 const LIMIT_MS = 120_000;
 const MAKERS: readonly Maker[] = CONSUL === null ? ['mobius'] : ['consul', 'mobius'];
@@ -78,13 +72,6 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
     const env = createPythonEnvironment(PY_CONSUL ?? '', server.address);
     const out = await output('python3', [PYTHON_TOUR, server.address, await rootOf(server)], env);
     await expectRecorded(out, 'acl-py-consul');
-  });
-
-  const hasDebian = DEBIAN !== null && BESIDE_DEBIAN !== null;
-  test.skipIf(!hasDebian)("Debian's client for Python", { timeout: LIMIT_MS }, async () => {
-    const env = createPythonEnvironment(`${DEBIAN}:${BESIDE_DEBIAN}`, server.address);
-    const out = await output('python3', [PYTHON_TOUR, server.address, await rootOf(server)], env);
-    await expectRecorded(out, 'acl-python3-consul');
   });
 
   test('the npm client', async () => {

@@ -283,7 +283,6 @@ it.each([
   ['ACL.Login', { Auth: { AuthMethod: 'k8s' } }, 'k8s'],
   ['Health.ServiceNodes', { ServiceName: 'web', Node: 'n' }, 'web'],
   ['Catalog.Register', { Node: 'n' }, 'n'],
-  ['ACL.Apply', { ACL: { ID: 'secret', Name: 'old' } }, 'token old'],
   ['ACL.TokenDelete', { TokenID: '12345678-secret' }, 'token 12345678'],
 ])('a call of %s with %j is about %j', (method, request, name) => {
   expect(namesOfCall(methodOf(method).effect, request, undefined).Name).toBe(name);

@@ -265,7 +265,6 @@ export const SUBJECTS: readonly Subject[] = [
     removal: (value) => [`DELETE ${exactly(value)}`],
   },
   created('token', acl('token'), { ...IDENTITIES, Roles: () => ({ Name: 'base' }) }),
-  created('legacy token', ['PUT /v1/acl/create', 'PUT /v1/acl/destroy'], { Type: 'client' }),
   created('policy', acl('policy'), { Name: 'web' }),
   created('role', acl('role'), { Name: 'web', ...IDENTITIES }),
   created('auth method', acl('auth-method'), { Name: 'web', ...METHOD }),

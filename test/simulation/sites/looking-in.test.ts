@@ -239,7 +239,6 @@ describe('a command with the name of a site', () => {
   const ASKS_NO_SITE = /^(start|agent|service install|tls |connect proxy)/;
   const OWN_LINES: Readonly<Record<string, string>> = {
     'snapshot restore': '/data/api.hcl',
-    'acl translate-rules': '-token-accessor 5ec2e700-0000-4000-8000-000000000000',
     login: '-method=ci -bearer-token-file=/data/api.hcl -token-sink-file=/data/job.token',
   };
   const lines = allCommands(createNodeWorld()).flatMap((command) => {

@@ -4,9 +4,7 @@ import { agentTokenName } from '../../../acl/agent-tokens.ts';
 import { isDiagnosisToken } from '../../../acl/diagnosis.ts';
 import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../../acl/errors.ts';
 import { isKnownCaller } from '../../../acl/known-caller.ts';
-import { RulesError } from '../../../acl/parse.ts';
 import { withoutEmptyVariables } from '../../../acl/template-copies.ts';
-import { translateRules } from '../../../acl/translate.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { ACLPolicy, ACLRole, ACLToken } from '../../../model/acl/acl.ts';
 import {
@@ -30,7 +28,7 @@ import {
 } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
 import { datacenterOf, type ReadOptions, requestToken, written } from '../options.ts';
-import { ASK, DC, flag, READ, text } from '../parameters.ts';
+import { DC, flag, READ, text } from '../parameters.ts';
 import { call, read, TRUE } from '../plain-operations.ts';
 import { answerRead } from '../read.ts';
 import { changesNamed } from '../request-trace.ts';
@@ -184,22 +182,6 @@ export const ACL_ROUTES = [
         fields: ({ name }) => ({ TokenID: name }),
         reply: TRUE,
       }),
-      'POST /v1/acl/rules/translate': {
-        says: 'Translates rules from before Consul 1.4.',
-        effect: ONLY_READS,
-        rights: everywhere('acl:read'),
-        body: 'text/plain',
-        reply: 'text/plain',
-        handler: translate,
-      },
-      'GET /v1/acl/rules/translate/{accessor}': {
-        says: 'Translates the rules of a token from before Consul 1.4.',
-        parameters: ASK,
-        unnamed: NO_TOKEN_ID,
-        rpc: method.ACL_TOKEN_READ,
-        reply: 'text/plain',
-        handler: translateToken,
-      },
       'POST /v1/internal/acl/authorize': {
         says: 'Checks up to 64 rights of the token.',
         parameters: DC,
@@ -333,39 +315,6 @@ async function readToken(
       // Servers of Consul before 1.12 return only the token.
       if (more.ResolvedByAgent === '') return jsonAnswer(json.tokenJson.text(Token), headers);
       return jsonAnswer(json.expandedTokenJson.text({ ...more, ...Token }), headers);
-    },
-  });
-}
-
-async function translate(http: HttpRequest): Promise<HttpAnswer> {
-  const rules = (await http.body()).toString('utf8');
-  try {
-    return textAnswer(200, translateRules(rules));
-  } catch (error) {
-    throw error instanceof RulesError ? prefixedBadRequest(error.message) : error;
-  }
-}
-
-async function translateToken(
-  http: HttpRequest,
-  context: HttpContext,
-  TokenID: string,
-): Promise<HttpAnswer> {
-  return answerRead(http, context, {
-    ...ACL_READ,
-    method: method.ACL_TOKEN_READ,
-    request: ({ datacenter: Datacenter, options }) =>
-      ACLTokenGetRequest.of({
-        ...options,
-        MinQueryIndex: 0,
-        Datacenter,
-        TokenID,
-        TokenIDType: 'accessor',
-      }),
-    answer: ({ Token }, headers) => {
-      if (Token === null) throw new HttpError(403, ACL_NOT_FOUND);
-      if (Token.Rules !== '') return textAnswer(200, translateRules(Token.Rules), headers);
-      throw new HttpError(500, 'The specified token does not have any rules set');
     },
   });
 }

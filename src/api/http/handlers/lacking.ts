@@ -13,6 +13,10 @@ const LACKING: Readonly<Record<string, readonly string[]>> = {
     'acl/oidc/callback',
     'internal/ui/oidc-auth-methods',
   ],
+  'ACL API from before Consul 1.4. Use /v1/acl/token and /v1/acl/policy': [
+    ...['acl/create', 'acl/update', 'acl/destroy/', 'acl/info/', 'acl/clone/', 'acl/list'],
+    ...['acl/rules/translate', 'acl/rules/translate/'],
+  ],
   'network areas': ['operator/area', 'operator/area/'],
   'network segments': ['operator/segment'],
   'licence, and no reports about its use': ['operator/license', 'operator/utilization'],

@@ -1,14 +1,12 @@
 /** `acl …`: tokens, policies, roles, and login through auth methods. */
 
-import { translateRules } from '../../../acl/translate.ts';
 import type { Disk } from '../../../world/world.ts';
 import { attempt, otherDatacenters, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
 import { authMethodCommands } from './auth-method.ts';
 import { bindingRuleCommands } from './binding-rule.ts';
 import { formOf } from './json-forms.ts';
-import { legacyRules } from './legacy.ts';
-import { ACL_FLAGS, dataOf, flag, formatOf, printOne, type Row } from './objects.ts';
+import { ACL_FLAGS, dataOf, formatOf, printOne, type Row } from './objects.ts';
 import { policyCommands } from './policy.ts';
 import { roleCommands } from './role.ts';
 import { templatedPolicyCommands } from './templated-policy.ts';
@@ -19,7 +17,6 @@ export function aclCommands(disk: Disk): readonly Command[] {
   return [
     bootstrapCommand(disk),
     agentTokenCommand(disk),
-    translateCommand(disk),
     ...policyCommands(disk),
     ...roleCommands(disk),
     ...tokenCommands(disk),
@@ -102,42 +99,6 @@ function agentTokenCommand(disk: Disk): Command {
       terminal.out(`ACL token ${named} set successfully\n`);
       // An agent never shows its tokens.
       return { changed: undefined };
-    }),
-  };
-}
-
-function translateCommand(disk: Disk): Command {
-  return {
-    path: ['acl', 'translate-rules'],
-    does: 'reads secrets',
-    json: 'prints one value',
-    synopsis: 'Translates rules written before Consul 1.4',
-    examples: ['@old-rules.hcl'],
-    parameters: 'RULES, @FILE, or - for standard input',
-    flags: [
-      ...ACL_FLAGS,
-      flag('token-accessor', 'bool', 'The argument is the accessor of a token with such rules.'),
-      flag('token-secret', 'bool', 'The argument is the secret of a token with such rules.'),
-    ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
-      const bySecret = flags.bool('token-secret');
-      if (bySecret && flags.bool('token-accessor')) {
-        const both = 'cannot specify both -token-secret and -token-accessor';
-        throw new CommandError(`Error - ${both}`);
-      }
-      const [given, ...more] = flags.rest;
-      if (given === undefined) throw new UsageError('Error! Missing TRANSLATE argument');
-      if (more.length > 0) {
-        const count = flags.rest.length;
-        throw new CommandError(`Error! Too many arguments: expected 1 got ${count}`);
-      }
-      const text = await attempt('Error!', () => dataOf(given, disk, terminal));
-      const fromToken = bySecret || flags.bool('token-accessor');
-      const rules = fromToken
-        ? await legacyRules(api, text.trim(), bySecret ? 'secret' : 'accessor')
-        : await attempt('Error translating rules', async () => translateRules(text));
-      terminal.out(`${rules}\n`);
-      return 0;
     }),
   };
 }

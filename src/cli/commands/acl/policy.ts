@@ -3,10 +3,9 @@
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
-import { type Command, CommandError, UsageError } from '../../command.ts';
+import { type Command, UsageError } from '../../command.ts';
 import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
 import { idleWarnings, validDatacenters } from './idle-rules.ts';
-import { legacyRules } from './legacy.ts';
 import {
   dataOf,
   flag,
@@ -130,23 +129,14 @@ for it is agent "east-1" { policy = "read" }.`,
       '-name=deploy -rules=@deploy.hcl',
       '-name=readers -rules=\'key_prefix "" { policy = "read" }\'',
     ],
-    flags: [
-      flag('name', 'string', 'Name of the new policy. Required.'),
-      ...CONTENT,
-      flag('from-token', 'string', 'Take the rules of this token, made before Consul 1.4.'),
-      flag('token-secret', 'bool', 'Read -from-token as a secret, not as an accessor ID.'),
-    ],
+    flags: [flag('name', 'string', 'Name of the new policy. Required.'), ...CONTENT],
     run: async (api, flags, terminal) => {
       const Name = flags.string('name') ?? '';
       if (Name === '') throw new UsageError("Missing require '-name' flag");
       formatOf(flags);
-      const Rules = await attempt('Error loading rules', async () => {
-        const [rules, from] = [flags.string('rules') ?? '', flags.string('from-token') ?? ''];
-        if (from === '') return dataOf(rules, disk, terminal);
-        if (rules !== '') throw new CommandError('Cannot specify both -rules and -from-token');
-        const token = (await dataOf(from, disk, terminal)).trim();
-        return legacyRules(api, token, flags.bool('token-secret') ? 'secret' : 'accessor');
-      });
+      const Rules = await attempt('Error loading rules', () =>
+        dataOf(flags.string('rules') ?? '', disk, terminal),
+      );
       const Description = flags.string('description') ?? '';
       const Datacenters = flags.has('valid-datacenter') ? validDatacenters(flags) : null;
       const policy = { Name, Description, Datacenters, Rules };

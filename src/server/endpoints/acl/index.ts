@@ -16,7 +16,6 @@ import { readable } from '../read.ts';
 import { authMethodEndpoints, openMethods } from './auth-methods.ts';
 import { bindingRuleEndpoints } from './binding-rules.ts';
 import { disabledAclEndpoints } from './disabled.ts';
-import { legacyEndpoints } from './legacy.ts';
 import type { LoginEndpointDeps } from './login.ts';
 import { loginEndpoints } from './login.ts';
 import { policyEndpoints, roleEndpoints, written } from './policies.ts';
@@ -36,7 +35,6 @@ export function aclEndpoints(deps: AclDeps): readonly ServedMethod[] {
     ...authMethodEndpoints(deps),
     ...bindingRuleEndpoints(deps, open),
     ...loginEndpoints(deps, open),
-    ...legacyEndpoints(deps),
     ...resolveEndpoints(deps, acls),
     serveWrite(deps, method.ACL_BOOTSTRAP_TOKENS, (deps, { BootstrapSecret }) =>
       bootstrap(deps, acls, BootstrapSecret),

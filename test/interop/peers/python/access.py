@@ -1,6 +1,6 @@
 """
 The ACL calls of Consul's clients for Python, with a management token. Prints one line of JSON for
-each step. Old clients only have the calls from before Consul 1.4.
+each step.
 """
 
 import json
@@ -27,10 +27,6 @@ def refusal(work):
         return f"{type(error).__name__}: {error}"
 
 
-def fields(entry, *names):
-    return {name: entry.get(name) for name in names} if entry else None
-
-
 def calls(token):
     """Calls with the right to write "shop/" and the service "web"."""
     mine = consul.Consul(host=host, token=token)
@@ -45,25 +41,8 @@ def calls(token):
         mine.agent.service.deregister("web1"),
         [one["Node"] for one in mine.catalog.nodes()[1]],
         refusal(lambda: mine.session.create()),
-        refusal(lambda: mine.acl.list() if is_old else mine.acl.tokens.list()),
+        refusal(lambda: mine.acl.tokens.list()),
     ]
-
-
-def old_tokens():
-    acl = client.acl
-    rules = 'key "shop/" { policy = "write" } service "web" { policy = "write" }'
-    token = acl.create(name="shop", rules=rules)
-    done = calls(token)
-    copy = acl.clone(token)
-    acl.update(copy, name="copy", type="client", rules='key "" { policy = "read" }')
-    shown = [fields(acl.info(one), "Name", "Type", "Rules") for one in (token, copy)]
-    reads = consul.Consul(host=host, token=copy).kv.get("shop/a")[1]["Value"]
-    listed = {token, copy} <= {one["ID"] for one in acl.list()}
-    invalid = refusal(lambda: acl.create(rules='key "a" { policy = "all" }'))
-    manages = len(consul.Consul(host=host, token=acl.create(type="management")).acl.list()) > 3
-    ended = [acl.destroy(one) for one in (token, copy)]
-    gone = refusal(lambda: consul.Consul(host=host, token=token).kv.get("shop/a"))
-    return [done, shown, reads, listed, invalid, manages, ended, acl.info(token), gone]
 
 
 def tokens():
@@ -85,7 +64,6 @@ def tokens():
     return [done, self["Description"], roles, reads, ended, gone]
 
 
-is_old = not hasattr(client.acl, "policy")
 step("without a token", lambda: consul.Consul(host=host).agent.self())
 step("an unknown token", lambda: consul.Consul(host=host, token="unknown").agent.self())
-step("tokens", old_tokens if is_old else tokens)
+step("tokens", tokens)

@@ -85,7 +85,10 @@ it('reports replication only in a secondary that replicates ACLs', async () => {
 it('without ACLs, the server that is asked answers each ACL method of Consul with that', async () => {
   const { methods } = aclServer({ acls: null });
   const served = aclServer().methods.map((one) => one.method.name);
-  const names = [...served, 'ACL.Bootstrap', 'ACL.GetPolicy'];
+  const names = [
+    ...served,
+    ...['Apply', 'Bootstrap', 'Get', 'GetPolicy', 'List'].map((one) => `ACL.${one}`),
+  ];
   expect(methods.map((one) => one.method.name).sort()).toEqual(names.sort());
   for (const { method: described, handle } of methods) {
     expect(described.routing).toEqual({ to: 'here' });
