@@ -5,7 +5,7 @@ import { type Delivery, leaderReportMachine } from '../../machines/agent/leader-
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { PORT_REPORTS, sendClosedPorts } from '../../src/federation/overview/closed-ports.ts';
+import { PORT_REPORTS } from '../../src/federation/overview/closed-ports.ts';
 import { UNMET_REPORTS } from '../../src/federation/overview/unmet-ports.ts';
 import { ABSENCE_REPORTS } from '../../src/federation/overview/unregistered.ts';
 import { UNSAVED_REPORTS } from '../../src/federation/overview/unsaved.ts';
@@ -44,10 +44,8 @@ export function leaderReportSpecs(base: Foundation, rpc: RpcCaller): readonly Ch
       const Items = all.slice(0, UNMET_REPORTS.itemsMax);
       return rpc.call(OPERATOR_REPORT_UNMET, { ...sender(), Items }, signal);
     }),
-    reportSpec<ClosedPort>(base, 'port-report', PORT_REPORTS, (ports, signal) =>
-      sendClosedPorts(ports, (Ports) =>
-        rpc.call(OPERATOR_CLOSED_PORTS, { ...sender(), Ports }, signal),
-      ),
+    reportSpec<ClosedPort>(base, 'port-report', PORT_REPORTS, (Ports, signal) =>
+      rpc.call(OPERATOR_CLOSED_PORTS, { ...sender(), Ports }, signal),
     ),
   ];
 }

@@ -11,7 +11,7 @@ import {
   retentionWarnings,
 } from '../../src/federation/backups/health.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
-import { allUnderstand } from '../../src/federation/support.ts';
+import { allUnderstand, runsOnlyMobius } from '../../src/federation/support.ts';
 import { registeredSidecars } from '../../src/mesh/own/registrations.ts';
 import { sidecarRecord } from '../../src/server/backups/own-sidecars.ts';
 import { backupEndpoints } from '../../src/server/endpoints/backups.ts';
@@ -82,7 +82,7 @@ export function backupParts(
       deps.node,
       registeredSidecars(views.local).filter(({ Origin }) => Origin === ''),
     );
-  const maySkip = () => allUnderstand(views.lan, datacenter, 'ft_bak');
+  const maySkip = () => runsOnlyMobius(views.lan, datacenter);
   const duty = {
     ...{ ...deps, consensus, lanMembers, sidecars, inviting, maySkip },
     log: log.child('backups'),

@@ -1,6 +1,7 @@
 /** The parts with which any agent makes calls: dialer, connection pool and router. */
 
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import { protocolOfServer } from '../../src/model/cluster/protocol.ts';
 import { AnswerRoom } from '../../src/rpc/client/answer-room.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
@@ -36,9 +37,9 @@ export function poolOf(
   const tagsOf = ({ node, datacenter: dc }: RpcServerEntry) =>
     (dc === datacenter ? views.lan?.members.get(node) : views.wan?.members.get(`${node}.${dc}`))
       ?.tags;
-  const lacks = (server: RpcServerEntry, feature: string): boolean => {
+  const lacks = (server: RpcServerEntry, protocol: number): boolean => {
     const tags = tagsOf(server);
-    return tags !== undefined && tags[`ft_${feature}`] !== '1';
+    return tags !== undefined && protocolOfServer(tags) < protocol;
   };
   const predatesPeers = (server: RpcServerEntry): boolean =>
     /^(0|1\.(\d|1[0-2]))\./.test(tagsOf(server)?.['build'] ?? '');

@@ -10,7 +10,7 @@ import { readStamp } from '../../src/federation/lineage/stamp.ts';
 import { listGapWarnings } from '../../src/federation/lineage/warnings.ts';
 import { lineageIn } from '../../src/federation/replication/identity.ts';
 import { findNeighbourKind, placesIn } from '../../src/federation/sites/places.ts';
-import { allUnderstand } from '../../src/federation/support.ts';
+import { runsOnlyMobius } from '../../src/federation/support.ts';
 import { PLACE_KINDS, type Place } from '../../src/model/federation/place-kinds.ts';
 import { SiteCall } from '../../src/model/federation/site.ts';
 import { NO_LEADER } from '../../src/rpc/errors.ts';
@@ -40,11 +40,6 @@ import type { Foundation } from './foundation.ts';
 import type { PrimaryParts } from './primary-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
-/**
- * The gossip tag of servers that keep a lineage. All must have it, since an earlier release would
- * end the lineage when the primary moves.
- */
-const LINEAGE_TAG = 'ft_lin';
 const LOOK_MS = 2 * SECOND_MS;
 const ANSWER_MS = 10 * SECOND_MS;
 /** A longer answer of a site is not decoded. The longest valid one has less than half of this. */
@@ -126,7 +121,7 @@ function makeDeps(
   const listPlaces = () => placesIn(store.view(), datacenter, rpc.router.view().datacenters);
   // A lineage from before the join would make a secondary look like a former primary.
   const isEnabled = (): boolean =>
-    allUnderstand(views.lan, datacenter, LINEAGE_TAG) &&
+    runsOnlyMobius(views.lan, datacenter) &&
     (role.isPrimary || lineageIn(store.view()) !== null || Boolean(joinedPrimary(store.view())));
   const stampNow = (asked: readonly string[]): Stamp | undefined => {
     const { servers } = consensus.view().configuration;

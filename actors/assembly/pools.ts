@@ -6,7 +6,7 @@ import { textOf } from '../../src/base/errors/text.ts';
 import { wanPoolLog } from '../../src/federation/links/quiet-log.ts';
 import { movedTags } from '../../src/model/cluster/moved-tag.ts';
 import { releaseTags } from '../../src/model/cluster/release.ts';
-import { ROTATION_FEATURE } from '../../src/rpc/methods/secrets.ts';
+import { ROTATION_TAG } from '../../src/rpc/methods/secrets.ts';
 import { createLanGossipActor, type LanListener } from '../gossip/lan.ts';
 import { loadPoolInput, type PoolFiles } from '../gossip/pool.ts';
 import { createSocketTransportActor, openSocketTransport } from '../gossip/socket-transport.ts';
@@ -110,7 +110,7 @@ function withOwnTags({ managed, run, move }: Foundation, config: PoolConfig): Po
     ...config.tags,
     // Every tag of the WAN pool crosses the WAN in each push/pull, and nothing reads these there.
     ...(config.pool === 'lan' && releaseTags(run)),
-    ...(managed && { [`ft_${ROTATION_FEATURE}`]: '1' }),
+    ...(managed && { [ROTATION_TAG]: '1' }),
     ...(move && movedTags(move)),
     ...(replaces && { replaces }),
   };

@@ -4,7 +4,6 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { findNeighbourKind, placesIn } from '../../src/federation/sites/places.ts';
 import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
-import { releaseOf } from '../../src/model/cluster/release.ts';
 import { namesOfAble, PLACE_KINDS } from '../../src/model/federation/place-kinds.ts';
 import { NO_LEADER, RpcError } from '../../src/rpc/errors.ts';
 import {
@@ -112,11 +111,10 @@ function commonDeps(
     pull: pullFrom(base, store, rpc),
     others: () =>
       namesOfAble(placesIn(store.view(), datacenter, rpc.router.view().datacenters), 'getsShares'),
-    // Releases that announce themselves in gossip know shared keys.
     olderServers: () =>
       [...(endpoints.lanMembers?.('servers') ?? [])].flatMap((member) => {
         const server = serverOfMember(member);
-        return server && server.status !== 'left' && !releaseOf(member.tags) ? server.name : [];
+        return server && server.status !== 'left' && !server.isMobius ? server.name : [];
       }),
   };
 }

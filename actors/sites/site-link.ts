@@ -108,8 +108,10 @@ function sessionActor(deps: SessionDeps) {
           reported(SiteReport.of({ Details })),
         )
       : new HubEnd(deps, row, current.address, reported);
+    const offer = objectOf(current.offer);
     const link: SiteLink = new SiteLink({
-      connection: objectOf(current.offer).take(),
+      connection: offer.take(),
+      protocol: offer.protocol,
       side: row.dials ? 'dialer' : 'acceptor',
       clock: deps.clock,
       resumable: { streams: deps.resumable, peer: peerOf(row) },

@@ -31,10 +31,7 @@ export function startSiteReports(deps: Deps, open: OpenLink, signal: AbortSignal
   const logic = siteReportsMachine.provide({
     actors: {
       watch: fromCallback(({ sendBack }) => void watch(deps, open, sendBack, signal)),
-      report: fromPromise(async () => {
-        await end.report(link, wantedSitesIn(deps.store.view()), signal);
-        return end.hasNews;
-      }),
+      report: fromPromise(() => end.report(link, wantedSitesIn(deps.store.view()), signal)),
     },
     // The chart of the link reports one that fails, so this is only a detail.
     actions: {

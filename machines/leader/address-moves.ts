@@ -14,7 +14,7 @@ const RETRY_MS = 10 * SECOND_MS;
 export type AddressMovesEvent = { readonly type: 'moves.changed'; readonly isMoving: boolean };
 
 /** When each open question may be asked again. */
-type Pauses = ReadonlyMap<string, { readonly untilMs: number; readonly linkedAtMs?: number }>;
+type Pauses = ReadonlyMap<string, { readonly untilMs: number }>;
 
 interface Context {
   readonly isMoving: boolean;

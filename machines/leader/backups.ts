@@ -36,7 +36,7 @@ export interface Situation extends ScheduleInput {
 /** A backup that is about to be made, with the order and the digest that it will satisfy. */
 export interface PreparedBackup extends Omit<BackupInput, 'skipped'> {
   readonly served: number;
-  /** False while a server of release 1.0 would report an unchanged backup as too old. */
+  /** False beside a server of Consul, which makes no backups while it leads. */
   readonly maySkip: boolean;
 }
 

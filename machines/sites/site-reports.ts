@@ -1,13 +1,12 @@
 /**
  * Decides when an untrusted site reports to its hub, for as long as one link is open: at once, after each
- * change that the hub must know, when the hub asks, and otherwise every 30 seconds. On a quiet link, a
+ * change that the hub must know, when the hub asks, and otherwise every 30 seconds. A
  * report that says nothing new is made but not sent. The answer brings the hub's addresses, the site's
  * partners, and the admission of its gateways.
  */
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { outputOf } from '../invoked.ts';
 
 /** The hub refuses a site that reports more than once a second for long. */
 const SPACING_MS = SECOND_MS;
@@ -22,7 +21,6 @@ interface Context {
   /** Whether the hub lacks something that the running or last report does not have. */
   readonly isNeeded: boolean;
   readonly isSilent: boolean;
-  readonly isFirst: boolean;
 }
 
 const s = setup({
@@ -30,14 +28,12 @@ const s = setup({
   actors: {
     /** Sends this chart's events, and opens the streams of peerings that have none. */
     watch: fromCallback(() => {}),
-    /** Resolves with whether the hub has asked for more. */
-    report: fromPromise<boolean>(() => new Promise(() => {})),
+    report: fromPromise<void>(() => new Promise(() => {})),
   },
   actions: { noteFailure: (_, _params: { readonly error: unknown }) => {} },
   guards: {
     isNeeded: ({ context }) => context.isNeeded,
     isHeard: ({ context }) => !context.isSilent,
-    wantsDetails: ({ context, event }) => context.isFirst && outputOf<boolean>(event),
   },
   delays: { spacing: SPACING_MS, routine: ROUTINE_MS - SPACING_MS },
 });
@@ -49,7 +45,7 @@ export const siteReportsMachine = s.createMachine({
   description:
     'Reports each change to the hub of this site, and looks for further ones every 30 seconds.',
   options: { maxIterations: 1000 },
-  context: { isNeeded: false, isSilent: false, isFirst: true },
+  context: { isNeeded: false, isSilent: false },
   invoke: { src: 'watch' },
   on: {
     'report.needed': { actions: need },
@@ -63,15 +59,10 @@ export const siteReportsMachine = s.createMachine({
       description: 'Sends a report unless the hub knows it, and stores what the hub answers.',
       tags: 'routine',
       entry: s.assign({ isNeeded: false }),
-      exit: s.assign({ isFirst: false }),
       invoke: {
         id: 'report',
         src: 'report',
-        onDone: [
-          // The gateways wait for their admission, which only the second report asks for.
-          { guard: 'wantsDetails', target: 'reporting', reenter: true },
-          { target: 'spacing' },
-        ],
+        onDone: 'spacing',
         onError: {
           target: 'spacing',
           actions: [need, { type: 'noteFailure', params: ({ event }) => ({ error: event.error }) }],

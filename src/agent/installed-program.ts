@@ -14,11 +14,9 @@ const OUTPUT_BYTES_MAX = 1024 * 1024;
 const QUOTED_LENGTH_MAX = 600;
 /** The head of `settingsTable`. An empty file is a program too, and exits with 0. */
 const SETTINGS = /^Setting +Value +From /m;
-const LACKS_TRIAL = 'flag provided but not defined: -plan';
 
 /**
- * `untried`: this world has no such program, or it starts but is of a release up to 1.0.0, whose `start`
- * cannot check files. Rejects with the reason if the next start would fail.
+ * `untried`: this world has no such program. Rejects with the reason if the next start would fail.
  */
 export async function tryInstalledProgram({
   programs,
@@ -38,7 +36,6 @@ export async function tryInstalledProgram({
   if (end.code === 0 && SETTINGS.test(output)) return 'accepted';
   if (end.timedOut)
     throw new Error(`the installed program has not ended within ${TRIAL_MS / SECOND_MS} s`);
-  if (output.startsWith(LACKS_TRIAL)) return 'untried';
   if (end.code === 0) throw new Error('the installed program exits without reading its files');
   const how = end.code === null ? 'is killed' : `exits with ${end.code}`;
   throw new Error(`the installed program ${how}${output === '' ? '' : `: ${excerptOf(output)}`}`);

@@ -29,13 +29,13 @@ async function lookAtCalls(api: AgentApi): Promise<Look<readonly Call[]>> {
   }
 }
 
-export function problemText({ Cause, Remedy, RemedyParts }: Problem): string {
+export function problemText({ Cause, RemedyParts }: Problem): string {
   const parts = (RemedyParts ?? []).map((one) => ({
     ...one,
     Args: one.Args ?? [],
     Blanks: one.Blanks ?? [],
   }));
-  return `${printable(Cause)}\n  ${printable(remedyText(receivedRemedy(Remedy, parts)))}`;
+  return `${printable(Cause)}\n  ${printable(remedyText(receivedRemedy(parts)))}`;
 }
 
 /** The warnings after a write of this entry; '' if there are none. */

@@ -99,7 +99,7 @@ function findingText({ Health, Since, Fault }: Finding, nowMs: number, terminal:
   return [
     tinted(terminal, COLOURS[Health] ?? 'red', printable(Fault?.Cause ?? '')),
     ...(Since ? [`  Since ${Since} (${span(nowMs - Date.parse(Since))}).`] : []),
-    `  ${printable(remedyText(receivedRemedy(Fault?.Remedy ?? '', Fault?.RemedyParts)))}`,
+    `  ${printable(remedyText(receivedRemedy(Fault?.RemedyParts)))}`,
   ].join('\n');
 }
 

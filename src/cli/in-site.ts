@@ -9,7 +9,7 @@ import { printable } from '../base/text/printable.ts';
 import { SECOND_MS } from '../base/time.ts';
 import type { FlagSpec } from '../config/flag-syntax.ts';
 import {
-  HUB_TOO_OLD,
+  CANNOT_PASS_ON,
   SITE_AGENT_PATH,
   SITE_NODE_HEADER,
   SITE_TAIL_HEADER,
@@ -95,7 +95,7 @@ function siteClient(client: CommandClient, site: string, node: string): CommandC
     const answer = await client.request({ ...request, method: 'PUT' });
     if (answer.status !== NOT_FOUND) return answer;
     throw new CommandError(
-      `this agent runs Consul or an earlier release, which ${HUB_TOO_OLD}. Upgrade it first`,
+      `this agent runs Consul or an earlier release, which ${CANNOT_PASS_ON}. Upgrade it first`,
     );
   };
   return {

@@ -13,7 +13,7 @@ import { printable } from '../base/text/printable.ts';
 import type { Flags } from '../config/flag-syntax.ts';
 import type { RestartNode } from '../model/cluster/restart.ts';
 import type { SiteStatus } from '../model/federation/site.ts';
-import { HUB_TOO_OLD, SITE_TOO_OLD } from '../model/federation/site-agent.ts';
+import { CANNOT_PASS_ON } from '../model/federation/site-agent.ts';
 import { INVENTORY_KEY, parseInventory } from '../model/fleet/keys.ts';
 import { isAboutSite } from '../rpc/errors.ts';
 import { UnexpectedStatusError } from '../wire/http/client.ts';
@@ -181,9 +181,7 @@ async function planSite(
 /** Why a site could not be asked. Throws if the reason is the same for all sites. */
 function obstacleOf(error: unknown): string {
   const { status = 0, body = '' } = error instanceof UnexpectedStatusError ? error : {};
-  if (body.includes(SITE_TOO_OLD))
-    return 'it runs 1.0.0 or earlier: restart it once on its own hosts';
-  const isOfHub = !isAboutSite(body) && (status === FORBIDDEN || body.includes(HUB_TOO_OLD));
+  const isOfHub = !isAboutSite(body) && (status === FORBIDDEN || body.includes(CANNOT_PASS_ON));
   if (isOfHub || error instanceof CommandError) throw error;
   return `it could not be asked: ${body || textOf(error)}`;
 }

@@ -64,7 +64,7 @@ export function overviewText(
       `${label} ${printable(one.Cause)}`,
       ...(others ? [`  ${printable(others)}`] : []),
       ...(one.Since ? [`  Since ${moment(one.Since, nowMs)} (${age(one.Since, nowMs)}).`] : []),
-      `  ${printable(remedyText(receivedRemedy(one.Remedy, one.RemedyParts)))}`,
+      `  ${printable(remedyText(receivedRemedy(one.RemedyParts)))}`,
       ...(one.Acceptable ? [`  To accept it: ${printable(accept)}`] : []),
     ].join('\n');
   });

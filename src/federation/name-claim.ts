@@ -90,7 +90,7 @@ async function askByClaim(sources: StatusSources, pool: RpcPool): Promise<Fault 
   const [objection] = await pool.call(anyServerEntry(primaryDatacenter), STATUS_CLAIM_NAME, claim);
   if (objection === undefined) return null;
   const { ID: id, Cause: cause, Fields } = objection;
-  const remedy = receivedRemedy(objection.Remedy, objection.RemedyParts);
+  const remedy = receivedRemedy(objection.RemedyParts);
   return { id, fields: Fields ?? {}, hop: 'agreement', datacenter, cause, remedy };
 }
 

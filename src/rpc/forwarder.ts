@@ -347,12 +347,12 @@ export class RpcForwarder implements RpcCaller {
     );
   }
 
-  /** In a datacenter of mixed servers, only some have the methods of a feature. */
+  /** In a datacenter of mixed servers, only some have the methods that Consul lacks. */
   #firstWith(
-    method: { readonly feature?: string },
+    method: { readonly sinceProtocol?: number },
     servers: readonly RpcServerEntry[],
   ): RpcServerEntry | undefined {
-    if (method.feature === undefined) return undefined;
+    if (method.sinceProtocol === undefined) return undefined;
     return servers.find((server) => !this.#options.pool.lacks(server, method));
   }
 

@@ -35,11 +35,11 @@ export interface RpcMethod<Request, Reply> {
   readonly needs: Needs<Request, Reply>;
   /** Which server answers. Absent: the leader rule, by the request's own fields. */
   readonly routing?: RpcRouting<Request>;
-  /** Only servers with the tag `ft_<feature>` have it. Consul logs an error for each call of it. */
-  readonly feature?: string;
+  /** The first protocol that has it (`cluster/protocol.ts`). Consul logs an error for each call of it. */
+  readonly sinceProtocol?: number;
   /** How long a caller waits for the reply, if that may take longer than for other calls. */
   readonly limitMs?: number;
-  /** The form in which Consul has it. Servers without `feature` are called that way. */
+  /** The form in which Consul has it. Its servers are called that way. */
   readonly grpc?: GrpcForm;
   /**
    * Under `start`: why another datacenter must not ask this, whatever its token. The first server that

@@ -23,11 +23,6 @@ test.each([
   expect([await outcome, asked.join(' ')]).toEqual(['accepted', line]);
 });
 
-test('a release without the flag starts, and leaves the files to the running one', async () => {
-  const { outcome } = tryProgram(1, 'flag provided but not defined: -plan\nUsage: mobius start');
-  expect(await outcome).toBe('untried');
-});
-
 test.each([
   [0, '', 'exits without reading its files'],
   [1, 'flag provided but not defined: -dns', 'exits with 1: flag provided but not defined: -dns'],

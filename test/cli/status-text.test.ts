@@ -1,6 +1,7 @@
 /** Goal: the text of `status` shows nothing old or unknown as well, and errors name their cause alone. */
 
 import { expect, it } from 'vitest';
+import { sentRemedy } from '../../src/base/shell/remedy.ts';
 import { withoutWrapping } from '../../src/cli/refusal-words.ts';
 import { overviewText } from '../../src/cli/status-text.ts';
 import { Problem, Site } from '../../src/model/federation/overview.ts';
@@ -23,7 +24,9 @@ it('marks old and unknown values, and prints no control character of a name', ()
       Datacenter: 'hub',
       Time: '2027-01-01T09:12:00Z',
     },
-    Problems: [Problem.of({ Health: 'critical', Since, Cause: 'a\u001b[2J', Remedy: 'Start it.' })],
+    Problems: [
+      Problem.of({ Health: 'critical', Since, Cause: 'a\u001b[2J', ...sentRemedy(['Start it.']) }),
+    ],
     Accepted: [Problem.of({})],
     Sites: [
       Site.of({ ...known, Name: 'hub', Primary: true, State: 'online', Report: 'current' }),

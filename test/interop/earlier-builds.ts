@@ -17,9 +17,11 @@ import { INSTALLED, type Peer } from './peers/find.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-export const RELEASE_0_2_0 = '55689c09';
-/** It adds fleets, and is the last release whose leaders carry all calls of untrusted sites. */
+const RELEASE_0_2_0 = '55689c09';
+/** It adds fleets, and is the last release that is too old to run beside this one. */
 export const RELEASE_1_0_0 = '880420d7';
+/** Release 1.1.0. A federation of it is upgraded host by host. */
+export const LAST_RELEASE = 'fdc0ba8a';
 /**
  * The commits of the releases. The first has no `start`, the third adds backups and spokes, and the fourth
  * sites, the history and recordings.
@@ -31,10 +33,9 @@ export const RELEASES = [
   'dff5078a',
   RELEASE_0_2_0,
   RELEASE_1_0_0,
+  LAST_RELEASE,
 ] as const;
-/** The last build without `federation explain`. Unlike the first release, it serves a unix socket. */
-export const BEFORE_EXPLAIN = '8480e940';
-type Build = (typeof RELEASES)[number] | typeof BEFORE_EXPLAIN;
+type Build = (typeof RELEASES)[number];
 
 /** The program of a release. It is missing only in a clone that lacks the commit. */
 export function earlierMobiusPeer(commit: Build): Peer {

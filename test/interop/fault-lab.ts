@@ -57,7 +57,7 @@ export async function openNamespaces(hostsFile: string) {
 export interface Peers {
   /** The Envoy that runs as each gateway. */
   readonly envoy?: string;
-  /** The Consul, or the earlier mobius, that runs as the servers of a site. */
+  /** The Consul that runs as the servers of a site. */
   readonly consul?: { readonly path: string; readonly site: Site };
 }
 

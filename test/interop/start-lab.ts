@@ -184,7 +184,7 @@ export class StartLab {
    * that names no node runs on the first server of its datacenter.
    */
   async follow(sent: SentRemedy, values: Readonly<Record<string, string>> = {}): Promise<void> {
-    const parts = receivedRemedy(sent.Remedy, sent.RemedyParts);
+    const parts = receivedRemedy(sent.RemedyParts);
     expect(parts.some((part) => typeof part !== 'string')).toBe(true);
     for (const [at, part] of parts.entries()) {
       if (typeof part === 'string') continue;

@@ -147,7 +147,7 @@ it('servers that would crash at an entry or misread it are named', () => {
       tags: { role: 'consul', port: '1', vsn: '2', ...tags },
     }) as unknown as Member;
   const members = [
-    server('ours', { build: '1.9.1:', ft_mesh: '1' }),
+    server('ours', { build: '1.9.1:', ft_v: '2' }),
     server('nine', { build: '1.9.1:abc' }, 'failed'),
     server('gone', { build: '1.9.1:abc' }, 'left'),
     server('sixteen', { build: '1.16.4:abc' }),

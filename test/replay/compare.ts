@@ -197,6 +197,7 @@ const OWN_TAGS = [
   'ft_restart',
   'ft_survey',
   'ft_status',
+  'ft_v',
   'mobius',
   'primary',
   'primary_id',

@@ -39,9 +39,7 @@ export interface SentPart {
   readonly Node: string;
 }
 
-/**
- * A remedy as it is sent to other servers. Earlier releases read only its text, and not its parts.
- */
+/** A remedy as it is sent to other servers and to clients. */
 export interface SentRemedy {
   readonly Remedy: string;
   readonly RemedyParts: readonly SentPart[];
@@ -64,15 +62,8 @@ export function sentRemedy(remedy: Remedy): SentRemedy {
   return { Remedy: remedyText(remedy), RemedyParts };
 }
 
-const WITHHELD =
-  'The remedy is not shown: it comes from a server of an earlier release, and has a command with a name that is not safe to paste.';
-
-/**
- * Reads the remedy of another server. An earlier release sends no parts, and its text never becomes
- * a command.
- */
-export function receivedRemedy(text: string, parts: readonly SentPart[] | undefined): Remedy {
-  if (parts === undefined || parts.length === 0) return [isHarmless(text) ? text : WITHHELD];
+/** Reads the remedy of another server from its parts. Its text is for scripts, and is never shown. */
+export function receivedRemedy(parts: readonly SentPart[] = []): Remedy {
   return parts.map(({ Text, Program, Args, Blanks, Datacenter, Node }) =>
     Program === ''
       ? Text
@@ -83,26 +74,5 @@ export function receivedRemedy(text: string, parts: readonly SentPart[] | undefi
           ...(Datacenter && { datacenter: Datacenter }),
           ...(Node && { node: Node }),
         },
-  );
-}
-
-/**
- * The flags that earlier releases, which do not quote, use in remedies. Any other flag was smuggled
- * in through a name.
- */
-const EARLIER_FLAG =
-  /^-(address|dc|disable|domain|expose-servers|gateway|id|list|local-only|node|prune|register|server|stale|token|wan|wan-address)(=|$)/;
-
-/**
- * Whether a remedy of an earlier release is safe to show: those releases put names into commands
- * without quoting them.
- */
-function isHarmless(text: string): boolean {
-  if (!text.includes('"mobius ')) return true;
-  const pieces = text.split('"');
-  if (pieces.length % 2 === 0 || /[\p{C}$`!\\]/u.test(text)) return false;
-  const words = pieces.filter((_, at) => at % 2 === 1).flatMap((piece) => piece.split(' '));
-  return words.every(
-    (word) => /^[\w.:=-]*$/.test(word) && (word[0] !== '-' || EARLIER_FLAG.test(word)),
   );
 }

@@ -83,7 +83,7 @@ async function explain(api: AgentApi, flags: Flags, terminal: Terminal): Promise
 
 function described(explanation: Explanation, terminal: Terminal): string {
   const { from, to, healthy, cause, hops } = explanation;
-  const remedy = remedyText(receivedRemedy(explanation.remedy, explanation.remedyParts));
+  const remedy = remedyText(receivedRemedy(explanation.remedyParts));
   const paint = (cell: string, column: number): string => {
     const colour = column === 1 ? COLOURS[cell.trim()] : undefined;
     return colour === undefined ? cell : tinted(terminal, colour, cell);

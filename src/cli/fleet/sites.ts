@@ -11,8 +11,6 @@ const LOOK_MS = 500;
 const SENTENCES = {
   current: (sites) => `The ports are as the file says in ${sites}.`,
   different: (sites) => `The ports are not as the file says in ${sites}. "mobius status" says why.`,
-  unsupported: (sites) =>
-    `An earlier release opens no ports in ${sites}. Upgrade it, and then add a follow block.`,
   unknown: (sites) => `No report on the ports has come from ${sites} yet.`,
   offline: (sites) => `Offline: ${sites}. The rules apply already, and the ports follow later.`,
   invited: (sites) => `Invited, but not joined yet: ${sites}.`,
@@ -41,10 +39,7 @@ export async function awaitSites(
       if (fleet.suspended.has(name)) return 'suspended';
       if (site === undefined) return invited.has(name) ? 'invited' : 'uninvited';
       if (site.State === 'offline') return 'offline';
-      return (
-        (['current', 'different', 'unsupported'] as const).find((one) => one === site.Ports) ??
-        'unknown'
-      );
+      return (['current', 'different'] as const).find((one) => one === site.Ports) ?? 'unknown';
     };
     const outcomes = Array.from(fleet.sites, (Name) => ({ Name, State: findState(Name) }));
     const isPending = outcomes.some(({ State }) => State === 'different' || State === 'unknown');

@@ -23,10 +23,8 @@ import { groupTicketFor, ticketFor, ticketHash } from './tickets.ts';
 
 export const NOT_RUNNING = 'the server is not running; if it is gone for good, expel it';
 
-/** With this, a keeper refuses to prove a copy until all its servers are upgraded. */
+/** With this, a keeper refuses to prove a copy while one of its servers is of Consul. */
 export const CANNOT_PROVE = 'is Consul or an earlier release, and cannot prove a copy';
-/** A server of release 1.0 refuses with the second text. */
-const NO_PROOF = [CANNOT_PROVE, 'Op must be list, read, write or remove'];
 
 export interface KeeperAccess {
   readonly pool: Pick<RpcPool, 'call'>;
@@ -119,7 +117,7 @@ class KeeperStore implements BackupStore {
   /** One server of the keeper asks the others, so their number costs nothing on the line. */
   async prove(Name: string): Promise<Proof | undefined> {
     const answer = await this.#askInTurn(this.#servers(), { Op: 'prove', Name }).catch((error) =>
-      NO_PROOF.some((text) => textOf(error).includes(text)) ? undefined : Promise.reject(error),
+      textOf(error).includes(CANNOT_PROVE) ? undefined : Promise.reject(error),
     );
     if (answer === undefined) return undefined;
     const { Hashes: hashes, Backups: later, Unasked } = answer.reply;

@@ -162,13 +162,13 @@ export function tokenFindings({
 
 export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] {
   const { Datacenter: datacenter, Primary } = Self;
-  const conflicts = (Copying?.Conflicts ?? []).map(({ ID, Cause, Remedy, RemedyParts }) =>
+  const conflicts = (Copying?.Conflicts ?? []).map(({ ID, Cause, RemedyParts }) =>
     failed('agreement', {
       // The leader has worded it, and may run a later release that knows further kinds of conflicts.
       ...fault('primary.two-primaries', { datacenter, source: Primary }),
       id: `primary.${ID}`,
       cause: sentence(Cause),
-      remedy: advice`${receivedRemedy(Remedy, RemedyParts)}.`,
+      remedy: advice`${receivedRemedy(RemedyParts)}.`,
     }),
   );
   if (To !== Primary) return [];

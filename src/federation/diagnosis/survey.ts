@@ -113,13 +113,13 @@ function plainPaths({ dialer, wan }: SurveyDeps, { Self, To: to }: Survey): read
   return serversIn(wan())
     .filter(({ datacenter }) => datacenter === to)
     .slice(0, PATHS_MAX)
-    .map(({ shortName: node, address, port, features }) => ({
+    .map(({ shortName: node, address, port, isMobius }) => ({
       from: Self.Datacenter,
       to,
       via: joinHostPort(address, port),
       source: 'WAN pool',
       node: '',
-      explains: features['status'] === 1,
+      explains: isMobius,
       dial: () =>
         dialer.dial({ datacenter: to, node, address: { address, port }, kind: 'rpc-single' }),
     }));

@@ -117,7 +117,7 @@ export class Walk {
     const stream = new CallStream(connection);
     let sequence = 0;
     return async (method, request) => {
-      if (method.feature && !explains) throw new RpcError(unknownMethodText(method.name));
+      if (method.sinceProtocol && !explains) throw new RpcError(unknownMethodText(method.name));
       sequence += 1;
       const header = { ServiceMethod: method.name, Seq: sequence };
       const sent = encodeRequest(header, encode(method.request, request));

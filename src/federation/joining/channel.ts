@@ -34,20 +34,15 @@ export const JoinQuestion = struct({
 });
 export type JoinQuestion = TypeOf<typeof JoinQuestion>;
 
-export const JoinAnswer = struct(
-  {
-    Authority: str,
-    /** The time on the server's clock, sent with `Authority`. Earlier releases leave it 0. */
-    NowMs: i64,
-    ...RedeemReply.fields,
-    KeeperDirectory: pointer(KeeperReply),
-    /** The name under which early builds of 0.1.0 send `KeeperDirectory`. It is only read. */
-    Shelf: pointer(KeeperReply),
-    /** Why the server cannot answer now. Unlike after a refusal, the host may try again. */
-    Failure: str,
-  },
-  { omitEmpty: ['Shelf'] },
-);
+export const JoinAnswer = struct({
+  Authority: str,
+  /** The time on the server's clock, sent with `Authority`. */
+  NowMs: i64,
+  ...RedeemReply.fields,
+  KeeperDirectory: pointer(KeeperReply),
+  /** Why the server cannot answer now. Unlike after a refusal, the host may try again. */
+  Failure: str,
+});
 export type JoinAnswer = TypeOf<typeof JoinAnswer>;
 
 export function sendMessage<T>(stream: ByteStream, codec: Codec<T>, message: T): void {

@@ -19,12 +19,10 @@ import {
   withoutConsequences,
 } from '../problems/consequences.ts';
 import { type Fields, fieldOf } from '../problems/declaration.ts';
-import { eachOnce } from '../problems/duplicates.ts';
-import { earlierFields } from '../problems/earlier.ts';
-import { type Found, found, identityOf, valuesOf } from '../problems/found.ts';
+import { eachOnce, identifyReport } from '../problems/duplicates.ts';
+import { type Found, found, valuesOf } from '../problems/found.ts';
 import { hasTrait, PROBLEMS } from '../problems/table.ts';
 import { firstFew } from '../problems/words.ts';
-import { fieldsOf } from '../status/findings.ts';
 import { explainMissingLeader } from '../status/servers.ts';
 import { healthOf, keyOf, problemOf } from './problems.ts';
 
@@ -56,7 +54,7 @@ export function causesOf(evidence: Evidence): readonly Problem[] {
   const current = status.Datacenters.filter(({ Report }) => Report === 'current');
   const nodes = new Map(current.map((one) => [one.Name, nodesOf(one)]));
   const local = [
-    ...reported.map((problem) => ({ problem, fields: problem.Fields ?? earlierFields(problem) })),
+    ...reported.map((problem) => ({ problem, fields: problem.Fields ?? {} })),
     ...current.flatMap((one) => ofDatacenter(one, evidence)),
   ];
   const all: readonly Seen[] = [
@@ -85,14 +83,10 @@ function nodesOf({ Servers, Gateways }: DatacenterStatus): readonly string[] {
   return [...Servers, ...Gateways].map(({ Node }) => Node);
 }
 
-function seenIn(
-  { Health, Since, Fault }: Finding,
-  fields: Fields,
-  Site: string,
-  Subject = '',
-): Seen[] {
+function seenIn({ Health, Since, Fault }: Finding, Site: string, Subject = ''): Seen[] {
   if (Fault === null) return [];
   const { ID: Kind, Cause, Remedy, RemedyParts, Fields } = Fault;
+  const fields = Fields ?? {};
   const health = healthOf(Kind, Health);
   const event = PROBLEMS.get(Kind)?.event?.map((name) =>
     fieldOf({ fields }, name).replaceAll(':', ''),
@@ -117,37 +111,30 @@ function seenIn(
 /** The findings of one datacenter about itself. */
 function ofDatacenter(one: DatacenterStatus, evidence: Evidence): readonly Seen[] {
   const { Name, Gateways, Certificates, Findings, Warnings } = one;
-  const names = { nodes: nodesOf(one), offline: [...evidence.offline.keys()] };
-  const ofPart = (part: Finding & { readonly Node: string }): Seen[] =>
-    part.Fault ? seenIn(part, fieldsOf(part.Fault, { nodes: [part.Node] }), Name, part.Node) : [];
   const ofFinding = (part: Finding): Seen[] => {
     if (part.Fault === null) return [];
-    const fields = fieldsOf(part.Fault, names);
+    const fields = part.Fault.Fields ?? {};
     // Each datacenter that a cloned spoke dials reports it.
     const spoke = fieldOf({ fields }, 'spoke');
-    if (spoke !== '') return seenIn(part, fields, spoke);
+    if (spoke !== '') return seenIn(part, spoke);
     const named = [fieldOf({ fields }, 'node'), ...valuesOf({ id: part.Fault.ID, fields }, 'node')];
     return seenIn(
       part,
-      fields,
       Name,
-      names.nodes.find((node) => named.includes(node)),
+      nodesOf(one).find((node) => named.includes(node)),
     );
   };
   // The problems of a peer or a site are in its own row.
-  const hasRow = ({ problem: { Kind, Cause }, fields }: Seen): boolean =>
-    evidence.reported.some((other) =>
-      'peer' in fields
-        ? other.Key === keyOf(Kind, Name, fieldOf({ fields }, 'peer'))
-        : other.Fields === null && other.Cause === Cause,
-    );
+  const hasRow = ({ problem: { Kind }, fields }: Seen): boolean =>
+    'peer' in fields &&
+    evidence.reported.some(({ Key }) => Key === keyOf(Kind, Name, fieldOf({ fields }, 'peer')));
   return [
-    ...[...Gateways, ...Certificates].flatMap(ofPart),
+    ...[...Gateways, ...Certificates].flatMap((part) => seenIn(part, Name, part.Node)),
     ...[...Findings, ...Warnings].flatMap(ofFinding).filter((seen) => !hasRow(seen)),
   ];
 }
 
-/** Lets the problem of a datacenter without a leader name its lost servers, which earlier releases do not. */
+/** Lets the problem of a datacenter without a leader name its lost servers, which only the asked server knows. */
 function withLostServers(all: readonly Seen[], datacenters: readonly DatacenterStatus[]): Seen[] {
   return all.map((one) => {
     const { Kind, Site: datacenter } = one.problem;
@@ -164,7 +151,7 @@ function outages({ status, offline }: Evidence): readonly Seen[] {
     const { Remedy = '', RemedyParts = [] } = Fault ?? {};
     return { problem: { ...problemOf(one, { since }), Remedy, RemedyParts }, fields: one.fields };
   };
-  const endsAtRelay = ({ Fault }: Finding): boolean => !!Fault && 'endsAtRelay' in fieldsOf(Fault);
+  const endsAtRelay = ({ Fault }: Finding): boolean => 'endsAtRelay' in (Fault?.Fields ?? {});
   const each = [...offline].map(([datacenter, link]) => {
     const ofRelay = Datacenters.flatMap(({ Links }) => (endsAtRelay(link) ? Links : [])).find(
       (one) => one.To === datacenter && one.Fault !== null && !endsAtRelay(one),
@@ -190,9 +177,8 @@ function outages({ status, offline }: Evidence): readonly Seen[] {
 
 /** The faults of links and replicas, and why datacenters that are not offline have no report. */
 function symptoms(current: readonly DatacenterStatus[], { status, offline }: Evidence): Seen[] {
-  const names = { offline: [...offline.keys()] };
   const seen = (part: Finding, site: string, symptom: Symptom): Seen[] =>
-    seenIn(part, part.Fault ? fieldsOf(part.Fault, names) : {}, site).map((one) => ({
+    seenIn(part, site).map((one) => ({
       ...one,
       symptom,
     }));
@@ -246,16 +232,13 @@ function withDistinctKeys(problems: readonly Problem[]): readonly Problem[] {
     (hasTrait(Kind, 'of-workloads') && PROBLEMS.get(Kind)?.subject === 'service');
   const timedFirst = problems.toSorted((a, b) => Number(a.Since === '') - Number(b.Since === ''));
   const kept = new Set(
-    eachOnce(timedFirst, (one) =>
-      isKeyed(one) ? { ...one, Kind: '', Fields: null, Cause: one.Key } : one,
-    ),
+    eachOnce(timedFirst, (one) => (isKeyed(one) ? one.Key : identifyReport(one))),
   );
   const distinct = problems.filter((one) => kept.has(one));
   const named = (one: Problem) => ({ id: one.Kind, fields: one.Fields ?? {} });
-  const byNames = (one: Problem): string =>
-    one.Fields === null ? one.Cause : valuesOf(named(one), 'name', 'node', 'service').join();
+  const byNames = (one: Problem): string => valuesOf(named(one), 'name', 'node', 'service').join();
   const twice = withSuffixes(distinct, byNames);
-  return withSuffixes(twice, (one) => identityOf(named(one)));
+  return withSuffixes(twice, identifyReport);
 }
 
 function withSuffixes(problems: readonly Problem[], mark: (one: Problem) => string): Problem[] {

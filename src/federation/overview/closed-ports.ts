@@ -1,6 +1,5 @@
 /** The report of the ports of `reach` that do not listen. Only its agent knows that of a port. */
 
-import { textOf } from '../../base/errors/text.ts';
 import { shortName } from '../../base/text/short-name.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { ADDRESS_GONE, type OwnSidecar, placeOf } from '../../model/catalog/own-sidecar.ts';
@@ -32,24 +31,4 @@ export function closedPortOf(sidecar: OwnSidecar): ClosedPort {
     IsTaken: State === 'port in use',
     LacksAddress: State === ADDRESS_GONE,
   };
-}
-
-/**
- * Sends the report with `send`. A leader of 1.0.0 refuses all of it for the field `LacksAddress`, and
- * then gets such a port as taken, which is what an agent of its own release says of it.
- */
-export function sendClosedPorts<Reply>(
-  ports: readonly ClosedPort[],
-  send: (ports: readonly ClosedPort[]) => Promise<Reply>,
-): Promise<Reply> {
-  return send(ports).catch((error: unknown) => {
-    if (!textOf(error).includes('does not support the field LacksAddress')) throw error;
-    return send(
-      ports.map((one) => ({
-        ...one,
-        IsTaken: one.IsTaken || one.LacksAddress,
-        LacksAddress: false,
-      })),
-    );
-  });
 }

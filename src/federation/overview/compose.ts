@@ -5,6 +5,7 @@
 
 import { counted } from '../../base/text/counted.ts';
 import { serverMembers } from '../../model/cluster/member.ts';
+import { protocolOfServer } from '../../model/cluster/protocol.ts';
 import { groupAlike } from '../../model/federation/alike-problems.ts';
 import type { DatacenterStatus, Finding } from '../../model/federation/federation-status.ts';
 import {
@@ -26,7 +27,7 @@ import { linkFinding, type StatusSources } from '../status/server-report.ts';
 import { causesOf, type Tried } from './causes.ts';
 import type { LastReports, OverviewViews, Reports } from './datacenter-report.ts';
 import { inOrder, keyOf, problemOf, worstOf } from './problems.ts';
-import { EARLIER_RELEASE, releaseProblems, releasesOf } from './releases.ts';
+import { releaseProblems, releasesOf } from './releases.ts';
 import { withoutAcceptedOutages } from './unreachable.ts';
 
 export interface OverviewSources {
@@ -121,11 +122,12 @@ function knownOf(
   const [asked, kept] = [last.get(status.Name), views.keptReports().get(status.Name)];
   const before = (asked?.atMs ?? 0) < (kept?.atMs ?? 0) ? kept : asked;
   const reports = now ?? before;
+  // The WAN pool has no releases, so a server that announces its protocol would count as unnamed.
   const servers = () =>
     serverMembers(views.wan())
-      .filter(({ tags }) => tags['dc'] === status.Name)
+      .filter(({ tags }) => tags['dc'] === status.Name && protocolOfServer(tags) < 2)
       .map((one) => ({ ...one, name: one.name.slice(0, -status.Name.length - 1) }));
-  const releases = reports?.isEarlier ? atOnce(releasesOf(servers())) : reports?.site?.Releases;
+  const releases = reports?.isConsul ? atOnce(releasesOf(servers())) : reports?.site?.Releases;
   return {
     status,
     now,
@@ -144,12 +146,11 @@ function gapsOf({ status, now, releases }: Known, behind: readonly Problem[]): r
     const key = keyOf('report.partial', site, 'catalog');
     return [problemOf(found('report.partial', { datacenter: site, lacks: 'catalog' }), { key })];
   }
-  if (now?.isEarlier ? behind.some(({ Site }) => Site === site) : now?.site.Calls || isExplained) {
+  if (now?.isConsul ? behind.some(({ Site }) => Site === site) : now?.site.Calls || isExplained) {
     return [];
   }
-  const isOurs = releases.some(({ Release }) => Release === EARLIER_RELEASE);
-  const isOld = isOurs || now?.isEarlier || releases.length > 1;
-  const lacks = now?.isEarlier ? 'backups' : 'calls';
+  const isOld = now?.isConsul || releases.length > 1;
+  const lacks = now?.isConsul ? 'backups' : 'calls';
   return [problemOf(found('report.partial', { datacenter: site, lacks, isOld }))];
 }
 
@@ -198,7 +199,7 @@ function datacenterRow({ status: sources }: OverviewSources, known: Known): Site
   const shown = now ?? (outage && last);
   const site = shown?.site;
   const isApart = status.Report === 'apart';
-  const partial = now?.isEarlier ? 'partial' : 'current';
+  const partial = now?.isConsul ? 'partial' : 'current';
   const present = status.Report === 'current' && status.Leader === '' ? 'leaderless' : 'online';
   const reportedMs = shown && last?.atMs;
   const seenMs = Math.max(reportedMs ?? 0, link?.lastSuccessMs ?? 0) || undefined;

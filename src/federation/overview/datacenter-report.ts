@@ -59,7 +59,7 @@ export interface Reports {
   /** `null`: it runs Consul or an earlier release, and the token cannot read its whole catalog. */
   readonly site: DatacenterReport | null;
   /** Set if it runs Consul or an earlier release. */
-  readonly isEarlier: boolean;
+  readonly isConsul: boolean;
 }
 
 export interface LastReports extends Reports {

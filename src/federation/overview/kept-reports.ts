@@ -5,6 +5,7 @@
  */
 
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
+import { isMobiusServer } from '../../model/cluster/consul-tags.ts';
 import { serverMembers } from '../../model/cluster/member.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import { within } from '../../world/within.ts';
@@ -44,8 +45,8 @@ export async function keepReports(
   const { clock } = sources;
   const due = dueDatacenters(deps, schedule);
   if (due.length === 0) return schedule;
-  const earlierTokens = async () => ({ status: Token, catalog: undefined });
-  const fetcher = new ReportFetcher({ rpc, sources, earlierTokens });
+  const catalogToken = async () => undefined;
+  const fetcher = new ReportFetcher({ rpc, sources, catalogToken });
   const isLinked = ([name]: readonly [string, unknown]): boolean => sources.links().has(name);
   const kept = new Map([...views.keptReports()].filter(isLinked));
   const next = new Map([...schedule].filter(isLinked));
@@ -70,10 +71,9 @@ function dueDatacenters({ sources, views }: KeepingDeps, schedule: ReportSchedul
     .map(({ datacenter }) => datacenter)
     .filter((name) => (schedule.get(name)?.atMs ?? 0) <= clock.monotonic());
   if (due.length === 0) return due;
-  // Consul and earlier releases log an error for each call that they do not know. This tag came
-  // with the same release as the reports.
-  const earlier = serverMembers(views.wan())
-    .filter(({ tags, status }) => status === 'alive' && tags['ft_restart'] !== '1')
+  // Consul logs an error for each call that it does not know.
+  const ofConsul = serverMembers(views.wan())
+    .filter(({ tags, status }) => status === 'alive' && !isMobiusServer(tags))
     .map(({ tags }) => tags['dc']);
-  return due.filter((name) => !earlier.includes(name)).slice(0, ASKED_MAX);
+  return due.filter((name) => !ofConsul.includes(name)).slice(0, ASKED_MAX);
 }

@@ -2,6 +2,7 @@
 
 import { SECOND_MS } from '../../base/time.ts';
 import { HEALTH_CRITICAL } from '../../model/catalog/health-check.ts';
+import { OLDEST_RELEASE } from '../../model/cluster/protocol.ts';
 import { type NamedProblem, Site, type Tally } from '../../model/federation/overview.ts';
 import { PLACE_KINDS } from '../../model/federation/place-kinds.ts';
 import type { LinkDetails } from '../../model/federation/site.ts';
@@ -21,16 +22,19 @@ import { createPortsJudge, type PortsVerdict } from '../sites/fleet.ts';
 import { outsideKind } from '../sites/places.ts';
 import { hubIn, isLinked, siteNamed } from '../sites/records.ts';
 import { findTunnelFailure } from '../sites/tunnels/stored.ts';
-import type { SiteLinksView } from '../sites/view.ts';
+import type { LinkEnd, SiteLinksView } from '../sites/view.ts';
 import type { ReadDecisions } from '../status/decisions.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Warning } from '../status/warnings.ts';
 import { keyOf, namedProblem } from './problems.ts';
+import { isBeforeOldest } from './releases.ts';
 
 /** A site that has just connected may report before its lists of ports arrive, and corrects that within this time. */
 const FIRST_LIST_MS = 90 * SECOND_MS;
 /** After an outage of its line, a site has its link first, and its tunnels within this time. */
 const FIRST_TUNNEL_MS = 20 * SECOND_MS;
+/** The two ends of a new link have exchanged their reports within this time, also on a slow line. */
+const FIRST_REPORTS_MS = 45 * SECOND_MS;
 
 /** What the leader knows of the stream with a peer. Times are Unix milliseconds. */
 export interface PeerStream {
@@ -116,18 +120,21 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
     const Details = told.Details && sift(told.Details, sources.decided, isNew ? ports.groups : []);
     problems.push(...claimedProblems(datacenter, Name, { ...told, Details }));
   }
-  const isOld = ports.state === 'unsupported';
-  if (isOld || (ports.state === 'different' && !ports.isExplained)) {
+  if (ports.state === 'different' && !ports.isExplained) {
     problems.push(
       problem(
         found('site.ports', {
           peer: Name,
           groups: listed(ports.groups),
-          isOld,
           isFollowing: ports.isFollowing,
         }),
       ),
     );
+  }
+  const link = sources.links.get(Name);
+  if (link && isTooOld(link, isSite, sources.nowMs)) {
+    const kind = isSite ? 'site.too-old' : 'site.hub-too-old';
+    problems.push(problem(found(kind, { peer: Name, oldest: OLDEST_RELEASE })));
   }
   const hasSettled = sources.nowMs - stream.sinceMs >= FIRST_TUNNEL_MS;
   const error = hasSettled && hubIn(reader)?.name === Name ? findTunnelFailure(reader) : undefined;
@@ -149,6 +156,22 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
   const isSuspended = sources.decided.hasSuspension(Name) && services.length === 0;
   const State = isSuspended ? 'suspended' : 'online';
   return { row: Site.of({ ...common, State, Report: 'current', ...columns }), problems };
+}
+
+/**
+ * Whether the other end of a link runs a release before the oldest supported one. Those send no
+ * protocol number, but neither does the oldest supported one. So a site is judged by the releases that it
+ * reports, and either end by whether the exchange of reports that follows the handshake has completed.
+ */
+function isTooOld(
+  { link, told, isOnline, sinceMs }: LinkEnd,
+  isSite: boolean,
+  nowMs: number,
+): boolean {
+  const summary = told?.Details?.Summary;
+  if (summary) return summary.Releases.some(({ Release }) => isBeforeOldest(Release));
+  const isIncomplete = isSite ? told !== null : told === null;
+  return isOnline && link?.protocol === 1 && isIncomplete && nowMs - sinceMs >= FIRST_REPORTS_MS;
 }
 
 /**

@@ -3,6 +3,7 @@
 import { CONSUL_VERSION } from '../../base/version.ts';
 import { isMobiusServer } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
+import { OLDEST_RELEASE } from '../../model/cluster/protocol.ts';
 import { releaseOf } from '../../model/cluster/release.ts';
 import type { Problem, ReleaseNodes } from '../../model/federation/overview.ts';
 import type { Steps } from '../../world/turns.ts';
@@ -10,8 +11,8 @@ import { found } from '../problems/found.ts';
 import { firstFew, listed } from '../problems/words.ts';
 import { problemOf } from './problems.ts';
 
-/** A release that does not announce itself. */
-export const EARLIER_RELEASE = 'earlier mobius';
+/** A node of mobius that announces no release. */
+const UNNAMED = 'unnamed mobius';
 /** Any member can set any tag. */
 const RELEASES_MAX = 16;
 
@@ -21,7 +22,7 @@ function releaseName({ tags }: Pick<Member, 'tags'>): string {
   const [, version = '', revision] =
     /^(\d[\w.+-]{0,31})(?::(\w*))?/.exec(tags['build'] ?? '') ?? [];
   const isOurs = isMobiusServer(tags) || (version === CONSUL_VERSION && !isCommit(revision));
-  return isOurs ? EARLIER_RELEASE : `Consul ${version}`.trim();
+  return isOurs ? UNNAMED : `Consul ${version}`.trim();
 }
 
 /** Consul puts the commit that it was built from behind its version. */
@@ -63,6 +64,18 @@ function compareVersions(a: string, b: string): number {
   return one.map((part, at) => part - (other[at] ?? 0)).find((step) => step !== 0) ?? 0;
 }
 
+/** Whether a name from `releasesOf` is that of a release which this one no longer works with. */
+export function isBeforeOldest(release: string): boolean {
+  return (
+    release === UNNAMED || (/^\d/.test(release) && compareVersions(release, OLDEST_RELEASE) < 0)
+  );
+}
+
+function describeGroup({ Release, Nodes, Names }: ReleaseNodes): string {
+  const nodes = Names.length === 0 ? `${Nodes} of its nodes` : listed(Names, Nodes);
+  return `${nodes} ${Nodes === 1 ? 'runs' : 'run'} ${Release}`;
+}
+
 /** One problem for each datacenter. Consul's agents are not behind: they may be there on purpose. */
 export function releaseProblems(
   byDatacenter: ReadonlyMap<string, readonly ReleaseNodes[]>,
@@ -72,11 +85,9 @@ export function releaseProblems(
   return [...byDatacenter].flatMap(([datacenter, releases]) => {
     const behind = releases.filter(({ Release }) => Release !== newest && !/^Consul/.test(Release));
     if (behind.length === 0) return [];
-    const who = behind.map(({ Release, Nodes, Names }) => {
-      const nodes = Names.length === 0 ? `${Nodes} of its nodes` : listed(Names, Nodes);
-      const release = Release === EARLIER_RELEASE ? 'an earlier release' : Release;
-      return `${nodes} ${Nodes === 1 ? 'runs' : 'run'} ${release}`;
-    });
-    return problemOf(found('release.behind', { datacenter, groups: who, newest }));
+    const kind = behind.some(({ Release }) => isBeforeOldest(Release))
+      ? 'release.too-old'
+      : 'release.behind';
+    return problemOf(found(kind, { datacenter, groups: behind.map(describeGroup), newest }));
   });
 }

@@ -9,6 +9,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { printable } from '../../base/text/printable.ts';
+import { OWN_PROTOCOL } from '../../model/cluster/protocol.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import type { HostGap, SeenHistory } from '../../wire/lineage-stamp.ts';
 import type { ListenerMaterial } from '../../wire/tls/configurator.ts';
@@ -321,7 +322,8 @@ export class Tunnel {
         },
       },
     });
-    if (endpoint !== undefined) this.session.send({ type: 'hello', ...this.own });
+    if (endpoint !== undefined)
+      this.session.send({ type: 'hello', protocol: OWN_PROTOCOL, ...this.own });
   }
 
   get peer(): Greeting {
@@ -367,7 +369,8 @@ export class Tunnel {
     const [own, offered] = [this.own.heartbeatMs, this.#peer.heartbeatMs];
     this.#owner.clock.clearTimeout(this.#timer);
     if (own !== undefined && offered !== undefined) this.#planRest(Math.min(own, offered));
-    if (this.endpoint === undefined) this.session.send({ type: 'hello', ...this.own });
+    if (this.endpoint === undefined)
+      this.session.send({ type: 'hello', protocol: OWN_PROTOCOL, ...this.own });
     this.#greeted();
     this.#owner.changed(this);
   }

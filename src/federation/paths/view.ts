@@ -7,7 +7,6 @@
 import type { CopyReport, PathReport } from '../../wire/tunnel/messages.ts';
 import type { PathOutcome } from '../../wire/wanfed/inquiry.ts';
 import { describeHostGap } from '../lineage/warnings.ts';
-import { saysBeyondRelay } from '../problems/earlier.ts';
 import type { Fault } from '../problems/found.ts';
 import { fault } from '../problems/found.ts';
 import type { Warning } from '../status/warnings.ts';
@@ -74,7 +73,7 @@ export function pathFault(
     default: {
       const lost = report?.kind === 'none' ? report : undefined;
       const account = lost?.problem ?? '';
-      const endsAtRelay = lost?.endsAtRelay ?? saysBeyondRelay(account);
+      const endsAtRelay = lost?.endsAtRelay === true;
       return fault('way.none', {
         datacenter: lost?.problemAt || to,
         from,

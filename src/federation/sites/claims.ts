@@ -31,8 +31,6 @@ const TEXT_LENGTH_MAX = 300;
 const KEY_LENGTH_MAX = 200;
 const CELL_LENGTH_MAX = 64;
 const RELEASES_MAX = 3;
-/** Stands for the names in a sentence of an earlier release: only a rule for all names covers it. */
-const ANY_NAME = ['*'];
 
 function plain(text: string): string {
   return shortened(text.slice(0, KEY_LENGTH_MAX).replace(/[^\w.:@-]/g, '_'), KEY_LENGTH_MAX);
@@ -77,7 +75,7 @@ function checkSummary({ Releases, Backup, Ports }: SiteSummary): SiteSummary {
   };
 }
 
-/** A site may run a later release, whose kinds the table lacks, or have servers that send no fields. */
+/** A site may run a later release, whose kinds the table lacks. */
 export function wordedClaim({ Kind, Fields }: ClaimedProblem): Found {
   const [declared, fields] = [PROBLEMS.get(Kind), Fields ?? {}];
   return declared && Object.keys(fields).some((name) => name in declared.fields)
@@ -97,12 +95,7 @@ export function claimedProblems(
     const Fields = { ...(more.Fields ?? one.Problem.Fields), [CLAIMED]: [site] };
     return { ...one, Problem: { ...one.Problem, ...more, Fields } };
   };
-  if (told.Details === null) {
-    return told.Problems.slice(0, 1).map((account) => {
-      const one = namedProblem(reported(account), { site, key: unhealthy });
-      return claimed({ ...one, Nodes: ANY_NAME, Services: ANY_NAME }, { Acceptable: false });
-    });
-  }
+  if (told.Details === null) return [];
   const firstCritical = told.Details.Problems.find(({ Health }) => Health === 'critical');
   return told.Details.Problems.map((claim) => {
     const { Kind, Key, Health } = claim;

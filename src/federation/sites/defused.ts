@@ -14,7 +14,7 @@ export function defused(value: unknown, site: string): unknown {
   const said = Object.entries(value).find(([key]) => /^remedy$/i.test(key))?.[1];
   const remedy = typeof said === 'string' && said !== '' && quoteRemedy(site, printable(said));
   const fields = Object.entries(value).map(([key, one]) => {
-    // A remedy without parts would be taken for that of an earlier release.
+    // Only the parts of a remedy are shown.
     if (/^remedyParts$/i.test(key)) return [key, remedy ? sentRemedy([remedy]).RemedyParts : []];
     return [printable(key), (/^remedy$/i.test(key) && remedy) || defused(one, site)];
   });

@@ -101,13 +101,10 @@ export function createPortsJudge(reader: StoreReader) {
     const groups = own.map(({ name }) => name);
     if (own.length === 0) return { state: '', groups };
     const details = end?.isOnline ? end.told?.Details : undefined;
-    if (!details || own.some(({ ports }) => ports === undefined)) {
+    if (!details?.Summary || own.some(({ ports }) => ports === undefined)) {
       return { state: 'unknown', groups };
     }
     const wanted = new Set(own.flatMap(({ ports }) => ports ?? []));
-    if (!details.Summary) {
-      return { state: wanted.size > 0 ? 'unsupported' : 'current', groups };
-    }
     const { Ports } = details.Summary;
     const reported = new Set(Ports.map(({ Text }) => Text));
     const missing = [...wanted].filter((text) => !reported.has(text));

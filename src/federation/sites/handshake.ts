@@ -8,6 +8,8 @@
  *     proof                  -->            the site's name, a signature with its key, and what it has seen of the hub
  *                            <--  verdict     admitted, or why not
  *
+ * Proof and verdict also carry the sender's protocol number. No site is refused for that number.
+ *
  * The signature covers the certificate that the site has seen, so a host in the middle cannot pass it
  * on. A site has no certificate that the hub's federation trusts, and so opens no other protocol.
  */
@@ -15,6 +17,7 @@
 import { createHash, hkdfSync, sign, verify, X509Certificate } from 'node:crypto';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import { OWN_PROTOCOL, protocolOfPeer } from '../../model/cluster/protocol.ts';
 import {
   LINK_REFUSALS,
   type LinkRefusal,
@@ -59,6 +62,8 @@ function limits(clock: Clock) {
 export interface LinkOffer {
   /** The address of the other end. */
   readonly address: string;
+  /** The protocol number of the other end. */
+  readonly protocol: number;
   /** Admits the link, and returns its connection. */
   take(): ByteStream;
   refuse(why: LinkRefusal): void;
@@ -126,11 +131,21 @@ export async function dialHub(
     }
     const { key } = parseSigningKey(own.keyPem);
     const Signature = sign('sha256', statement(own.site, certificate, Nonce), key);
-    sendMessage(stream, SiteProof, { Site: own.site, Signature, Seen: own.seen ?? null });
-    const { Refusal } = await receiveMessage(stream, SiteVerdict, limits(clock));
+    sendMessage(stream, SiteProof, {
+      Site: own.site,
+      Signature,
+      Seen: own.seen ?? null,
+      Protocol: OWN_PROTOCOL,
+    });
+    const { Refusal, Protocol } = await receiveMessage(stream, SiteVerdict, limits(clock));
     if (Refusal !== '')
       throw new LinkRefused(LINK_REFUSALS.find((one) => one === Refusal) ?? 'later');
-    return { address, take: () => stream, refuse: () => stream.destroy() };
+    return {
+      address,
+      protocol: protocolOfPeer(Protocol),
+      take: () => stream,
+      refuse: () => stream.destroy(),
+    };
   } catch (error) {
     stream.destroy();
     throw error;
@@ -141,6 +156,7 @@ export async function dialHub(
 export interface SiteClaim {
   readonly name: string;
   readonly seen: SeenHub | null;
+  readonly protocol: number;
   /** `key` is a SubjectPublicKeyInfo in base64. */
   isSignedBy(key: string): boolean;
 }
@@ -153,11 +169,16 @@ export async function challenge(
 ): Promise<SiteClaim> {
   const Nonce = random.bytes(NONCE_BYTES);
   sendMessage(stream, SiteChallenge, { Nonce });
-  const { Site, Signature, Seen } = await receiveMessage(stream, SiteProof, limits(clock));
+  const { Site, Signature, Seen, Protocol } = await receiveMessage(
+    stream,
+    SiteProof,
+    limits(clock),
+  );
   const signed = statement(Site, new X509Certificate(certPem).raw, Nonce);
   return {
     name: Site,
     seen: Seen,
+    protocol: protocolOfPeer(Protocol),
     isSignedBy: (key) =>
       Signature !== null &&
       verify('sha256', signed, readPublicKey(Buffer.from(key, 'base64')), Signature),
@@ -167,11 +188,13 @@ export async function challenge(
 /** The hub's end of a connection that waits for its verdict. Without one, it is closed. */
 export class AcceptedOffer implements LinkOffer {
   readonly address: string;
+  readonly protocol: number;
   readonly #stream: ByteStream;
   readonly #clock: Clock;
   readonly #timer: TimerId;
 
-  constructor(stream: ByteStream, clock: Clock) {
+  constructor(stream: ByteStream, clock: Clock, { protocol }: Pick<SiteClaim, 'protocol'>) {
+    this.protocol = protocol;
     this.address = stream.remote.address;
     this.#stream = stream;
     this.#clock = clock;
@@ -180,7 +203,7 @@ export class AcceptedOffer implements LinkOffer {
 
   take(): ByteStream {
     this.#clock.clearTimeout(this.#timer);
-    sendMessage(this.#stream, SiteVerdict, { Refusal: '' });
+    sendMessage(this.#stream, SiteVerdict, { Refusal: '', Protocol: OWN_PROTOCOL });
     return this.#stream;
   }
 
@@ -190,7 +213,7 @@ export class AcceptedOffer implements LinkOffer {
       this.#clock.clearTimeout(this.#timer);
       this.#stream.destroy();
     };
-    sendMessage(this.#stream, SiteVerdict, { Refusal: why });
+    sendMessage(this.#stream, SiteVerdict, { Refusal: why, Protocol: OWN_PROTOCOL });
     this.#stream.listen({ data: close, end: close, closed: close });
   }
 }

@@ -9,6 +9,7 @@
 
 import { toError } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
+import { OWN_PROTOCOL } from '../../model/cluster/protocol.ts';
 import { CallStream } from '../../rpc/client/call-stream.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import type { LineMeter } from '../../wire/tunnel/line-meter.ts';
@@ -41,6 +42,8 @@ export interface SiteLinkListener {
 }
 
 export interface SiteLinkOptions {
+  /** That of the other end, from the handshake; absent: the same as this end's. */
+  readonly protocol?: number;
   readonly connection: ByteStream;
   readonly side: 'dialer' | 'acceptor';
   readonly clock: Clock;
@@ -55,6 +58,8 @@ export class AnsweredError extends Error {
 }
 
 export class SiteLink {
+  /** The protocol number of the other end. */
+  readonly protocol: number;
   readonly #session: TunnelSession;
   readonly #clock: Clock;
   readonly #resumable: SiteLinkOptions['resumable'];
@@ -63,7 +68,8 @@ export class SiteLink {
   /** The connections that were opened after a rest, and when the link was heard before. */
   #doubtful = { heardAtMs: 0, streams: [] as ByteStream[] };
 
-  constructor({ connection, side, clock, listener, resumable }: SiteLinkOptions) {
+  constructor({ connection, side, clock, listener, resumable, protocol }: SiteLinkOptions) {
+    this.protocol = protocol ?? OWN_PROTOCOL;
     this.#resumable = resumable;
     this.#clock = clock;
     this.#session = new TunnelSession({

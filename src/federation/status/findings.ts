@@ -12,9 +12,7 @@ import {
 import type { FaultStatus, Finding } from '../../model/federation/federation-status.ts';
 import { timeText } from '../links/faults.ts';
 import { withoutConsequences } from '../problems/consequences.ts';
-import type { Fields } from '../problems/declaration.ts';
-import { eachOnce } from '../problems/duplicates.ts';
-import { earlierFields, type KnownNames } from '../problems/earlier.ts';
+import { eachOnce, identifyReport } from '../problems/duplicates.ts';
 import type { Fault } from '../problems/found.ts';
 
 export const PASSING: Finding = { Health: HEALTH_PASSING, Since: '', Fault: null };
@@ -22,11 +20,6 @@ export const PASSING: Finding = { Health: HEALTH_PASSING, Since: '', Fault: null
 export function faultStatus({ id, hop, datacenter, cause, remedy, fields }: Fault): FaultStatus {
   const said = { Cause: cause, ...sentRemedy(remedy) };
   return { ID: id, Hop: hop, Datacenter: datacenter, ...said, Fields: fields, Digest: '' };
-}
-
-/** The fields of a fault. Those of an earlier release are read from its sentence. */
-export function fieldsOf({ ID, Cause, Fields }: FaultStatus, names?: KnownNames): Fields {
-  return Fields ?? earlierFields({ Kind: ID, Cause }, names);
 }
 
 export function finding(health: 'warning' | 'critical', fault: Fault, sinceMs?: number): Finding {
@@ -48,7 +41,7 @@ export function worstFirst(parts: readonly Finding[]): readonly Finding[] {
     Fault ? { Health, Since, Fault } : [],
   );
   faulty.sort((a, b) => severity(b) - severity(a));
-  return eachOnce(faulty, ({ Fault }) => ({ ...Fault, Kind: Fault.ID }));
+  return eachOnce(faulty, ({ Fault }) => identifyReport({ ...Fault, Kind: Fault.ID }));
 }
 
 /** The findings that no other one explains. Links and replicas all stay, since each has a line. */
@@ -56,7 +49,7 @@ export function withoutExplained(findings: readonly Finding[]): readonly Finding
   const weighed = findings.flatMap((one) => {
     const { Health: health, Fault } = one;
     return Fault
-      ? { one, health, kind: Fault.ID, site: Fault.Datacenter, fields: fieldsOf(Fault) }
+      ? { one, health, kind: Fault.ID, site: Fault.Datacenter, fields: Fault.Fields ?? {} }
       : [];
   });
   return withoutConsequences(weighed).map(({ one }) => one);

@@ -11,9 +11,6 @@ import { bool, list, map, str, struct, type TypeOf, u64 } from '../../wire/msgpa
 import { WriteRequest } from '../blocks.ts';
 import { record } from '../record.ts';
 
-/** The feature in the gossip tags of servers that compare their data. */
-export const COMPARISON_FEATURE = 'cmp';
-
 /** The longest that a comparison or a repair may take, with its wait for an earlier one. */
 export const COMPARISON_LIMIT_MS = 600_000;
 

@@ -1,6 +1,7 @@
 /** Serf tags of Consul's agents, and how servers are recognised by them (Consul 1.8 to 1.16). */
 
 import type { Member, MemberStatus } from './member.ts';
+import { CONSUL_PROTOCOL, protocolOfServer, protocolTags } from './protocol.ts';
 
 const VSN = 2;
 const VSN_MIN = 2;
@@ -58,27 +59,8 @@ export function serverTags(facts: ServerTagValues, pool: 'lan' | 'wan'): Tags {
     acls: ACL_VALUE[facts.acls],
     ft_fs: '1',
     ft_si: '1',
+    ...protocolTags(pool),
   };
-  // Knows the `mesh` entry and the newer header rules.
-  if (pool === 'lan') tags['ft_mesh'] = '1';
-  // Keeps imports, and answers the methods of cluster peering.
-  if (pool === 'lan') tags['ft_peer'] = '1';
-  // As the leader, it lets followers answer reads.
-  if (pool === 'lan') tags['ft_read'] = '1';
-  // As a follower, it relays the connections of sites for a leader that cannot reach a gateway.
-  if (pool === 'lan') tags['ft_relay'] = '1';
-  // Tells its time, and which voters it reaches.
-  if (pool === 'lan') tags['ft_survey'] = '1';
-  // Sends the hashes of its tables, and can take over the data of another server.
-  if (pool === 'lan') tags['ft_cmp'] = '1';
-  // It keeps the lineage of its datacenter in every role.
-  if (pool === 'lan') tags['ft_lin'] = '1';
-  // The server knows that an old backup of unchanged data is current.
-  if (pool === 'lan') tags['ft_bak'] = '1';
-  // Passes on an operator's order to restart a node.
-  tags['ft_restart'] = '1';
-  // Answers the methods of `federation status` and `federation explain`.
-  tags['ft_status'] = '1';
   if (pool === 'lan' && facts.wanJoinPort !== null) {
     tags['wan_join_port'] = String(facts.wanJoinPort);
   }
@@ -94,12 +76,9 @@ export function serverTags(facts: ServerTagValues, pool: 'lan' | 'wan'): Tags {
   return tags;
 }
 
-/**
- * Whether these are the tags of a server of mobius, and so not of Consul. Tags have no room for a mark of
- * its own, and earlier releases would lack it. So it is the oldest tag that only mobius sets in both pools.
- */
+/** Whether these are the tags of a server of mobius, and so not of Consul. */
 export function isMobiusServer(tags: Tags): boolean {
-  return tags['ft_status'] === '1';
+  return protocolOfServer(tags) !== CONSUL_PROTOCOL;
 }
 
 /** Tags have little room, so they name a node by the beginning of its ID. */
@@ -161,8 +140,8 @@ export interface TaggedServer {
   readonly useTls: boolean;
   readonly acls: AclMode;
   readonly status: MemberStatus;
-  /** Values of the tags `ft_<name>`. */
-  readonly features: Readonly<Record<string, number>>;
+  /** Set unless it is a server of Consul. */
+  readonly isMobius: boolean;
   readonly grpcPort: number;
   readonly grpcTlsPort: number;
 }
@@ -193,10 +172,9 @@ export function serverOfMember(
   const rpcVersion = atoi(tags['vsn']);
   const raftVersion = optional(tags['raft_vsn']);
   const version = VERSION.exec(tags['build'] ?? '')?.[0];
-  const features = readFeatures(tags);
   const grpc = readGrpcPorts(tags);
   if (port === null || expect === null || wanJoinPort === null || rpcVersion === null) return null;
-  if (raftVersion === null || version === undefined || features === null || grpc === null) {
+  if (raftVersion === null || version === undefined || !featuresAreValid(tags) || grpc === null) {
     return null;
   }
   if (!segmentAddressesAreValid(tags)) return null;
@@ -221,7 +199,7 @@ export function serverOfMember(
     useTls: tags['use_tls'] !== undefined,
     acls: ACL_TAG[tags['acls'] ?? ''] ?? 'unknown',
     status: member.status,
-    features,
+    isMobius: isMobiusServer(tags),
     ...grpc,
   };
 }
@@ -230,15 +208,8 @@ function withoutSuffix(text: string, suffix: string): string {
   return text.endsWith(suffix) ? text.slice(0, -suffix.length) : text;
 }
 
-function readFeatures(tags: Tags): Record<string, number> | null {
-  const features: Record<string, number> = {};
-  for (const [tag, text] of Object.entries(tags)) {
-    if (!tag.startsWith('ft_')) continue;
-    const value = atoi(text);
-    if (value === null) return null;
-    features[tag.slice(3)] = value;
-  }
-  return features;
+function featuresAreValid(tags: Tags): boolean {
+  return Object.entries(tags).every(([tag, text]) => !tag.startsWith('ft_') || atoi(text) !== null);
 }
 
 /** If either tag is present, at least one port must be positive. */

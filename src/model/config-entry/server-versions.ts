@@ -1,6 +1,6 @@
 /** Which servers of a datacenter are too old for a config entry or another write. */
 
-import { serverOfMember } from '../cluster/consul-tags.ts';
+import { isMobiusServer, serverOfMember } from '../cluster/consul-tags.ts';
 import type { Member } from '../cluster/member.ts';
 import { type IntentionPermission, ServiceIntentions } from '../intention/intention.ts';
 import { type ConfigEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
@@ -13,10 +13,6 @@ import { ServiceResolverEntry } from './routing.ts';
 export interface MeshFeature {
   readonly name: string;
   readonly since: number;
-  /** Set if servers of mobius that announce Consul 1.9 lack it, even with the tag `ft_mesh`. */
-  readonly byVersionOnly?: true;
-  /** Servers of mobius have it only with the tag `ft_<tag>`, whatever version they announce. */
-  readonly tag?: string;
 }
 
 /** Servers of Consul 1.9 crash at a log entry of this kind. */
@@ -38,30 +34,26 @@ export const DELETE_CAS: MeshFeature = { name: 'deletion of config entries by in
 export const FAILOVER_TARGETS: MeshFeature = {
   name: 'Targets in a failover',
   since: 14,
-  byVersionOnly: true,
 };
-const PERMISSIVE: MeshFeature = { name: 'MutualTLSMode', since: 16, byVersionOnly: true };
+const PERMISSIVE: MeshFeature = { name: 'MutualTLSMode', since: 16 };
 
 /** Older servers would apply the log entries of these in another way. */
 export const SESSION_CHECKS: MeshFeature = {
   name: 'checks of the type "session"',
   since: 21,
-  byVersionOnly: true,
 };
 export const GET_OR_EMPTY: MeshFeature = {
   name: 'the verb "get-or-empty" beside writes',
   since: 14,
-  byVersionOnly: true,
 };
 /** The virtual addresses of terminating gateways came with a patch of 1.11. */
 export const ASSIGNED_ADDRESSES: MeshFeature = {
   name: 'virtual addresses',
   since: 12,
-  byVersionOnly: true,
 };
 
-/** Earlier releases of mobius drop imports, and take their removal for that of local nodes. */
-export const PEERING: MeshFeature = { name: 'cluster peering', since: 14, tag: 'peer' };
+/** Older servers drop imports, and take their removal for that of local nodes. */
+export const PEERING: MeshFeature = { name: 'cluster peering', since: 14 };
 
 /** Set for the kinds that came after Consul 1.8. */
 export function featureOfKind(kind: string): MeshFeature | undefined {
@@ -100,11 +92,7 @@ export function olderServersViolation(
   if (feature === undefined) return null;
   const older = [...members].flatMap((member) => {
     const server = serverOfMember(member);
-    if (server === null || server.status === 'left') return [];
-    if (feature.tag !== undefined && server.features['mesh'] === 1) {
-      return server.features[feature.tag] === 1 ? [] : [server.name];
-    }
-    if (server.features['mesh'] === 1 && !feature.byVersionOnly) return [];
+    if (server === null || server.isMobius || server.status === 'left') return [];
     const [major = 0, minor = 0] = server.version.split('.').map(Number);
     return major > 1 || minor >= feature.since ? [] : [server.name];
   });
@@ -112,11 +100,9 @@ export function olderServersViolation(
   return `these servers do not know ${feature.name}: ${older.sort().join(', ')}. Upgrade or remove them first`;
 }
 
-/** Servers of mobius have the tag `ft_mesh`. */
 export function hasConsulServer(members: Iterable<Member>): boolean {
   for (const { tags, status } of members) {
-    if (tags['role'] === 'consul' && status !== 'left' && tags['ft_mesh'] === undefined)
-      return true;
+    if (tags['role'] === 'consul' && status !== 'left' && !isMobiusServer(tags)) return true;
   }
   return false;
 }

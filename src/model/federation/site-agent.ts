@@ -17,9 +17,8 @@ export const SITE_AGENT_PATH = '/v1/operator/federation/site-agent';
 export const SITE_NODE_HEADER = 'X-Mobius-Site-Node';
 export const SITE_TAIL_HEADER = 'X-Mobius-Site-Tail';
 
-/** In the errors for a site, and for servers of the hub, that lack the method. */
-export const SITE_TOO_OLD = 'runs 1.0.0 or an earlier release';
-export const HUB_TOO_OLD = 'cannot pass this command on to a site';
+/** In the error for servers of the hub that run Consul. */
+export const CANNOT_PASS_ON = 'cannot pass this command on to a site';
 
 /**
  * What each request does. `looks` shows the inside of a host, so the audit stream always has it. `reads`

@@ -20,12 +20,18 @@ import { REMEDY_FIELDS } from '../remedy.ts';
 import { BackupElsewhere, ReleaseCount } from './overview.ts';
 
 export const SiteChallenge = struct({ Nonce: bytes });
-/** The last stamp that a site has seen of its hub, cut to fit into the proof. Release 0.2.0 skips it. */
+/** The last stamp that a site has seen of its hub, cut to fit into the proof. */
 const SeenHub = struct({ Epoch: str, Index: u64, Earlier: list(str), Servers: list(str) });
 export type SeenHub = TypeOf<typeof SeenHub>;
-export const SiteProof = struct({ Site: str, Signature: bytes, Seen: pointer(SeenHub) });
+/** `Protocol` is the number of `cluster/protocol.ts`, here and in the verdict. */
+export const SiteProof = struct({
+  Site: str,
+  Signature: bytes,
+  Seen: pointer(SeenHub),
+  Protocol: u64,
+});
 /** `Refusal` is empty if the link is admitted, and else one of `LINK_REFUSALS`. */
-export const SiteVerdict = struct({ Refusal: str });
+export const SiteVerdict = struct({ Refusal: str, Protocol: u64 });
 
 /**
  * `unknown`: no site has this name and key. `elsewhere`: another datacenter is its hub. `busy`: the
@@ -55,10 +61,10 @@ const SiteSummary = struct({
 export type SiteSummary = TypeOf<typeof SiteSummary>;
 
 /** Whether a site has the ports of the fleet's file; empty if it is in no group. */
-export type PortsState = '' | 'current' | 'different' | 'unsupported' | 'unknown';
+export type PortsState = '' | 'current' | 'different' | 'unknown';
 
 /**
- * What the two ends tell each other only when it has changed. Earlier releases know none of it.
+ * What the two ends tell each other only when it has changed.
  *
  * - from a site: its problems, and its calls, of which `Peer` is the place that they lead to
  * - from a hub: the calls that lead to the site from `Peer`, and those of the site's own calls that
@@ -68,9 +74,8 @@ export const LinkDetails = struct(
   {
     Problems: list(ClaimedProblem),
     Calls: list(LinkCall),
-    /** A hub of 0.2.0 refuses this field, so a site sends it only after `WantsSummary`. */
     Summary: pointer(SiteSummary),
-    /** The public keys of the site's running gateways. It sends them only to a hub with the ability `tunnels`. */
+    /** The public keys of the site's running gateways. */
     Gateways: pointer(struct({ Keys: list(str) })),
   },
   { omitEmpty: ['Summary', 'Gateways'] },
@@ -81,27 +86,20 @@ export type LinkDetails = TypeOf<typeof LinkDetails>;
 export const SiteReport = struct(
   {
     Servers: u64,
-    /** Its critical problems as sentences, the worst first; only for a hub that takes no `Details`. */
+    /** Empty on the wire. The hub keeps here its own wording of the site's critical problems. */
     Problems: list(str),
     /** The other sites that it exports a service to, or calls. */
     Wanted: list(str),
     /** The `Key` of each partner that it has. A partner that is offline stays one only if it is here. */
     Known: list(str),
-    /** An earlier hub refuses this field, so it is sent only after `WantsDetails`. */
+    /** Absent while they are the same as in the last answered report on this link. */
     Details: pointer(LinkDetails),
-    /** For a hub with the ability `quiet`: the site sends no routine reports, and lets the link rest. */
+    /** The site sends no routine reports, and lets the link rest. */
     IsQuiet: bool,
   },
   { omitEmpty: ['Details', 'IsQuiet'] },
 );
 export type SiteReport = TypeOf<typeof SiteReport>;
-
-/**
- * What a hub can do beyond release 1.0.0. A hub refuses fields that it does not know, so a site uses an
- * ability only after the hub has named it. `tunnels`: gateways carry the calls. `quiet`: the hub asks for a
- * report whenever its answer would be another, so the site need not send any that says nothing new.
- */
-export const HUB_ABILITIES = ['tunnels', 'quiet'] as const;
 
 /** The hub's answer to a report. */
 export const HubNews = struct(
@@ -110,11 +108,9 @@ export const HubNews = struct(
     Places: list(HubPlace),
     /** The wanted sites that want this one too. `Key` changes if one is invited again. */
     Partners: list(struct({ Name: str, Key: str })),
-    /** Set until the site has sent its `Details` on this link. */
+    /** These three are `TOLD_TO_PROTOCOL_1`. */
     WantsDetails: bool,
-    /** Set with `WantsDetails` by a hub that takes a `Summary` in them. */
     WantsSummary: bool,
-    /** Sent with `WantsDetails`: `HUB_ABILITIES`. A site ignores those that it does not know. */
     Abilities: list(str),
     Details: pointer(LinkDetails),
     /** The gateways of the hub that take tunnels, sent once the site's `Gateways` are admitted. */

@@ -50,8 +50,8 @@ export interface PoolOptions {
   readonly clock: Clock;
   /** The local datacenter; absent: all servers count as local. */
   readonly datacenter?: string;
-  /** Whether gossip shows that the server does not have this feature. */
-  readonly lacks?: (server: RpcServerEntry, feature: string) => boolean;
+  /** Whether gossip shows that the server does not have this protocol. */
+  readonly lacks?: (server: RpcServerEntry, protocol: number) => boolean;
   /** For methods that Consul has only in gRPC. */
   readonly network?: Pick<Network, 'http2Client'>;
   /** Whether the server is older than cluster peering: it would ignore the name of a peer. */
@@ -222,8 +222,8 @@ export class RpcPool {
   }
 
   /** Whether the server is known not to have the method. A call of it fails without being sent. */
-  lacks(server: RpcServerEntry, { feature }: { readonly feature?: string }): boolean {
-    return feature !== undefined && (this.#options.lacks?.(server, feature) ?? false);
+  lacks(server: RpcServerEntry, { sinceProtocol }: { readonly sinceProtocol?: number }): boolean {
+    return sinceProtocol !== undefined && (this.#options.lacks?.(server, sinceProtocol) ?? false);
   }
 
   /**

@@ -25,7 +25,7 @@ export const BACKUP_STATUS: RpcMethod<DCSpecificRequest, BackupStatus> = {
   reply: BackupStatus,
   effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
-  feature: 'status',
+  sinceProtocol: 1,
 };
 
 /** The holder of a recovery key can read all tokens, and the key of the datacenter's CA. */
@@ -72,7 +72,7 @@ export const BACKUP_LIST: RpcMethod<BackupQuery, readonly StoreContent[]> = {
   request: BackupQuery,
   reply: list(StoreContent),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   // The right to fetch a backup includes that to find it.
   needs: { permits: (_, may) => may.allows('operator:read') || may.allows('acl:write') },
   routing: { to: 'datacenter' },
@@ -88,7 +88,7 @@ export const BACKUP_READ: RpcMethod<BackupQuery, Uint8Array | null> = {
     command: ({ Here, Offset, Backup }) =>
       Here || Offset > 0 ? undefined : { Name: 'backup fetch', words: [Backup.Name] },
   },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['acl:write']] },
   routing: { to: 'datacenter' },
   notFromOutside: ({ Datacenter, Backup }) => plainBackupRefusal(Backup, Datacenter),
@@ -116,7 +116,7 @@ export const BACKUP_KEEP: RpcMethod<KeeperRequest, KeeperReply> = {
   request: KeeperRequest,
   reply: KeeperReply,
   effect: keeperEffect((request) => request),
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -127,7 +127,7 @@ export const BACKUP_MIRROR: RpcMethod<MirrorRequest, MirrorReply> = {
   request: MirrorRequest,
   reply: MirrorReply,
   effect: ROUTINE_READ,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'here' },
 };
@@ -138,7 +138,7 @@ export const BACKUP_BY_TICKET: RpcMethod<TicketRequest, KeeperReply> = {
   request: TicketRequest,
   reply: KeeperReply,
   effect: { does: 'read secrets', object: ({ Backup }) => Backup.Name || 'the list of backups' },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };

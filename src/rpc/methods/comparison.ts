@@ -1,7 +1,6 @@
 /** Compares and repairs the data of servers. `model/cluster/comparison.ts` has the exchange. */
 
 import {
-  COMPARISON_FEATURE,
   COMPARISON_LIMIT_MS,
   CompareRequest,
   DataComparison,
@@ -25,7 +24,7 @@ export const OPERATOR_COMPARE_DATA: RpcMethod<CompareRequest, DataComparison> = 
   },
   routing: { to: 'here', access: 'read' },
   notFromOutside: () => 'servers are compared only from within their datacenter',
-  feature: COMPARISON_FEATURE,
+  sinceProtocol: 1,
   limitMs: COMPARISON_LIMIT_MS,
 };
 
@@ -41,7 +40,7 @@ export const OPERATOR_REPAIR_DATA: RpcMethod<RepairRequest, DataRepair> = {
   needs: { rights: () => [['operator:write'], ['acl:write']] },
   routing: { to: 'here', access: 'write' },
   notFromOutside: () => 'servers are repaired only from within their datacenter',
-  feature: COMPARISON_FEATURE,
+  sinceProtocol: 1,
   limitMs: COMPARISON_LIMIT_MS,
 };
 
@@ -53,5 +52,5 @@ export const OPERATOR_DATA_HASHES: RpcMethod<HashesRequest, HashesReply> = {
   effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
-  feature: COMPARISON_FEATURE,
+  sinceProtocol: 1,
 };

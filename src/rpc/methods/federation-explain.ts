@@ -25,7 +25,7 @@ export const FEDERATION_EXPLAIN: RpcMethod<ExplainRequest, Explanation> = {
   request: ExplainRequest,
   reply: Explanation,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: HERE,
 };
@@ -43,7 +43,7 @@ export const FEDERATION_SURVEY: RpcMethod<SurveyRequest, Survey> = {
   request: SurveyRequest,
   reply: Survey,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: HERE,
 };
@@ -54,7 +54,7 @@ export const FEDERATION_ECHO: RpcMethod<EchoRequest, EchoReply> = {
   request: EchoRequest,
   reply: EchoReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: HERE,
 };
@@ -65,7 +65,7 @@ export const FEDERATION_COPIES: RpcMethod<DCSpecificRequest, CopyObservation> = 
   request: DCSpecificRequest,
   reply: CopyObservation,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'leader', staleness: 'refused' },
 };

@@ -30,7 +30,7 @@ export const OPERATOR_SERVER_REPORT: StatusMethod<ServerReport> = {
   request: DCSpecificRequest,
   reply: ServerReportReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'here' },
 };
@@ -40,7 +40,7 @@ export const OPERATOR_DATACENTER_STATUS: StatusMethod<DatacenterStatus> = {
   request: DCSpecificRequest,
   reply: DatacenterStatusReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -51,7 +51,7 @@ export const OPERATOR_BRIEF_STATUS: RpcMethod<BriefRequest, BriefReply> = {
   request: BriefRequest,
   reply: BriefReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -61,7 +61,7 @@ export const OPERATOR_FEDERATION_STATUS: StatusMethod<FederationStatus> = {
   request: DCSpecificRequest,
   reply: FederationStatusReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -80,7 +80,7 @@ export const STATUS_CERTIFICATES: RpcMethod<EmptyReply, readonly CertificateStat
   request: EmptyReply,
   reply: list(CertificateStatus),
   effect: ROUTINE_READ,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };
@@ -94,7 +94,7 @@ export const STATUS_CLAIM_NAME: RpcMethod<NameClaim, readonly FaultStatus[]> = {
   request: NameClaim,
   reply: list(FaultStatus),
   effect: ROUTINE_READ,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'datacenter', access: 'read' },
 };

@@ -20,7 +20,7 @@ export const OPERATOR_FORMER_ADDRESSES: RpcMethod<
   request: DCSpecificRequest,
   reply: list(FormerAddressStatus),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'leader', staleness: 'refused' },
 };
@@ -36,7 +36,7 @@ export const OPERATOR_RETIRE_ADDRESS: RpcMethod<RetireRequest, Retirement> = {
       Retired ? undefined : Known ? 'it is still needed' : 'it is no former address',
     command: ({ Address }) => ({ Name: 'federation retire-address', words: [Address] }),
   },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:write']] },
   routing: { to: 'leader', access: 'write' },
 };
@@ -47,7 +47,7 @@ export const OPERATOR_TRY_ADDRESS: RpcMethod<AddressTrial, AddressTrialReply> = 
   request: AddressTrial,
   reply: AddressTrialReply,
   effect: ROUTINE_READ,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'leader', staleness: 'refused' },
 };

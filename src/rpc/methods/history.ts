@@ -23,7 +23,7 @@ export const HISTORY_READ: RpcMethod<HistoryQuery, HistoryPage> = {
   effect: ONLY_READS,
   needs: { rights: () => [] },
   routing: { to: 'datacenter' },
-  feature: 'status',
+  sinceProtocol: 1,
 };
 
 /** Only another server of the datacenter may call it, and its connection is the proof. */
@@ -34,7 +34,7 @@ export const HISTORY_COPY: RpcMethod<CopyRequest, CopyReply> = {
   effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
-  feature: 'status',
+  sinceProtocol: 1,
 };
 
 /** Its handler reads and writes with the caller's token, so each object needs its usual rights. */
@@ -60,7 +60,7 @@ export const HISTORY_UNDO: RpcMethod<UndoRequest, UndoPlan> = {
       return entryReadRights(entry.Kind, entry.Name);
     },
   },
-  feature: 'status',
+  sinceProtocol: 1,
 };
 
 /** The change or the time that an undo goes back to, as it is typed. */
@@ -122,7 +122,7 @@ export const HISTORY_SET_RULE: RpcMethod<RuleRequest, EmptyReply> = {
     permits: ({ Kind, Name }, may, stored) =>
       Kind === 'key' || mayReplaceEntry(entryNamed(Name), may, stored),
   },
-  feature: 'status',
+  sinceProtocol: 1,
 };
 
 const NOTED_MS_MAX = 60_000;
@@ -146,7 +146,7 @@ export const HISTORY_NOTE_SIDECAR: RpcMethod<SidecarNote, EmptyReply> = {
     permits: ({ Node }, may) =>
       may.allows('acl:write') || may.allows('agent:write', Node) || may.allows('node:write', Node),
   },
-  feature: 'status',
+  sinceProtocol: 1,
 };
 
 export const HISTORY_EXCLUSIONS: RpcMethod<DCSpecificRequest, Exclusions> = {
@@ -160,5 +160,5 @@ export const HISTORY_EXCLUSIONS: RpcMethod<DCSpecificRequest, Exclusions> = {
       Prefixes: Prefixes.filter((prefix) => may.allows('key:read', prefix)),
     }),
   },
-  feature: 'status',
+  sinceProtocol: 1,
 };

@@ -60,7 +60,7 @@ export const INVITATION_LIST: RpcMethod<DCSpecificRequest, readonly InvitationSt
   reply: list(InvitationStatus),
   effect: ONLY_READS,
   needs: { rights: () => [['operator:read']] },
-  feature: 'status',
+  sinceProtocol: 1,
   routing: { to: 'leader', staleness: 'refused' },
 };
 

@@ -33,7 +33,7 @@ export const LINEAGE_COMPARE: RpcMethod<LineageQuestion, LineageAnswer> = {
   request: LineageQuestion,
   reply: LineageAnswer,
   effect: ROUTINE_READ,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'leader', access: 'read' },
   forSites: true,

@@ -11,7 +11,7 @@ export const LINE_OF_SERVER: RpcMethod<CountedLinesRequest, CountedLines> = {
   request: CountedLinesRequest,
   reply: CountedLines,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'here', access: 'read' },
 };
@@ -27,7 +27,7 @@ export const LINE_LIST: RpcMethod<DCSpecificRequest, readonly PlaceLine[]> = {
   request: DCSpecificRequest,
   reply: list(PlaceLine),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter', access: 'read' },
 };

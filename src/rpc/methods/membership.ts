@@ -115,6 +115,6 @@ export const MEMBERSHIP_LIST: RpcMethod<DCSpecificRequest, readonly RecordedNode
   request: DCSpecificRequest,
   reply: list(RecordedNode),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
 };

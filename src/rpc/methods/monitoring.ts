@@ -17,7 +17,7 @@ export const OPERATOR_SERVER_LOAD: RpcMethod<DCSpecificRequest, Load> = {
   request: DCSpecificRequest,
   reply: Load,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']], shown: readableLoad },
   routing: { to: 'here', access: 'read' },
 };
@@ -48,7 +48,7 @@ export const OPERATOR_SERVER_METRICS: RpcMethod<MetricsRequest, readonly Series[
   request: MetricsRequest,
   reply: list(Series),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: SCRAPING,
   routing: { to: 'here', access: 'read' },
 };
@@ -59,7 +59,7 @@ export const OPERATOR_DATACENTER_METRICS: RpcMethod<MetricsRequest, ScrapedDatac
   request: MetricsRequest,
   reply: list(bytes),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: SCRAPING,
   routing: { to: 'datacenter', access: 'read' },
 };
@@ -70,7 +70,7 @@ export const OPERATOR_FEDERATION_METRICS: RpcMethod<MetricsRequest, readonly Scr
     request: MetricsRequest,
     reply: list(ScrapedDatacenter),
     effect: ONLY_READS,
-    feature: 'status',
+    sinceProtocol: 1,
     needs: SCRAPING,
     routing: { to: 'datacenter', access: 'read' },
   };

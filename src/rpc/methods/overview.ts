@@ -4,6 +4,7 @@
  */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
+import { sentRemedy } from '../../base/shell/remedy.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { BriefRequest } from '../../model/federation/federation-status.ts';
 import {
@@ -35,7 +36,7 @@ export const OPERATOR_SITE_REPORT: StatusMethod<DatacenterReport> = {
   request: DCSpecificRequest,
   reply: DatacenterReportReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: {
     rights: () => [['operator:read']],
     shown: (reply, may) => ({ ...reply, Status: readablePart(reply.Status, may) }),
@@ -49,7 +50,7 @@ export const OPERATOR_CALL_HEALTH: RpcMethod<DCSpecificRequest, readonly CallHea
   request: DCSpecificRequest,
   reply: list(CallHealth),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { shown: (calls, may) => calls.filter((one) => seesCall(one, may)) },
   routing: { to: 'leader', access: 'read' },
 };
@@ -60,7 +61,7 @@ export const OPERATOR_CLOSED_PORTS: RpcMethod<ClosedPortsRequest, boolean> = {
   request: ClosedPortsRequest,
   reply: bool,
   effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: ({ Node }) => [['node:write', Node]] },
 };
 
@@ -70,7 +71,7 @@ export const OPERATOR_PACKED_REPORTS: RpcMethod<BriefRequest, PackedReports> = {
   request: BriefRequest,
   reply: PackedReports,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -80,7 +81,7 @@ export const OPERATOR_OVERVIEW: StatusMethod<Overview> = {
   request: DCSpecificRequest,
   reply: OverviewReply,
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -97,7 +98,7 @@ export const OPERATOR_ACCEPT_WARNING: RpcMethod<AcceptRequest, boolean> = {
   request: AcceptRequest,
   reply: bool,
   effect: ACCEPTS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:write']] },
   routing: { to: 'datacenter', access: 'write' },
 };
@@ -126,7 +127,7 @@ export const OPERATOR_REPORT_UNREGISTERED: RpcMethod<UnregisteredReport, boolean
   request: UnregisteredReport,
   reply: bool,
   effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: ({ Node }) => [['node:write', Node]] },
   routing: { to: 'leader', access: 'read' },
 };
@@ -137,7 +138,7 @@ export const OPERATOR_REPORT_UNSAVED: RpcMethod<UnsavedReport, boolean> = {
   request: UnsavedReport,
   reply: bool,
   effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: ({ Node }) => [['node:write', Node]] },
   routing: { to: 'leader', access: 'read' },
 };
@@ -148,7 +149,7 @@ export const OPERATOR_REPORT_UNMET: RpcMethod<UnmetReport, boolean> = {
   request: UnmetReport,
   reply: bool,
   effect: { does: 'change', object: ({ Node }) => Node, isRoutine: true },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: ({ Node }) => [['node:write', Node]] },
   routing: { to: 'leader', access: 'read' },
 };
@@ -203,8 +204,7 @@ function nameless({ Problem }: NamedProblem, acceptedAt: string): NamedProblem {
       // The key of a group is a digest of the cause, by which names could be guessed.
       Alike: Problem.Alike && { Key: `${Kind}:hidden-${Health}`, Site: Problem.Alike.Site },
       Cause: `${Site} has a problem of the kind ${Kind}, with a node or service that this token may not read.`,
-      Remedy: 'Use a token that may read all nodes and services.',
-      RemedyParts: [],
+      ...sentRemedy(['Use a token that may read all nodes and services.']),
       // That it is the claim of an untrusted site names nothing, and must stay known.
       Fields: Problem.Fields?.[CLAIMED] ? { [CLAIMED]: Problem.Fields[CLAIMED] } : {},
       Acceptable: false,

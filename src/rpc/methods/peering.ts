@@ -24,7 +24,7 @@ function inGrpc(method: string, request: Fields, reply: Fields, service = PEERIN
     request: proto.message(request),
     reply: proto.message(reply),
   };
-  return { feature: 'peer', grpc };
+  return { sinceProtocol: 1, grpc };
 }
 
 const Nothing = struct({});
@@ -177,7 +177,7 @@ export const PEERING_EXPORTS: RpcMethod<QueryOptions, TypeOf<typeof Exports>> = 
   reply: Exports,
   effect: ONLY_READS,
   needs: { rights: () => [['mesh:read']] },
-  feature: 'peer',
+  sinceProtocol: 1,
 };
 
 export const PEERING_IMPORTS: RpcMethod<QueryOptions, TypeOf<typeof Imports>> = {
@@ -186,7 +186,7 @@ export const PEERING_IMPORTS: RpcMethod<QueryOptions, TypeOf<typeof Imports>> = 
   reply: Imports,
   effect: ONLY_READS,
   needs: { rights: () => [['mesh:read']] },
-  feature: 'peer',
+  sinceProtocol: 1,
 };
 
 /** With this right a token reads all imports, and every gateway has it. */
@@ -196,7 +196,7 @@ export const PEERING_ROUTES: RpcMethod<QueryOptions, TypeOf<typeof Routes>> = {
   reply: Routes,
   effect: ONLY_READS,
   needs: { rights: () => [['service:write-any']] },
-  feature: 'peer',
+  sinceProtocol: 1,
 };
 
 const ExchangeRequest = struct({ PeerID: str, EstablishmentSecret: str });

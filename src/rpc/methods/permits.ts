@@ -30,7 +30,7 @@ export const HOST_PERMIT: RpcMethod<PermitRequest, HostToken> = {
         ? undefined
         : permitCommand(Use, Allow.length > 0 && `-allow=${Allow.join()}`),
   },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['acl:write']] },
   routing: { to: 'primary', access: 'write' },
 };
@@ -55,6 +55,6 @@ export const HOST_TOKEN: RpcMethod<HostTokenRequest, HostToken> = {
   reply: HostToken,
   // The first call for DNS makes the permit.
   effect: { does: 'change', object: ({ Use }) => `the token for ${permitOf(Use)}` },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: ({ Use }) => [['node:write', Use.Node]] },
 };

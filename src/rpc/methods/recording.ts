@@ -9,7 +9,7 @@ export const OPERATOR_RECORDING: RpcMethod<RecordingRequest, RecordingReply> = {
   request: RecordingRequest,
   reply: RecordingReply,
   effect: { does: 'read', object: ({ Node }) => Node },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: {
     rights: ({ Node }) =>
       Node === '' ? [['operator:read']] : [['operator:read'], ['agent:read', Node]],

@@ -17,7 +17,7 @@ export const RESTART_ORDER: RpcMethod<RestartRequest, EmptyReply> = {
     command: ({ Node, Run }) => ({ Name: 'operator restart', words: [Node], Node, once: Run }),
   },
   needs: { rights: () => [['operator:write']] },
-  feature: 'restart',
+  sinceProtocol: 1,
 };
 
 /** The leader keeps it in memory. A node without this right has the cause only in its log. */
@@ -28,7 +28,7 @@ export const RESTART_REFUSE: RpcMethod<RestartRefusal, EmptyReply> = {
   effect: { does: 'change', object: ({ Node }) => Node },
   needs: { rights: ({ Node }) => [['node:write', Node]] },
   routing: { to: 'leader', access: 'read' },
-  feature: 'restart',
+  sinceProtocol: 1,
 };
 
 /** Asked by the node itself, which may have no token. */
@@ -39,5 +39,5 @@ export const RESTART_IS_ORDERED: RpcMethod<RestartRequest, boolean> = {
   effect: { does: 'read', object: ({ Node }) => Node },
   needs: NOTHING,
   routing: { to: 'leader', access: 'read' },
-  feature: 'restart',
+  sinceProtocol: 1,
 };

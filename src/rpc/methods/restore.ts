@@ -14,7 +14,7 @@ export const RESTORE_ASK: RpcMethod<RestoreQuestion, PresentFederation> = {
     does: 'read secrets',
     object: ({ Lost }) => phrase('the secrets of the federation, for', Lost),
   },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };

@@ -14,8 +14,8 @@ import { ONLY_READS, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
-/** Nodes that have these methods say so in gossip, with the tag `ft_rot`. */
-export const ROTATION_FEATURE = 'rot';
+/** The gossip tag of the nodes that take part in rotations: those of `mobius start`. */
+export const ROTATION_TAG = 'ft_rot';
 
 /** It needs no token, which may be the very thing that the node lacks: only it can read the reply. */
 export const SECRETS_FETCH: RpcMethod<FetchRequest, FetchReply> = {
@@ -29,7 +29,7 @@ export const SECRETS_FETCH: RpcMethod<FetchRequest, FetchReply> = {
   },
   needs: NOTHING,
   routing: { to: 'leader', access: 'read', staleness: 'refused' },
-  feature: ROTATION_FEATURE,
+  sinceProtocol: 1,
 };
 
 /** The same on connections of type byte 7, for a node whose certificate may no longer be trusted. */

@@ -33,7 +33,7 @@ export const SITE_ASK_AGENT: RpcMethod<AgentRequest, AgentAnswer> = {
       return { Name: 'operator restart', words: [query.get('node')], once: `${query.get('run')}` };
     },
   },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:write'], ['acl:write']] },
   // Any server may pass it on, so that a site's own operator can use it without a leader.
   routing: { to: 'datacenter' },

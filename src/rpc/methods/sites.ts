@@ -19,7 +19,7 @@ export const SITE_CALL: RpcMethod<SiteCall, TypeOf<typeof SiteAnswer>> = {
   reply: SiteAnswer,
   // The records of the hub follow the effect of the method that is passed on, if they know it.
   effect: { does: 'change', object: ({ Site, Method }) => `${Site}: ${Method}` },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['operator:write'], ['acl:write']] },
 };
 
@@ -31,7 +31,7 @@ export const SITE_LIST: RpcMethod<DCSpecificRequest, readonly SiteStatus[]> = {
   request: DCSpecificRequest,
   reply: list(SiteStatus),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: {
     rights: () => [['operator:read']],
     shown: (sites, may) =>
@@ -75,7 +75,7 @@ export const SITE_LOOKUP: RpcMethod<TypeOf<typeof PeerQuestion>, PeerAnswer> = {
   request: PeerQuestion,
   reply: PeerAnswer,
   effect: { does: 'read', object: ({ Node }) => Node },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: {
     permits: ({ Node }, may) =>
       may.allows('acl:write') || may.allows('node:write', Node) || may.allows('agent:write', Node),

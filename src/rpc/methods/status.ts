@@ -51,7 +51,7 @@ export const STATUS_READ_POSITION: RpcMethod<EmptyReply, ReadPosition> = {
   effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
-  feature: 'read',
+  sinceProtocol: 1,
 };
 
 /**
@@ -84,5 +84,5 @@ export const STATUS_SURVEY: RpcMethod<EmptyReply, readonly VoterContact[]> = {
   effect: ROUTINE_READ,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
-  feature: 'survey',
+  sinceProtocol: 1,
 };

@@ -22,7 +22,7 @@ export const TRAFFIC_REPORT: RpcMethod<TrafficReportRequest, boolean> = {
     object: ({ Report }) => Report.Service,
     isRoutine: true,
   },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: ({ Report }) => [['service:write', Report.Service]] },
 };
 
@@ -31,7 +31,7 @@ export const TRAFFIC_OF_SERVICE: RpcMethod<TrafficRequest, readonly Calls[]> = {
   request: TrafficRequest,
   reply: list(Calls),
   effect: { does: 'read', object: ({ Service }) => Service },
-  feature: 'status',
+  sinceProtocol: 1,
   needs: {
     rights: ({ Service }) => [['service:read', Service]],
     shown: visibleCalls,
@@ -45,7 +45,7 @@ export const TRAFFIC_ALL: RpcMethod<Omit<TrafficRequest, 'Service'>, readonly Ca
   request: struct({ Datacenter: str, Token: str }),
   reply: list(Calls),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { shown: visibleCalls },
   routing: { to: 'leader', access: 'read' },
 };
@@ -56,7 +56,7 @@ export const TRAFFIC_BY_PROXY: RpcMethod<MetricsRequest, readonly ProxyCalls[]> 
   request: MetricsRequest,
   reply: list(ProxyCalls),
   effect: ONLY_READS,
-  feature: 'status',
+  sinceProtocol: 1,
   needs: { rights: () => [['service:read-all'], ['node:read-all']] },
   routing: { to: 'leader', access: 'read' },
 };

@@ -18,9 +18,6 @@ import { type BackupDeps, keeperDirectoryOf } from './stores.ts';
 /** The most copies with a later name that an answer lists. The owner needs only one from the past. */
 const LATER_MAX = 4;
 
-/** With this, a server of release 1.0 refuses to hash a copy. */
-const CANNOT_HASH = 'Op must be index, list, read or take';
-
 /** After a proof for a site, its next one waits so many times as long as that one took. */
 const REST_FACTOR = 9;
 /** Well below the 15 s that the owner waits for a proof. */
@@ -66,8 +63,8 @@ export async function proveCopy(deps: BackupDeps, request: KeeperRequest): Promi
     directory.hashCopy(Owner, Name).then((Hash) => ({ Node: deps.node, Hash })),
     ...otherServers(deps).map(async (server) => {
       const reply = await askServer(deps, server, BACKUP_MIRROR, asked).catch((cause: unknown) => {
-        // An earlier release may well have the copy, so the owner must verify it in the earlier way.
-        if (isUnknownMethod(textOf(cause)) || textOf(cause).includes(CANNOT_HASH))
+        // A server of Consul is not one that lacks the copy, so the owner must verify it by reading it.
+        if (isUnknownMethod(textOf(cause)))
           throw new RpcError(`${server.node} ${CANNOT_PROVE}`, { cause });
         // A server that does not answer is reported to the owner as one without the copy.
         return undefined;

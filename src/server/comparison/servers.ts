@@ -1,6 +1,5 @@
 /** The servers of the raft group as a comparison sees them, and which of them compares all. */
 
-import { COMPARISON_FEATURE } from '../../model/cluster/comparison.ts';
 import { serverOfMember } from '../../model/cluster/consul-tags.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import { releaseOf, runOf } from '../../model/cluster/release.ts';
@@ -40,8 +39,8 @@ export function listGroup(raft: RaftView, members: readonly Member[]): readonly 
       // A leader of Consul 1.8 sends no ID.
       isLeader: raft.leader?.id ? raft.leader.id === id : raft.leader?.address === address,
       program: `${server?.build} ${releaseOf(tags)} ${runOf(tags)}`,
-      consulVersion: server?.features['mesh'] === 1 ? undefined : server?.version,
-      sendsHashes: server?.features[COMPARISON_FEATURE] === 1,
+      consulVersion: server?.isMobius ? undefined : server?.version,
+      sendsHashes: server?.isMobius === true,
       entry: (member?.status === 'alive' && entry) || undefined,
     };
   });

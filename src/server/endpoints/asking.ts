@@ -14,9 +14,9 @@ import type { Needs, ReadDeps } from './deps.ts';
 export const SERVER_LIMIT_MS = 3 * SECOND_MS;
 /** Prometheus waits ten seconds for a scrape, unless it is configured otherwise. */
 export const DATACENTER_LIMIT_MS = 6 * SECOND_MS;
-/** An earlier release logs an error for each call that it does not know, so it is not asked as often. */
-const EARLIER_MS = 2 * MINUTE_MS;
-export const EARLIER = 'it runs Consul or an earlier release';
+/** Consul logs an error for each call that it does not know, so it is not asked as often. */
+const CONSUL_MS = 2 * MINUTE_MS;
+export const RUNS_CONSUL = 'it runs Consul or an earlier release';
 
 export interface MonitoringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'acls' | 'lanMembers'> {
   /** Absent: these methods are not served. */
@@ -37,18 +37,18 @@ export interface Asking extends MonitoringDeps {
   ): Promise<Outcome<Reply>>;
 }
 
-export function sparingEarlier({ clock }: MonitoringDeps): Asking['ask'] {
+export function createAskSparingConsul({ clock }: MonitoringDeps): Asking['ask'] {
   /** By peer: until when it is not asked. */
-  const earlier = new Map<string, number>();
+  const spared = new Map<string, number>();
   return async (peer, limitMs, call) => {
-    for (const [name, untilMs] of earlier) if (untilMs <= clock.monotonic()) earlier.delete(name);
-    if (earlier.has(peer)) return { error: EARLIER };
+    for (const [name, untilMs] of spared) if (untilMs <= clock.monotonic()) spared.delete(name);
+    if (spared.has(peer)) return { error: RUNS_CONSUL };
     try {
       return { reply: await within(clock, limitMs, call) };
     } catch (error) {
       if (!isUnknownMethod(textOf(error))) return { error: textOf(error) };
-      earlier.set(peer, clock.monotonic() + EARLIER_MS);
-      return { error: EARLIER };
+      spared.set(peer, clock.monotonic() + CONSUL_MS);
+      return { error: RUNS_CONSUL };
     }
   };
 }

@@ -7,7 +7,6 @@ import { sameNameFault, timeText } from '../../federation/links/faults.ts';
 import { namesDigest, packed, unpacked } from '../../federation/status/brief.ts';
 import { clockFindings } from '../../federation/status/clocks.ts';
 import { datacenterStatus, federationStatus } from '../../federation/status/compose.ts';
-import { withSafeRemedies } from '../../federation/status/earlier-reports.ts';
 import { faultStatus } from '../../federation/status/findings.ts';
 import {
   FEW_PEERS,
@@ -49,8 +48,6 @@ const SERVER_LOOK_MS = 250;
 const LOOK_MS = SECOND_MS;
 /** While a client waits, the measurements of a large federation are at most this old. */
 const BRIEF_WAIT_MS = MINUTE_MS;
-/** Such a server logs an error for each request of a brief report. */
-const EARLIER_MS = 30 * MINUTE_MS;
 
 type Waiting = Pick<DCSpecificRequest, 'Token' | 'MinQueryIndex' | 'MaxQueryTime'>;
 type Asking<Part, Whole> = (token: string) => Omit<Gathering<Part, Whole>, 'clock'>;
@@ -134,7 +131,7 @@ function askingServers(
     if (node === sources.node) return indexed(await rpc.call(asked, request, signal));
     const Token = forOthers(sources, request.Token);
     const reply = await sources.callServer(node, asked, { ...request, Token }, signal);
-    return { status: withSafeRemedies(reply.Status), index: reply.Index };
+    return indexed(reply);
   };
   const servers = () => listLocalServers(sources).filter(({ status }) => status !== 'leaving');
   return (token) => {
@@ -176,22 +173,14 @@ function askingDatacenters(
 ) {
   const last = new Map<string, DatacenterStatus>();
   const peers = (): readonly string[] => [datacenter, ...sources.links().keys()];
-  /** By datacenter: until when it counts as one of a release without brief reports. */
-  const earlier = new Map<string, number>();
   const reportOf = async (request: DCSpecificRequest, signal: AbortSignal) => {
     const names = peers();
-    const mayKnow = clock.monotonic() >= (earlier.get(request.Datacenter) ?? 0);
-    if (names.length > FEW_PEERS && request.Datacenter !== datacenter && mayKnow) {
+    if (names.length > FEW_PEERS && request.Datacenter !== datacenter) {
       const more = { Names: namesDigest(names), MaxQueryTime: BRIEF_WAIT_MS * NS_PER_MS };
       const { Datacenter, Token, MinQueryIndex, AllowStale } = request;
       const brief = BriefRequest.of({ Datacenter, Token, MinQueryIndex, AllowStale, ...more });
-      try {
-        const reply = await rpc.call(method.OPERATOR_BRIEF_STATUS, brief, signal);
-        return { ...reply, Status: unpacked(reply.Status ?? new Uint8Array(0), names) };
-      } catch (error) {
-        if (!isUnknownMethod(textOf(error))) throw error;
-        earlier.set(Datacenter, clock.monotonic() + EARLIER_MS);
-      }
+      const reply = await rpc.call(method.OPERATOR_BRIEF_STATUS, brief, signal);
+      return { ...reply, Status: unpacked(reply.Status ?? new Uint8Array(0), names) };
     }
     return rpc.call(method.OPERATOR_DATACENTER_STATUS, request, signal);
   };
@@ -206,7 +195,7 @@ function askingDatacenters(
           requestOf(name, name === datacenter ? token : forOthers(sources, token), index),
           signal,
         );
-        const report = withSafeRemedies(reply.Status);
+        const report = reply.Status;
         const status = {
           ...report,
           Name: name,

@@ -30,11 +30,11 @@ import { addedLoad, serverLoad } from '../load-report.ts';
 import {
   type Asking,
   askServers,
+  createAskSparingConsul,
   DATACENTER_LIMIT_MS,
-  EARLIER,
   type MonitoringDeps,
+  RUNS_CONSUL,
   SERVER_LIMIT_MS,
-  sparingEarlier,
 } from './asking.ts';
 import { lineEndpoints } from './lines.ts';
 
@@ -42,7 +42,7 @@ export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod
   const { status, monitoring, clock, datacenter } = deps;
   if (status === undefined || monitoring === undefined) return [];
   const { metrics, load: meter } = monitoring;
-  const asking: Asking = { ...deps, status, ask: sparingEarlier(deps) };
+  const asking: Asking = { ...deps, status, ask: createAskSparingConsul(deps) };
   return [
     ...lineEndpoints(asking, metrics),
     serve(method.OPERATOR_SERVER_LOAD, () => {
@@ -74,7 +74,7 @@ export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod
 }
 
 function reasonOf(error: string): string {
-  if (error === EARLIER) return 'unsupported';
+  if (error === RUNS_CONSUL) return 'unsupported';
   return isRefusal(error) ? 'denied' : 'unreachable';
 }
 

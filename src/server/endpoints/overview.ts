@@ -14,7 +14,7 @@ import {
   KEY_LENGTH_MAX,
   writeAcceptance,
 } from '../../federation/overview/accepted.ts';
-import { type EarlierTokens, ReportFetcher } from '../../federation/overview/asking.ts';
+import { ReportFetcher } from '../../federation/overview/asking.ts';
 import { PORT_REPORTS } from '../../federation/overview/closed-ports.ts';
 import { overviewOf } from '../../federation/overview/compose.ts';
 import {
@@ -233,8 +233,8 @@ function askingDatacenters(
   trials: TrialAccess,
 ) {
   const { rpc, clock, datacenter } = deps;
-  const earlierTokens = (token: string) => tokensForEarlier(deps, token);
-  const fetcher = new ReportFetcher({ rpc, sources, earlierTokens });
+  const catalogToken = (token: string) => findCatalogToken(deps, token);
+  const fetcher = new ReportFetcher({ rpc, sources, catalogToken });
   const last = new Map<string, LastReports>();
   let firstSeen: ReadonlyMap<string, string> = new Map();
   const noticed = (problems: readonly Problem[]) => {
@@ -266,18 +266,16 @@ function askingDatacenters(
 }
 
 /**
- * Consul and earlier releases know no diagnosis token. For its holder they are asked with two tokens of
- * this datacenter, which together read what the overview needs. Neither is shown to the caller.
+ * The token that lists the catalogs of other datacenters for the holder of `token`. Consul knows no
+ * diagnosis token, so its holder gets the lists through a token that is not shown to the caller.
  */
-async function tokensForEarlier(deps: OverviewDeps, token: string): Promise<EarlierTokens> {
+async function findCatalogToken(deps: OverviewDeps, token: string): Promise<string | undefined> {
   const may = await deps.acls?.resolve(token);
   const readsAll = !may || (may.allows('node:read-all') && may.allows('service:read-all'));
   // A local token is anonymous in other datacenters.
   const isLocal = !isDiagnosisToken(token) && (await deps.acls?.tokenOf(token))?.Local === true;
-  if (!may || !isDiagnosisToken(token)) {
-    return { status: token, catalog: readsAll && !isLocal ? token : undefined };
-  }
-  return { status: deps.status?.tokenForOthers?.(token) ?? token, catalog: gatewayToken(deps) };
+  if (may && isDiagnosisToken(token)) return gatewayToken(deps);
+  return readsAll && !isLocal ? token : undefined;
 }
 
 /** Under `start`, a token that reads all nodes and services in all datacenters. */
@@ -291,7 +289,7 @@ async function askingFor(
 ): Promise<Asking> {
   if (UseCache || deps.status?.links().size === 0)
     return { error: 'no other datacenter was asked' };
-  const token = gatewayToken(deps) ?? (await tokensForEarlier(deps, Token)).catalog;
+  const token = gatewayToken(deps) ?? (await findCatalogToken(deps, Token));
   return token === undefined
     ? { error: 'the token may not read the other datacenters' }
     : { token };

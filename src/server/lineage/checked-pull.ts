@@ -6,22 +6,16 @@
  *
  * 1. If the source is our primary, and replication has already refused it, that verdict holds.
  * 2. If the answer has no stamp, or we have never seen one, there is nothing to compare. A recorded
- *    gap holds then, and otherwise the source is asked in the way of replication, which 0.2.0
- *    knows.
+ *    gap holds then.
  * 3. Otherwise the stamp is compared with the known one. It may be outdated, so a doubt is settled
  *    by a full comparison with the source's leader (`compare.ts`).
  */
 
-import { textOf } from '../../base/errors/text.ts';
 import { judgeHistory } from '../../federation/lineage/judge.ts';
 import { type Neighbour, readNeighbour } from '../../federation/lineage/records.ts';
 import { followStamp } from '../../federation/lineage/seen.ts';
-import { NO_AUTHORITY } from '../../federation/replication/checked-calls.ts';
 import { followedOf } from '../../federation/replication/identity.ts';
-import { judgeStamp } from '../../federation/replication/verdict.ts';
-import { DCSpecificRequest } from '../../model/blocks.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
-import { STAMPED_ROOTS } from '../../rpc/methods/copied.ts';
 import type { Stamp } from '../../wire/lineage-stamp.ts';
 import { hasSource } from '../shares/records.ts';
 import type { PullFrom, SourceGap } from '../shares/replica.ts';
@@ -61,7 +55,7 @@ async function findGap(
   const refused = followedOf(deps.store.view(), name)?.refused;
   if (refused !== undefined) return refused.why === 'rolled-back' ? 'went-back' : 'another';
   if (stamp === undefined || seenBefore === undefined) {
-    return readSeen()?.gap?.verdict ?? askAsReplication(deps, name, signal);
+    return readSeen()?.gap?.verdict;
   }
   const continues = judgeHistory(seenBefore.stamp, stamp, 'outdated') === 'continues';
   if (continues && readSeen()?.gap === undefined) return undefined;
@@ -85,26 +79,4 @@ async function storeStamp(deps: PullDeps, name: string, stamp: Stamp): Promise<v
     }
     isStored = await storePart(deps, before, 'seen', followStamp(seen, stamp));
   }
-}
-
-/**
- * Checks a primary of release 0.2.0, which sends no stamp with its keys. It does stamp the answers
- * that secondaries replicate, so this asks for the CA's roots and judges that stamp.
- */
-async function askAsReplication(
-  { store, rpc }: PullDeps,
-  source: string,
-  signal: AbortSignal,
-): Promise<SourceGap | undefined> {
-  const known = followedOf(store.view(), source);
-  if (known === null || known.epoch === '') return undefined;
-  const request = DCSpecificRequest.of({ Datacenter: source, RequireConsistent: true });
-  try {
-    const question = { ...request, PrimaryEpoch: known.epoch };
-    const { PrimaryStamp: stamp } = await rpc.call(STAMPED_ROOTS, question, signal);
-    if (stamp?.Epoch && judgeStamp(known, stamp) !== 'follows') return 'went-back';
-  } catch (error) {
-    if (!textOf(error).includes(NO_AUTHORITY)) throw error;
-  }
-  return undefined;
 }

@@ -3,7 +3,6 @@
  * followed a move. It stores their answers, so that a shop which has answered by day counts at night.
  */
 
-import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
@@ -17,7 +16,6 @@ import { placesIn } from '../../federation/sites/places.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import { FederationStateQuery } from '../../model/federation/federation-state.ts';
 import { AddressTrial, AddressTrialReply } from '../../model/federation/former-address.ts';
-import { isUnknownMethod } from '../../rpc/errors.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import { FEDERATION_STATE_GET } from '../../rpc/methods/federation-state.ts';
 import { OPERATOR_TRY_ADDRESS } from '../../rpc/methods/former-addresses.ts';
@@ -40,8 +38,6 @@ import {
 const ANSWER_MS = 30 * SECOND_MS;
 /** A place that fails to reach the new address, or to answer, is asked again after this time. */
 const AGAIN_MS = 60 * SECOND_MS;
-/** A site of 1.0.0 reports every 30 s, and each answer has the addresses. */
-const ONE_REPORT_MS = 45 * SECOND_MS;
 /** Each trial is a new connection to the leader, which admits only so many strangers at once. */
 const AT_ONCE = 16;
 
@@ -55,8 +51,6 @@ export interface AskingDeps extends Needs<'store' | 'raftApply' | 'clock' | 'dat
 export interface Pause {
   /** By the monotonic clock. */
   readonly untilMs: number;
-  /** For a site of 1.0.0: since when the link that has answered is online. */
-  readonly linkedAtMs?: number;
 }
 
 /** The questions that are not to be repeated yet, by `confirmationKey`. */
@@ -93,7 +87,7 @@ export async function askFollowers(
   const outcomes = new Map<string, Outcome>();
   const work = async (): Promise<void> => {
     for (let next = due.pop(); next !== undefined && !signal.aborted; next = due.pop()) {
-      outcomes.set(next.key, await ask(deps, next, before.get(next.key), signal));
+      outcomes.set(next.key, await ask(deps, next, signal));
     }
   };
   await Promise.all(Array.from({ length: AT_ONCE }, work));
@@ -119,15 +113,10 @@ function stateOf(known: ReadonlyMap<string, Confirmation>, key: string): string 
   return known.get(key)?.state ?? '';
 }
 
-async function ask(
-  deps: AskingDeps,
-  question: Question,
-  last: Pause | undefined,
-  signal: AbortSignal,
-): Promise<Outcome> {
+async function ask(deps: AskingDeps, question: Question, signal: AbortSignal): Promise<Outcome> {
   const { dialer } = question;
   try {
-    if (dialer.kind === 'site') return await askSite(deps, question, last, signal);
+    if (dialer.kind === 'site') return await askSite(deps, question, signal);
     if (dialer.kind === 'spoke') return await askSpoke(deps, question, signal);
     return await askDatacenter(deps, question, signal);
   } catch (error) {
@@ -149,35 +138,20 @@ function outcomeOf({ clock }: AskingDeps, { IsStored, Error: error }: AddressTri
 async function askSite(
   deps: AskingDeps,
   { dialer: { name }, address }: Question,
-  last: Pause | undefined,
   signal: AbortSignal,
 ): Promise<Outcome> {
   const end = deps.links().get(name);
   if (!end?.isOnline || end.link === undefined || end.told === null) return {};
   const trial = AddressTrial.of({ Datacenter: name, Name: deps.datacenter, Address: address });
-  try {
-    const body = encode(AddressTrial, trial);
-    const limits = { signal, timeoutMs: ANSWER_MS };
-    const reply = await end.link.call(OPERATOR_TRY_ADDRESS.name, body, limits);
-    return outcomeOf(deps, decode(AddressTrialReply, reply));
-  } catch (error) {
-    if (!isUnknownMethod(textOf(error))) throw error;
-    // A site of 1.0.0 cannot say what it has. It has the address once its link has lasted for a report.
-    if (last?.linkedAtMs === end.sinceMs) return STORED;
-    return { pause: { untilMs: deps.clock.monotonic() + ONE_REPORT_MS, linkedAtMs: end.sinceMs } };
-  }
+  const limits = { signal, timeoutMs: ANSWER_MS };
+  const reply = await end.link.call(OPERATOR_TRY_ADDRESS.name, encode(AddressTrial, trial), limits);
+  return outcomeOf(deps, decode(AddressTrialReply, reply));
 }
 
 async function askSpoke(deps: AskingDeps, question: Question, signal: AbortSignal) {
   const { dialer, address: Address } = question;
   const trial = { Datacenter: dialer.name, Name: deps.datacenter, Address, Token: deps.token() };
-  try {
-    const reply = await deps.rpc.call(OPERATOR_TRY_ADDRESS, AddressTrial.of(trial), signal);
-    return outcomeOf(deps, reply);
-  } catch (error) {
-    if (!isUnknownMethod(textOf(error))) throw error;
-    return askDatacenter(deps, question, signal);
-  }
+  return outcomeOf(deps, await deps.rpc.call(OPERATOR_TRY_ADDRESS, AddressTrial.of(trial), signal));
 }
 
 /** A datacenter that can be dialed is told each further address, so it need not try this one. */

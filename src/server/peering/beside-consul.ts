@@ -29,7 +29,7 @@ const SERVER_TOKEN = ROWS.serverToken.name;
 function hasConsulServer(members: Iterable<Member>): boolean {
   return [...members].some((member) => {
     const server = member.status === 'alive' ? serverOfMember(member) : null;
-    return server !== null && server.features['mesh'] === undefined && server.grpcTlsPort > 0;
+    return server !== null && !server.isMobius && server.grpcTlsPort > 0;
   });
 }
 

@@ -18,7 +18,7 @@ import {
 import type { Member, MembersView } from '../../model/cluster/member.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
-import { ROTATION_FEATURE } from '../../rpc/methods/secrets.ts';
+import { ROTATION_TAG } from '../../rpc/methods/secrets.ts';
 import type { RouterView } from '../../rpc/router-view.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { TlsHandshake } from '../../world/world.ts';
@@ -80,7 +80,7 @@ export function writesGlobally({ role, store }: SecretsDeps): boolean {
 }
 
 export function takesPart({ tags }: Member): boolean {
-  return tags[`ft_${ROTATION_FEATURE}`] === '1';
+  return tags[ROTATION_TAG] === '1';
 }
 
 export function aliveIn(view: MembersView | undefined): readonly Member[] {

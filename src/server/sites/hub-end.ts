@@ -30,13 +30,9 @@ import type { StreamKind } from '../../federation/sites/link.ts';
 import { markOf, type Site, siteNamed } from '../../federation/sites/records.ts';
 import { admitGateways, listTunnelAddresses } from '../../federation/sites/tunnels/stored.ts';
 import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
+import { TOLD_TO_PROTOCOL_1 } from '../../model/cluster/protocol.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
-import {
-  HUB_ABILITIES,
-  type HubNews,
-  type LinkDetails,
-  type SiteReport,
-} from '../../model/federation/site.ts';
+import { HubNews, type LinkDetails, type SiteReport } from '../../model/federation/site.ts';
 import { RpcError, serve } from '../../rpc/method.ts';
 import { SITE_REPORT } from '../../rpc/methods/sites.ts';
 import { serveConversation } from '../../rpc/server/conversation.ts';
@@ -116,13 +112,11 @@ export class HubEnd implements LinkServer {
       reported(told);
       const keys = told.Details?.Gateways?.Keys;
       if (told.Details) await admitGateways(deps, { name: site, key }, keys, told.Wanted);
-      return {
+      return HubNews.of({
         ...{ Places, Partners, RestoredAtMs, Tunnels },
-        WantsDetails: told.Details === null,
-        WantsSummary: told.Details === null,
-        Abilities: told.Details === null ? HUB_ABILITIES : [],
+        ...(told.Details === null && TOLD_TO_PROTOCOL_1.news),
         Details: this.#unlessSent(news.Details),
-      };
+      });
     });
     this.#registry = new RpcRegistry([report, ...deps.registry.forSites()]);
   }
@@ -241,13 +235,13 @@ export class HubEnd implements LinkServer {
   }
 }
 
-/** `Problems` of the result has the critical ones, as the site or else the hub has worded them. */
+/** `Problems` of the result has the critical ones, as the hub has worded them. */
 function cutToSize(
-  { Servers, Problems: said, Wanted, IsQuiet }: SiteReport,
+  { Servers, Wanted, IsQuiet }: SiteReport,
   Details: LinkDetails | null,
 ): SiteReport {
   const critical = Details?.Problems.filter(({ Health }) => Health === 'critical');
-  const Problems = critical?.map((one) => wordedClaim(one).cause) ?? said;
+  const Problems = critical?.map((one) => wordedClaim(one).cause) ?? [];
   const names = Wanted.slice(0, WANTED_MAX).filter((name) => !nameViolation('datacenter', name));
   return {
     Servers: Math.min(Servers, 99),

@@ -94,7 +94,7 @@ async function admit(
   const own = { alpn: [SITE_ALPN], minVersion: 'TLSv1.3', sessions: 'none' } as const;
   place.stream = await network.tlsServer(place.stream, { ...options, ...own });
   const claim = await challenge(deps, place.stream, options.identity.certPem);
-  const offer = new AcceptedOffer(place.stream, clock);
+  const offer = new AcceptedOffer(place.stream, clock, claim);
   // A new leader may not have applied a removal yet.
   if (!consensus.view().readyForConsistentReads) return offer.refuse('later');
   const site = siteNamed(store.view(), claim.name);

@@ -13,7 +13,7 @@ const RELAYS = new Memo<MembersView, readonly string[]>();
 
 /**
  * The server ports of all other servers that relay, those that gossip reports as alive first. A server
- * of 0.2.0 is left out, because it would answer the handshake itself.
+ * of Consul is left out, because it cannot relay.
  */
 export function relayAddresses(lan: MembersView | undefined): readonly string[] {
   return lan === undefined ? [] : RELAYS.from(lan, '', () => findRelays(lan));
@@ -23,7 +23,7 @@ function findRelays({ members, self }: MembersView): readonly string[] {
   return [...members.values()]
     .flatMap((member) => serverOfMember(member) ?? [])
     .filter(({ name, status }) => name !== self && status !== 'left')
-    .filter(({ features }) => features['relay'] === 1)
+    .filter(({ isMobius }) => isMobius)
     .sort((a, b) => Number(b.status === 'alive') - Number(a.status === 'alive'))
     .map(({ address, port }) => joinHostPort(address, port));
 }

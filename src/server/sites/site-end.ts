@@ -43,8 +43,6 @@ import { passToGateway } from './link-calls/exports.ts';
 import { OwnProblems } from './own-problems.ts';
 import { linkedPeering } from './peerings.ts';
 
-/** A hub of an earlier release takes problems as sentences, and keeps no more. */
-const SENTENCES_MAX = 3;
 const REPORT_LIMIT_MS = 15 * SECOND_MS;
 /** The token for the hub's operators is replaced after one hour, and expires after two. */
 const TOKEN_USE_MS = HOUR_MS;
@@ -59,14 +57,9 @@ export class SiteEnd implements LinkServer {
   #token: { readonly secret: Promise<string>; readonly atMs: number } | undefined;
 
   readonly #heard: (details: LinkDetails) => void;
-  /** Whether the hub takes details, and the last ones that it has certainly got. */
-  #details: { readonly sent?: LinkDetails } | undefined;
-  #sendsSummary = false;
-  #abilities: readonly string[] = [];
-  /**
-   * All that went into the last report that was answered, and the answer for as long as it is not stored.
-   * Absent unless the link is quiet.
-   */
+  /** The last details that the hub has certainly got. */
+  #sent: LinkDetails | undefined;
+  /** All that went into the last report that was answered, and the answer for as long as it is not stored. */
   #settled: { readonly state: unknown; unstored?: HubNews | undefined } | undefined;
   /** The address through which this link was dialed. */
   readonly #address: string;
@@ -114,8 +107,8 @@ export class SiteEnd implements LinkServer {
   }
 
   /**
-   * Tells the hub how this site is, and stores the addresses, authorities and partners of the answer. On a
-   * quiet link, it sends nothing if the hub knows all that and has not asked.
+   * Tells the hub how this site is, and stores the addresses, authorities and partners of the answer. It
+   * sends nothing if the hub knows all that and has not asked.
    */
   async report(link: SiteLink, Wanted: readonly string[], signal: AbortSignal): Promise<void> {
     const { store, forwarder } = this.#deps;
@@ -123,77 +116,62 @@ export class SiteEnd implements LinkServer {
     this.hasNews = false;
     const { Status } = await forwarder.call(OPERATOR_OWN_STATUS, DCSpecificRequest.zero(), signal);
     const lasting = await this.#problems.lasting(signal);
-    const known = this.#details;
-    const details = known && {
+    const details = {
       Problems: lasting
         .slice(0, CLAIMS_MAX)
         .map(({ Kind, Key, Health, Fields }) => ({ Kind, Key, Health, Fields })),
       Calls: callsToPeers(store.view(), this.#deps.links()).slice(0, LINK_CALLS_MAX),
-      Summary: this.#sendsSummary
-        ? { Ports: listReportedPorts(store.view()), ...this.#problems.columns }
-        : null,
-      Gateways: this.#abilities.includes('tunnels')
-        ? { Keys: listGatewayKeys(store.view()) }
-        : null,
+      Summary: { Ports: listReportedPorts(store.view()), ...this.#problems.columns },
+      Gateways: { Keys: listGatewayKeys(store.view()) },
     };
-    const findings = Status.Findings.flatMap(({ Fault }) => Fault?.Cause ?? []);
-    const critical = lasting
-      .filter(({ Health }) => Health === 'critical')
-      .map(({ Cause }) => Cause);
     const said = {
       Servers: Status.Datacenters[0]?.Servers.length ?? 0,
-      Problems: known ? [] : [...new Set([...critical.slice(0, SENTENCES_MAX), ...findings])],
+      Problems: [],
       Wanted,
       Known: hubIn(store.view())?.partners.map(({ key }) => key) ?? [],
-      IsQuiet: this.#abilities.includes('quiet'),
+      IsQuiet: true,
     };
     const view = store.view();
     const state = [said, details, hubIn(view), givenAddressIn(view), view.restores];
     const settled = this.#settled;
     if (settled && sameValue(state, settled.state)) {
       // While the disk is full, only the write is repeated, and not the report.
-      if (settled.unstored) await this.#storeNews(settled.unstored, details);
+      if (settled.unstored) await this.#storeNews(settled.unstored, details.Gateways.Keys);
       settled.unstored = undefined;
       return;
     }
     // Until the answer has come, it is not known what the hub has.
     this.#settled = undefined;
-    if (known) this.#details = {};
-    const Details = details && !sameValue(details, known?.sent) ? details : null;
+    const Details = sameValue(details, this.#sent) ? null : details;
+    this.#sent = undefined;
     const report = encode(SiteReport, { Details, ...said });
     const answer = await link.call(SITE_REPORT.name, report, {
       signal,
       timeoutMs: REPORT_LIMIT_MS,
     });
     const news = decode(HubNews, answer);
-    if (news.WantsDetails) this.#details = {};
-    else if (details) this.#details = { sent: details };
-    this.#sendsSummary ||= news.WantsSummary;
-    if (news.WantsDetails) this.#abilities = news.Abilities;
-    this.hasNews ||= news.WantsDetails;
+    this.#sent = details;
     if (news.Details) this.#heard(news.Details);
     if (signal.aborted) return;
-    if (said.IsQuiet) {
-      this.#settled = { state, unstored: news };
-      link.allowRest();
-    }
-    await this.#storeNews(news, details);
+    this.#settled = { state, unstored: news };
+    link.allowRest();
+    await this.#storeNews(news, details.Gateways.Keys);
     if (this.#settled) this.#settled.unstored = undefined;
   }
 
-  async #storeNews(news: HubNews, details: LinkDetails | undefined): Promise<void> {
+  async #storeNews(news: HubNews, admitted: readonly string[]): Promise<void> {
     const { store, raftApply } = this.#deps;
     const before = hubIn(store.view());
     if (before?.name !== this.#hub) return;
     const hub = withNews(before, news);
     if (!sameValue(hub, before)) await writeHub(raftApply, hub);
-    if (news.Tunnels === null || !details?.Gateways) return;
+    if (news.Tunnels === null) return;
     // An address that an operator has given may be the only one through which the hub can be reached.
     const given = this.#address === givenAddressIn(store.view()) ? [this.#address] : [];
     await storeHubGateways(this.#deps, {
       hub: this.#hub,
       addresses: [...new Set([...news.Tunnels.Addresses, ...given])],
-      admitted: details.Gateways.Keys,
+      admitted,
       linkedAtMs: this.#openedAtMs,
     });
   }

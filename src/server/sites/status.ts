@@ -15,7 +15,7 @@ import type { PeerAnswer } from '../../rpc/methods/sites.ts';
 import { peeringByName } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
-/** A site reports when its link opens. If that fails, an earlier release tries again after 30 seconds. */
+/** A site reports when its link opens. On a slow line that may take several attempts. */
 const FIRST_REPORT_MS = 45 * SECOND_MS;
 
 /** A site as its hub sees it. Until the site has reported, it is not known to be healthy. */

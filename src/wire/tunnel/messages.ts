@@ -144,6 +144,8 @@ const MESSAGES = {
     type: z.literal('hello'),
     id: GATEWAY,
     role: z.enum(['gateway', 'server']),
+    /** The number of `model/cluster/protocol.ts`. Read it with `protocolOfPeer`. */
+    protocol: z.optional(z.int().check(z.gte(1))),
     host: z.optional(HostReport),
     /** Whether the sender refuses hosts that are clones of another. Earlier releases admit them. */
     refusesCopies: z.optional(z.boolean()),

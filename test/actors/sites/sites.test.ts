@@ -204,7 +204,12 @@ describe('a link', () => {
       ...{ connection: near, side: 'dialer', clock: new ManualClock() },
       listener: { opened: ignore, message: ignore, silenceChanged: ignore, closed: ignore },
     });
-    const offer = handleOf<LinkOffer>({ address: '', take: () => far, refuse: ignore });
+    const offer = handleOf<LinkOffer>({
+      address: '',
+      protocol: 2,
+      take: () => far,
+      refuse: ignore,
+    });
     actor.send({ type: 'site.proven', name: 'shop', key: SHOP_KEY, offer, address: '' });
     await hub.clock.advance(10_000);
     expect(hub.ends.get('shop')).toMatchObject({ isOnline: true, sinceMs: NOON_MS + 200 });
@@ -350,7 +355,12 @@ test('the inspector names the duty, the link of each site and its session', asyn
   const actor = createActor(createSitesActor(hub), { clock, inspect: recorder.inspect }).start();
   running.push(actor);
   await clock.advance(200);
-  const offer = handleOf<LinkOffer>({ address: '', take: () => streamPair()[0], refuse: () => {} });
+  const offer = handleOf<LinkOffer>({
+    address: '',
+    protocol: 2,
+    take: () => streamPair()[0],
+    refuse: () => {},
+  });
   actor.send({ type: 'site.proven', name: 'shop', key: SHOP_KEY, offer, address: '' });
   const news = new Reader(recorder).take();
   expect(news.flatMap((one) => (one.type === '@xstate.actor' ? one.name : []))).toEqual(

@@ -19,9 +19,11 @@ let followerVersion = '2.0.0';
 beforeAll(async () => {
   const { serverOfMember } = tags;
   vi.spyOn(tags, 'serverOfMember').mockImplementation((member) => {
-    // No release of mobius has announced Consul 1.8.
-    const ft_mesh = followerVersion.startsWith('1.8.') ? '0' : '1';
-    const older = { ...member, tags: { ...member.tags, ft_mesh, build: `${followerVersion}:` } };
+    const ofConsul = followerVersion.startsWith('1.8.') && { ft_status: '0', ft_v: '0' };
+    const older = {
+      ...member,
+      tags: { ...member.tags, ...ofConsul, build: `${followerVersion}:` },
+    };
     return serverOfMember(member.name === 'follower' ? older : member);
   });
   cluster = await startAclCluster();

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { apart, blank, commandLine, inSentence, mobius } from '../../../src/base/shell/command.ts';
-import { advice, receivedRemedy, remedyText, sentRemedy } from '../../../src/base/shell/remedy.ts';
+import { advice, receivedRemedy, sentRemedy } from '../../../src/base/shell/remedy.ts';
 import { printable } from '../../../src/base/text/printable.ts';
 import { programName } from '../../../src/cli/program-name.ts';
 import { parseFlags } from '../../../src/config/flag-syntax.ts';
@@ -78,29 +78,6 @@ describe('a remedy', () => {
     const reload = { ...mobius('reload'), node: 'a' };
     const remedy = advice`On ${'"mobius leave"'}: ${advice`run ${reload}`}.`;
     expect(remedy).toEqual(['On "mobius leave": run ', reload, '.']);
-    const { Remedy, RemedyParts } = sentRemedy(remedy);
-    expect(receivedRemedy(Remedy, RemedyParts)).toEqual(remedy);
+    expect(receivedRemedy(sentRemedy(remedy).RemedyParts)).toEqual(remedy);
   });
-
-  const earlier = (id: string): string =>
-    `If it is gone, run "mobius services deregister -id=${id}" on a.`;
-
-  it.each([
-    earlier('mesh-gateway'),
-    'Give its token these rules: service_prefix "" { policy = "read" }',
-    'Create one with: acl = "write" service_prefix "" { policy = "read" }. Then run "mobius reload"; or not.',
-  ])('of an earlier release stays text: %s', (text) => {
-    expect(receivedRemedy(text, undefined)).toEqual([text]);
-  });
-
-  it.each([
-    'x;touch made',
-    'x""|touch made""',
-    'x"$(touch made)"',
-    'x -http-addr=other:80',
-    'x"',
-    'x\ny',
-  ])('of an earlier release is withheld with the name %j', (id) =>
-    expect(remedyText(receivedRemedy(earlier(id), []))).toMatch(/^The remedy is not shown/),
-  );
 });

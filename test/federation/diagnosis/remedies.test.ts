@@ -11,7 +11,6 @@ import { lostServersFault } from '../../../src/federation/links/faults.ts';
 import { found as foundProblem } from '../../../src/federation/problems/found.ts';
 import { explainRemedy, removalRemedy } from '../../../src/federation/problems/remedies.ts';
 import { certificateStatus } from '../../../src/federation/status/certificates.ts';
-import { withSafeRemedies } from '../../../src/federation/status/earlier-reports.ts';
 import { gatewayStatuses } from '../../../src/federation/status/gateways.ts';
 import { CheckServiceNode } from '../../../src/model/catalog/catalog.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
@@ -24,19 +23,18 @@ import {
 import {
   FaultStatus,
   type Finding,
-  GatewayStatus,
-  ServerReport,
+  type GatewayStatus,
 } from '../../../src/model/federation/federation-status.ts';
-import { decode, encode, str, struct } from '../../../src/wire/msgpack/schema.ts';
+import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
 import { FolderInUseError } from '../../../src/world/node/folder-lock.ts';
 import { HOSTILE_NAMES, pasted } from '../../support/agents/shell.ts';
 
 function sentIn(part: Finding | undefined): Remedy {
-  const { Remedy, RemedyParts } = decode(
+  const { RemedyParts } = decode(
     FaultStatus,
     encode(FaultStatus, part?.Fault ?? FaultStatus.zero()),
   );
-  return receivedRemedy(Remedy, RemedyParts);
+  return receivedRemedy(RemedyParts);
 }
 
 function lostGateway(ID: string): GatewayStatus | undefined {
@@ -50,16 +48,8 @@ function lostGateway(ID: string): GatewayStatus | undefined {
   return gatewayStatuses('west', [CheckServiceNode.of({ Service, Checks })])[0];
 }
 
-function earlierFault(name: string): FaultStatus {
-  return FaultStatus.of({ Remedy: `Run "mobius services deregister -id=${name}" on a.` });
-}
-
 const REMEDIES: Readonly<Record<string, (name: string) => Remedy | undefined>> = {
   'a lost gateway': (name) => sentIn(lostGateway(name)),
-  'a lost gateway of an earlier release': (ID) => {
-    const Gateways = [GatewayStatus.of({ ID, Fault: earlierFault(ID) })];
-    return sentIn(withSafeRemedies(ServerReport.of({ Gateways })).Gateways[0]);
-  },
   'a certificate that has ended': (name) => {
     const life = { kind: 'server', subject: '', fromMs: 0, untilMs: 1 } as const;
     return sentIn(certificateStatus(life, { datacenter: name, node: name }, DAY_MS));
@@ -119,12 +109,4 @@ it('errors give a shell the names in their commands', () => {
     HOSTILE_NAMES.flatMap((name) => [`-data-dir=${name}-2`, name]),
   );
   expect(files).toEqual([]);
-});
-
-it('an earlier release reads the text of a remedy, and its own is not passed on if unsafe', () => {
-  const sent = encode(FaultStatus, lostGateway('a b')?.Fault ?? FaultStatus.zero());
-  expect(decode(struct({ Remedy: str }), sent).Remedy).toContain(`deregister -id='a b'"`);
-  const Findings = [{ Health: 'warning', Since: '', Fault: earlierFault('a;b') }];
-  const [passed] = withSafeRemedies(ServerReport.of({ Findings })).Findings;
-  expect(passed?.Fault?.Remedy).toMatch(/^The remedy is not shown/);
 });

@@ -77,5 +77,5 @@ test('the longest proof fits into the 512 bytes that a hub of any release reads'
     Seen: readSeenHub(site.view, 'east'),
   };
   expect(proof.Seen?.Epoch).toBe(epoch);
-  expect(encode(SiteProof, proof).length).toBeLessThanOrEqual(512);
+  expect(encode(SiteProof, { ...proof, Protocol: 99 }).length).toBeLessThanOrEqual(512);
 });

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { causesOf } from '../../../src/federation/overview/causes.ts';
 import { serviceProblem } from '../../../src/federation/overview/checks.ts';
 import { type OverviewSources, overviewOf } from '../../../src/federation/overview/compose.ts';
-import { earlierReport } from '../../../src/federation/overview/earlier.ts';
+import { fetchConsulReport } from '../../../src/federation/overview/consul-report.ts';
 import { NO_ONSETS } from '../../../src/federation/overview/onsets.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import {
@@ -81,10 +81,10 @@ it('does not take a catalog that ACLs have emptied for a healthy one', async () 
   const rpc = { call: async () => ({ Nodes: [], Services: new Map(), HealthChecks: [] }) };
   const place = { datacenter: 'west', isManaged: false };
   const { signal } = new AbortController();
-  expect(await earlierReport(rpc as unknown as RpcCaller, place, 'token', signal)).toBeNull();
+  expect(await fetchConsulReport(rpc as unknown as RpcCaller, place, 'token', signal)).toBeNull();
 });
 
-it('says what an earlier release does not report, once the warning of that release is accepted', () => {
+it('says what a leader does not report, once the warning of its release is accepted', () => {
   const sources = {
     status: {
       ...{ datacenter: 'east', primaryDatacenter: 'east', store: new Store() },
@@ -101,10 +101,10 @@ it('says what an earlier release does not report, once the warning of that relea
   const kinds = (accepted: readonly string[]) => {
     const status = DatacenterStatus.of({ Name: 'east', Report: 'current', Leader: 'east-1' });
     const site = DatacenterReport.of({
-      Releases: ['0.2.0', '0.1.0'].map((Release) => ({ Release, Nodes: 1, Names: [] })),
+      Releases: ['1.3.0', '1.2.0'].map((Release) => ({ Release, Nodes: 1, Names: [] })),
       Accepted: accepted.map((Key) => ({ Key, At: '2027-01-01T00:00:00Z' })),
     });
-    const reports = { status: { status, index: 1 }, site, isEarlier: false };
+    const reports = { status: { status, index: 1 }, site, isConsul: false };
     const { Problems } = overviewOf(sources, new Map([['east', { status: reports, index: 1 }]]));
     return Problems.map(({ Kind }) => Kind).filter((kind) => /^re(lease|port)\./.test(kind));
   };

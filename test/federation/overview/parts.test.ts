@@ -47,7 +47,7 @@ describe('releases', () => {
   const causes = (...all: readonly Member['tags'][]): readonly string[] => {
     const members = all.map((tags, at) => ({ name: `n${at}`, status: 'alive', tags }) as Member);
     const problems = releaseProblems(new Map([['east', atOnce(releasesOf(members))]]));
-    return problems.map(({ Cause }) => Cause.replace(/ The rest.*/, ''));
+    return problems.map(({ Cause }) => Cause.replace(/ (The rest|That is too old).*/, ''));
   };
 
   it.each([
@@ -57,9 +57,23 @@ describe('releases', () => {
       [{ mobius: '1.0.0:aa' }, { mobius: '1.0.0:bb' }, { mobius: '1.0.0:bb' }],
       'n0 runs 1.0.0 (aa)',
     ],
-    [[{ mobius: '0.1.0:' }, { build: '2.0.0:' }], 'n1 runs an earlier release'],
+    [[{ mobius: '0.1.0:' }, { build: '2.0.0:' }], 'n1 runs unnamed mobius'],
   ])('names the nodes that are behind among %j', (tags, who) => {
     expect(causes(...tags)).toEqual([`In east, ${who}.`]);
+  });
+
+  it.each([
+    ['1.1.0:aa', 'release.behind', 'warning'],
+    ['1.1.0-rc1:', 'release.too-old', 'critical'],
+    ['1.0.0:aa', 'release.too-old', 'critical'],
+  ])('judges %s beside a later release as %s', (mobius, Kind, Health) => {
+    const members = [mobius, '1.2.0:bb'].map((tag, at) => ({
+      name: `n${at}`,
+      status: 'alive',
+      tags: { mobius: tag },
+    }));
+    const releases = atOnce(releasesOf(members as unknown as Member[]));
+    expect(releaseProblems(new Map([['east', releases]]))).toMatchObject([{ Kind, Health }]);
   });
 
   it('does not call an agent of Consul behind', () => {

@@ -19,7 +19,7 @@ import { endpointOf } from '../../support/federation/applicants.ts';
 import { MemberRecord } from '../../support/federation/member-record.ts';
 
 const HELLO = { type: 'hello', id: 'shop/1', role: 'gateway' } as const;
-const OWN_HELLO = { ...HELLO, id: 'hub/1' };
+const OWN_HELLO = { protocol: 2, ...HELLO, id: 'hub/1' };
 const MATERIAL = { caPem: ['authority'], identity: { certPem: 'own', keyPem: 'key' } };
 const OF_SHOP = ['gateway.shop.consul'];
 

@@ -14,7 +14,6 @@ import { finding } from '../../../src/federation/status/findings.ts';
 import {
   DatacenterStatus,
   FederationStatus,
-  type Finding,
   LinkStatus,
   ServerStatus,
 } from '../../../src/model/federation/federation-status.ts';
@@ -27,15 +26,10 @@ interface Names {
 }
 
 /** East has lost one of its servers and a spoke, and west has one server. */
-function keys(
-  { server, spoke }: Names,
-  release: 'present' | 'earlier' = 'present',
-): readonly string[] {
-  const asSent = (one: Finding): Finding =>
-    release === 'present' ? one : { ...one, Fault: one.Fault && { ...one.Fault, Fields: null } };
-  const warnings = (...all: readonly Fault[]) => all.map((one) => asSent(finding('warning', one)));
+function keys({ server, spoke }: Names): readonly string[] {
+  const warnings = (...all: readonly Fault[]) => all.map((one) => finding('warning', one));
   const lost = (from: string) =>
-    asSent(finding('critical', fault('link.silent', { datacenter: spoke, from, to: spoke })));
+    finding('critical', fault('link.silent', { datacenter: spoke, from, to: spoke }));
   const datacenter = (Name: string, nodes: readonly string[], more: Partial<DatacenterStatus>) =>
     DatacenterStatus.of({
       ...{ Name, Report: 'current', Leader: nodes[0] ?? '', ...more },
@@ -103,11 +97,6 @@ it('rewording every sentence changes no key, and hides no problem', () => {
 
 it('neither does a node named server, or a datacenter named backup', () => {
   expect(keys({ server: 'server', spoke: 'backup' })).toEqual(keys(USUAL));
-});
-
-it('the reports of an earlier release, which have only sentences, lose the same consequences', () => {
-  const kinds = (all: readonly string[]) => all.map((key) => key.replace(/:[0-9a-f]{6}$/, ''));
-  expect(kinds(keys(USUAL, 'earlier'))).toEqual(kinds(keys(USUAL)));
 });
 
 it('a warning is still found under the keys that an earlier release gave it', () => {

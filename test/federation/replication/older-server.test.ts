@@ -18,7 +18,7 @@ import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
 
-const OLD_TAGS = { build: '1.8.7:', ft_mesh: '0' };
+const OLD_TAGS = { build: '1.8.7:', ft_status: '0', ft_v: '0' };
 const DEFAULTS = { Kind: 'service-defaults', Name: 'db' };
 const INTENTIONS = {
   Kind: 'service-intentions',

@@ -69,16 +69,6 @@ it('a claim explains no problem of the hub', () => {
   expect(causesOf({ ...evidence, reported })).toEqual(reported);
 });
 
-it('the sentence of an earlier release needs the right to read all names', () => {
-  expect(claimedProblems('hub', 'shop', SiteReport.of({ Problems: ['db fails'] }))).toMatchObject([
-    {
-      Nodes: ['*'],
-      Services: ['*'],
-      Problem: { Key: 'site.unhealthy:hub:shop', Acceptable: false },
-    },
-  ]);
-});
-
 it('keeps ten problems, and only calls between plain names', () => {
   const call = { Source: 'till', Service: 'db', Peer: 'hub', Refusal: '' };
   const Calls = [

@@ -37,7 +37,7 @@ vi.mock('../../../src/server/endpoints/federation-status.ts', async (original) =
 vi.mock('../../../src/model/cluster/consul-tags.ts', async (original) => {
   const real = await original<typeof import('../../../src/model/cluster/consul-tags.ts')>();
   const serverTags: typeof real.serverTags = (facts, pool) => {
-    const { ft_mesh, ft_read, ft_status, ...older } = real.serverTags(facts, pool);
+    const { ft_status, ft_v, ...older } = real.serverTags(facts, pool);
     return facts.nodeId === OLD.node_id ? older : real.serverTags(facts, pool);
   };
   return { ...real, serverTags };

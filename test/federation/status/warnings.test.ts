@@ -7,12 +7,7 @@ import type { Terminal } from '../../../src/cli/command.ts';
 import { statusText } from '../../../src/cli/federation-status-text.ts';
 import { warningFinding } from '../../../src/federation/status/server-report.ts';
 import { type Warning, Warnings } from '../../../src/federation/status/warnings.ts';
-import {
-  FederationStatus,
-  Finding,
-  ServerReport,
-} from '../../../src/model/federation/federation-status.ts';
-import { decode, encode, list, str, struct } from '../../../src/wire/msgpack/schema.ts';
+import { FederationStatus } from '../../../src/model/federation/federation-status.ts';
 
 function warning(kind: string, cause = `${kind}.`): Warning {
   return { kind, fields: {}, cause, remedy: advice`Run ${mobius('reload')}.` };
@@ -41,12 +36,4 @@ it('the text ends with the warnings, three of each kind', () => {
     'Warning: 2 more of the kind a; -json lists all.',
     ...['Warning: b.', remedy],
   ]);
-});
-
-it('an earlier release reads a report with warnings, and its own has none', () => {
-  const earlier = struct({ Node: str, Findings: list(Finding) });
-  const report = ServerReport.of({ Node: 'a', Warnings: [warningFinding('east', warning('a'))] });
-  const read = decode(earlier, encode(ServerReport, report));
-  expect(read).toEqual({ Node: 'a', Findings: [] });
-  expect(decode(ServerReport, encode(earlier, read)).Warnings).toEqual([]);
 });

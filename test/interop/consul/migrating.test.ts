@@ -1,7 +1,7 @@
 /** Goal: the steps of docs/start/migrate-from-consul.md lose nothing, while a client writes. */
 
 import { afterEach, describe, expect, test } from 'vitest';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE } from '../earlier-builds.ts';
 import { newerConsulPeer, pathOr } from '../peers/find.ts';
 import { Host, MOBIUS, programFor } from '../programs/host.ts';
 import { type Command, MovingDatacenter } from '../programs/moving-datacenter.ts';
@@ -10,7 +10,7 @@ import { MOUNTING_POLICY, VaultNode } from '../programs/vault.ts';
 
 const consul = pathOr('the move from Consul and back', newerConsulPeer());
 const vault = consul && programFor('the move from Consul with Vault as CA', 'vault');
-const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer('18dcdde0'));
+const earlier = pathOr('the upgrade from an earlier mobius', earlierMobiusPeer(LAST_RELEASE));
 const CONSUL: Command = [consul ?? ''];
 const LIMIT = { timeout: 900_000 };
 

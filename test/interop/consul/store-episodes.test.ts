@@ -7,7 +7,7 @@
  */
 
 import { describe, expect, type TestContext, test } from 'vitest';
-import { earlierMobiusPeer, RELEASE_0_2_0 } from '../earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE } from '../earlier-builds.ts';
 import { consulPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { drawEpisode, listReads, type Repertoire } from '../store/episodes/operations.ts';
 import {
@@ -25,7 +25,8 @@ const GROUPS = ['it leads', 'we lead'] as const;
 
 const consul = pathOr('episodes beside Consul', consulPeer());
 const newer = pathOr('episodes beside a newer Consul', newerConsulPeer());
-const build = pathOr('episodes beside 0.2.0', earlierMobiusPeer(RELEASE_0_2_0)) ?? undefined;
+const build =
+  pathOr('episodes beside the last release', earlierMobiusPeer(LAST_RELEASE)) ?? undefined;
 
 /** What differs first, without the values. */
 function firstOf({ seen, reported }: Findings): string | undefined {

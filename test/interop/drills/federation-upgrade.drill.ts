@@ -1,12 +1,13 @@
-// A federation of an earlier release is upgraded host by host under calls: a hub of three servers, two spokes
-// and two untrusted sites. Where the release has fleets, the sites also follow a fleet's file.
+// A federation of the last release is upgraded host by host under calls: a hub of three servers, two spokes
+// and two untrusted sites, which follow a fleet's file. Places of a release that is too old are critical until they
+// are upgraded too.
 
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { MOBIUS_VERSION } from '../../../src/base/version.ts';
-import { earlierMobiusPeer, RELEASE_0_2_0, RELEASE_1_0_0 } from '../earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE, RELEASE_1_0_0 } from '../earlier-builds.ts';
 import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, pause, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
@@ -28,21 +29,8 @@ service "ledger" { allow = ["till@kiosk", "till@depot"] }
 `;
 
 const UPGRADES = [
-  {
-    what: '0.2.0, the hub in between',
-    commit: RELEASE_0_2_0,
-    order: ['kiosk', 'shop', 'third', 'second', 'hub', 'plant', 'depot'],
-  },
-  {
-    what: '1.0.0, the hub first',
-    commit: RELEASE_1_0_0,
-    order: ['third', 'second', 'hub', 'shop', 'kiosk', 'plant', 'depot'],
-  },
-  {
-    what: '1.0.0, the sites first',
-    commit: RELEASE_1_0_0,
-    order: ['kiosk', 'depot', 'shop', 'plant', 'third', 'second', 'hub'],
-  },
+  { what: 'the hub first', order: ['third', 'second', 'hub', 'shop', 'kiosk', 'plant', 'depot'] },
+  { what: 'the sites first', order: ['kiosk', 'depot', 'shop', 'plant', 'third', 'second', 'hub'] },
 ] as const;
 
 /** A local port that leads from one host to a service of another. */
@@ -54,7 +42,7 @@ interface Route {
   readonly words?: string;
 }
 
-function newFederation(hasFleet: boolean) {
+function newFederation() {
   const hosts = new Hosts();
   onTestFinished(() => hosts.close());
   const nodes = {
@@ -74,11 +62,11 @@ function newFederation(hasFleet: boolean) {
     { from: kiosk, to: second, words: '-as=till stock.hub' },
     { from: third, to: depot, words: '-as=office printer.depot' },
   ].map((route, at) => ({ ...route, port: REACH_PORT + at }));
-  const byFile = hasFleet ? sites.map((from) => ({ from, to: third, port: FLEET_PORT })) : [];
+  const byFile = sites.map((from) => ({ from, to: third, port: FLEET_PORT }));
   const routes: readonly Route[] = [...byHand, ...byFile];
   const port = REACH_PORT + byHand.length;
   const denied: Route = { from: kiosk, to: second, words: '-as=stranger stock.hub', port };
-  return { ...nodes, hosts, servers: [hub, second, third], sites, routes, denied, hasFleet };
+  return { ...nodes, hosts, servers: [hub, second, third], sites, routes, denied };
 }
 type Federation = ReturnType<typeof newFederation>;
 
@@ -91,10 +79,10 @@ const runAt = (node: ReleaseNode, program: string, command: string, rest = '') =
   node.run(program, command, `-token=${node.token} ${rest}`);
 
 async function federate(federation: Federation, earlier: string): Promise<void> {
-  const { hub, second, third, shop, plant, kiosk, depot, servers, sites, hasFleet } = federation;
+  const { hub, second, third, shop, plant, kiosk, depot, servers, sites } = federation;
   await hub.start(earlier, `-datacenter=hub ${hub.gateway}`);
   for (const node of [...servers, shop, plant]) node.token = hub.host.managementToken();
-  for (const site of hasFleet ? sites : [])
+  for (const site of sites)
     site.configure({ follow: { shops: { address: site.address, ports: '15000-15999' } } });
   for (const [node, whom, place] of [
     [second, '-server hub-2', second.gateway],
@@ -120,7 +108,6 @@ async function federate(federation: Federation, earlier: string): Promise<void> 
   await runAt(shop, earlier, 'backup to', 'hub');
   await hub.run(earlier, 'backup to', 'plant');
   await hub.run(earlier, 'backup to', '-datacenter=kiosk -recovery-key=kiosk.key hub');
-  if (!hasFleet) return;
   await runAt(third, earlier, 'expose', `ledger ${STOCK_PORT}`);
   writeFileSync(join(hub.host.folder, 'fleet.hcl'), FLEET);
   await hub.run(earlier, 'apply', '-yes fleet.hcl');
@@ -192,14 +179,50 @@ async function expectFleetKept({ hub, sites }: Federation): Promise<void> {
     await until("the fleet's key", READY_MS, () => site.answers('GET /v1/kv/offers/today'));
 }
 
-test.for(UPGRADES)('the upgrade of $what', async ({ what, commit, order }, { skip }) => {
-  const earlier = pathOr(`the upgrade of ${what}`, earlierMobiusPeer(commit)) ?? skip();
+async function startFederation(earlier: string): Promise<Federation> {
   const stock = createServer((_, answer) => answer.end('pears')).listen(STOCK_PORT, '127.0.0.1');
   onTestFinished(() => void stock.close());
-  const federation = newFederation(commit === RELEASE_1_0_0);
-  const { hosts, hub, shop, kiosk, servers, sites } = federation;
+  const federation = newFederation();
   await federate(federation, earlier);
   await untilWhole(federation);
+  return federation;
+}
+
+test('places that are too old are critical, until each is restarted with this release', async ({
+  skip,
+}) => {
+  const earlier = pathOr('places of 1.0.0', earlierMobiusPeer(RELEASE_1_0_0)) ?? skip();
+  const federation = await startFederation(earlier);
+  const { hub, second, third, shop, plant, kiosk, depot } = federation;
+  const expectCritical = (at: ReleaseNode, ...causes: readonly RegExp[]) =>
+    expect
+      .poll(async () => [...(await readStatus(at)).critical].sort(), {
+        timeout: 2 * READY_MS,
+        interval: 3_000,
+      })
+      .toEqual(causes.map((cause) => expect.stringMatching(cause)));
+  await kiosk.start(BUNDLE);
+  await expectCritical(kiosk, /The hub hub answers no report/);
+  for (const node of [third, second, hub]) {
+    await node.start(BUNDLE);
+    await untilLinked(federation);
+  }
+  await expectCritical(
+    hub,
+    /In plant, .* too old/,
+    /In shop, .* too old/,
+    /The site depot .* too old/,
+  );
+  for (const node of [shop, plant, depot]) await node.start(BUNDLE);
+  await untilWhole(federation);
+  for (const node of [hub, kiosk]) await expectCritical(node);
+  await expectFleetKept(federation);
+});
+
+test.for(UPGRADES)('the upgrade with $what', async ({ what, order }, { skip }) => {
+  const earlier = pathOr(`the upgrade with ${what}`, earlierMobiusPeer(LAST_RELEASE)) ?? skip();
+  const federation = await startFederation(earlier);
+  const { hosts, hub, shop, kiosk, servers, sites } = federation;
 
   const written: string[] = [];
   const calls = beginCalls(federation, written);
@@ -230,7 +253,7 @@ test.for(UPGRADES)('the upgrade of $what', async ({ what, commit, order }, { ski
       return written.every((key) => keys.has(key));
     });
   }
-  if (federation.hasFleet) await expectFleetKept(federation);
+  await expectFleetKept(federation);
   // The command fails unless all three servers are equal.
   await hub.run(BUNDLE, 'operator raft compare');
   const revision = /^Revision (\S+)/m.exec(await hosts.host('any').output('version'))?.[1];

@@ -8,7 +8,7 @@
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { History } from '../../../src/model/history/entry.ts';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE } from '../earlier-builds.ts';
 import { newerConsulPeer, pathOr } from '../peers/find.ts';
 import {
   figure,
@@ -24,7 +24,7 @@ import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 import { wire } from './wire.ts';
 
 const consul = pathOr('a group with Consul', newerConsulPeer());
-const earlier = pathOr('a group with an earlier release', earlierMobiusPeer('18dcdde0'));
+const earlier = pathOr('a group with an earlier release', earlierMobiusPeer(LAST_RELEASE));
 const hosts = new Hosts();
 
 afterAll(() => hosts.close());
@@ -152,7 +152,7 @@ test('the history tells an incident in order, after all servers have restarted',
 });
 
 test.skipIf(consul === null || earlier === null)(
-  'Consul and an earlier release apply our entries and calls, and what they lead has no author',
+  'Consul and an earlier release apply our entries and calls, and what Consul leads has no author',
   { timeout: 600_000 },
   async () => {
     const folder = temporaryFolder();
@@ -231,7 +231,7 @@ test.skipIf(consul === null || earlier === null)(
       await ask(ours, 'GET history?kind=key&name=led-by&values'),
     );
     expect(Entries.map(({ By, Old, New }) => [By, Old?.Text, New?.Text])).toEqual([
-      ['unknown', theirs, old],
+      ['caller', theirs, old],
       ['unknown', ours, theirs],
       ['caller', undefined, ours],
     ]);

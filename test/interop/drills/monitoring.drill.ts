@@ -6,17 +6,15 @@ import { createServer, get } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Load } from '../../../src/model/cluster/load.ts';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { debianPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, killProgram, NETWORK, until } from '../program.ts';
 import { Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
 const prometheus = pathOr('the scrape of a federation', debianPeer('prometheus', 'prometheus'));
-const earlier = pathOr('the scrape of an earlier release', earlierMobiusPeer('18dcdde0'));
 const consul = pathOr('the scrape of Consul', newerConsulPeer());
 
 const at = (number: number): string => `${NETWORK}.${120 + number}.1`;
-const [HUB, SHOP, OLD, WEST, PROMETHEUS] = [at(1), at(2), at(3), at(4), `${at(5)}:9090`];
+const [HUB, SHOP, WEST, PROMETHEUS] = [at(1), at(2), at(4), `${at(5)}:9090`];
 const STOCK = `${at(6)}:15432`;
 const shipped = (name: string): string => join('deploy/monitoring', name);
 
@@ -191,15 +189,16 @@ test('listings and reports print nothing but JSON', async () => {
   expect((await hub.run('kv put -datacenter=all a b')).stderr).toContain('asks one datacenter');
 });
 
-test.skipIf(!earlier || !consul)('Consul and an earlier release are reported as such', async () => {
-  const invitation = await hub.output('federation invite -trusted old');
-  const old = hosts
-    .host('old')
-    .launch([process.execPath, earlier ?? '', 'start', `-join=${invitation}`, `-address=${OLD}`]);
+test.skipIf(!consul)('Consul is reported as such', async () => {
   const west = hosts.host('west');
   const steps = await hub.output('federation invite -for-consul=../west west');
   const agent = (/consul (agent .*)/.exec(steps)?.[1] ?? '').replace('IP', WEST).split(' ');
-  west.launch([consul ?? '', ...agent, `-client=${WEST}`, '-hcl=disable_update_check=true']);
+  const server = west.launch([
+    consul ?? '',
+    ...agent,
+    `-client=${WEST}`,
+    '-hcl=disable_update_check=true',
+  ]);
   await untilReaches(WEST, 'hub', hub.managementToken());
   const gateway = /mobius (connect gateway .*)/.exec(steps)?.[1] ?? '';
   west.background(`${gateway.replace(/IP|HOST/g, WEST)} -http-addr=${WEST}:8500`);
@@ -210,19 +209,18 @@ test.skipIf(!earlier || !consul)('Consul and an earlier release are reported as 
       .join('\n');
   const only = (dc: string, up: number, reason: string): string =>
     `consul_datacenter_up{dc="${dc}"} ${up}\nconsul_datacenter_reporting{dc="${dc}",reason="${reason}"} 0`;
-  for (const dc of ['old', 'west']) {
-    await until(dc, READY_MS, async () => (await linesOf(dc)) === only(dc, 1, 'unsupported'));
-  }
+  await until(
+    'west',
+    READY_MS,
+    async () => (await linesOf('west')) === only('west', 1, 'unsupported'),
+  );
   const { code, stderr } = await hub.run('top -datacenter=all');
-  expect([code, stderr]).toEqual([
-    2,
-    expect.stringMatching(/from old: .*earlier release.*\n.*from west: .*Consul/),
-  ]);
-  await killProgram(old);
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/from west: .*Consul/)]);
+  await killProgram(server);
   await until(
     'its loss',
     READY_MS,
-    async () => (await linesOf('old')) === only('old', 0, 'unreachable'),
+    async () => (await linesOf('west')) === only('west', 0, 'unreachable'),
   );
   figure((await hub.run('operator raft list-peers -format=json -datacenter=all')).stdout);
 });

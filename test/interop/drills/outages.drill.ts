@@ -8,8 +8,6 @@ import { connect, createServer, type NetConnectOpts, type Socket } from 'node:ne
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
-import { pathOr } from '../peers/find.ts';
 import { NETWORK, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
 
@@ -17,7 +15,6 @@ const at = (number: number): string => `${NETWORK}.${70 + number}.1`;
 const [HUB, NAT] = [at(1), at(9)];
 const OUTAGE_MS = 20_000;
 
-const earlier = pathOr('a spoke of an earlier release', earlierMobiusPeer('18dcdde0'));
 const hosts = new Hosts();
 const sockets = new Set<Socket>();
 const kept = (socket: Socket): Socket => {
@@ -132,15 +129,4 @@ test('calls and shared keys outlive an outage with a change of address', async (
 
   await shop.output(`reach -remove ${till}`);
   await until('the removal of the socket', READY_MS, () => !existsSync(till));
-  if (!earlier) return;
-
-  const old = hosts.host('old');
-  const words = (rest: string) => [process.execPath, earlier, ...rest.split(' ')];
-  const started = old.launch(words(`start ${await invited('-trusted old')} -address=${at(4)}`));
-  await until('its start', READY_MS, () => started.lines.some((one) => one.includes('"ready"')));
-  await old.output(`reach ${token}-as=till stock 15474`);
-  await (await transfer({ host: '127.0.0.1', port: 15_474 }))();
-  await until('the reason why it gets no keys', READY_MS, async () =>
-    (await hub.run('kv share prices/ old')).stdout.includes('do not know shared keys'),
-  );
 });

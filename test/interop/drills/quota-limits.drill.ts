@@ -7,7 +7,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE } from '../earlier-builds.ts';
 import { HAS_NAMESPACES } from '../fault-lab.ts';
 import { call, FILLINGS, LARGE, SmallServers, withHeap } from '../filled-servers.ts';
 import { folder, removeFolder } from '../lone-server.ts';
@@ -19,7 +19,7 @@ const MIB = 2 ** 20;
 const LIMIT_MS = 120_000;
 const FILLED = { instances: LARGE, keys: FILLINGS.keys };
 const QUICK = { performance: { raft_multiplier: 1 } };
-const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer('18dcdde0'));
+const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer(LAST_RELEASE));
 const shipped = pathOr(`the quota on Node ${NODE_LTS}`, nodePeer(NODE_LTS));
 if (!HAS_NAMESPACES) skipLoudly('the quota in a container', 'it needs root and unshare');
 
@@ -103,7 +103,6 @@ it.skipIf(earlier === null)('a server of an earlier release follows a full store
       if (ID !== '' && !Leader) await call(1, `POST /v1/operator/raft/transfer-leader?id=${ID}`);
       return Leader;
     });
-    // The reports of the servers have fields that the earlier release does not know.
     await until('three healthy servers', LIMIT_MS, async () =>
       (await call(host, 'GET /v1/operator/autopilot/health')).text.includes('"FailureTolerance":1'),
     );

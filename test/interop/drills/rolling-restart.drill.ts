@@ -6,18 +6,15 @@ import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
 import { KeyWriter } from '../key-writer.ts';
-import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
 import { copyAsRelease, SUPERVISOR_LOOP } from './supervised.ts';
 
-const earlier = pathOr('a node of an earlier release', earlierMobiusPeer('18dcdde0'));
 const LATER = '9.9.9';
 const [SERVICE_PORT, REACH_PORT] = [20_000 + (process.pid % 5_000), 25_000 + (process.pid % 5_000)];
 const SERVERS = ['east-1', 'east-2', 'east-3'];
-const NAMES = [...SERVERS, 'app-1', 'app-2', 'west-1', 'old-1'];
+const NAMES = [...SERVERS, 'app-1', 'app-2', 'west-1'];
 
 const hosts = new Hosts();
 const first = hosts.host('east-1');
@@ -73,7 +70,6 @@ beforeAll(async () => {
   await start('app-1', 'supervised', await invited('-client app-1'));
   await start('app-2', BUNDLE, await invited('-client app-2'));
   await start('west-1', BUNDLE, await invited('-trusted west'));
-  if (earlier) await start('old-1', earlier, await invited('-client old-1'));
   await first.output('permit -allow=till app-2 stock');
   await hosts.host('app-2').output(`expose stock ${SERVICE_PORT}`);
   await hosts.host('west-1').output(`reach -as=till stock.east ${REACH_PORT}`);
@@ -123,13 +119,10 @@ test('it upgrades the nodes that can restart, the leader last, and no write fail
   expect(plan.map(([, , role]) => role)).toEqual(['server', 'server', 'client', 'leader']);
   expect(text.match(new RegExp(`is healthy, and runs ${LATER}`, 'g'))).toHaveLength(4);
   expect(text).toMatch(/^app-2 .* by hand: no service manager/m);
-  if (earlier) expect(text).toMatch(/^old-1 .* by hand: it runs Consul or an earlier release/m);
   expect(code).toBe(2);
   expect(failures.writes).toEqual([]);
   expect(writer.lost(JSON.parse(await asked(`${api}/steady?recurse`)))).toEqual([]);
   expect(await asked(`http://127.0.0.1:${REACH_PORT}`)).toBe('42');
-  if (earlier)
-    expect(await asked(`http://${addressOf('old-1')}:8500/v1/event/list`)).toMatch(/^\[\]/);
   expect((await restart('-yes -outdated')).text).toContain('No node was restarted');
 });
 

@@ -42,9 +42,9 @@ test.skipIf(consul === '' || earlier === '')(
     };
     const oldEast = await startEarlier(east, `-datacenter=east -node=e ${place(EAST)}`);
     const invitation = await east.output('federation invite -trusted north');
-    let ofNorth = await startEarlier(north, `-join=${invitation} -node=n ${place(NORTH)}`);
-    await killProgram(oldEast);
-    let ofEast = await east.start('');
+    const oldNorth = await startEarlier(north, `-join=${invitation} -node=n ${place(NORTH)}`);
+    await Promise.all([oldEast, oldNorth].map(killProgram));
+    let [ofEast, ofNorth] = await Promise.all([east.start(''), north.start('')]);
     const steps = await east.output('federation invite -for-consul=../west west');
     const agent = (/consul (agent .*)/.exec(steps)?.[1] ?? '').replace('IP', WEST).split(' ');
     west.launch([consul, ...agent, `-client=${WEST}`, '-hcl=disable_update_check=true']);
@@ -56,12 +56,15 @@ test.skipIf(consul === '' || earlier === '')(
     west.background(`${gateway} -http-addr=${WEST}:8500`);
     await allReach();
 
+    await until('north on record', READY_MS, async () =>
+      (await east.run('federation rotate -plan')).stdout.includes('of east, north get new tokens'),
+    );
     const [oldKeys, oldAuthority] = [
       file(east, 'serf/local.keyring'),
       file(east, 'federation/ca.pem'),
     ];
     const printed = await east.output(ROTATE);
-    expect(printed).toContain('The tokens and the certificate authority of north:');
+    expect(printed).not.toContain('authority of north:');
     expect(printed).toContain('The tokens and the certificate authority of west:');
     expect(printed).not.toContain('did not confirm');
     const ring = file(east, 'serf/local.keyring');
@@ -85,10 +88,6 @@ test.skipIf(consul === '' || earlier === '')(
     await killProgram(ofNorth);
     ofNorth = await north.start('');
     await allReach();
-    await until('north on record', READY_MS, async () =>
-      (await east.run('federation rotate -plan')).stdout.includes('of east, north get new tokens'),
-    );
-    expect(await east.output(ROTATE)).not.toContain('authority of north:');
     await Promise.all([ofEast, ofNorth].map(killProgram));
     await Promise.all([east.start(''), north.start('')]);
     await allReach();

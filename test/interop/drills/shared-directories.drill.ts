@@ -1,5 +1,4 @@
-// The data directories of an earlier release get checksums and spare copies, and that release still
-// opens them afterwards. What it then replaces is not taken for damage.
+// The data directories of an earlier release get checksums and spare copies, and nothing in them is taken for damage.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { prepare, VICTIMS } from '../../support/damage/trials.ts';
@@ -11,7 +10,7 @@ import { BUNDLE } from '../program.ts';
 const LONG = { timeout: 1_800_000 };
 const earlier = pathOr('data directories of an earlier release', earlierMobiusPeer('18dcdde0'));
 
-test.skipIf(earlier === null)('an earlier release shares the directories', LONG, async () => {
+test.skipIf(earlier === null)('the directories of an earlier release are whole', LONG, async () => {
   const lab = await ProcessDamageLab.open();
   onTestFinished(() => lab.close());
   lab.useProgram(earlier ?? '');
@@ -37,9 +36,6 @@ test.skipIf(earlier === null)('an earlier release shares the directories', LONG,
   const self = JSON.parse(await lab.ask('hub', 'GET', '/v1/acl/token/self'));
   await lab.output('hub', `mobius acl token update -id=${self.AccessorID} -description=root`);
   expect(await restart(BUNDLE)).not.toMatch(/repaired|set aside|used as it is/);
-  await rotate();
-  // It replaces certificates, keys and tokens, and leaves their spare copies behind.
-  await restart(earlier ?? '');
   await rotate();
   expect(await restart(BUNDLE)).not.toMatch(/repaired|set aside/);
 });

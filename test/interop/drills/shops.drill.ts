@@ -13,8 +13,7 @@ import { earlierMobiusPeer, RELEASE_1_0_0 } from '../earlier-builds.ts';
 
 import { stepsOf } from '../manual-pages.ts';
 import { pathOr, presentPeer } from '../peers/find.ts';
-import { killProgram, NETWORK, temporaryFolder } from '../program.ts';
-import { Hosts } from '../started-nodes.ts';
+import { temporaryFolder } from '../program.ts';
 import { WholeHost } from '../whole-hosts.ts';
 import { type Site, WideNetwork } from '../wide-network.ts';
 import { copyAsRelease } from './supervised.ts';
@@ -24,12 +23,11 @@ const LATER = '9.9.9';
 const START_HUB =
   'mobius start -datacenter=hq -node=hq-1 -wan-address=hq.example.com:8443 -gateway-address=0.0.0.0  # keeps running';
 const LONG = { timeout: 1_800_000 };
-const SLOW = { timeout: 180_000, interval: 1_000 };
 
 const hasAll = ['nft', 'ssh', 'sshd', 'ansible'].every((program) =>
   pathOr('the page on shops', presentPeer(program)),
 );
-const earlier = pathOr('a site and a spoke of 1.0.0', earlierMobiusPeer(RELEASE_1_0_0));
+const earlier = pathOr('sites of 1.0.0', earlierMobiusPeer(RELEASE_1_0_0));
 
 /** Writes the file that `npm pack` would: for the build in `dist`, or for this one under that version. */
 function pack(version: string, into: string, dist?: string): void {
@@ -154,13 +152,7 @@ test.skipIf(!hasAll || !earlier)(
 
     // The hub goes first, and can then name the shops, but not restart them.
     await hub.run(`npm install -g ./${later}; mobius start -plan; mobius operator restart -yes`);
-    await hub.run(
-      'mobius operator restart -yes -group=shops  # exits with 2',
-      ...names.map(
-        (name) =>
-          `${name} unknown left: it runs 1.0.0 or earlier: restart it once on its own hosts`,
-      ),
-    );
+    await hub.run("mobius operator restart -yes -group=shops | grep -c 'shop-.* is too old'", '2');
     for (const name of names) await hostNamed(name).run(...call);
 
     const proxy = commandsOf('operate/maintain-shops.md').find(({ commands }) =>
@@ -193,44 +185,3 @@ test.skipIf(!hasAll || !earlier)(
     await hub.run('ssh shop-1 hostname', 'shop-1');
   },
 );
-
-test.skipIf(!earlier)('a site and a spoke of 1.0.0 are reached, and follow a move', async () => {
-  const hosts = new Hosts();
-  onTestFinished(() => hosts.close());
-  const [at, echoPort] = [(last: number) => `${NETWORK}.98.${last}`, 32_000 + (process.pid % 700)];
-  const hub = hosts.host('hq-1');
-  const old = (name: string) => hosts.host(name, [], [process.execPath, earlier as string]);
-  const [shop, kiosk, plant] = [old('shop'), old('kiosk'), old('plant')];
-  hub.launch([process.execPath, '-e', `net.createServer((s) => s.pipe(s)).listen(${echoPort})`]);
-  let node = await hub.start(`-datacenter=hq -node=hq-1 -address=${at(1)} -wan-address=${at(1)}`);
-  const join = async (host: typeof hub, what: string, last: number) =>
-    host.start(`-join=${await hub.output(`federation invite ${what}`)} -address=${at(last)}`);
-  const running = [await join(shop, '-untrusted shop', 2), await join(plant, '-trusted plant', 3)];
-  const off = await join(kiosk, '-untrusted kiosk', 4);
-  const exposes = async () => (await shop.run(`expose -allow=admin@hq ssh ${echoPort}`)).code;
-  await expect.poll(exposes, SLOW).toBe(0);
-  const echoes = async () => (await hub.run('reach -stdio -as=admin ssh.shop', 'hello')).stdout;
-  await expect.poll(echoes, SLOW).toBe('hello');
-  const reload = await hub.run('reload -datacenter=shop');
-  expect([reload.code, reload.stderr]).toEqual([1, expect.stringContaining('1.0.0')]);
-
-  for (const program of [off, node]) await killProgram(program);
-  node = await hub.start(`-wan-address=${at(1)}:9443`);
-  const states = async () => {
-    const [move] = JSON.parse((await hub.run('federation former-addresses -json')).stdout || '[]');
-    return move?.Followers.map((one: Record<string, string>) => `${one['Name']} ${one['State']}`);
-  };
-  await expect.poll(states, SLOW).toEqual(['plant stored', 'kiosk unconfirmed', 'shop stored']);
-  running.push(await kiosk.start(''));
-  await expect.poll(states, SLOW).toEqual(['plant stored', 'kiosk stored', 'shop stored']);
-  await hub.output(`federation retire-address ${at(1)}:8443`);
-
-  for (const program of [...running, node]) await killProgram(program);
-  for (const host of [hub, shop, kiosk, plant]) await host.start('');
-  await expect.poll(echoes, SLOW).toBe('hello');
-  for (const place of ['kiosk', 'plant']) {
-    await expect
-      .poll(async () => (await hub.run(`catalog nodes -datacenter=${place}`)).code, SLOW)
-      .toBe(0);
-  }
-});

@@ -1,18 +1,15 @@
 // The calls of untrusted sites with real processes: sessions of PostgreSQL outlive elections in the hub and
-// in a site, and sites and hubs of release 1.0.0 work with those of this one.
+// in a site.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { earlierMobiusPeer, RELEASE_1_0_0 } from '../earlier-builds.ts';
 import { pathOr, presentPeer } from '../peers/find.ts';
 import { figure, killProgram, NETWORK, type Program, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS } from '../started-nodes.ts';
 
 const POSTGRES = pathOr('sessions of PostgreSQL across elections', presentPeer('postgres'));
-const EARLIER = pathOr('sites of release 1.0.0', earlierMobiusPeer(RELEASE_1_0_0));
 /** PostgreSQL does not run as root. */
 const AS_NOBODY = ['unshare', '--map-user=nobody', '--map-group=nogroup'];
 const SESSIONS = 50;
@@ -231,68 +228,5 @@ test.skipIf(!POSTGRES)(
         leader.program = await leader.host.start('');
       }
     }
-  },
-);
-
-test.skipIf(!EARLIER)(
-  'sites and servers of release 1.0.0 work with those of this one',
-  LONG,
-  async () => {
-    const echo = createServer((socket) => socket.on('error', () => {}).pipe(socket)).listen(
-      15_490,
-      '127.0.0.1',
-    );
-    onTestFinished(() => void echo.close());
-    const old = await start('hub-1', '-datacenter=hub -wan-address=@:8443', EARLIER ?? '');
-    const places = {
-      hub: old,
-      shop: await invite(old, '-untrusted shop', 'shop-1'),
-      kiosk: await invite(old, '-untrusted kiosk', 'kiosk-1', '', EARLIER ?? ''),
-    };
-    const ports = new Map<string, number>();
-    for (const [to, { host }] of Object.entries(places)) {
-      const callers = Object.entries(places).filter(([from]) => from !== to);
-      await host.output(
-        `expose -allow=${callers.map(([from]) => `till@${from}`)} echo-${to} 15490`,
-      );
-      for (const [from, caller] of callers) {
-        const port = 15_491 + ports.size;
-        ports.set(`${from} to ${to}`, port);
-        await caller.host.output(`reach -as=till echo-${to}.${to} ${port}`);
-      }
-    }
-    const openAll = async () => {
-      const sessions = new Map<string, () => Promise<boolean>>();
-      for (const [route, port] of ports) {
-        const open = () => {
-          const socket = connect(port, '127.0.0.1');
-          onTestFinished(() => void socket.destroy());
-          return sessionOver(socket, socket, (text) => text);
-        };
-        sessions.set(route, await firstThatWorks(open));
-      }
-      return sessions;
-    };
-    await openAll();
-
-    // A server of this release leads, while one of the two gateways is still of the earlier one.
-    const present = await invite(old, '-server hub-2', 'hub-2', '-wan-address=@:8443');
-    const hub = new Servers(old, present);
-    await hub.lead(present);
-    await until('a tunnel', READY_MS, () =>
-      places.shop.program.lines.some((line) => line.includes('reaches a gateway')),
-    );
-    const ofShop = (await openAll()).get('shop to hub');
-    await hub.lead(old);
-    await openAll();
-    expect(await ofShop?.()).toBe(true);
-
-    // The earlier leader admits no gateway, so the calls of a restarted site take the link again.
-    await killProgram(places.shop.program);
-    await places.shop.host.start('');
-    await openAll();
-    expect(await old.host.output('federation sites')).toMatch(
-      /kiosk +hub +online[^$]*shop +hub +online/,
-    );
   },
 );

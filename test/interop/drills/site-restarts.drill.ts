@@ -109,21 +109,27 @@ test('the hub reads the log of a shop, reloads it, tries its calls and collects 
   });
 });
 
-test.runIf(earlier)('a shop of 1.0.0 is refused with the next step', async () => {
-  for (const line of [
-    'members',
-    'monitor',
-    'reload',
-    'debug',
-    'troubleshoot call',
-    'operator restart',
-  ]) {
-    expect(await atHub(`${line} -datacenter=shop-4`)).toEqual({
-      code: 1,
-      text: expect.stringContaining('the site shop-4 runs 1.0.0 or an earlier release'),
-    });
-  }
-});
+test.runIf(earlier)(
+  'a shop of 1.0.0 is critical, and commands for it name the next step',
+  async () => {
+    await until('the problem', READY_MS, async () =>
+      /^Critical: The site shop-4 runs a release before/m.test((await atHub('status')).text),
+    );
+    for (const line of [
+      'members',
+      'monitor',
+      'reload',
+      'debug',
+      'troubleshoot call',
+      'operator restart',
+    ]) {
+      expect(await atHub(`${line} -datacenter=shop-4`)).toEqual({
+        code: 1,
+        text: expect.stringContaining('the site shop-4 is too old'),
+      });
+    }
+  },
+);
 
 test.each([
   ['cut off', 'mobius.cjs', 'exits with 1: SyntaxError'],
@@ -154,7 +160,7 @@ test('the shops are upgraded, and a second run takes only the one that was left'
   install('shop-3', later);
   const second = await atHub('operator restart -group=shops -yes');
   expect(second.text).toContain('Restarted 1 site.');
-  if (earlier) expect(second.text).toMatch(/^shop-4 .* left: it runs 1.0.0 or earlier/m);
+  if (earlier) expect(second.text).toMatch(/^shop-4 .* left: .*is too old/m);
   expect(starts().slice(0, 3)).toEqual([2, 2, 3]);
   for (const shop of SHOPS) expect(await call(shop)).toBe('42');
 });

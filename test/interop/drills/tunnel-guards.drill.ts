@@ -5,7 +5,7 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { earlierMobiusPeer } from '../earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE } from '../earlier-builds.ts';
 import { envoyPeer, pathOr } from '../peers/find.ts';
 import { killProgram, NETWORK, until } from '../program.ts';
 import { type Host, Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
@@ -21,7 +21,7 @@ const POLL = { timeout: READY_MS, interval: 500 };
 const place = (address: string): string => `-address=${address} -wan-address=${address}:8443`;
 
 const envoy = pathOr('-apart between Envoys', envoyPeer());
-const earlier = pathOr('tunnels of an earlier release', earlierMobiusPeer('18dcdde0'));
+const earlier = pathOr('tunnels of an earlier release', earlierMobiusPeer(LAST_RELEASE));
 let hosts: Hosts;
 beforeEach(() => {
   hosts = new Hosts();

@@ -4,7 +4,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Site, TOKENS } from '../../support/faults/lab.ts';
 import { MAINTENANCE, playRow, ROWS, type Row } from '../../support/faults/table.ts';
-import { BEFORE_EXPLAIN, earlierMobiusPeer } from '../earlier-builds.ts';
 import { CLIENT, HAS_NAMESPACES, type Peers, ProcessLab } from '../fault-lab.ts';
 import { envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { figure, skipLoudly } from '../program.ts';
@@ -16,10 +15,6 @@ if (!HAS_NAMESPACES) {
 }
 const envoy = pathOr('faults behind Envoys', envoyPeer());
 const consul = pathOr('faults toward a datacenter of Consul', newerConsulPeer());
-const earlier = pathOr(
-  'faults toward a datacenter of an earlier mobius',
-  earlierMobiusPeer(BEFORE_EXPLAIN),
-);
 
 /** Federations in namespaces of their own do not disturb each other, and mostly wait. */
 const TOGETHER = { concurrent: HAS_NAMESPACES };
@@ -237,17 +232,6 @@ const TOWARD_FOREIGN_PRIMARY = [
     remedy: /^Give the new group another "datacenter"/,
   },
 ];
-
-if (earlier !== null) {
-  const peers = { consul: { path: earlier, site: 'east' } } as const;
-  table(
-    'a primary of an earlier mobius',
-    [1, 1],
-    peers,
-    TOWARD_FOREIGN_PRIMARY,
-    askingForeign('east'),
-  );
-}
 
 if (consul !== null) {
   const peers = { consul: { path: consul, site: 'east' } } as const;

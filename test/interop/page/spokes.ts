@@ -1,11 +1,18 @@
 // The map of a hub with fifty spokes, one of which is cut off. The page gets that status from the test.
 
 import type { Federation } from '../../../src/api/page/app/views/federation/status.ts';
+import { sentRemedy } from '../../../src/base/shell/remedy.ts';
 
 export function fiftySpokes(): Federation {
   const names = ['hub', ...Array.from({ length: 50 }, (_, at) => `shop-${at + 1}`)];
   const Cause = 'shop-7 only dials out, and has no tunnel to hub.';
-  const Fault = { ID: 'way.none', Hop: 'route', Datacenter: 'shop-7', Cause, Remedy: 'Start it.' };
+  const Fault = {
+    ID: 'way.none',
+    Hop: 'route',
+    Datacenter: 'shop-7',
+    Cause,
+    ...sentRemedy(['Start it.']),
+  };
   const lost = { Health: 'critical', Fault } as const;
   const link = (from: string, To: string) => {
     const base = { To, Node: from, Health: 'passing', State: 'up', RoundTripMs: null } as const;

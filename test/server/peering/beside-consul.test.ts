@@ -39,7 +39,7 @@ const OWN_TAGS = serverTags(
   },
   'lan',
 );
-const { ft_mesh: _, ...CONSUL_TAGS } = OWN_TAGS;
+const { ft_status, ft_v, ...CONSUL_TAGS } = OWN_TAGS;
 const member = (name: string, tags: Member['tags']) =>
   ({ name, address: '10.0.0.2', port: 8301, status: 'alive', tags }) as Member;
 const own = member('own', OWN_TAGS);

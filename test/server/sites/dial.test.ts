@@ -36,7 +36,7 @@ const saying =
   (Refusal: string, Nonce: Uint8Array | null = new Uint8Array(32)) =>
   (stream: TestStream) => {
     sendMessage(stream, SiteChallenge, { Nonce });
-    sendMessage(stream, SiteVerdict, { Refusal });
+    sendMessage(stream, SiteVerdict, { Refusal, Protocol: 0 });
   };
 
 function dialing(accept: (stream: TestStream) => void) {
@@ -168,6 +168,7 @@ test.each([
     const hash = createHash('sha256').update(new X509Certificate(certPem).raw).digest();
     const signed = Buffer.concat([Buffer.from(`mobius site link\n${name}\n`), hash, nonce]);
     sendMessage(near, SiteProof, {
+      Protocol: 0,
       Site: 'shop',
       Seen: null,
       Signature: signs && sign('sha256', signed, SHOP_KEY_PEM),
@@ -179,7 +180,7 @@ test.each([
 describe('a connection that waits for its verdict', () => {
   function waiting() {
     const [{ clock }, [near, far]] = [new Leader(), streamPair()];
-    return { clock, near, far, offer: new AcceptedOffer(far, clock) };
+    return { clock, near, far, offer: new AcceptedOffer(far, clock, { protocol: 1 }) };
   }
 
   test('is closed after ten seconds, unless it is taken', async () => {

@@ -167,7 +167,7 @@ describe('the calls of a site', () => {
 });
 
 describe('a report', () => {
-  test('is cut to size, and made safe to print', async () => {
+  test('is cut to size, and its own sentences are dropped', async () => {
     const { reports, report } = hubEnd();
     const Wanted = ['Not a name', 'site-0', ...numbered(300)];
     await report({
@@ -181,7 +181,7 @@ describe('a report', () => {
       {
         Servers: 99,
         Details: null,
-        Problems: ['\\u001b', 'x'.repeat(301), 'c'],
+        Problems: [],
         Wanted: numbered(254),
         Known: [],
         IsQuiet: false,

@@ -167,56 +167,42 @@ describe('a report', () => {
     return { shop, end, calls, report: (signal = NEVER) => end.report(link, ['plant'], signal) };
   }
 
-  test('has the servers, each problem once, the wanted sites and the known partners', async () => {
+  test('has the servers, the wanted sites and the known partners', async () => {
     const { shop, end, calls, report } = await reporting({
       Partners: [{ Name: 'plant', Key: 'new' }],
     });
-    shop.status.Problems.push(critical('a'), critical('b'));
-    shop.status.Findings.push(
-      { Fault: null },
-      { Fault: { Cause: 'cause of b' } },
-      { Fault: { Cause: 'old' } },
-    );
     end.hasNews = true;
     await report();
-    await shop.clock.advance(20_000);
     shop.status.Datacenters = [];
     await report();
-    const sent = (Servers: number, Problems: string[], Known: string[]) => [
+    const sent = (Servers: number, Known: string[]) => [
       ...['Site.Report', 15_000],
-      { Servers, Problems, Wanted: ['plant'], Known, Details: null, IsQuiet: false },
+      { Servers, Problems: [], Wanted: ['plant'], Known, IsQuiet: true },
     ];
-    expect([end.hasNews, ...calls]).toEqual([
+    expect([end.hasNews, ...calls]).toMatchObject([
       false,
-      sent(3, ['cause of b', 'old'], ['plant 1', 'store 1', 'unsettled 1']),
-      sent(0, ['cause of a', 'cause of b', 'old'], ['new']),
+      sent(3, ['plant 1', 'store 1', 'unsettled 1']),
+      sent(0, ['new']),
     ]);
   });
 
-  test.each([
-    [['quiet'], [2, 3, 4]],
-    [[], [4, 6, 8]],
-  ])('to a hub with the abilities %j is sent %j times', async (Abilities, expected) => {
-    const news = { WantsDetails: true, Abilities, Partners: [] };
-    const { shop, end, calls, report } = await reporting(news);
+  test('is sent only when the hub asks, or something has changed', async () => {
+    const { shop, end, calls, report } = await reporting({ Partners: [] });
     const countAfterTwo = async (): Promise<number> => {
       await report();
       await report();
       return calls.length;
     };
-    await report();
-    news.WantsDetails = false;
-    await report();
-    const counts = [await countAfterTwo()];
+    // The first answer changes the partners, which the second report confirms.
+    const counts = [await countAfterTwo(), await countAfterTwo()];
     opening(end, 'news');
     counts.push(await countAfterTwo());
     shop.status.Datacenters = [];
-    expect([...counts, await countAfterTwo()]).toEqual(expected);
+    expect([...counts, await countAfterTwo()]).toEqual([2, 2, 3, 4]);
   });
 
-  test('has details only for a hub that asks for them, and again only when they change', async () => {
-    const news = { WantsDetails: true };
-    const { shop, end, calls, report } = await reporting(news);
+  test('has details at once, and again only when they change', async () => {
+    const { shop, calls, report } = await reporting({});
     const standing = {
       Kind: 'backup.no-copy',
       Key: 'k',
@@ -225,14 +211,11 @@ describe('a report', () => {
     };
     shop.status.Problems.push({ ...standing, Site: 'shop' });
     await report();
-    expect(end.hasNews).toBe(true);
-    news.WantsDetails = false;
-    await report();
     await report();
     shop.status.Problems = [];
     await report();
     expect(calls).toMatchObject(
-      [null, { Problems: [standing] }, null, { Problems: [] }].map((Details) => [
+      [{ Problems: [standing] }, null, { Problems: [] }].map((Details) => [
         ...['Site.Report', 15_000, { Problems: [], Details }],
       ]),
     );

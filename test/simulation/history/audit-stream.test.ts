@@ -111,7 +111,7 @@ it('hides the secret in a path, and takes a megabyte of slashes in its stride', 
   for (const target of [
     `/v1/query${'/'.repeat(2 ** 20)}`,
     `/v1/query//${id}`,
-    '/v1/acl/clone//short',
+    '/v1/acl//clone//short',
     `/v1/acl/token/${id}/clone`,
   ]) {
     await answer({ method: 'PUT', target, headers: {}, remoteAddress: '10.0.0.2' } as RawRequest);
@@ -119,7 +119,7 @@ it('hides the secret in a path, and takes a megabyte of slashes in its stride', 
   await write();
   expect((await textOf()).match(/[\w/]+<hidden>/g)).toEqual([
     '/v1/query//<hidden>',
-    '/v1/acl/clone//<hidden>',
+    '/v1/acl//clone//<hidden>',
     '/v1/acl/token/ffffffff<hidden>',
   ]);
 });

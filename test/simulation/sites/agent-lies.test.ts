@@ -117,7 +117,7 @@ test('a site that lacks the method is refused with the next step', async () => {
   });
   expect(await scene.run(scene.hub, 'reload -datacenter=shop')).toEqual({
     exit: 1,
-    text: expect.stringMatching(/the site shop runs 1.0.0 or an earlier release.*Run it there/),
+    text: expect.stringMatching(/the site shop is too old.*Run it there/),
   });
 });
 

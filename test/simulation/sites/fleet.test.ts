@@ -3,7 +3,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
 import { readInvitation } from '../../../src/federation/joining/invitation.ts';
-import { HubNews } from '../../../src/model/federation/site.ts';
+import type { Overview } from '../../../src/model/federation/overview.ts';
+import { SiteProof, SiteReport, SiteVerdict } from '../../../src/model/federation/site.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { plainBackup, restoreInto } from '../../support/federation/restored.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -141,7 +142,6 @@ test(
     const { text: status } = await scene.run(hub, 'status -datacenter=shop-1');
     expect(status).toContain('suggests, for its own hosts: ');
     expect(status).not.toContain('mobius expose -allow');
-    expect(status).not.toContain('earlier release');
 
     await fleet.apply(FILE);
     await scene.reaches(shop, 15_432, hub);
@@ -404,21 +404,62 @@ test('a refused expose or reach takes back the permit that it has made', LONG, a
   expect(JSON.parse(await fleet.succeed('permit -json'))).toMatchObject([{ Service: 'old' }]);
 });
 
-test(
-  'a site that sends no summary, as those of 0.2.0, is named as an earlier release',
+/** Both ends of each later link take the other for one that sends no protocol number. */
+function hideProtocols(): void {
+  for (const codec of [SiteProof, SiteVerdict] as (typeof SiteVerdict)[]) {
+    const decode = codec.decode.bind(codec);
+    vi.spyOn(codec, 'decode').mockImplementation((reader) => ({ ...decode(reader), Protocol: 0 }));
+  }
+  onTestFinished(() => void vi.restoreAllMocks());
+}
+
+const SUMMARY = { Backup: null, Ports: [], Releases: [{ Release: '1.0.0 (880420d7)', Nodes: 1 }] };
+
+test.for([
+  ['names its release', SUMMARY],
+  ['sends no summary', null],
+] as const)(
+  'a site that is too old and %s stays linked, and is critical',
   LONG,
-  async () => {
+  async ([, Summary]) => {
     const fleet = await FleetScene.start(1);
-    const decode = HubNews.decode.bind(HubNews);
-    const spy = vi
-      .spyOn(HubNews, 'decode')
-      .mockImplementation((reader) => ({ ...decode(reader), WantsSummary: false }));
-    onTestFinished(() => spy.mockRestore());
+    hideProtocols();
+    const decode = SiteReport.decode.bind(SiteReport);
+    vi.spyOn(SiteReport, 'decode').mockImplementation((reader) => {
+      const { Details, ...rest } = decode(reader);
+      return { ...rest, Details: Details && { ...Details, Summary } };
+    });
     await fleet.openShop('shop-1', '');
-    expect(await fleet.apply(FILE)).toContain('An earlier release opens no ports in shop-1.');
-    await fleet.awaitProblem('site.ports', 'runs an earlier release');
+    await fleet.awaitProblem('site.too-old', 'The site shop-1 runs a release before 1.1.0');
+    const { Health, Sites } = await fleet.scene.json<Overview>(fleet.hub, 'GET', '/v1/overview');
+    expect([Health, Sites.at(-1)?.State]).toEqual(['critical', 'online']);
   },
 );
+
+test('a site says that its hub is too old only if that takes no report', LONG, async () => {
+  const fleet = await FleetScene.start(1);
+  const { scene } = fleet;
+  hideProtocols();
+  const kindsAt = async (shop: InvitedHost) => {
+    await scene.simulation.run(50 * SECOND_MS);
+    const { Problems } = await scene.json<Overview>(
+      shop,
+      'GET',
+      '/v1/overview',
+      undefined,
+      await scene.tokenOf(shop),
+    );
+    return Problems.map(({ Kind }) => Kind).filter((kind) => kind.endsWith('too-old'));
+  };
+  expect([await kindsAt(await fleet.openShop('shop-1', '')), await kindsAt(fleet.hub)]).toEqual([
+    [],
+    [],
+  ]);
+  vi.spyOn(SiteReport, 'decode').mockImplementation(() => {
+    throw new Error('this server does not support the field IsQuiet');
+  });
+  expect(await kindsAt(await fleet.openShop('shop-2', ''))).toEqual(['site.hub-too-old']);
+});
 
 test('a site that leaves the file loses its open invitation', LONG, async () => {
   const fleet = await FleetScene.start(1);

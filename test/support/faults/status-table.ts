@@ -241,25 +241,9 @@ const NODES: readonly StatusRow[] = [
     needsEarlier: true,
     key: 'release.behind:hub',
     health: 'warning',
-    cause: /^In hub, app-1 runs an earlier release\. The rest of the federation runs \d/,
+    cause: /^In hub, app-1 runs 1\.1\.0 \(\w*\)\. The rest of the federation runs \d/,
     make: async (lab) => lab.startEarlier?.('app-1'),
     mend: (lab) => lab.start('app-1'),
-  },
-  {
-    name: 'a whole datacenter is a release behind',
-    needsEarlier: true,
-    key: 'release.behind:plant',
-    health: 'warning',
-    cause: /^In plant, plant-1 runs an earlier release\./,
-    // The earlier release does not report the acceptance that it stores.
-    also: [/^spare\.server:plant$/],
-    make: async (lab) => lab.startEarlier?.('plant-1'),
-    shows: (all) =>
-      expect(rowOf(all, 'plant')).toMatchObject({
-        ...{ State: 'online', Report: 'partial', Calls: null, Backup: null },
-        Nodes: { Total: 1, Failing: 0 },
-      }),
-    mend: (lab) => lab.start('plant-1'),
   },
 ];
 

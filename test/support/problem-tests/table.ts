@@ -26,6 +26,7 @@ export const PRODUCED_IN: KindsBy = {
   'federation/members/records.test.ts': 'expelled.secrets',
   'federation/overview/hidden-faults.test.ts': `
     release.behind report.partial service.failing service.maintenance`,
+  'federation/overview/parts.test.ts': 'release.too-old',
   'federation/problems/finders.test.ts': `
     gateway.none gossip.not-joined route.unknown-datacenter
     agreement.removed call.failed calls.unchecked certificate.expiring clock.differs
@@ -53,7 +54,7 @@ export const PRODUCED_IN: KindsBy = {
     copy.keys.behind copy.keys.empty-source copy.keys.own-keys copy.keys.refused`,
   'simulation/access/gateway-rights.test.ts': 'gateway.address-refused gateway.stray',
   'simulation/catalog/unsaved.test.ts': 'node.unsaved',
-  'simulation/sites/fleet.test.ts': 'node.ports site.ports',
+  'simulation/sites/fleet.test.ts': 'node.ports site.hub-too-old site.ports site.too-old',
   'simulation/consensus/data-comparison.test.ts': 'server.data-differs',
   'simulation/consensus/lost-majority.test.ts': 'server.superseded',
   'simulation/consensus/refused-registrations.test.ts': 'service.unregistered',
@@ -126,8 +127,8 @@ export const NOT_CURED: KindsBy = {
     'gateway.former-closed gateway.moved',
   'The command starts or restarts a process, which a simulated operator cannot do from a command line.': `
     address.lost address.no-wan gateway.agent-away gateway.none gateway.proxy-header gateway.token-unknown
-    proxy.closes proxy.silent release.behind route.other-datacenter server.cloned spare.gateway
-    tls.not-a-gateway token.gateway`,
+    proxy.closes proxy.silent release.behind release.too-old route.other-datacenter server.cloned
+    site.hub-too-old site.too-old spare.gateway tls.not-a-gateway token.gateway`,
   'The remedy is to start what has stopped, or to open a port. Its command is only for a part that is gone for good or has moved.': `
     gossip.servers-lost leader.none route.unknown-server server.lost
     site.hub-unreachable tcp.refused tcp.silent tcp.unreachable way.detour`,

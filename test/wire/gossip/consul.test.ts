@@ -53,6 +53,7 @@ test.each(['lan', 'wan'] as const)('our %s tags are those of a Consul server', (
   const own = {
     ft_restart: '1',
     ft_status: '1',
+    ft_v: '2',
     ...(pool === 'lan' && {
       ft_cmp: '1',
       ft_lin: '1',
@@ -84,7 +85,7 @@ test('a server is parsed from its tags', () => {
     expect: 3,
     useTls: true,
     version: '1.9.1',
-    features: { fs: 1, si: 1 },
+    isMobius: true,
     acls: 'disabled',
   });
   const without = (tag: string) => {

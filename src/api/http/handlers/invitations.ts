@@ -30,8 +30,6 @@ import { written } from '../options.ts';
 import { DC, text } from '../parameters.ts';
 import { ask, call } from '../plain-operations.ts';
 
-const OF_EARLIER_RELEASE = 'this server does not support the field';
-
 const STATUS_FIELDS = {
   ID: str,
   Kind: str,
@@ -87,10 +85,7 @@ async function invite(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
   if (Kind === 'site' && http.query.get('dc') !== '') await requireHub(http, context, request);
   const whole = Kind === 'site' ? method.INVITE_SITE : method.INVITE_DATACENTER;
   const by = isForNode(Kind) ? method.INVITE_NODE : whole;
-  const reply = await rpc.call(by, request, http.signal).catch((error: unknown) => {
-    if (!textOf(error).includes(OF_EARLIER_RELEASE)) throw error;
-    return rpc.call(by, { ...request, From: '' }, http.signal);
-  });
+  const reply = await rpc.call(by, request, http.signal);
   return jsonAnswer(replyJson.text(reply));
 }
 

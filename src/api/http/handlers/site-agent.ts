@@ -16,11 +16,10 @@ import { defused } from '../../../federation/sites/defused.ts';
 import {
   type AgentAnswer,
   AgentRequest,
-  HUB_TOO_OLD,
+  CANNOT_PASS_ON,
   pathOf,
   SITE_NODE_HEADER,
   SITE_TAIL_HEADER,
-  SITE_TOO_OLD,
   useOf,
 } from '../../../model/federation/site-agent.ts';
 import { findMisfit } from '../../../model/json/misfit.ts';
@@ -85,7 +84,7 @@ async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc, clock }:
     const said = textOf(error);
     if (said.endsWith(NO_PATH_TO_DATACENTER) && !isAboutSite(said))
       throw new HttpError(FAILED, `${said}: no untrusted site has the name ${printable(site)}`);
-    throw isUnknownMethod(said) ? earlierRelease(site, said) : error;
+    throw isUnknownMethod(said) ? explainUnknownMethod(site, said) : error;
   });
   // A command asks again at once while a log goes on, so a site that never waited would keep this agent busy.
   const earlyMs = askedAtMs + LOG_BATCH.intervalMs - clock.monotonic();
@@ -98,12 +97,12 @@ async function askSite(all: AllRoutes, http: HttpRequest, { agent, rpc, clock }:
   }
 }
 
-function earlierRelease(site: string, error: string): HttpError {
+function explainUnknownMethod(site: string, error: string): HttpError {
   return new HttpError(
     FAILED,
     isAboutSite(error)
-      ? `a server of the site ${site} ${SITE_TOO_OLD}, which takes this command only on its own hosts. Run it there. Once you have installed a later release there and restarted its nodes, the command works from the hub`
-      : `the servers that were asked for ${site} run Consul or an earlier release, which ${HUB_TOO_OLD}. Upgrade them first`,
+      ? `a server of the site ${site} is too old to take this command from its hub. Run it there, or upgrade the site as "mobius status" says`
+      : `the servers that were asked for ${site} run Consul or an earlier release, which ${CANNOT_PASS_ON}. Upgrade them first`,
   );
 }
 

@@ -264,7 +264,6 @@ export const PATH_PROBLEMS = {
         offline: `${to} is offline: it has not connected to ${from}.`,
         'no-relay': `${from} and ${to} need a relay, and the shape has none.`,
         'no-tunnel': `${from} has no tunnel to a relay.`,
-        // Servers of earlier releases recognise this sentence.
         'beyond-relay': `${from} reaches ${relays.join(' or ')}, but there the way to ${to} ends.`,
       })[why],
     remedy({ datacenter, from, to, isRefusedAsCopy, isRefusedAsImage }) {

@@ -1,7 +1,7 @@
 /** The problems of whole datacenters, and of what is not known about them. */
 
 import { blank, mobius, runAt } from '../../../base/shell/command.ts';
-import { advice } from '../../../base/shell/remedy.ts';
+import { advice, type Remedy } from '../../../base/shell/remedy.ts';
 import { counted } from '../../../base/text/counted.ts';
 import { fieldOf, inSamePlace, problem } from '../declaration.ts';
 import { explainRemedy } from '../remedies.ts';
@@ -12,6 +12,10 @@ const OF_REPORT = { health: 'unknown', follows: [] } as const;
 /** The account of a link may begin with the same words. */
 function before(first: string, account: string): string {
   return account.startsWith(first) ? account : `${first}. ${account}`;
+}
+
+function upgradeRemedy({ datacenter }: { readonly datacenter: string }): Remedy {
+  return advice`Install that release on those hosts, and restart their agents. ${runAt({ datacenter }, mobius('operator restart'))} in ${datacenter} does so one at a time.`;
 }
 
 export const REPORT_PROBLEMS = {
@@ -77,8 +81,16 @@ export const REPORT_PROBLEMS = {
     follows: [],
     cause: ({ datacenter, groups, newest }) =>
       `In ${datacenter}, ${groups.join(', and ')}. The rest of the federation runs ${newest}.`,
-    remedy: ({ datacenter }) =>
-      advice`Install that release on those hosts, and restart their agents. ${runAt({ datacenter }, mobius('operator restart'))} in ${datacenter} does so one at a time.`,
+    remedy: upgradeRemedy,
+  }),
+  'release.too-old': problem({
+    means: 'nodes run a release that the newest in the federation no longer works with',
+    health: 'critical',
+    fields: { datacenter: 'name', groups: 'texts', newest: 'text' },
+    follows: [],
+    cause: ({ datacenter, groups, newest }) =>
+      `In ${datacenter}, ${groups.join(', and ')}. That is too old for ${newest}, which the rest of the federation runs.`,
+    remedy: upgradeRemedy,
   }),
   'report.missing': problem({
     ...OF_REPORT,

@@ -5,7 +5,7 @@ import { advice, type Remedy } from '../../../base/shell/remedy.ts';
 import { problem } from '../declaration.ts';
 import { listed } from '../words.ts';
 
-/** A site is expected to be off at times, so each of these is only a warning. */
+/** A site is expected to be off at times, so that is only a warning. */
 const OF_SITE = { health: 'warning', follows: [] } as const;
 const UNLINKED = { ...OF_SITE, traits: ['unlinked'] } as const;
 const DIAL_FAILED = { ...OF_SITE, traits: ['unlinked', 'dial-failed'] } as const;
@@ -82,18 +82,37 @@ export const SITE_PROBLEMS = {
   'site.ports': problem({
     ...OF_SITE,
     means: "a site does not have the ports that [the fleet's file](fleet.md) gives it",
-    fields: { peer: 'name', groups: 'text', isOld: 'flag', isFollowing: 'flag' },
+    fields: { peer: 'name', groups: 'text', isFollowing: 'flag' },
     heeds: 'nothing',
-    cause: ({ peer, groups, isOld }) =>
-      isOld
-        ? `The site ${peer} runs an earlier release, which cannot open the ports of ${groups}.`
-        : `The site ${peer} does not have the ports of ${groups} as the fleet's file says.`,
-    remedy({ peer, isOld, isFollowing }) {
-      if (isOld) return advice`Upgrade it first, and then add a follow block to its configuration.`;
+    cause: ({ peer, groups }) =>
+      `The site ${peer} does not have the ports of ${groups} as the fleet's file says.`,
+    remedy({ peer, isFollowing }) {
       return isFollowing
         ? advice`It follows these groups, but has another list of their ports than the hub. A new list arrives within a minute. If the hub was restored or reverted, run ${mobius('apply', {}, blank('FILE'))} with the newest file. ${mobius('kv shares', { datacenter: peer })} says why a list does not arrive.`
         : advice`A server of the site needs a follow block for each group in its configuration. If it has one and cannot open a port, the reason appears here within a minute.`;
     },
+  }),
+  'site.too-old': problem({
+    ...OF_SITE,
+    means: 'a site runs a release that its hub no longer works with; its link stays open',
+    health: 'critical',
+    fields: { peer: 'name', oldest: 'text' },
+    heeds: 'nothing',
+    cause: ({ peer, oldest }) =>
+      `The site ${peer} runs a release before ${oldest}, which is too old for its hub.`,
+    remedy: ({ peer }) =>
+      advice`Install the release of the hub on the hosts of ${peer}, and run ${mobius('operator restart', { yes: true })} on one of them. Without a service manager, restart each node by hand.`,
+  }),
+  'site.hub-too-old': problem({
+    ...OF_SITE,
+    means: 'at a site: its hub announces no protocol number, and answers none of its reports',
+    health: 'critical',
+    fields: { peer: 'name', oldest: 'text' },
+    heeds: 'nothing',
+    cause: ({ peer, oldest }) =>
+      `The hub ${peer} answers no report of this site. A release before ${oldest} is too old for that.`,
+    remedy: ({ peer }) =>
+      advice`Install the release of this site on the hosts of ${peer}, and run ${mobius('operator restart', { yes: true })} on one of them. Without a service manager, restart each node by hand.`,
   }),
   'site.link-down': problem({
     ...UNLINKED,

@@ -59,7 +59,7 @@ export async function acceptSiteTunnel(
   keysOf: (site: string) => readonly string[],
 ): Promise<Tunnel> {
   const { stream, claim } = await challengeStranger(world, owner, stranger);
-  const offer = new AcceptedOffer(stream, world.clock);
+  const offer = new AcceptedOffer(stream, world.clock, claim);
   const key = keysOf(claim.name).find((one) => isSignedBy(claim, one));
   if (key === undefined) {
     offer.refuse('unknown');

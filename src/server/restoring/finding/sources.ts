@@ -166,8 +166,8 @@ function keeperAt(
   const call = async (request: Partial<TicketRequest>) => {
     const question = { Backups: TicketRequest.of(request) };
     const answer = await ask(world, { address, host, caPem: [] }, question);
-    const reply = answer.KeeperDirectory ?? answer.Shelf;
-    if (reply === null) throw new Error(answer.Failure || 'its server is of an earlier release');
+    const reply = answer.KeeperDirectory;
+    if (reply === null) throw new Error(answer.Failure || 'its server has sent no list of backups');
     return reply;
   };
   const listReachable = async (): Promise<Listing> => {

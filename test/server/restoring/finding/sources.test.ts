@@ -132,24 +132,18 @@ describe('at a keeper,', () => {
   const [OLD, NEW] = [sealedName(0, 1), sealedName(HOUR, 2)];
 
   /** The keeper has these files for the second of two recovery keys. */
-  async function find(
-    names: string[],
-    Unasked: string[],
-    text = PLACE,
-    more = {},
-    field = 'KeeperDirectory',
-  ) {
+  async function find(names: string[], Unasked: string[], text = PLACE, more = {}) {
     const { greeting, world, simulation } = restoringHost();
     const own = await keys();
     const ticket = ticketFor('west', own.recipients[0] ?? '');
     const files = new Map<string, Buffer>();
     for (const name of names) files.set(name, await sealed(name));
     await greeting(9100, 'west', ({ Backups: asked }) => {
-      if (asked?.Ticket !== ticket) return { [field]: KeeperReply.zero() };
+      if (asked?.Ticket !== ticket) return { KeeperDirectory: KeeperReply.zero() };
       const Backups = [...files].map(([Name, { length }]) => ({ Name, Bytes: length, Node: 'w' }));
       const file = asked.Backup.Node === 'w' ? files.get(asked.Backup.Name) : undefined;
       const Data = file?.subarray(asked.Offset, asked.Offset + 500) ?? null;
-      return { [field]: KeeperReply.of({ Backups, Unasked, Data }) };
+      return { KeeperDirectory: KeeperReply.of({ Backups, Unasked, Data }) };
     });
     const both = async () => ({ ...own, recipients: ['other', ...own.recipients] });
     const finding = findBackup(world, text, { ...OPTIONS, keys: both, ...more });
@@ -159,12 +153,6 @@ describe('at a keeper,', () => {
   test('the newest backup is fetched with the ticket that has listed it', async () => {
     const { found, simulation } = await find([OLD, NEW], []);
     expect([found.name, found.earlier, found.later]).toEqual([NEW, `${PLACE}/${OLD}`, undefined]);
-    expect(`${await simulation.settle(loadBackup(found, bytesOf))}`).toBe('state');
-  });
-
-  test('an early build of 0.1.0, whose answer has another name, is understood', async () => {
-    const { found, simulation } = await find([OLD, NEW], [], PLACE, {}, 'Shelf');
-    expect(found.name).toBe(NEW);
     expect(`${await simulation.settle(loadBackup(found, bytesOf))}`).toBe('state');
   });
 

@@ -17,7 +17,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MINUTE_MS } from '../../../../src/base/time.ts';
-import { earlierMobiusPeer } from '../../../interop/earlier-builds.ts';
+import { earlierMobiusPeer, LAST_RELEASE } from '../../../interop/earlier-builds.ts';
 import { pathOr } from '../../../interop/peers/find.ts';
 import { skipLoudly, temporaryFolder } from '../../../interop/program.ts';
 import { FAULTS } from '../faults/all.ts';
@@ -49,7 +49,7 @@ for (const name of options.without) {
   if (!faults.includes(name)) throw new Error(`--without takes one of ${faults.join(', ')}`);
   skipLoudly(`the fault ${name}`, '--without names it');
 }
-const earlier = pathOr('the operation upgrade', earlierMobiusPeer('18dcdde0'));
+const earlier = pathOr('the operation upgrade', earlierMobiusPeer(LAST_RELEASE));
 
 const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());

@@ -17,11 +17,11 @@ export function CutOffWarning() {
     <div class="toast cut-off" role="alert" aria-label="Calls that are cut off">
       <Icon name="warning" />
       <div>
-        {shown.map(({ Cause, Remedy: text, RemedyParts }) => (
+        {shown.map(({ Cause, RemedyParts }) => (
           <div key={Cause}>
             <p>{Cause}</p>
             <div class="advice muted">
-              <Remedy text={text} parts={RemedyParts} />
+              <Remedy parts={RemedyParts} />
             </div>
           </div>
         ))}

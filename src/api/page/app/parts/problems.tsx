@@ -119,7 +119,7 @@ export function Problems({ label = 'Problems', problems, otherwise }: ProblemsPr
                     </p>
                   )
                 )}
-                <Remedy text={problem.Remedy} parts={problem.RemedyParts} />
+                <Remedy parts={problem.RemedyParts} />
               </div>
             </div>
             <span class="row">

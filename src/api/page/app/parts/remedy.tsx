@@ -5,13 +5,11 @@ import { Unbroken } from './marks.tsx';
 type Lists = { readonly [Name in 'Args' | 'Blanks']: SentPart[Name] | null };
 
 interface Sent {
-  readonly text: string;
-  /** Absent or empty from servers of earlier releases. */
   readonly parts: readonly (Omit<SentPart, 'Args' | 'Blanks'> & Lists)[] | null | undefined;
 }
 
 /** What to do about a fault, with its commands set as code. */
-export function Remedy({ text, parts }: Sent) {
+export function Remedy({ parts }: Sent) {
   const sent = parts?.map((part) => ({
     ...part,
     Args: part.Args ?? [],
@@ -19,7 +17,7 @@ export function Remedy({ text, parts }: Sent) {
   }));
   return (
     <p class="remedy">
-      {receivedRemedy(text, sent).map((part) =>
+      {receivedRemedy(sent).map((part) =>
         typeof part === 'string' ? (
           part
         ) : (

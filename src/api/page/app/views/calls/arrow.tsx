@@ -118,10 +118,10 @@ export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
       </Notice>
       {arrow.sites && <p class="muted">The sites are {arrow.sites.join(', ')}.</p>}
       {!isOffered &&
-        problems.slice(0, PROBLEMS_SHOWN).map(({ Cause, Remedy: remedy, RemedyParts }) => (
+        problems.slice(0, PROBLEMS_SHOWN).map(({ Cause, RemedyParts }) => (
           <div class="advice" key={Cause}>
             {Cause !== `${text}.` && <p>{Cause}</p>}
-            <Remedy text={remedy} parts={RemedyParts} />
+            <Remedy parts={RemedyParts} />
           </div>
         ))}
       {isOffered && isRead && (

@@ -17,7 +17,6 @@ import { type Path, roundTrip, STATIONS, type Station } from './status.ts';
 interface Explanation {
   readonly healthy: boolean;
   readonly cause: string;
-  readonly remedy: string;
   readonly remedyParts?: readonly SentPart[];
   readonly hops: readonly Readonly<Record<'from' | 'to' | 'hop' | 'status' | 'text', string>>[];
 }
@@ -111,18 +110,14 @@ function Stations({ path: { from, to, link, broken, health }, hasGateways }: Hop
   );
 }
 
-function Walk({
-  found: { healthy, cause, remedy, remedyParts, hops },
-}: {
-  readonly found: Explanation;
-}) {
+function Walk({ found: { healthy, cause, remedyParts, hops } }: { readonly found: Explanation }) {
   const directions = [...new Set(hops.map(({ from, to }) => `${from} to ${to}`))];
   return (
     <>
       {!healthy && (
         <Notice tone="critical">
           <strong>{cause}</strong>
-          <Remedy text={remedy} parts={remedyParts} />
+          <Remedy parts={remedyParts} />
         </Notice>
       )}
       <div class="walks">

@@ -1,6 +1,6 @@
 /**
- * Makes the report of a datacenter whose servers run Consul or an earlier release, from the calls that
- * those have. Refused calls, backups, peers and the releases of client agents stay unknown.
+ * Makes the report of a datacenter whose servers run Consul, from the lists of its
+ * catalog. Refused calls, backups, peers and the releases of client agents stay unknown.
  */
 
 import { DCSpecificRequest } from '../../model/blocks.ts';
@@ -33,7 +33,7 @@ function isCounted(name: string): boolean {
  * `Token` must read all nodes and services: a filtered list would look healthy. The result is `null` if
  * it sees no node there, as when its policies apply only in other datacenters.
  */
-export async function earlierReport(
+export async function fetchConsulReport(
   rpc: RpcCaller,
   place: NodePlace,
   Token: string,
