@@ -27,10 +27,11 @@ export interface Builder extends NodeBinary {
 /** The Node that runs on this machine. */
 export function builderAt(path: string): Builder {
   const binary = binaryAt(path);
-  const question = 'JSON.stringify([process.versions, process.config.variables])';
-  const [versions, variables] = JSON.parse(
-    execFileSync(path, ['--print', question], { encoding: 'utf8' }),
-  ) as [Builder['versions'], Readonly<Record<string, unknown>>];
+  const question = `JSON.stringify([process.versions, process.config.variables,
+    process.getBuiltinModule?.('node:ffi') !== undefined])`;
+  const [versions, variables, hasFfi] = JSON.parse(
+    execFileSync(path, ['--no-warnings', '--print', question], { encoding: 'utf8' }),
+  ) as [Builder['versions'], Readonly<Record<string, unknown>>, boolean];
   if (!versions['node']?.startsWith(`${NODE_MAJOR}.`)) {
     throw new Error(
       `${path} is Node ${versions['node']}. The executable needs Node ${NODE_MAJOR}.`,
@@ -39,6 +40,11 @@ export function builderAt(path: string): Builder {
   if (variables['node_shared_openssl'] === true || variables['node_shared'] === true) {
     throw new Error(
       `${path} loads libraries that users would not have. Use Node's own download from nodejs.org.`,
+    );
+  }
+  if (!hasFfi) {
+    throw new Error(
+      `${path} lacks node:ffi, without which a killed sidecar's calls look complete. Use Node 26.10 or later.`,
     );
   }
   return { ...binary, versions };

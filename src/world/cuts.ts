@@ -11,9 +11,13 @@ export function cutError(reason: string): Error {
   return Object.assign(new Error(reason), { code: CUT });
 }
 
+export function isCut(error: Error | undefined): error is Error {
+  return codeOf(error) === CUT;
+}
+
 /** Logs the end of a connection if it is a cut. Resets by callers and services are ordinary. */
 export function logCut(warn: LimitedWarnings, error: Error | undefined): void {
-  if (error === undefined || codeOf(error) !== CUT) return;
+  if (!isCut(error)) return;
   warn('ended a connection', error.message, { reason: error.message });
 }
 

@@ -23,6 +23,6 @@ export interface JoinCores {
 }
 
 export interface Joined {
-  /** Resets both streams, so that neither end takes what it has got for complete. */
+  /** Resets both streams at once, and drops the bytes that wait. Neither end takes what it has got for complete. */
   destroy(error?: Error): void;
 }

@@ -1,11 +1,22 @@
 /**
  * Joins two streams of any world: forwards bytes in both directions, with back pressure and
- * half-close. Nothing is inspected or stored. Only an orderly end is passed on as an end: when one
- * stream breaks, the other is reset.
+ * half-close. Nothing is inspected or stored. Only an orderly end is passed on as an end.
+ *
+ * A break keeps its place in the stream. The bytes that came before it are delivered, and then the other
+ * stream is reset. What that one sends meanwhile is dropped, because its peer may not read until it has
+ * written all. Only `destroy` and a cut (`cuts.ts`) reset at once.
  */
 
+import { SECOND_MS } from '../base/time.ts';
+import { cutError, isCut } from './cuts.ts';
 import type { Joined, JoinListener } from './join-types.ts';
-import type { ByteStream, StreamListener } from './world.ts';
+import type { ByteStream, Clock, StreamListener, TimerId } from './world.ts';
+
+/**
+ * After a break, the last bytes are given up when none has moved for so many looks. That minute outlasts
+ * the outage that a connection survives in a tunnel.
+ */
+const STALLED = { lookMs: 10 * SECOND_MS, looks: 6 } as const;
 
 /** A stream that has been paused, so that others get their turn. */
 export interface Waiter {
@@ -27,11 +38,21 @@ export class JoinedStreams implements Joined {
   readonly #near: ByteStream;
   readonly #far: ByteStream;
   readonly #listener: JoinListener;
+  readonly #clock: Clock;
+  #timer: TimerId | undefined;
+  #bytes = 0;
   #open = 2;
   #failure: Error | undefined;
   #endWatch: (() => void) | undefined;
 
-  constructor(near: ByteStream, far: ByteStream, listener: JoinListener, turns?: Turns) {
+  constructor(
+    clock: Clock,
+    near: ByteStream,
+    far: ByteStream,
+    listener: JoinListener,
+    turns?: Turns,
+  ) {
+    this.#clock = clock;
     this.turns = turns;
     this.#near = near;
     this.#far = far;
@@ -48,6 +69,7 @@ export class JoinedStreams implements Joined {
   }
 
   count(from: ByteStream, bytes: number): void {
+    this.#bytes += bytes;
     if (from === this.#near) this.#listener.forward(bytes);
     else this.#listener.backward(bytes);
   }
@@ -62,12 +84,29 @@ export class JoinedStreams implements Joined {
     if (stream === this.#near) this.#endWatch = this.turns?.watchCaller?.(stream, this);
   }
 
+  /** Nothing that is written to `stream` will arrive. */
+  broke(stream: ByteStream): void {
+    (stream === this.#near ? this.#backward : this.#forward).drop();
+    if (this.#timer === undefined && this.#open > 0) this.#watchProgress('', 0);
+  }
+
+  #watchProgress(before: string, stalledLooks: number): void {
+    this.#timer = this.#clock.setTimeout(() => {
+      const now = `${this.#bytes} ${this.#near.bufferedBytes} ${this.#far.bufferedBytes}`;
+      const looks = now === before ? stalledLooks + 1 : 1;
+      if (looks < STALLED.looks) this.#watchProgress(now, looks);
+      else this.destroy(cutError('one end has broken off, and the other does not read the rest'));
+    }, STALLED.lookMs);
+  }
+
   /** One of the streams has closed. */
   closed(error: Error | undefined): void {
     this.#endWatch?.();
     this.#failure ??= error;
     this.#open -= 1;
-    if (this.#open === 0) this.#listener.closed(this.#failure);
+    if (this.#open > 0) return;
+    if (this.#timer !== undefined) this.#clock.clearTimeout(this.#timer);
+    this.#listener.closed(this.#failure);
   }
 }
 
@@ -78,6 +117,7 @@ class Direction implements StreamListener, Waiter {
   readonly #to: ByteStream;
   #isWaiting = false;
   #isFull = false;
+  #isDropping = false;
   #ended = false;
 
   constructor(pair: JoinedStreams, from: ByteStream, to: ByteStream) {
@@ -87,8 +127,11 @@ class Direction implements StreamListener, Waiter {
   }
 
   data(chunk: Uint8Array): void {
-    this.#pair.count(this.#from, chunk.length);
-    this.#isFull = !this.#to.write(chunk);
+    if (!this.#isDropping) {
+      this.#pair.count(this.#from, chunk.length);
+      // The write itself may find the break.
+      this.#isFull = !this.#to.write(chunk) && !this.#isDropping;
+    }
     this.#isWaiting = this.#pair.turns?.mustWait(this.#from, chunk.length, this) ?? false;
     if (this.#isFull || this.#isWaiting) this.#from.pause();
   }
@@ -101,6 +144,15 @@ class Direction implements StreamListener, Waiter {
   relieve(): void {
     this.#isFull = false;
     if (!this.#isWaiting) this.#from.resume();
+  }
+
+  drop(): void {
+    this.#isDropping = true;
+    this.relieve();
+  }
+
+  broken(): void {
+    this.#pair.broke(this.#from);
   }
 
   end(): void {
@@ -116,8 +168,19 @@ class Direction implements StreamListener, Waiter {
   closed(error?: Error): void {
     this.#pair.closed(error);
     // After a normal end, the other stream must still send its buffered data.
-    if (!this.#ended || error !== undefined) this.#to.reset(error);
+    if (this.#ended && error === undefined) return;
+    if (isCut(error)) this.#to.reset(error);
+    else {
+      resetAfterWrites(this.#to, error);
+      this.broken();
+    }
   }
+}
+
+/** A stream that cannot wait for its writes is reset at once. */
+export function resetAfterWrites(stream: ByteStream, error?: Error): void {
+  if (stream.resetAfterWrites) stream.resetAfterWrites(error);
+  else stream.reset(error);
 }
 
 /** Resets a stream that has no listener yet, because its bytes cannot be delivered. */

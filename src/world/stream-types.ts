@@ -14,6 +14,11 @@ export interface StreamListener {
   end?(): void;
   /** The write buffer, once full (`write` returned false), is empty again. */
   drain?(): void;
+  /**
+   * The connection has broken, and nothing that is written will arrive. The bytes that came before the
+   * break follow, and then `closed` with the error. A listener without this method loses those bytes.
+   */
+  broken?(): void;
   /** The stream has closed both ways. Called exactly once, without `error` after a normal end. */
   closed?(error?: Error): void;
 }
@@ -40,9 +45,14 @@ export interface ByteStream {
   destroy(error?: Error): void;
   /** Like `destroy`, but the peer sees an error. Only a unix socket has no means for that. */
   reset(error?: Error): void;
+  /**
+   * Like `reset`, but only when the peer has received all that was written. It has no time limit, and
+   * `reset` still cuts at once.
+   */
+  resetAfterWrites?(error?: Error): void;
   pause(): void;
   resume(): void;
-  /** Bytes accepted by `write` and not yet handed to the system. */
+  /** Bytes accepted by `write` and not yet handed to the system; while a reset waits, not yet delivered. */
   readonly bufferedBytes: number;
   /** From now on, a chunk is valid only during the call of `data`. Only for `Network.join`. */
   lendChunks?(): void;
@@ -60,7 +70,7 @@ export interface StandardStream extends Pick<ByteStream, 'write' | 'pause' | 're
   readonly ignoresHangUp: boolean;
   /** `closed` is called only for a failure of either half. `hungUp` replaces the death by SIGHUP. */
   listen(
-    listener: Required<Omit<StreamListener, 'closed'>> & { closed(error: Error): void },
+    listener: Required<Omit<StreamListener, 'closed' | 'broken'>> & { closed(error: Error): void },
     hungUp: () => void,
   ): void;
   /** Ends the output. Resolves when all that was written has left the process. */

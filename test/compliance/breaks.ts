@@ -90,6 +90,32 @@ export function breakCompliance(name: string, open: OpenBench, bulkBytes = 8e6):
         await expectBroken(heard[other]);
       });
 
+      it.each(SIDES)('follows all bytes of the %s, also to a slow writer', async (one, other) => {
+        const ends = await connect(bench);
+        const heard = await talking(ends);
+        const seen: unknown[] = [];
+        let received = 0;
+        ends[other].listen({
+          data: ({ length }) => (received += length),
+          broken: () => {},
+          end: () => seen.push('end'),
+          closed: (error) => seen.push(error),
+        });
+        ends[other].pause();
+        const { clock } = bench.world;
+        const rest = (ms: number) =>
+          bench.settle(new Promise((resolve) => clock.setTimeout(resolve, ms)));
+        // More than the reader's own buffers take, so that bytes wait at each hop.
+        ends[one].write(MEBIBYTE);
+        ends[one].resetAfterWrites?.();
+        for (let round = 0; seen.length === 0; round += 1) {
+          ends[other].write(bytes('ping'));
+          await rest(10);
+          if (round >= 20 || isClosed(heard[one])) ends[other].resume();
+        }
+        expect([received, seen]).toEqual([MEBIBYTE.length, [expect.any(Error)]]);
+      });
+
       it.each(SIDES)('is an error for the %s that has half-closed', async (one, other) => {
         const ends = await connect(bench);
         const heard = await talking(ends);

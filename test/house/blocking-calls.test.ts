@@ -70,6 +70,7 @@ const EXCEPTIONS: readonly Exception[] = [
   // They cannot wait for anything outside.
   [/^src\/federation\/sites\/agent-body\.ts$/, /^g(un)?zipSync$/, 'at most 1 MiB, for an operator'],
   [node('direct/stream|false-ends'), /^(write|read)Sync$/, 'the socket is non-blocking'],
+  [node('send-queues'), /^fstatSync$/, 'asks about a socket, which is in memory'],
   [node('interfaces'), /^readFileSync$/, 'reads /proc/net, which is in memory'],
   [node('process-look'), /^readFileSync$/, 'reads /proc, which is in memory'],
   [node('process-table'), /^read(dir|File)Sync$/, 'reads /proc, only when a program is ended'],

@@ -4,6 +4,7 @@
  */
 
 import type { Shape } from '../../model/federation/shape.ts';
+import { resetAfterWrites } from '../../world/join.ts';
 import type { ByteStream, Clock, Endpoint, StreamListener, TimerId } from '../../world/world.ts';
 
 /**
@@ -113,6 +114,7 @@ class PacedStream implements ByteStream {
         listener.data(piece);
       },
       end: () => listener.end?.(),
+      ...(listener.broken && { broken: () => listener.broken?.() }),
       drain: () => listener.drain?.(),
       closed: (error) => {
         if (this.#timer !== undefined) this.#clock.clearTimeout(this.#timer);
@@ -147,6 +149,10 @@ class PacedStream implements ByteStream {
 
   reset(error?: Error): void {
     this.#stream.reset(error);
+  }
+
+  resetAfterWrites(error?: Error): void {
+    resetAfterWrites(this.#stream, error);
   }
 
   pause(): void {

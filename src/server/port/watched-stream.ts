@@ -1,5 +1,6 @@
 /** A stream that reports its end, even after it was passed on to another owner. */
 
+import { resetAfterWrites } from '../../world/join.ts';
 import type { ByteStream, Endpoint, StreamListener, TlsHandshake } from '../../world/world.ts';
 
 export class WatchedStream implements ByteStream {
@@ -38,6 +39,7 @@ export class WatchedStream implements ByteStream {
     this.#stream.listen({
       data: (chunk) => listener.data(chunk),
       end: () => listener.end?.(),
+      ...(listener.broken && { broken: () => listener.broken?.() }),
       drain: () => listener.drain?.(),
       closed: (error) => {
         this.#tell();
@@ -66,6 +68,10 @@ export class WatchedStream implements ByteStream {
   reset(error?: Error): void {
     this.#stream.reset(error);
     this.#tell();
+  }
+
+  resetAfterWrites(error?: Error): void {
+    resetAfterWrites(this.#stream, error);
   }
 
   pause(): void {

@@ -6,7 +6,7 @@
 
 import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
 import { FrameSender } from '../tunnel/sender.ts';
-import { type StreamCarrier, TunnelStream } from '../tunnel/stream.ts';
+import { SIGNAL_FLAGS, type Signal, type StreamCarrier, TunnelStream } from '../tunnel/stream.ts';
 import { GATEWAY_WINDOW_BYTES, WindowBudget } from '../tunnel/window-budget.ts';
 import { FLAG, FRAME, FrameParser, type YamuxHeader } from '../yamux/frames.ts';
 import { CALL_MESSAGE_BYTES_MAX, type CallMessage, decodeCallMessage } from './messages.ts';
@@ -84,8 +84,10 @@ export class CallSession implements StreamCarrier {
     connection.lendChunks?.();
     connection.listen({
       data: (chunk) => this.#read(chunk),
-      end: () => this.close(new Error('the other sidecar has closed the connection')),
-      closed: (error) => this.close(error ?? new Error('the connection was closed')),
+      // A failed write must not discard the frames that have arrived.
+      broken: () => {},
+      end: () => this.close(new Error('the other sidecar has closed the connection'), 'lost'),
+      closed: (error) => this.close(error ?? new Error('the connection was closed'), 'lost'),
     });
     // The pace needs the round trip of an empty line. A first ping among data would measure their queue too.
     this.#sender.ping();
@@ -131,7 +133,8 @@ export class CallSession implements StreamCarrier {
     this.#options.connection.end();
   }
 
-  close(error: Error): void {
+  /** The calls of a `lost` connection still deliver the bytes that have arrived. */
+  close(error: Error, how: 'cut' | 'lost' = 'cut'): void {
     if (this.#life === 'closed') return;
     const { connection, clock, listener } = this.#options;
     this.#life = 'closed';
@@ -139,7 +142,10 @@ export class CallSession implements StreamCarrier {
     this.#sender.stop();
     if (this.#timer !== undefined) clock.clearTimeout(this.#timer);
     // A stream that has sent and received all still has its last bytes to give to a slow reader.
-    for (const stream of [...this.#streams.values()]) if (!stream.isComplete) stream.close(error);
+    for (const stream of [...this.#streams.values()].filter(({ isComplete }) => !isComplete)) {
+      if (how === 'lost') stream.lose(error);
+      else stream.close(error);
+    }
     connection.destroy();
     listener.closed(error);
   }
@@ -154,8 +160,8 @@ export class CallSession implements StreamCarrier {
     this.#sender.wait(stream);
   }
 
-  signal({ id }: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void {
-    this.#sender.send(FRAME.windowUpdate, FLAG[what], id, granted);
+  signal({ id }: TunnelStream, what: Signal, granted: number): void {
+    this.#sender.send(FRAME.windowUpdate, SIGNAL_FLAGS[what], id, granted);
   }
 
   finished(stream: TunnelStream): void {
@@ -205,9 +211,7 @@ export class CallSession implements StreamCarrier {
     if (type === FRAME.data) {
       if (stream.accepts(length)) this.#target = stream;
       else this.#fail(`more than stream ${stream.id} has allowed`);
-    } else if (flags & FLAG.rst) stream.close(new Error('connection reset'));
-    else if (flags & FLAG.fin) stream.remoteEnded();
-    else stream.granted(length);
+    } else stream.signalled(flags, length);
   }
 
   #takeOpening(type: number, flags: number, id: number): void {

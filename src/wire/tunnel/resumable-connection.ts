@@ -18,7 +18,7 @@ import {
   RESUMABLE,
 } from './resumable-frames.ts';
 import type { TunnelSession } from './session.ts';
-import { type StreamCarrier, TunnelStream } from './stream.ts';
+import { type Signal, type StreamCarrier, TunnelStream } from './stream.ts';
 import type { WindowBudget } from './window-budget.ts';
 
 /** The memory of a kept frame besides its data. Both ends count with it. */
@@ -47,6 +47,8 @@ export interface ResumeAccount {
 /** The user's end. It ends only when its carrier has sent all, as a stream of a tunnel does. */
 class UserStream extends TunnelStream {
   wantsEnd = false;
+  /** Set by `resetAfterWrites`, while that waits for the end before it. */
+  #lastWrites: { readonly error: Error | undefined } | undefined;
   readonly #connection: ResumableConnection;
 
   constructor(connection: ResumableConnection, windows: WindowBudget) {
@@ -67,8 +69,15 @@ class UserStream extends TunnelStream {
     this.#connection.pump();
   }
 
+  override resetAfterWrites(error?: Error): void {
+    if (this.wantsEnd && !this.#connection.hasSentEnd && !this.isBroken)
+      this.#lastWrites = { error };
+    else super.resetAfterWrites(error);
+  }
+
   endNow(): void {
     super.end();
+    if (this.#lastWrites) super.resetAfterWrites(this.#lastWrites.error);
   }
 }
 
@@ -103,6 +112,8 @@ export class ResumableConnection implements StreamCarrier {
   #hasBytesWaiting = false;
   #hasSentEnd = false;
   #hasReceivedEnd = false;
+  /** This end has broken off. It ends each carrier after its last frame, and the other end resets that. */
+  #hasBroken = false;
 
   constructor(
     account: ResumeAccount,
@@ -115,6 +126,10 @@ export class ResumableConnection implements StreamCarrier {
     this.peer = peer;
     this.visited = visited;
     this.stream = new UserStream(this, account.windows);
+  }
+
+  get hasSentEnd(): boolean {
+    return this.#hasSentEnd;
   }
 
   /** At the end that has opened the connection: goes on in a carrier that it has just opened. */
@@ -185,9 +200,12 @@ export class ResumableConnection implements StreamCarrier {
     this.#hasBytesWaiting = true;
   }
 
-  signal(_: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void {
+  signal(_: TunnelStream, what: Signal, granted: number): void {
     if (what === 'rst') this.#finish('reset');
-    else this.#send(what === 'fin' ? RESUMABLE.end : RESUMABLE.grant, granted);
+    else if (what === 'break') {
+      this.#hasBroken = true;
+      if (this.#phase === 'running') this.#carrier?.stream.end();
+    } else this.#send(what === 'fin' ? RESUMABLE.end : RESUMABLE.grant, granted);
     if (what === 'fin') this.#hasSentEnd = true;
   }
 
@@ -241,6 +259,7 @@ export class ResumableConnection implements StreamCarrier {
     this.#phase = 'running';
     this.#stopWaiting();
     for (const frame of this.#kept) this.#write(frame);
+    if (this.#hasBroken) this.#carrier?.stream.end();
     this.#proceed();
   }
 
@@ -279,7 +298,7 @@ export class ResumableConnection implements StreamCarrier {
         this.#isCarrierFull = false;
         this.#proceed();
       },
-      end: () => this.#carrier === carrier && this.abort(new Error('connection reset')),
+      end: () => this.#carrier === carrier && this.#takeBreak(),
       closed: (error) => this.#carrier === carrier && this.#lose(error),
     });
   }
@@ -332,6 +351,12 @@ export class ResumableConnection implements StreamCarrier {
   }
 
   // The methods below end a carrier, or the connection.
+
+  #takeBreak(): void {
+    this.#finish('reset');
+    if (!this.#hasSentEnd || !this.#hasReceivedEnd)
+      this.stream.remoteBroke(new Error('connection reset'));
+  }
 
   #lose(error: Error | undefined): void {
     if (!this.session.isOver) {

@@ -7,6 +7,8 @@
  *
  * A position counts what an end has received over all carriers: each byte of data as one, and each
  * `grant` and `end` as one. These are sent again after an outage. An `ack` has a position as its number.
+ *
+ * A carrier that ends before the connection is complete resets the connection after its last frame.
  */
 
 import { borrowCopy } from '../../base/spare-buffers.ts';

@@ -14,7 +14,7 @@ import { LineMeter } from './line-meter.ts';
 import { decodeMessage, decodeVisited, type TunnelMessage } from './messages.ts';
 import type { Pace } from './pace.ts';
 import { FrameSender } from './sender.ts';
-import { type StreamCarrier, TunnelStream } from './stream.ts';
+import { SIGNAL_FLAGS, type Signal, type StreamCarrier, TunnelStream } from './stream.ts';
 import { GATEWAY_WINDOW_BYTES, WindowBudget } from './window-budget.ts';
 
 /**
@@ -236,8 +236,8 @@ export class TunnelSession implements StreamCarrier {
     this.#sender.wait(stream);
   }
 
-  signal({ id }: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void {
-    this.#sender.send(FRAME.windowUpdate, FLAG[what], id, granted);
+  signal({ id }: TunnelStream, what: Signal, granted: number): void {
+    this.#sender.send(FRAME.windowUpdate, SIGNAL_FLAGS[what], id, granted);
   }
 
   finished(stream: TunnelStream): void {
@@ -270,7 +270,7 @@ export class TunnelSession implements StreamCarrier {
       this.#fail(`a frame of version ${version}, type ${type}`);
     else if (type === FRAME.ping) {
       if (!this.#sender.pinged(flags)) this.#fail('a stray answer');
-    } else if (type === FRAME.windowUpdate) this.#signalled(this.#streams.get(id), flags, length);
+    } else if (type === FRAME.windowUpdate) this.#streams.get(id)?.signalled(flags, length);
     else if (id === 0 || flags & FLAG.syn) this.#expectText(id, flags, length);
     else {
       // Data may still arrive for a stream that this side has reset. It is discarded.
@@ -279,12 +279,6 @@ export class TunnelSession implements StreamCarrier {
       this.#target = stream;
     }
     return !this.#isOver;
-  }
-
-  #signalled(stream: TunnelStream | undefined, flags: number, granted: number): void {
-    if (flags & FLAG.rst) stream?.close(new Error('connection reset'));
-    else if (flags & FLAG.fin) stream?.remoteEnded();
-    else stream?.granted(granted);
   }
 
   #expectText(id: number, flags: number, length: number): void {

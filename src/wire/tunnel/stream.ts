@@ -9,12 +9,24 @@ import { cutError } from '../../world/cuts.ts';
 import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world/world.ts';
 import { pushJoined } from '../pieces.ts';
+import { FLAG } from '../yamux/frames.ts';
 import type { LineUse } from './line-meter.ts';
 import { WINDOW_FIRST, type WindowBudget } from './window-budget.ts';
 
 const WINDOW_MAX = 8 * 1024 * 1024;
 /** A stream that takes longer for a quarter of its window is not slowed by that window. */
 const BRISK_MS = 2_000;
+
+/** `rst` cuts a stream at once. `break` resets it after the bytes that were sent, which its reader still gets. */
+export type Signal = 'none' | 'fin' | 'rst' | 'break';
+
+/** The flags of the window update with each signal. Release 1.1.0 takes a `break` for an `rst`. */
+export const SIGNAL_FLAGS: Readonly<Record<Signal, number>> = {
+  none: FLAG.none,
+  fin: FLAG.fin,
+  rst: FLAG.rst,
+  break: FLAG.rst | FLAG.fin,
+};
 
 /** The part of a session that its streams use. */
 export interface StreamCarrier {
@@ -26,7 +38,7 @@ export interface StreamCarrier {
   offer(stream: TunnelStream, bytes: Uint8Array): number;
   /** Queues the stream, which has bytes that could not be sent at once. */
   wait(stream: TunnelStream): void;
-  signal(stream: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void;
+  signal(stream: TunnelStream, what: Signal, granted: number): void;
   finished(stream: TunnelStream): void;
 }
 
@@ -54,6 +66,10 @@ export class TunnelStream implements ByteStream {
   #outgoing: Half = 'open';
   #life: 'open' | 'closed' | 'reported' = 'open';
   #error: Error | undefined;
+  /** The other end has broken off, and the reader has not taken the bytes before that yet. */
+  #break: Error | undefined;
+  /** Set by `resetAfterWrites`. */
+  #lastWrites: { readonly error: Error | undefined } | undefined;
 
   /** `budget` is absent for a stream whose reader never pauses, and which therefore holds nothing. */
   constructor(carrier: StreamCarrier, id: number, budget: WindowBudget | undefined) {
@@ -90,13 +106,23 @@ export class TunnelStream implements ByteStream {
     return this.#life !== 'open';
   }
 
+  get isBroken(): boolean {
+    return this.#break !== undefined;
+  }
+
   /** Whether both ends have sent all their bytes. The reader may not have taken them yet. */
   get isComplete(): boolean {
     return this.#incoming !== 'open' && this.#outgoing === 'ended';
   }
 
+  get #isWritable(): boolean {
+    return this.#outgoing === 'open' && this.#life === 'open' && !this.#break && !this.#lastWrites;
+  }
+
   listen(listener: StreamListener): void {
     this.#listener = listener;
+    if (this.#break && listener.broken) soon(() => this.#listener?.broken?.());
+    else if (this.#break) this.close(this.#break);
     this.#paused = true;
     this.resume();
   }
@@ -130,13 +156,14 @@ export class TunnelStream implements ByteStream {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    const isBehind = this.#heldBytes > 0 || this.#incoming === 'due' || this.#life === 'closed';
+    const isOver = this.#life === 'closed' || this.#break !== undefined;
+    const isBehind = this.#heldBytes > 0 || this.#incoming === 'due' || isOver;
     if (isBehind) soon(() => this.#deliver());
     else this.#grant();
   }
 
   write(chunk: Uint8Array): boolean {
-    if (this.#outgoing !== 'open' || this.#life !== 'open') return false;
+    if (!this.#isWritable) return false;
     const allowed = this.#unsentBytes > 0 ? 0 : Math.min(chunk.length, this.#maySend);
     const sent = allowed > 0 ? this.#carrier.offer(this, chunk.subarray(0, allowed)) : 0;
     this.#maySend -= sent;
@@ -148,18 +175,23 @@ export class TunnelStream implements ByteStream {
   }
 
   end(): void {
-    if (this.#outgoing !== 'open' || this.#life !== 'open') return;
+    if (!this.#isWritable) return;
     this.#outgoing = 'due';
     if (this.#unsentBytes === 0) this.#sendEnd();
   }
 
   destroy(error?: Error): void {
-    if (this.#life === 'open') this.#carrier.signal(this, 'rst', 0);
+    if (this.#life === 'open' && !this.#break) this.#carrier.signal(this, 'rst', 0);
     this.close(error);
   }
 
   reset(error?: Error): void {
     this.destroy(error);
+  }
+
+  resetAfterWrites(error?: Error): void {
+    this.#lastWrites ??= { error };
+    this.#breakIfDue();
   }
 
   // The methods below are called by the session that carries this stream.
@@ -179,6 +211,15 @@ export class TunnelStream implements ByteStream {
       if (this.#maySend > 0) this.#carrier.wait(this);
     } else if (this.#outgoing === 'due') this.#sendEnd();
     else this.#listener?.drain?.();
+    this.#breakIfDue();
+  }
+
+  /** Takes a window update of the other end. */
+  signalled(flags: number, granted: number): void {
+    if (flags & FLAG.rst && flags & FLAG.fin) this.remoteBroke(new Error('connection reset'));
+    else if (flags & FLAG.rst) this.close(new Error('connection reset'));
+    else if (flags & FLAG.fin) this.remoteEnded();
+    else this.granted(granted);
   }
 
   granted(bytes: number): void {
@@ -210,6 +251,26 @@ export class TunnelStream implements ByteStream {
     if (this.#heldBytes === 0) this.#deliver();
   }
 
+  /** Nothing more can be sent or received. A reader that wants them still gets the bytes that are held. */
+  remoteBroke(error: Error): void {
+    if (this.#life !== 'open' || this.#break) return;
+    const hasRest = this.#heldBytes > 0 || this.#incoming === 'due';
+    const listener = this.#listener;
+    if (!hasRest || (listener !== undefined && !listener.broken)) {
+      this.close(error);
+      return;
+    }
+    this.#break = error;
+    this.#stopSending();
+    listener?.broken?.();
+  }
+
+  /** Its session is lost. That is a break for its reader, and a stream that has none yet just ends. */
+  lose(error: Error): void {
+    if (this.#listener === undefined) this.close(error);
+    else this.remoteBroke(error);
+  }
+
   /** Ends the stream locally, and sends nothing to the other end. */
   close(error?: Error): void {
     if (this.#life !== 'open') return;
@@ -219,10 +280,20 @@ export class TunnelStream implements ByteStream {
     this.#hold(-this.#heldBytes);
     this.#setGrowth(0);
     this.#budget?.countStreams(-1);
+    if (!this.#break) this.#stopSending();
+    soon(() => this.#deliver());
+  }
+
+  #stopSending(): void {
     this.#unsent = [];
     this.#unsentBytes = 0;
     this.#carrier.finished(this);
-    soon(() => this.#deliver());
+  }
+
+  #breakIfDue(): void {
+    if (!this.#lastWrites || this.#unsentBytes > 0 || this.#life !== 'open') return;
+    if (!this.#break) this.#carrier.signal(this, 'break', 0);
+    this.close(this.#lastWrites.error);
   }
 
   #deliver(): void {
@@ -240,13 +311,14 @@ export class TunnelStream implements ByteStream {
     }
     if (this.#paused || this.#life !== 'open') return;
     if (this.#incoming !== 'due') {
-      this.#grant();
+      if (this.#break) this.close(this.#break);
+      else this.#grant();
       return;
     }
     this.#incoming = 'ended';
     this.#setGrowth(0);
     this.#listener?.end?.();
-    if (this.#outgoing === 'ended') this.close();
+    if (this.#outgoing === 'ended' || this.#break) this.close(this.#break);
   }
 
   /**

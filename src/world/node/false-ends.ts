@@ -39,6 +39,14 @@ export function errorBehindEnd(source: Socket | number): unknown {
   }
 }
 
+/**
+ * Whether an end that is read after this failed write is a true one. The system reports a reset only once,
+ * so a read then finds a plain end. But the code is `EPIPE` only if the peer's end came before its reset.
+ */
+export function cameAfterEnd(writeError: Error): boolean {
+  return codeOf(writeError) === 'EPIPE';
+}
+
 /** Whether the system knows that nobody would read what is written to this socket. It sends nothing. */
 export function refusesWrites(source: Socket | number): boolean {
   const fd = typeof source === 'number' ? source : (handleOf(source)?.fd ?? -1);

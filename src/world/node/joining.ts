@@ -3,6 +3,7 @@
 import { JoinedStreams } from '../join.ts';
 import type { JoinCores } from '../join-types.ts';
 import type { ByteStream, Network } from '../world.ts';
+import { nodeClock } from './clock.ts';
 import { Spreading, type WorkerSettings } from './direct/spreading.ts';
 import { DirectStream } from './direct/stream.ts';
 import { TURNS } from './direct/turns.ts';
@@ -26,9 +27,13 @@ export function createJoining(
     if (worker?.canJoin(near) && worker.canJoin(far)) return worker.join(near, far, listener);
     lendChunks(near, far);
     lendChunks(far, near);
+    for (const one of [near, far]) if (one instanceof NodeStream) one.resetIfKilled();
     const isDirect = near instanceof DirectStream || far instanceof DirectStream;
     const spreading = isDirect ? workers(cores) : undefined;
-    return spreading?.join(near, far, listener) ?? new JoinedStreams(near, far, listener, TURNS);
+    return (
+      spreading?.join(near, far, listener) ??
+      new JoinedStreams(nodeClock, near, far, listener, TURNS)
+    );
   };
   return { join, workers };
 }

@@ -12,9 +12,12 @@ import type {
   TlsClientOptions,
   TlsHandshake,
 } from '../world.ts';
+import { descriptorOf } from './descriptors.ts';
 import { GatheredReads } from './direct/gathered-reads.ts';
 import { DirectStream } from './direct/stream.ts';
-import { errorBehindEnd, refusesWrites, watchForTruncation } from './false-ends.ts';
+import { cameAfterEnd, errorBehindEnd, refusesWrites, watchForTruncation } from './false-ends.ts';
+import { SendQueue } from './send-queues.ts';
+import { closeWith } from './system-calls.ts';
 
 /** Converts the error of a socket into the error that the listener receives. */
 export type ErrorReader = (error: Error) => Error;
@@ -57,8 +60,16 @@ export class NodeStream implements ByteStream {
   #gathered: GatheredReads | undefined;
   /** The peer has half-closed, and the listener does not know it yet. */
   #endIsDue = false;
+  #hasTakenEnd = false;
   /** Why that end is really a break. It is reported after the bytes that came before it. */
   #falseEnd: Error | undefined;
+  /** Why a write has failed. The bytes that came before that are still being read. */
+  #writeError: Error | undefined;
+  #catchesWriteErrors = false;
+  /** Its owner has destroyed or reset it, so nothing that is held delays `closed`. */
+  #isDropped = false;
+  /** Set by `resetAfterWrites`. It has the queue once the system has taken all bytes. */
+  #lastWrites: { queue?: SendQueue } | undefined;
 
   constructor(socket: Socket, options: NodeStreamOptions = {}) {
     this.#socket = socket;
@@ -79,7 +90,22 @@ export class NodeStream implements ByteStream {
   }
 
   get bufferedBytes(): number {
-    return this.#socket.writableLength;
+    return this.#socket.writableLength + (this.#lastWrites?.queue?.bytes ?? 0);
+  }
+
+  get #isWritable(): boolean {
+    return !this.#ended && !this.#isReset && !this.#writeError && !this.#lastWrites;
+  }
+
+  /** Until its end is sent, the death of this process resets the connection. TLS shows that by itself. */
+  resetIfKilled(): void {
+    const fd = descriptorOf(this.#socket);
+    if (this.tls !== undefined || fd < 0 || !this.#isWritable) return;
+    if (!closeWith(fd, 'reset')) return;
+    this.#socket.prependOnceListener(
+      'finish',
+      () => this.#socket.destroyed || closeWith(fd, 'end'),
+    );
   }
 
   isPeerGone(): boolean {
@@ -95,6 +121,8 @@ export class NodeStream implements ByteStream {
       this.#socket.pause();
       this.#socket.on('data', this.#onData);
     }
+    if (listener.broken) this.#catchWriteErrors();
+    if (this.#error) this.#rescueUnread();
     this.#scheduleDelivery();
   }
 
@@ -106,7 +134,7 @@ export class NodeStream implements ByteStream {
   }
 
   write(chunk: Uint8Array): boolean {
-    if (this.#ended || this.#isReset || this.#socket.destroyed) return false;
+    if (!this.#isWritable || this.#socket.destroyed) return false;
     // With no write before it, Node encrypts a chunk, or copies it, before `write` returns.
     const isTakenAtOnce = this.tls !== undefined && this.#socket.writableLength === 0;
     if (!this.#copiesWrites || isTakenAtOnce) return this.#socket.write(chunk);
@@ -140,7 +168,7 @@ export class NodeStream implements ByteStream {
   }
 
   end(): void {
-    if (this.#ended || this.#isReset) return;
+    if (!this.#isWritable) return;
     this.#ended = true;
     const carrier = this.#carrier;
     if (carrier === undefined || !this.#endsOnlyCarrier) {
@@ -177,9 +205,63 @@ export class NodeStream implements ByteStream {
     this.#dropHeld();
   }
 
+  resetAfterWrites(error?: Error): void {
+    const socket = this.#socket;
+    if (this.#lastWrites) return;
+    if (socket.destroyed || this.#isReset || this.#writeError) {
+      this.reset(error);
+      return;
+    }
+    const last: { queue?: SendQueue } = {};
+    this.#lastWrites = last;
+    const awaitDelivery = (): void => {
+      const fd = descriptorOf(this.#carrier ?? socket);
+      if (socket.destroyed || this.#isReset) return;
+      // A unix socket has no queue at its sender.
+      if (fd < 0 || this.remote.port === 0) this.reset(error);
+      else last.queue = new SendQueue(fd, () => this.reset(error));
+    };
+    if (!socket.writableEnded) socket.write('', awaitDelivery);
+    else if (socket.writableFinished) awaitDelivery();
+    else socket.once('finish', awaitDelivery);
+  }
+
+  /** Node would close the socket after a failed write, with the bytes that it has not read yet. */
+  #catchWriteErrors(): void {
+    if (this.#catchesWriteErrors) return;
+    this.#catchesWriteErrors = true;
+    const socket = this.#socket;
+    const { _write: write, _writev: writeAll } = socket;
+    const caught = (done: (error?: Error | null) => void) => (error?: Error | null) =>
+      done(error && this.#readsOnAfter(error) ? null : error);
+    socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, caught(done));
+    if (writeAll) socket._writev = (chunks, done) => writeAll.call(socket, chunks, caught(done));
+  }
+
+  #readsOnAfter(writeError: Error): boolean {
+    const isReadToEnd = this.#hasTakenEnd && !this.#endIsDue;
+    if (!this.#listener?.broken || isReadToEnd || this.#lastWrites || this.#isDropped) return false;
+    if (this.#writeError) return true;
+    this.#writeError = this.#readError(writeError);
+    if (!cameAfterEnd(writeError)) this.#falseEnd ??= this.#writeError;
+    this.#listener.broken();
+    return true;
+  }
+
+  /** A socket that has failed no longer delivers the bytes that it has read. */
+  #rescueUnread(): void {
+    const socket = this.#socket;
+    if (!this.#listener?.broken || this.#isDropped) return;
+    socket.off('data', this.#onData);
+    for (let held = socket.read(); held !== null; held = socket.read()) {
+      this.#returned.push(plainBytes(held));
+    }
+    if (this.#returned.length > 0) queueMicrotask(() => this.#listener?.broken?.());
+  }
+
   #dropHeld(): void {
-    if (!this.#gathered) return;
-    // The bytes that are held no longer delay `closed`.
+    this.#isDropped = true;
+    this.#lastWrites?.queue?.stop();
     this.#gathered = undefined;
     if (this.#gone) queueMicrotask(() => this.#tellGone());
   }
@@ -219,19 +301,28 @@ export class NodeStream implements ByteStream {
   };
 
   readonly #onEnd = (): void => {
+    const isWriting = this.#catchesWriteErrors && this.#socket.writableLength > 0;
+    // A write may have got the reset, and reports that within this pass of the event loop.
+    if (isWriting && this.isPeerGone()) setImmediate(() => this.#takeEnd());
+    else this.#takeEnd();
+  };
+
+  #takeEnd(): void {
+    this.#hasTakenEnd = true;
     // Node reports the end also in a pause, and knows nothing of the bytes that are held here.
     this.#endIsDue = true;
     const error = this.tls === undefined ? errorBehindEnd(this.#socket) : undefined;
     if (error !== undefined) this.#falseEnd = this.#readError(toError(error));
     if (!this.#paused && this.#returned.length === 0) this.#tellEnd();
     this.#closeIfOver();
-  };
+  }
 
   #tellEnd(): void {
     if (!this.#endIsDue || !this.#listener || this.#goneTold) return;
     this.#endIsDue = false;
     if (this.#falseEnd === undefined) this.#listener.end?.();
-    else this.destroy(this.#falseEnd);
+    const error = this.#falseEnd ?? this.#writeError;
+    if (error !== undefined) this.destroy(error);
   }
 
   /** Node does not close a TLS socket by itself if only its carrier was ended. */
@@ -246,12 +337,17 @@ export class NodeStream implements ByteStream {
     this.#error ??= this.#readError(error);
     // Node reports a TLS alert without closing the socket.
     this.#socket.destroy();
+    this.#lastWrites?.queue?.stop();
+    this.#rescueUnread();
+    if (this.#returned.length > 0 && this.#listener?.broken) this.#scheduleDelivery();
   };
 
   readonly #onClose = (): void => {
     this.#gone = true;
-    // After a normal end, bytes that were read in a pause are still delivered.
-    if (this.#gathered && !this.#error && this.#returned.length > 0) return;
+    this.#lastWrites?.queue?.stop();
+    // Bytes that were read in a pause are still delivered: after a break, only if the listener wants them.
+    const deliversRest = this.#listener?.broken ? !this.#isDropped : this.#gathered && !this.#error;
+    if (deliversRest && this.#returned.length > 0) return;
     if (this.#returned.length === 0) this.#tellEnd();
     this.#tellGone();
   };

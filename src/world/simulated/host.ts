@@ -234,7 +234,7 @@ function createNetwork(
     sendUnixDatagrams: (path) => Promise.reject(systemError('ENOTSUP', `dial unixgram ${path}`)),
     http2Client: (stream) => whenAlive(async () => http2Client(deps.clock, stream)),
     http2Server: (stream, accepted) => whenAlive(() => http2Server(deps.clock, stream, accepted)),
-    join: (near, far, listener) => new JoinedStreams(near, far, listener),
+    join: (near, far, listener) => new JoinedStreams(deps.clock, near, far, listener),
     askUdp: async () => {
       throw systemError('ENOTSUP', 'udp');
     },

@@ -106,6 +106,9 @@ export class SimulatedStream implements ByteStream {
   #unacknowledgedSinceMs: number | undefined;
 
   #error: Error | undefined;
+  /** A reset has arrived behind bytes that the listener still gets. */
+  #break: Error | undefined;
+  #lastWrites: { readonly error: Error | undefined } | undefined;
   #gone = false;
   #vanished = false;
   #isSilenced = false;
@@ -159,7 +162,7 @@ export class SimulatedStream implements ByteStream {
   }
 
   write(chunk: Uint8Array): boolean {
-    if (this.#gone || this.#endAsked) return false;
+    if (this.#gone || this.#endAsked || this.#break || this.#lastWrites) return false;
     this.#tap(chunk);
     this.#outbox.push(chunk);
     this.#waitingBytes += chunk.length;
@@ -170,7 +173,7 @@ export class SimulatedStream implements ByteStream {
   }
 
   end(): void {
-    if (this.#gone || this.#endAsked) return;
+    if (this.#gone || this.#endAsked || this.#break || this.#lastWrites) return;
     this.#endAsked = true;
     this.#flush();
   }
@@ -187,6 +190,12 @@ export class SimulatedStream implements ByteStream {
     if (this.#gone) return;
     this.#send('reset');
     this.#leave(error);
+  }
+
+  resetAfterWrites(error?: Error): void {
+    if (this.#gone) return;
+    this.#lastWrites = { error };
+    this.#flush();
   }
 
   pause(): void {
@@ -291,6 +300,8 @@ export class SimulatedStream implements ByteStream {
       this.#endSent = true;
       this.#send('end');
     }
+    // Segments keep their order, so the reset need not wait for acknowledgements.
+    if (this.#lastWrites) this.reset(this.#lastWrites.error);
   }
 
   #cutToSend(chunk: Uint8Array, room: number): Uint8Array {
@@ -392,8 +403,9 @@ export class SimulatedStream implements ByteStream {
       // This end is closed: the host answers data with a reset.
       if (typeof segment !== 'string') this.#send('reset');
     } else if (segment === 'reset') {
-      this.#leave(systemError('ECONNRESET', `read tcp ${this.#path()}`));
-    } else if (segment === 'end') {
+      this.#broke(systemError('ECONNRESET', `read tcp ${this.#path()}`));
+    } else if (this.#break) return;
+    else if (segment === 'end') {
       this.#endReceived = true;
       this.#turn();
     } else {
@@ -401,6 +413,18 @@ export class SimulatedStream implements ByteStream {
       this.#unreadBytes += segment.length;
       this.#turn();
     }
+  }
+
+  #broke(error: Error): void {
+    if (this.#break) return;
+    if (!this.#listener?.broken || this.#inbox.length === 0 || this.#lastWrites) {
+      this.#leave(error);
+      return;
+    }
+    this.#break = error;
+    this.#outbox = [];
+    this.#waitingBytes = 0;
+    this.#listener.broken();
   }
 
   #path(): string {
@@ -437,6 +461,7 @@ export class SimulatedStream implements ByteStream {
     if (read > 0) this.#peer.#windowMoved();
     if (this.#gone) this.#tellClosed();
     else this.#tellEnd();
+    if (this.#break && this.#inbox.length === 0) this.fail(this.#break);
   }
 
   #thaw(): void {

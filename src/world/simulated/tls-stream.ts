@@ -1,6 +1,7 @@
 /** Records of simulated TLS, and the byte stream that they carry after the handshake. */
 
 import { TlsError, truncationError } from '../errors.ts';
+import { resetAfterWrites } from '../join.ts';
 import type { ByteStream, StreamListener, TlsClientOptions, TlsHandshake } from '../world.ts';
 
 export const ALERT = 21;
@@ -87,6 +88,7 @@ export class TlsStream implements ByteStream {
   readonly #inner: ByteStream;
   readonly #options: EndOptions;
   readonly #reader = new RecordReader();
+  readonly #ofInner: StreamListener;
   #listener: StreamListener | undefined;
   #returned: Uint8Array[] = [];
   #paused = false;
@@ -96,6 +98,7 @@ export class TlsStream implements ByteStream {
   #closedTold = false;
   #innerEnded = false;
   #isNotified = false;
+  #isReset = false;
   #turnScheduled = false;
 
   constructor(inner: ByteStream, facts: TlsHandshake, options: EndOptions) {
@@ -104,7 +107,7 @@ export class TlsStream implements ByteStream {
     this.tls = facts;
     this.local = inner.local;
     this.remote = inner.remote;
-    inner.listen({
+    this.#ofInner = {
       data: (chunk) => {
         this.#reader.push(chunk);
         this.#scheduleTurn();
@@ -118,7 +121,8 @@ export class TlsStream implements ByteStream {
         this.#closing = { error: this.#alert ?? error };
         this.#scheduleTurn();
       },
-    });
+    };
+    inner.listen(this.#ofInner);
     inner.pause();
   }
 
@@ -129,6 +133,8 @@ export class TlsStream implements ByteStream {
   listen(listener: StreamListener): void {
     this.#listener = listener;
     this.#paused = false;
+    if (listener.broken)
+      this.#inner.listen({ ...this.#ofInner, broken: () => listener.broken?.() });
     this.#inner.resume();
     this.#scheduleTurn();
   }
@@ -156,7 +162,14 @@ export class TlsStream implements ByteStream {
   }
 
   reset(error?: Error): void {
+    // A paused listener must learn of the end too.
+    this.#isReset = true;
+    this.#scheduleTurn();
     this.#inner.reset(error);
+  }
+
+  resetAfterWrites(error?: Error): void {
+    resetAfterWrites(this.#inner, error);
   }
 
   pause(): void {
@@ -181,6 +194,11 @@ export class TlsStream implements ByteStream {
   }
 
   #turn(): void {
+    if (this.#isReset && this.#closing && this.#listener && !this.#closedTold) {
+      this.#closedTold = true;
+      this.#listener.closed?.(this.#closing.error);
+    }
+    if (this.#isReset) return;
     while (this.#listener && !this.#paused) {
       const chunk = this.#returned.shift() ?? this.#nextData();
       if (!chunk) break;

@@ -87,7 +87,8 @@ export class Leader extends Datacenter {
     },
     tlsClient: async (stream: ByteStream, options: object) => this.#secured(stream, options),
     tlsServer: async (stream: ByteStream, options: object) => this.#secured(stream, options),
-    join: (...pair: ConstructorParameters<typeof JoinedStreams>) => new JoinedStreams(...pair),
+    join: (...pair: Parameters<World['network']['join']>) =>
+      new JoinedStreams(this.clock, pair[0], pair[1], pair[2]),
   } as unknown as World['network'];
 
   readonly world = { network: this.network, clock: this.clock } as unknown as World;

@@ -6,7 +6,7 @@
 
 import { toError } from '../../../base/errors/text.ts';
 import { TunnelStream } from '../../../wire/tunnel/stream.ts';
-import { discard } from '../../../world/join.ts';
+import { discard, resetAfterWrites } from '../../../world/join.ts';
 import { soon } from '../../../world/microtask.ts';
 import type {
   ByteStream,
@@ -46,6 +46,8 @@ export class SharedCall implements ByteStream {
   #isPaused = false;
   #lends = false;
   #isOver = false;
+  /** Set by `resetAfterWrites`. The reset waits until the call is taken, since it may have to be sent again. */
+  #lastWrites: { readonly error: Error | undefined } | undefined;
 
   constructor(
     clock: Clock,
@@ -129,6 +131,12 @@ export class SharedCall implements ByteStream {
     soon(() => this.#listener?.closed?.(error));
   }
 
+  resetAfterWrites(error?: Error): void {
+    this.#lastWrites = { error };
+    if (this.#kept?.length === 0) this.reset(error);
+    else if (this.#kept === undefined && this.#stream) resetAfterWrites(this.#stream, error);
+  }
+
   #openNow(): void {
     if (this.#timer === undefined) return;
     this.#stopTimer();
@@ -163,6 +171,7 @@ export class SharedCall implements ByteStream {
       data: (chunk) => this.#listener?.data(chunk),
       end: () => this.#listener?.end?.(),
       drain: () => this.#listener?.drain?.(),
+      broken: () => this.#listener?.broken?.(),
       closed: (error) => {
         // Before the answer, the connection decides what its loss means for the call.
         if (this.#stream !== stream || this.#kept !== undefined) return;
@@ -179,6 +188,7 @@ export class SharedCall implements ByteStream {
     else if (verdict === 'taken') {
       this.#kept = undefined;
       this.settled();
+      if (this.#lastWrites) this.resetAfterWrites(this.#lastWrites.error);
     } else {
       this.settled(verdict);
       this.reset(verdict);

@@ -11,6 +11,7 @@ import type { JoinCores, Joined, JoinListener } from '../../join-types.ts';
 import { hasRoomForWorker } from '../../memory-budget.ts';
 import type { Worker, Workers } from '../../worker-types.ts';
 import type { ByteStream } from '../../world.ts';
+import { nodeClock } from '../clock.ts';
 import { containerUse } from '../memory.ts';
 import { DirectStream } from './stream.ts';
 import { TURNS } from './turns.ts';
@@ -150,7 +151,7 @@ class WatchedPair implements Joined, JoinListener {
     this.#near = near;
     this.#far = far;
     this.listener = listener;
-    this.#joined = new JoinedStreams(near, far, this, TURNS);
+    this.#joined = new JoinedStreams(nodeClock, near, far, this, TURNS);
   }
 
   get isPlain(): boolean {

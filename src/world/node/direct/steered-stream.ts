@@ -1,6 +1,7 @@
 /** A stream in a forwarding worker that is not joined yet, and does what the parent orders. */
 
 import { toError } from '../../../base/errors/text.ts';
+import { resetAfterWrites } from '../../join.ts';
 import type { ByteStream, Network } from '../../world.ts';
 import { failureOf, type StreamOrder, type StreamReport } from './worker-messages.ts';
 
@@ -31,6 +32,7 @@ export class SteeredStream {
     else if (order.kind === 'unshift') stream.unshift(order.bytes);
     else if (order.kind === 'read') this.#listened().resume();
     else if (order.kind === 'end') this.#listened().end();
+    else if (order.kind === 'reset-after-writes') resetAfterWrites(this.#listened());
     else if (order.kind === 'write') {
       this.#writesWaiting += 1;
       if (this.#listened().write(order.bytes)) this.#drained();
@@ -61,6 +63,7 @@ export class SteeredStream {
         send({ kind: 'data', stream, bytes: chunk });
       },
       end: () => send({ kind: 'end', stream }),
+      broken: () => send({ kind: 'broken', stream }),
       drain: () => this.#drained(),
       closed: (error) => this.#closed(error),
     });

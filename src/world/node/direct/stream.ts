@@ -9,7 +9,9 @@ import { borrowCopy, giveBack } from '../../../base/spare-buffers.ts';
 import { unmapped } from '../../addresses.ts';
 import { codeOf, endpointText, systemErrorFrom } from '../../errors.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
-import { errorBehindEnd, refusesWrites } from '../false-ends.ts';
+import { cameAfterEnd, errorBehindEnd, refusesWrites } from '../false-ends.ts';
+import { SendQueue } from '../send-queues.ts';
+import { closeWith } from '../system-calls.ts';
 import { READ_BUFFER } from './buffers.ts';
 import { bindings, errorOf, type Handle } from './handles.ts';
 
@@ -38,6 +40,12 @@ export class DirectStream implements ByteStream {
   /** `reset due`: the reset waits for a half-close, which takes one pass of the event loop. */
   #life: 'open' | 'reset due' | 'closing' | 'closed' | 'reported' = 'open';
   #error: Error | undefined;
+  /** The connection has failed, and the bytes before that are still being read. */
+  #break: { readonly error: Error; readonly isAfterEnd: boolean } | undefined;
+  /** Set by `resetAfterWrites`. It has the queue once the system has taken all bytes. */
+  #lastWrites: { readonly error: Error | undefined; queue?: SendQueue } | undefined;
+  /** Whether the death of this process would reset the connection. Otherwise it looks like an end. */
+  #resetsIfKilled: boolean;
   /** The socket, or the stream in a worker, that has taken over the handle. */
   #released: { destroy(): void } | undefined;
 
@@ -47,6 +55,7 @@ export class DirectStream implements ByteStream {
     handle.reader = this;
     handle.onread = onread;
     handle.useUserBuffer(READ_BUFFER);
+    this.#resetsIfKilled = closeWith(this.#fd, 'reset');
   }
 
   /** Each use asks the system. Empty once the stream is closed. */
@@ -59,13 +68,16 @@ export class DirectStream implements ByteStream {
   }
 
   get bufferedBytes(): number {
-    return this.#pendingBytes;
+    return this.#pendingBytes + (this.#lastWrites?.queue?.bytes ?? 0);
   }
 
   /** Whether both directions are open, and no byte waits to be written. */
   get isMovable(): boolean {
-    const isOpen = this.#life === 'open' && this.#incoming !== 'ended' && this.#outgoing === 'open';
-    return isOpen && this.#pendingBytes === 0;
+    return this.#isWritable && this.#incoming !== 'ended' && this.#pendingBytes === 0;
+  }
+
+  get #isWritable(): boolean {
+    return this.#life === 'open' && this.#outgoing === 'open' && !this.#break && !this.#lastWrites;
   }
 
   isPeerGone(): boolean {
@@ -95,6 +107,7 @@ export class DirectStream implements ByteStream {
   release(): Socket {
     const handle = this.#life === 'open' ? this.#handle : undefined;
     this.#setReading(false);
+    if (handle !== undefined) this.#closeInOrder();
     const options = { handle, allowHalfOpen: true, manualStart: true, pauseOnCreate: true };
     const socket = new Socket(options).on('error', () => {});
     for (const chunk of (this.#held ?? []).reverse()) socket.unshift(chunk);
@@ -135,14 +148,14 @@ export class DirectStream implements ByteStream {
 
   /** Keeps no reference to `chunk`. */
   write(chunk: Uint8Array): boolean {
-    if (this.#outgoing !== 'open' || this.#life !== 'open') return false;
+    if (!this.#isWritable) return false;
     const sent = this.#pendingBytes === 0 ? this.#writeNow(chunk) : 0;
-    if (sent < chunk.length && this.#life === 'open') this.#writeLater(chunk.subarray(sent));
-    return this.#pendingBytes === 0 && this.#life === 'open';
+    if (sent < chunk.length && this.#isWritable) this.#writeLater(chunk.subarray(sent));
+    return this.#pendingBytes === 0 && this.#isWritable;
   }
 
   end(): void {
-    if (this.#outgoing !== 'open' || this.#life !== 'open') return;
+    if (!this.#isWritable) return;
     this.#outgoing = 'due';
     if (this.#pendingBytes === 0) this.#sendEnd();
   }
@@ -152,6 +165,8 @@ export class DirectStream implements ByteStream {
     if (this.#life !== 'open') return;
     this.#life = 'closing';
     this.#error = error;
+    this.#lastWrites?.queue?.stop();
+    this.#closeInOrder();
     this.#handle.close(() => this.#closed());
   }
 
@@ -161,8 +176,29 @@ export class DirectStream implements ByteStream {
     const isHalfClosing = this.#outgoing === 'due' && this.#pendingBytes === 0;
     this.#life = isHalfClosing ? 'reset due' : 'closing';
     this.#error = error;
+    this.#lastWrites?.queue?.stop();
     if (isHalfClosing) this.#handle.readStop();
     else this.#handle.reset(() => this.#closed());
+  }
+
+  resetAfterWrites(error?: Error): void {
+    if (this.#life !== 'open' || this.#break) this.reset(error);
+    else {
+      this.#lastWrites ??= { error };
+      this.#awaitDelivery();
+    }
+  }
+
+  #awaitDelivery(): void {
+    const last = this.#lastWrites;
+    if (!last || this.#life !== 'open' || this.#pendingBytes > 0 || this.#outgoing === 'due')
+      return;
+    last.queue ??= new SendQueue(this.#fd, () => this.reset(last.error));
+  }
+
+  #closeInOrder(): void {
+    if (this.#resetsIfKilled) closeWith(this.#fd, 'end');
+    this.#resetsIfKilled = false;
   }
 
   /** The result of a read. */
@@ -180,7 +216,11 @@ export class DirectStream implements ByteStream {
     } else if (bytes === END_OF_STREAM) {
       this.#incoming = 'due';
       this.#deliver();
-    } else if (bytes < 0) this.#fail(bytes);
+    } else if (bytes < 0) {
+      this.#incoming = 'due';
+      if (this.#held === undefined) this.#fail(bytes);
+      else this.#broke(errorOf(bytes, this.#name()), false);
+    }
   }
 
   /** Delivers later, in a microtask: a caller of `listen` may not be ready for data yet. */
@@ -201,13 +241,15 @@ export class DirectStream implements ByteStream {
     else if (this.#incoming === 'open') this.#setReading(true);
     else if (this.#incoming === 'due') {
       const error = errorBehindEnd(this.#fd);
-      if (error !== undefined) {
-        this.destroy(systemErrorFrom(error, this.#name()));
+      if (error !== undefined || this.#break?.isAfterEnd === false) {
+        this.destroy(this.#break?.error ?? systemErrorFrom(error, this.#name()));
         return;
       }
+      // A write may have got the reset, and not have reported it yet.
+      if (this.#pendingBytes > 0 && !this.#break && refusesWrites(this.#fd)) return;
       this.#incoming = 'ended';
       this.#listener.end?.();
-      if (this.#outgoing === 'ended') this.destroy();
+      if (this.#outgoing === 'ended' || this.#break) this.destroy(this.#break?.error);
     }
   }
 
@@ -223,7 +265,7 @@ export class DirectStream implements ByteStream {
     try {
       return writeSync(this.#fd, chunk, 0, chunk.length);
     } catch (error) {
-      if (codeOf(error) !== 'EAGAIN') this.destroy(systemErrorFrom(error, this.#name()));
+      if (codeOf(error) !== 'EAGAIN') this.#writeFailed(systemErrorFrom(error, this.#name()));
       return 0;
     }
   }
@@ -234,17 +276,36 @@ export class DirectStream implements ByteStream {
     request.oncomplete = (status) => {
       this.#pendingBytes -= copy.length;
       giveBack(copy);
-      if (status < 0) this.#fail(status);
+      if (status < 0) this.#writeFailed(errorOf(status, this.#name()));
       else if (this.#pendingBytes === 0) this.#drained();
     };
     const status = this.#handle.writeBuffer(request, copy);
-    if (status < 0) this.#fail(status);
+    // After a part has been taken, `writeSync` tries the rest, and hides the first error. So this code proves nothing.
+    if (status < 0) this.#broke(errorOf(status, this.#name()), false);
     else if (bindings().isWritePending()) this.#pendingBytes += copy.length;
     else giveBack(copy);
   }
 
+  #writeFailed(error: Error): void {
+    this.#broke(error, cameAfterEnd(error));
+  }
+
+  /** Ends only the outgoing direction, if the listener wants the bytes that can still be read. */
+  #broke(error: Error, isAfterEnd: boolean): void {
+    if (this.#life !== 'open' || this.#break) return;
+    const listener = this.#listener;
+    if (!listener?.broken || this.#incoming === 'ended' || this.#lastWrites) this.destroy(error);
+    else {
+      this.#break = { error, isAfterEnd };
+      listener.broken();
+      if (this.#incoming === 'due') this.#continue();
+    }
+  }
+
   #drained(): void {
     if (this.#outgoing === 'due' && this.#life === 'open') this.#sendEnd();
+    this.#awaitDelivery();
+    if (this.#incoming === 'due') this.#continue();
     this.#listener?.drain?.();
   }
 
@@ -266,6 +327,11 @@ export class DirectStream implements ByteStream {
       this.#life = 'closing';
       this.#handle.reset(() => this.#closed());
     } else if (this.#incoming === 'ended') this.destroy();
+    else if (this.#life === 'open') {
+      // The peer has all that it will get, and a death must not take that from it.
+      this.#closeInOrder();
+      this.#awaitDelivery();
+    }
   }
 
   #closed(): void {

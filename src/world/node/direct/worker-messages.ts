@@ -23,7 +23,7 @@ export type Handshake =
 /** `read` asks for one chunk, and `write` is answered with `drained`. */
 export type StreamOrder = { readonly stream: number } & (
   | Handshake
-  | { readonly kind: 'read' | 'end' | 'destroy' | 'reset' }
+  | { readonly kind: 'read' | 'end' | 'destroy' | 'reset' | 'reset-after-writes' }
   | { readonly kind: 'write' | 'unshift'; readonly bytes: Uint8Array }
 );
 
@@ -52,7 +52,7 @@ export interface Ends {
 export type StreamReport = { readonly stream: number } & (
   | { readonly kind: 'secured'; readonly tls: TlsHandshake | undefined }
   | { readonly kind: 'data'; readonly bytes: Uint8Array }
-  | { readonly kind: 'end' | 'drained' }
+  | { readonly kind: 'end' | 'drained' | 'broken' }
   | { readonly kind: 'closed'; readonly failure: Failure | undefined }
 );
 

@@ -111,9 +111,17 @@ export class WorkerStream implements ByteStream {
     this.#drop('reset', error);
   }
 
+  resetAfterWrites(error?: Error): void {
+    if (this.#life !== 'open') this.reset(error);
+    else this.home.send({ kind: 'reset-after-writes', stream: this.id });
+  }
+
   take(report: StreamReport): void {
     if (report.kind === 'closed') this.close(report.failure && errorFrom(report.failure));
-    else if (report.kind === 'secured') {
+    else if (report.kind === 'broken') {
+      this.#isEnding = true;
+      this.#listener?.broken?.();
+    } else if (report.kind === 'secured') {
       if (report.tls !== undefined) this.tls = report.tls;
       this.#secured?.();
     } else if (report.kind === 'drained') {
@@ -132,7 +140,8 @@ export class WorkerStream implements ByteStream {
     if (this.#life !== 'open') return;
     this.#life = 'closed';
     this.#error = error;
-    if (error !== undefined) this.#discard();
+    if (error !== undefined && !this.#listener?.broken) this.#discard();
+    else if (error !== undefined) this.#listener?.broken?.();
     this.home.forget(this.id);
     this.#secured?.();
     this.#deliverSoon();

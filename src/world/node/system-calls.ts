@@ -1,0 +1,80 @@
+/**
+ * The calls of the C library that Node's sockets lack. They go through `node:ffi`, which needs no addon,
+ * so the program stays one file. That module is experimental, and only this file uses it. Where it is
+ * missing, or on another system than Linux, each function here does nothing, and says so.
+ */
+
+/** Linux has these numbers on the processors for which Node is built, except MIPS. */
+const SOCKET = { level: 1, linger: 13 } as const;
+const TCP = { level: 6, info: 11, closedState: 7 } as const;
+const SIOCOUTQ = 0x5411n;
+
+interface Library {
+  setsockopt(fd: number, level: number, name: number, value: Uint8Array, length: number): number;
+  getsockopt(fd: number, level: number, name: number, into: Uint8Array, length: Uint8Array): number;
+  ioctl(fd: number, request: bigint, into: Uint8Array): number;
+}
+
+interface Ffi {
+  dlopen(path: null, functions: object): { readonly functions: Library };
+}
+
+const FUNCTIONS = {
+  setsockopt: { arguments: ['i32', 'i32', 'i32', 'pointer', 'u32'], return: 'i32' },
+  getsockopt: { arguments: ['i32', 'i32', 'i32', 'pointer', 'pointer'], return: 'i32' },
+  ioctl: { arguments: ['i32', 'u64', 'pointer'], return: 'i32' },
+} as const;
+
+const bytesOf = (numbers: Int32Array): Uint8Array => new Uint8Array(numbers.buffer);
+const LINGER = { reset: bytesOf(Int32Array.of(1, 0)), end: bytesOf(Int32Array.of(0, 0)) };
+const NUMBER = new Int32Array(1);
+const NUMBER_BYTES = bytesOf(NUMBER);
+const STATE = new Uint8Array(new ArrayBuffer(1));
+
+/** `null`: this Node cannot make the calls. */
+let opened: { readonly functions: Library } | null | undefined;
+
+function library(): Library | undefined {
+  if (opened === undefined) opened = open();
+  return opened?.functions;
+}
+
+function open(): { readonly functions: Library } | null {
+  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) return null;
+  const { emitWarning } = process;
+  // Node's warning of an experimental module would be the only line of the log that is not JSON.
+  process.emitWarning = () => {};
+  try {
+    const ffi = process.getBuiltinModule('node:ffi') as Ffi | undefined;
+    const loaded = ffi?.dlopen(null, FUNCTIONS) ?? null;
+    // A module whose declarations have changed throws here, or gives another result.
+    return loaded?.functions.ioctl(-1, SIOCOUTQ, NUMBER_BYTES) === -1 ? loaded : null;
+  } catch {
+    // `hasSystemCalls` reports it.
+    return null;
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
+export function hasSystemCalls(): boolean {
+  return library() !== undefined;
+}
+
+/**
+ * Chooses what the peer sees when the socket is closed, also by the death of this process. Returns
+ * whether it has worked.
+ */
+export function closeWith(fd: number, how: keyof typeof LINGER): boolean {
+  const value = LINGER[how];
+  return library()?.setsockopt(fd, SOCKET.level, SOCKET.linger, value, value.length) === 0;
+}
+
+/** The bytes that a TCP socket may still deliver, and its peer has not acknowledged. 0 if that is unknown. */
+export function unacknowledgedBytes(fd: number): number {
+  const calls = library();
+  NUMBER[0] = STATE.length;
+  if (calls?.getsockopt(fd, TCP.level, TCP.info, STATE, NUMBER_BYTES) !== 0) return 0;
+  if (STATE[0] === TCP.closedState || calls.ioctl(fd, SIOCOUTQ, NUMBER_BYTES) !== 0) return 0;
+  return NUMBER[0];
+}
