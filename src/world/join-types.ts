@@ -4,6 +4,8 @@ export interface JoinListener {
   /** Called with the number of bytes from `near` to `far`, and back. */
   forward(bytes: number): void;
   backward(bytes: number): void;
+  /** One stream has broken, and the bytes before that are still being delivered. */
+  broken?(): void;
   /** Called once, when both streams are closed; `error` is set if one of them failed. */
   closed(error?: Error): void;
   /**

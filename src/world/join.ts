@@ -87,7 +87,9 @@ export class JoinedStreams implements Joined {
   /** Nothing that is written to `stream` will arrive. */
   broke(stream: ByteStream): void {
     (stream === this.#near ? this.#backward : this.#forward).drop();
-    if (this.#timer === undefined && this.#open > 0) this.#watchProgress('', 0);
+    if (this.#timer !== undefined || this.#open === 0) return;
+    this.#watchProgress('', 0);
+    this.#listener.broken?.();
   }
 
   #watchProgress(before: string, stalledLooks: number): void {

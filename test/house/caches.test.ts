@@ -93,6 +93,7 @@ const EXCEPTIONS: readonly Exception[] = [
     /^#waiting$/,
     'connections, for one pass of the event loop',
   ],
+  [file('world/node/send-queues'), /^waiting$/, 'open sockets'],
   [file('rpc/tokens/new-tokens'), /^lookups$/, 'running calls'],
   [file('federation/overview/instances'), /^#asking$/, 'running calls'],
   [file('server/endpoints/acl/explain'), /^#asked$/, 'the questions of one request'],

@@ -5,6 +5,7 @@
  */
 
 import { cutError } from '../../world/cuts.ts';
+import { resetAfterWrites } from '../../world/join.ts';
 import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts';
 import { soon } from '../../world/microtask.ts';
 import type { ByteStream, StreamListener, World } from '../../world/world.ts';
@@ -41,6 +42,7 @@ export class PageGuard implements ByteStream {
         if (new BrowserRequests(pages).read(chunk) === 'other') this.#caller = 'other';
       },
       end: () => this.#missed.push((listener) => listener.end?.()),
+      broken: () => this.#missed.push((listener) => listener.broken?.()),
       closed: (error) => this.#missed.push((listener) => listener.closed?.(error)),
     });
   }
@@ -49,7 +51,9 @@ export class PageGuard implements ByteStream {
   join(far: ByteStream, listener: JoinListener, cores: JoinCores): Joined {
     const join = (near: ByteStream) => this.#world.network.join(near, far, listener, cores);
     if (this.#caller === 'other' && this.#missed.length === 0) return join(this.#near);
-    let joined = join(this);
+    // Only the join that has seen a break can finish it.
+    const watching = { ...listener, broken: () => this.#noteEnd() };
+    let joined = this.#world.network.join(this, far, watching, cores);
     this.#leave = () => {
       this.#leave = undefined;
       // A stream in a worker can be handed over only while no read of it is under way.
@@ -72,6 +76,7 @@ export class PageGuard implements ByteStream {
     const watching: StreamListener = {
       data: (chunk) => this.#pass(chunk),
       drain: () => listener.drain?.(),
+      broken: () => listener.broken?.(),
       end: () => {
         this.#noteEnd();
         listener.end?.();
@@ -152,6 +157,11 @@ export class PageGuard implements ByteStream {
   reset(error?: Error): void {
     this.#noteEnd();
     this.#open?.reset(error);
+  }
+
+  resetAfterWrites(error?: Error): void {
+    this.#noteEnd();
+    if (this.#open) resetAfterWrites(this.#open, error);
   }
 
   unshift(chunk: Uint8Array): void {

@@ -180,6 +180,10 @@ class WatchedPair implements Joined, JoinListener {
     this.#count(bytes);
   }
 
+  broken(): void {
+    this.listener.broken?.();
+  }
+
   closed(error?: Error): void {
     this.listener.closed(error);
   }

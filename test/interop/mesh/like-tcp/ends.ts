@@ -16,7 +16,7 @@ import { type Reading, type Script, SMALL_BYTES, type Step } from './scripts.ts'
 const NOISE = createHash('shake128', { outputLength: 1_000_003 }).digest();
 const PIECE = Buffer.alloc(64 * 1024);
 const POLL_MS = { min: 2, max: 40 } as const;
-const PING_MS = 30;
+const PING_PACE_MS = 30;
 
 export interface Outcome {
   readonly bytes: number;
@@ -82,7 +82,8 @@ export class End {
       if (step === 'half-close') await new Promise((resolve) => this.#socket.end(() => resolve(0)));
       else if (step === 'await greeting')
         await this.#retry(() => readSync(this.#fd, PIECE, 0, 1, null));
-      else if (step === 'ping') while (await this.#write(17)) await pause(PING_MS);
+      else if (step === 'ping') while (await this.#write(17)) await pause(PING_PACE_MS);
+      // A pause is a step of the script.
       else if ('pauseMs' in step) await pause(step.pauseMs);
       else if (!(await this.#write(step.write))) return;
     }
@@ -107,6 +108,7 @@ export class End {
   }
 
   async #readAll({ afterMs, restMs }: Reading): Promise<Outcome> {
+    // The script says when the reader begins, and how slow it is.
     await pause(afterMs);
     for (let isIntact = true; ; ) {
       const at = this.#received % NOISE.length;
@@ -121,6 +123,7 @@ export class End {
         return { bytes, ending: 'unclear' };
       if (!got) return { bytes, ending: got === 0 && !this.#wasReset ? 'end' : 'error' };
       this.#received += got;
+      // As above.
       if (restMs > 0 && bytes >> 16 !== this.#received >> 16) await pause(restMs);
     }
   }

@@ -29,6 +29,7 @@ export interface Verdict {
 
 const AT_A_TIME = 20;
 const HANGS_MS = 90_000;
+/** Well within the three seconds for which a sidecar shares nothing after a change. */
 const CHANGE_MS = 700;
 const WARM_UP: Script = {
   ...{ seed: 0, closerIs: 'caller', ending: 'in order', isRace: false },
@@ -69,6 +70,7 @@ async function play(script: Script, port: number, limitMs = HANGS_MS, tries = 3)
       act(ends[0] as End, 'caller').then((one) => Object.assign(seen, { caller: describe(one) })),
       served.then((one) => Object.assign(seen, { service: describe(one) })),
     ]),
+    // The time limit.
     pause(limitMs, undefined, { ref: false }),
   ]);
   const result = `caller: ${seen.caller}; service: ${seen.service}`;

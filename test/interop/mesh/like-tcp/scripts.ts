@@ -41,7 +41,7 @@ export interface Script {
   readonly isRace: boolean;
 }
 
-export const GREETING_BYTES = 100;
+const GREETING_BYTES = 100;
 /** Every socket buffer takes so much, whether or not its owner reads. */
 export const SMALL_BYTES = 20_000;
 
