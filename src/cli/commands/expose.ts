@@ -131,7 +131,7 @@ operator:write, which the data directory of a server gives.`,
           kind: 'string',
           help: 'Health check: `auto` (the default), `tcp`, `http:/PATH` or `none`.',
         },
-        removeFlag('Stop exposing NAME. Its intentions stay.'),
+        removeFlag('Stop exposing NAME. With its last instance, the callers of -allow lose it.'),
         ...AGENT_FLAGS,
       ],
       json: [SIDECARS, MADE],
@@ -439,10 +439,22 @@ async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
   if (found.length === 0) {
     return noSidecar(flags, `This host does not expose ${printable(service)}.`);
   }
-  const { Permit } = await api
+  // An agent of an earlier release says nothing about callers.
+  const {
+    Permit,
+    Ended = [],
+    Stay = '',
+  } = await api
     .read('DELETE /v1/agent/expose/{service}', { service })
     .catch((error: unknown) => failWithPermitNote(error, service));
-  const text = `Removed ${service}, its check and its sidecar.${permitNote(Permit, service)} Its intentions stay, since they apply to all its instances.`;
+  const text = [
+    `Removed ${service}, its check and its sidecar.${permitNote(Permit, service)}`,
+    Ended.length > 0 &&
+      `It was the last instance, so these callers lose it: ${printable(Ended.join(', '))}.`,
+    Stay !== '' && `Callers stay allowed, since ${printable(Stay)}.`,
+  ]
+    .filter(Boolean)
+    .join('\n');
   return { text: formatted(flags, SIDECARS, found, text), ...CHANGED };
 }
 

@@ -119,7 +119,6 @@ export function listWarnings(
     ...listDoubtfulImports(source, live),
     ...listDoubtfulPrefixes(source, live, previous),
     ...listStrayLists(fleet, live, previous),
-    ...listCallsBetweenSites(fleet, live),
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
@@ -170,27 +169,6 @@ function listStrayLists(
     const remove = inSentence(mobius('kv delete', {}, key));
     return `The key ${key} has a list of ports, but the file has no group ${group}. Add the group, or run ${remove}.`;
   });
-}
-
-/** These ports work despite a suspension: they lead to other sites, which have their own intentions. */
-function listCallsBetweenSites({ groups, suspended }: Fleet, live: LiveFleet): readonly string[] {
-  const calls = groups.flatMap(({ sites, ports }) =>
-    sites
-      .filter(({ text }) => suspended.has(text) && live.joined.has(text))
-      .flatMap(({ text: Peer }) =>
-        ports
-          .filter(({ Place }) => Place !== Peer && live.joined.has(Place))
-          .map(({ As, Service, Place }) => ({
-            caller: { Name: As, Peer },
-            service: `${Service}.${Place}`,
-          })),
-      ),
-  );
-  const remove = inSentence(mobius('federation remove', {}, blank('SITE')));
-  return summarizeCalls(calls).map(
-    ({ who, what }) =>
-      `The suspension does not keep ${who} from calling ${what}, since the called site decides that. Deny the call there, or run ${remove} for the suspended site.`,
-  );
 }
 
 /**

@@ -27,6 +27,7 @@ import {
   describeRule,
 } from '../../model/intention/access.ts';
 import { callerOf, callerText, parseCaller } from '../../model/intention/caller.ts';
+import { listOwners } from '../../model/intention/owners.ts';
 import type { LiveFleet } from './live.ts';
 import { checkLiveNames, listWarnings } from './live-checks.ts';
 import {
@@ -62,6 +63,8 @@ export interface ObjectChange extends FleetObject {
 
 export interface FleetPlan {
   readonly changes: readonly ObjectChange[];
+  /** Intentions that are as the file says, but would end with the `expose` that has written them. */
+  readonly adopted: readonly ObjectChange[];
   readonly effect: AccessEffect;
   /** The sites that leave the file before they have joined. Their open invitations are revoked. */
   readonly uninvited: readonly string[];
@@ -105,11 +108,17 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
   const changes = objects.filter(
     (one) => one.added.length + one.removed.length > 0 || lacksList(one),
   );
+  const adopted = objects.filter(
+    (one) =>
+      !changes.includes(one) &&
+      one.division?.own?.Sources.some((rule) => listOwners(rule).length > 0),
+  );
   const effect = compareAccess(live.access, planned);
   const owned = objects.filter((one) => wanted.has(objectKey(one)) || one.after.length > 0);
   const { pending, final } = buildInventories(fleet, previous, objects, owned);
   return {
     changes,
+    adopted,
     effect,
     uninvited: previous.Sites.filter((site) => !fleet.sites.has(site) && live.invited.has(site)),
     conflicts: [
@@ -129,7 +138,7 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
     pending,
     final,
     isApplied:
-      changes.length === 0 &&
+      changes.length + adopted.length === 0 &&
       stored !== undefined &&
       [final, withoutCallers(final)].some((one) => sameValue(readable, one)),
   };

@@ -16,6 +16,7 @@ import type { Fleet } from '../../config/fleet/file.ts';
 import { groupBackupsKey } from '../../model/fleet/backups.ts';
 import { GROUPS_PREFIX, INVENTORY_KEY, portListKey } from '../../model/fleet/keys.ts';
 import { callerText, parseCaller } from '../../model/intention/caller.ts';
+import { listOwners } from '../../model/intention/owners.ts';
 import type { AgentApi } from '../agent-api.ts';
 import { CommandError } from '../command.ts';
 import { type LiveFleet, readExports, readKeys, type StoredExports } from './live.ts';
@@ -80,7 +81,7 @@ export async function writePlan(run: FleetRun): Promise<void> {
   for (const id of plan.uninvited.flatMap((site) => live.invited.get(site) ?? [])) {
     await api.send('DELETE /v1/operator/federation/invitations', { dc, id });
   }
-  const intentions = selectChanges(plan, 'intentions');
+  const intentions = [...selectChanges(plan, 'intentions'), ...plan.adopted];
   for (const change of intentions.sort((a, b) => b.removed.length - a.removed.length)) {
     const cas = live.intentions.get(change.name)?.ModifyIndex ?? 0;
     await writeEntry(run, buildIntentions(live, change), cas);
@@ -163,7 +164,7 @@ async function writeEntry({ api, fleet }: FleetRun, entry: Entry, cas: number): 
 function buildIntentions(live: LiveFleet, { name, after, division }: ObjectChange): Entry {
   const stored = live.intentions.get(name);
   const descriptions = new Map(
-    stored?.Sources.filter(({ Action }) => Action === 'allow').map(
+    stored?.Sources.filter((one) => one.Action === 'allow' && listOwners(one).length === 0).map(
       ({ Name, Peer = '', Description }) => [callerText({ Name, Peer }), Description],
     ),
   );

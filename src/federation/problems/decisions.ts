@@ -19,7 +19,7 @@ export const PORT_OWNERS = ['command', 'host-file', 'fleet-file'] as const;
 export type PortOwner = (typeof PORT_OWNERS)[number];
 
 export interface Decisions {
-  /** Whether the call comes from a site that the file of its hub suspends, and leads to that hub. */
+  /** Whether the call comes from a site that the file of its hub suspends, and leads to that hub or through it. */
   suspends(call: DecidedCall): boolean;
   /** Whether this site or datacenter was removed from the federation. */
   hasRemoved(place: string): boolean;

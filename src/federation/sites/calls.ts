@@ -100,7 +100,7 @@ export function callsForSite(
     site.calls.length > 0 ? readSuspensions(reader, site.name).get(site.name) : undefined;
   const refused = site.calls.flatMap((call) => {
     if (partners.includes(call.Peer)) {
-      const Refusal = findClaimedRefusal(links, site.name, call);
+      const Refusal = suspension ? SUSPENDED : findClaimedRefusal(links, site.name, call);
       return Refusal ? { ...call, Service: qualifyService(call.Service, call.Peer), Refusal } : [];
     }
     if (call.Peer !== hub) return [];

@@ -1,10 +1,10 @@
 /**
- * Lets callers of an untrusted site or a cluster peer, written `till@shop`, call a local service. Each
+ * Lets callers call a local service. One of an untrusted site or a cluster peer, written `till@shop`,
  * needs two things: an intention with `Peer`, which is written in the primary datacenter, and the
  * service in the config entry `exported-services` of the datacenter that has the service.
  */
 
-import { otherIntentionText } from '../../model/acl/host-access.ts';
+import { type HostUse, otherIntentionText } from '../../model/acl/host-access.ts';
 import {
   ConfigEntryRequest,
   type ConfigEntryRow,
@@ -20,7 +20,14 @@ import {
   parseCaller,
 } from '../../model/intention/caller.ts';
 import { describeOtherSpelling } from '../../model/intention/changes.ts';
-import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
+import { ServiceIntentions, type SourceIntention } from '../../model/intention/intention.ts';
+import {
+  addOwner,
+  allowingSource,
+  blockOwner,
+  COMMAND_OWNER,
+  removeOwners,
+} from '../../model/intention/owners.ts';
 import { type RpcCaller, RpcError } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
 import { any, decodeKeeping, encode } from '../../wire/msgpack/schema.ts';
@@ -35,17 +42,14 @@ export interface Entries {
   read(kind: string, name: string, which: 'copy' | 'original'): Promise<ConfigEntryRow | null>;
   /** Resolves with `false` if the stored entry no longer has the `ModifyIndex` of the row. */
   write(row: ConfigEntryRow): Promise<boolean>;
-}
-
-type Callers = readonly Caller[];
-
-interface RemoteEntries extends Entries {
   /** Like `write`, but deletes the entry. */
   remove(row: ConfigEntryRow): Promise<boolean>;
 }
 
+type Callers = readonly Caller[];
+
 /** The config entries of a datacenter, with the rights of a token. */
-export function entriesAt(rpc: RpcCaller, Datacenter: string, Token: string): RemoteEntries {
+export function entriesAt(rpc: RpcCaller, Datacenter: string, Token: string): Entries {
   const requestOf = (Op: string, Entry: ConfigEntryRow) => ({
     ...ConfigEntryRequest.zero(),
     ...{ Datacenter, Kind: Entry.Kind, Op, Entry, Token },
@@ -68,52 +72,89 @@ function ofPeersIn(callers: readonly string[]): Callers {
   return distinct(callers).filter(({ Peer }) => Peer !== '');
 }
 
-/** The names of those of `callers` that are services of this federation. */
-export function localCallers(callers: readonly string[]): readonly string[] {
-  return distinct(callers).flatMap(({ Name, Peer }) => (Peer === '' ? Name : []));
-}
-
 function distinct(callers: readonly string[]): Callers {
   return [...new Map(callers.map(parseCaller).map((one) => [callerText(one), one])).values()];
 }
 
 /** Writes the intention of a caller in a peer, in place of the one that it has. */
 export function setPeerIntention(entries: Entries, service: string, source: SourceIntention) {
-  return change(entries, INTENTIONS, service, (row) => {
-    const entry = intentionsIn(row, service);
-    const others = (entry.Sources ?? []).filter((one) => !isSameCaller(one, source));
-    return encode(ServiceIntentions, { ...entry, Sources: [...withoutIds(others), source] });
-  });
+  return changeSources(entries, service, (sources) => [
+    ...sources.filter((one) => !isSameCaller(one, source)),
+    source,
+  ]);
 }
 
 /** Resolves with `false` if the caller has no intention to the service. */
 export async function deletePeerIntention(
-  entries: RemoteEntries,
+  entries: Entries,
   service: string,
   caller: Caller,
 ): Promise<boolean> {
-  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-    const stored = await entries.read(INTENTIONS, service, tries === 0 ? 'copy' : 'original');
-    const entry = intentionsIn(stored, stored?.Name ?? service);
-    const Sources = (entry.Sources ?? []).filter((one) => !isSameCaller(one, caller));
-    if (stored === null || Sources.length === entry.Sources?.length) return false;
-    const row = configEntryRow(encode(ServiceIntentions, { ...entry, Sources }));
-    // An entry must have a source.
-    const act = Sources.length === 0 ? entries.remove : entries.write;
-    if (await act({ ...row, ModifyIndex: stored.ModifyIndex })) return true;
-  }
-  throw contended(INTENTIONS, service);
+  // The service may be spelled in another way than its entry.
+  const name = (await entries.read(INTENTIONS, service, 'copy'))?.Name ?? service;
+  let existed = false;
+  await changeSources(entries, name, (sources) => {
+    existed = sources.some((one) => isSameCaller(one, caller));
+    return sources.filter((one) => !isSameCaller(one, caller));
+  });
+  return existed;
 }
 
-/** Writes the missing intentions for those of `callers` that name a peer. None is ever replaced. */
-export async function allowPeerCallers(
+/** Who allows callers, as `model/intention/owners.ts` names it. Without an owner, the intentions last. */
+export interface Allowing {
+  readonly owner?: string;
+  /** Whether the owner gives up the callers that it does not name. */
+  readonly isWholeList?: boolean;
+}
+
+/** A block says all that its host allows. A command adds to what earlier ones have allowed. */
+export function allowingOf({ Datacenter, Node }: HostUse, isBlock: boolean): Allowing {
+  return { owner: isBlock ? blockOwner(Datacenter, Node) : COMMAND_OWNER, isWholeList: isBlock };
+}
+
+/** Writes the missing intentions for `callers`, in one write. None that says something else is replaced. */
+export async function allowCallers(
   entries: Entries,
   service: string,
   callers: readonly string[],
+  allowing: Allowing,
 ) {
-  const ofPeers = ofPeersIn(callers);
-  if (ofPeers.length === 0) return;
-  await change(entries, INTENTIONS, service, (row) => withSources(row, service, ofPeers));
+  if (callers.length === 0 && !allowing.isWholeList) return;
+  await changeSources(entries, service, (sources) =>
+    withCallers(sources, service, distinct(callers), allowing),
+  );
+}
+
+/** Takes `owners` off the intentions of a service. Resolves with the callers that have lost theirs. */
+export async function disownCallers(entries: Entries, service: string, owners: readonly string[]) {
+  let ended: readonly string[] = [];
+  await changeSources(entries, service, (sources) => {
+    const result = removeOwners(sources, owners);
+    ended = result.ended;
+    return result.left;
+  });
+  return ended;
+}
+
+/**
+ * Replaces the intentions to a service with compare-and-set. `changed` returns the same objects for
+ * those that stay as they are.
+ */
+async function changeSources(
+  entries: Entries,
+  service: string,
+  changed: (sources: readonly SourceIntention[]) => readonly SourceIntention[],
+): Promise<void> {
+  await change(entries, INTENTIONS, service, (row) => {
+    const entry = intentionsIn(row, service);
+    const before = entry.Sources ?? [];
+    const after = changed(before);
+    if (after.length === before.length && after.every((one, at) => one === before[at]))
+      return undefined;
+    // An entry must have a source.
+    if (after.length === 0) return null;
+    return encode(ServiceIntentions, { ...entry, Sources: withoutIds(after) });
+  });
 }
 
 /** Exports the service to the peers that `callers` name. `entries` are those of its datacenter. */
@@ -129,18 +170,23 @@ export async function exportToPeerCallers(
   );
 }
 
+/** `changed` returns the new body, `null` to delete the entry, or `undefined` to leave it. */
 async function change(
   entries: Entries,
   kind: string,
   name: string,
-  changed: (row: ConfigEntryRow | null) => Uint8Array | undefined,
+  changed: (row: ConfigEntryRow | null) => Uint8Array | null | undefined,
 ): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const stored = await entries.read(kind, name, tries === 0 ? 'copy' : 'original');
     const body = changed(stored);
+    if (body === undefined) return;
     const ModifyIndex = stored?.ModifyIndex ?? 0;
-    if (body === undefined || (await entries.write({ ...configEntryRow(body), ModifyIndex })))
-      return;
+    const isDone =
+      body === null
+        ? stored === null || (await entries.remove(stored))
+        : await entries.write({ ...configEntryRow(body), ModifyIndex });
+    if (isDone) return;
   }
   throw contended(kind, name);
 }
@@ -163,19 +209,21 @@ function withoutIds(sources: readonly SourceIntention[]): readonly SourceIntenti
   return sources.map((one) => ({ ...one, ...legacy }));
 }
 
-function withSources(row: ConfigEntryRow | null, service: string, callers: Callers) {
-  const entry = intentionsIn(row, service);
-  const sources = entry.Sources ?? [];
-  const added = callers.flatMap(({ Name, Peer }) => {
-    const known = sources.find((one) => isSameCaller(one, { Name, Peer }));
-    if (known === undefined)
-      return SourceIntention.of({ Name, Peer, Action: 'allow', Type: 'consul' });
+function withCallers(
+  sources: readonly SourceIntention[],
+  service: string,
+  callers: Callers,
+  { owner, isWholeList }: Allowing,
+): readonly SourceIntention[] {
+  const added = callers.flatMap((caller) => {
+    const known = sources.find((one) => isSameCaller(one, caller));
+    if (known === undefined) return allowingSource(caller, owner);
     if (known.Action === 'allow') return [];
-    throw new RpcError(otherIntentionText({ Name, Peer }, service));
+    throw new RpcError(otherIntentionText(caller, service));
   });
-  if (added.length === 0) return undefined;
-  const Sources = [...withoutIds(sources), ...added];
-  return encode(ServiceIntentions, { ...entry, Sources });
+  const { left } = removeOwners(sources, isWholeList && owner ? [owner] : [], callers);
+  const isNamed = (source: SourceIntention) => callers.some((one) => isSameCaller(one, source));
+  return [...left.map((one) => (isNamed(one) ? addOwner(one, owner) : one)), ...added];
 }
 
 function withExport(row: ConfigEntryRow | null, Name: string, callers: Callers) {

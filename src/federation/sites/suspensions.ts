@@ -8,7 +8,9 @@ import { parseObjectKey } from '../../model/fleet/objects.ts';
 import { listSuspended } from '../../model/fleet/suspensions.ts';
 import { consumersOf } from '../../state/store/read/exports.ts';
 import { matchingIntentions } from '../../state/store/read/intentions.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import { type StoreReader, WatchingReader } from '../../state/store/view.ts';
+import { WatchSet } from '../../state/store/watch.ts';
 import { readInventory } from './fleet.ts';
 
 /** The services of the file that are exported to a suspended site. */
@@ -46,4 +48,35 @@ export function readSuspensions(
       return [site, { reopened: where(true), withheld: where(false) }];
     }),
   );
+}
+
+/** Whether the hub's file suspends this site. The hub then relays none of its calls to other sites. */
+export function isSuspended(reader: StoreReader, site: string): boolean {
+  const inventory = readInventory(reader);
+  return inventory !== undefined && listSuspended(inventory).includes(site);
+}
+
+/** Calls `suspended` once the site is suspended, unless the returned function is called first. */
+export function watchSuspension(store: StoreSource, site: string, suspended: () => void) {
+  let unwatch = (): void => {};
+  let isOver = false;
+  const look = (): void => {
+    if (isOver) return;
+    const watches = new WatchSet();
+    if (isSuspended(new WatchingReader(store.view(), watches), site)) {
+      suspended();
+      return;
+    }
+    try {
+      // The store calls its watchers while it publishes; they must read only after that.
+      unwatch = store.watch(watches, () => queueMicrotask(look));
+    } catch {
+      // Blocking queries have taken all places for watches. Only a definite denial ends a call.
+    }
+  };
+  look();
+  return (): void => {
+    isOver = true;
+    unwatch();
+  };
 }

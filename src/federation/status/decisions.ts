@@ -19,7 +19,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
 import type { Decisions, PortOwner } from '../problems/decisions.ts';
 import { heed } from '../problems/found.ts';
-import { SUSPENDED } from '../sites/calls.ts';
+import { qualifyService, SUSPENDED } from '../sites/calls.ts';
 import { listCalledServices, readInventory } from '../sites/fleet.ts';
 import { hubIn, siteNamed } from '../sites/records.ts';
 import { readSuspensions } from '../sites/suspensions.ts';
@@ -77,9 +77,13 @@ export function readDecisions(
   const listPorts = (call: PortCall) => ports().get(portKey(call)) ?? [];
   return {
     suspends: ({ datacenter: from, source, service, place }) =>
-      place === datacenter
-        ? file().suspended.has(from)
-        : listRefused(place).some((one) => one.Source === source && one.Service === service),
+      file().suspended.has(from)
+        ? place === datacenter || siteNamed(reader, place) !== undefined
+        : listRefused(hub() ?? '').some(
+            (one) =>
+              one.Source === source &&
+              one.Service === (place === hub() ? service : qualifyService(service, place)),
+          ),
     hasSuspension: (peer) => file().suspended.has(peer) || listRefused(peer).length > 0,
     listReopened: (site) => (file().suspended.has(site) && suspensions().get(site)?.reopened) || [],
     hasRemoved: (place) =>

@@ -18,30 +18,20 @@ import { sidecarId } from '../../agent/local/sidecar.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import {
-  allowPeerCallers,
+  allowCallers,
+  allowingOf,
   entriesAt,
   exportToPeerCallers,
-  localCallers,
 } from '../../federation/sites/peer-callers.ts';
-import {
-  HostToken,
-  type HostUse,
-  NO_PERMIT,
-  otherIntentionText,
-  PermitRequest,
-} from '../../model/acl/host-access.ts';
+import { HostToken, type HostUse, NO_PERMIT, PermitRequest } from '../../model/acl/host-access.ts';
 import { ACLTokenGetRequest } from '../../model/acl/rpc.ts';
 import { type Caller, callerOf, isSameCaller, parseCaller } from '../../model/intention/caller.ts';
-import {
-  Intention,
-  IntentionQueryRequest,
-  IntentionRequest,
-} from '../../model/intention/intention.ts';
+import { type Intention, IntentionQueryRequest } from '../../model/intention/intention.ts';
 import { isUnknownMethod, NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
 import { type RpcCaller, RpcError } from '../../rpc/method.ts';
 import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
-import { INTENTION_APPLY, INTENTION_MATCH } from '../../rpc/methods/intention.ts';
-import { HOST_PERMIT, HOST_TOKEN } from '../../rpc/methods/permits.ts';
+import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
+import { HOST_EXPOSE, HOST_PERMIT, HOST_TOKEN } from '../../rpc/methods/permits.ts';
 import { type PeerAnswer, SITE_LOOKUP } from '../../rpc/methods/sites.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
 import { pause } from '../../world/pause.ts';
@@ -68,6 +58,12 @@ export interface SidecarCaller {
   readonly may?: Authorizer;
   /** Whether the caller uses the agent's own token. */
   readonly isAgent?: boolean;
+}
+
+/** The callers of `expose`. Those of a block replace what that block has allowed before. */
+interface AllowList {
+  readonly callers: readonly string[];
+  readonly isBlock: boolean;
 }
 
 export function useOf({ agent: { own } }: Host, Service: string): HostUse {
@@ -139,12 +135,13 @@ export async function sidecarAccess(
   host: Host,
   { token, may, isAgent }: SidecarCaller,
   service: string,
-  callers: readonly string[],
+  list: AllowList = { callers: [], isBlock: false },
 ): Promise<HostToken> {
+  const { callers, isBlock } = list;
   const Use = useOf(host, service);
   if (may?.allows('acl:write')) {
     const request = PermitRequest.of({ Use, Allow: callers, Token: token });
-    const made = await onceLinked(host.clock, () => host.rpc.call(HOST_PERMIT, request));
+    const made = await onceLinked(host.clock, () => askForPermit(host, request, isBlock));
     await untilReplicated(host, made);
     await holdsWithin(host.clock, INTENTION_PATIENCE_MS, () =>
       allAllowed(host, made, service, callers),
@@ -172,7 +169,7 @@ export async function sidecarAccess(
           ? needsPermit(`use the name ${service}`, error)
           : error;
       });
-  await allow(host, token, service, callers).catch(async (error: unknown) => {
+  await allow(host, token, service, list).catch(async (error: unknown) => {
     if (!isRefusal(textOf(error))) throw error;
     // The intentions may have been written a moment ago, and not be replicated yet.
     const exist = () => allAllowed(host, made, service, callers);
@@ -259,27 +256,20 @@ export function lookUpPeer({ rpc, agent }: Host, Token: string, Name: string): P
     });
 }
 
-/**
- * Writes an intention that allows the calls. An existing intention that says something else is
- * never replaced.
- */
-async function allow(host: Host, Token: string, service: string, callers: readonly string[]) {
-  const all = callers.length === 0 ? [] : await intentionsTo(host, Token, service);
+/** Writes the intentions and exports with the caller's own rights. */
+async function allow(host: Host, Token: string, service: string, { callers, isBlock }: AllowList) {
   const entries = entriesAt(host.rpc, host.agent.own.datacenter, Token);
-  // All refusals come before the first write.
-  const missing = localCallers(callers).filter((Name) => {
-    const caller = { Name, Peer: '' };
-    const known = exact(all, caller, service);
-    if (known === undefined || known.Action === 'allow') return known === undefined;
-    throw new RpcError(otherIntentionText(caller, service));
-  });
-  await allowPeerCallers(entries, service, callers);
+  await allowCallers(entries, service, callers, allowingOf(useOf(host, service), isBlock));
   await exportToPeerCallers(entries, service, callers);
-  for (const SourceName of missing) {
-    const names = { SourceName, DestinationName: service };
-    const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
-    const { datacenter: Datacenter } = host.agent.own;
-    const request = IntentionRequest.of({ Datacenter, Op: 'upsert', Intention: allowing, Token });
-    await host.rpc.call(INTENTION_APPLY, request);
+}
+
+/** A primary of an earlier release knows no owners, and writes intentions that last. */
+async function askForPermit({ rpc }: Host, request: PermitRequest, IsBlock: boolean) {
+  if (!IsBlock && request.Allow.length === 0) return rpc.call(HOST_PERMIT, request);
+  try {
+    return await rpc.call(HOST_EXPOSE, { IsBlock, ...request });
+  } catch (error) {
+    if (!isUnknownMethod(textOf(error))) throw error;
+    return rpc.call(HOST_PERMIT, request);
   }
 }

@@ -15,6 +15,7 @@ import type { UnmetPort } from '../../model/federation/overview.ts';
 import type { DeclaredSidecar } from '../../model/fleet/declared-ports.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
+import type { EndedCallers } from './last-instance.ts';
 import { describeUnmet, type PortChanges } from './port-changes.ts';
 
 const REQUEST_MS = 60 * SECOND_MS;
@@ -53,8 +54,10 @@ async function closeSidecar({ client, log, signal }: PortKeeper, sidecar: OwnSid
   const { Kind, ID, Service, Origin } = sidecar;
   const name = Kind === 'expose' ? Service : ID.slice('reach-'.length);
   const path = `/v1/agent/${Kind}/${name}?origin=${encodeURIComponent(Origin)}`;
-  await client.expectOk({ method: 'DELETE', path, signal, timeoutMs: REQUEST_MS });
+  const answer = await client.expectOk({ method: 'DELETE', path, signal, timeoutMs: REQUEST_MS });
   log.info('closed', { kind: Kind, service: Service, address: placeOf(sidecar) });
+  const { Stay: reason }: Partial<EndedCallers> = JSON.parse(answer.body.toString('utf8'));
+  if (reason) log.warn('callers of a removed service stay allowed', { service: Service, reason });
 }
 
 async function openSidecar(
@@ -80,7 +83,7 @@ async function openSidecar(
     Allow.some((one) => one === caller || one.toLowerCase() === `${caller}@${datacenter}`);
   const callers = (Callers ?? []).filter((caller) => !isNamed(caller));
   if (Allow.length === 0 || callers.length === 0) return;
-  log.warn('callers that "allow" does not name stay allowed, until "mobius intention delete"', {
+  log.info('callers that "allow" does not name are allowed by another host or by a command', {
     service: Service,
     callers,
   });

@@ -25,6 +25,17 @@ export const PermitRequest = struct({
 });
 export type PermitRequest = TypeOf<typeof PermitRequest>;
 
+/** A permit for `expose`, which owns the intentions of `Allow`: a block if `IsBlock`, else the command. */
+export const ExposeRequest = struct({ ...PermitRequest.fields, IsBlock: bool });
+
+/** `Owners` are named as in `model/intention/owners.ts`. */
+export const DisownRequest = struct({
+  Datacenter: str,
+  Use: HostUse,
+  Owners: list(str),
+  Token: str,
+});
+
 export const HostTokenRequest = struct({ Use: HostUse, Token: str, AllowStale: bool });
 export type HostTokenRequest = TypeOf<typeof HostTokenRequest>;
 

@@ -1,12 +1,14 @@
 /** `HostAccess.…`: the permits of hosts, and their tokens. */
 
 import {
+  DisownRequest,
+  ExposeRequest,
   HostToken,
   HostTokenRequest,
   type HostUse,
   PermitRequest,
 } from '../../model/acl/host-access.ts';
-import { bool } from '../../wire/msgpack/schema.ts';
+import { bool, list, str, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { type Command, phrase } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 
@@ -31,6 +33,24 @@ export const HOST_PERMIT: RpcMethod<PermitRequest, HostToken> = {
         : permitCommand(Use, Allow.length > 0 && `-allow=${Allow.join()}`),
   },
   sinceProtocol: 1,
+  needs: { rights: () => [['acl:write']] },
+  routing: { to: 'primary', access: 'write' },
+};
+
+export const HOST_EXPOSE: RpcMethod<TypeOf<typeof ExposeRequest>, HostToken> = {
+  ...HOST_PERMIT,
+  name: 'HostAccess.Expose',
+  request: ExposeRequest,
+  sinceProtocol: 2,
+};
+
+/** Deletes the intentions that only these owners have granted, and replies with their callers. */
+export const HOST_DISOWN: RpcMethod<TypeOf<typeof DisownRequest>, readonly string[]> = {
+  name: 'HostAccess.Disown',
+  request: DisownRequest,
+  reply: list(str),
+  effect: { does: 'change', object: ({ Use }) => `the callers of ${permitOf(Use)}` },
+  sinceProtocol: 2,
   needs: { rights: () => [['acl:write']] },
   routing: { to: 'primary', access: 'write' },
 };

@@ -14,11 +14,12 @@ import {
   tokenDescription,
 } from '../../federation/joining/access.ts';
 import {
-  allowPeerCallers,
-  type Entries,
+  type Allowing,
+  allowCallers,
+  allowingOf,
+  disownCallers,
   entriesAt,
   exportToPeerCallers,
-  localCallers,
 } from '../../federation/sites/peer-callers.ts';
 import {
   ACLPolicyBatchDeleteRequest,
@@ -33,28 +34,26 @@ import {
   hostUseDescription,
   hostUseOf,
   NO_PERMIT,
-  otherIntentionText,
   ownNameViolation,
   PermitRequest,
 } from '../../model/acl/host-access.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
-import { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
-import { featureOfEntry } from '../../model/config-entry/server-versions.ts';
-import { Intention, IntentionRequest } from '../../model/intention/intention.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
-import { HOST_PERMIT, HOST_REVOKE, HOST_TOKEN } from '../../rpc/methods/permits.ts';
+import {
+  HOST_DISOWN,
+  HOST_EXPOSE,
+  HOST_PERMIT,
+  HOST_REVOKE,
+  HOST_TOKEN,
+} from '../../rpc/methods/permits.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
-import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
-import { configEntry, exactIntention } from '../../state/store/index.ts';
 import { policyById, policyByName, tokenBySecret, tokens } from '../../state/store/read/acl.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { serveWrite } from '../history/authors.ts';
 import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
 import type { JoinDeps } from '../joining/host.ts';
-import { preparedEntry, requireFeature, requirePeersKnown } from './config-entry-write.ts';
-import type { Needs } from './deps.ts';
-import { applyIntention, intentionsMayChange } from './intention-write.ts';
 import { readable } from './read.ts';
+import { storedEntries } from './stored-entries.ts';
 
 export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
   const changes = new WorkQueue();
@@ -66,15 +65,22 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
       return change();
     });
   };
+  const grant = async (deps: JoinDeps, request: PermitRequest, allowing: Allowing) => {
+    const made = await oneAtATime(() => permit(deps, request, allowing));
+    // Each datacenter has its own peers and exports. A slow one must not hold up other permits.
+    const { Use, Allow, Token } = request;
+    if (Use.Datacenter !== deps.datacenter)
+      await exportToPeerCallers(entriesAt(deps.rpc, Use.Datacenter, Token), Use.Service, Allow);
+    return made;
+  };
   return [
-    serveWrite(deps, HOST_PERMIT, async (deps, request) => {
-      const made = await oneAtATime(() => permit(deps, request));
-      // Each datacenter has its own peers and exports. A slow one must not hold up other permits.
-      const { Use, Allow, Token } = request;
-      if (Use.Datacenter !== deps.datacenter)
-        await exportToPeerCallers(entriesAt(deps.rpc, Use.Datacenter, Token), Use.Service, Allow);
-      return made;
-    }),
+    serveWrite(deps, HOST_PERMIT, (deps, request) => grant(deps, request, {})),
+    serveWrite(deps, HOST_EXPOSE, (deps, request) =>
+      grant(deps, request, allowingOf(request.Use, request.IsBlock)),
+    ),
+    serveWrite(deps, HOST_DISOWN, (deps, { Use, Owners }) =>
+      oneAtATime(() => disownCallers(storedEntries(deps), Use.Service, Owners)),
+    ),
     serveWrite(deps, HOST_REVOKE, (deps, { Use }) => oneAtATime(() => revoke(deps, Use))),
     serve(HOST_TOKEN, (request) => ownToken(deps, request)),
   ];
@@ -136,7 +142,11 @@ function noPermit({ Datacenter, Node, Service }: HostUse): RpcError {
   return new RpcError(`${PERMISSION_DENIED}: ${Node} in ${Datacenter} ${NO_PERMIT} ${Service}`);
 }
 
-async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Promise<HostToken> {
+async function permit(
+  deps: JoinDeps,
+  { Use, Allow, Renews }: PermitRequest,
+  allowing: Allowing,
+): Promise<HostToken> {
   const violation =
     Use.Service === '' && Allow.length === 0
       ? undefined
@@ -144,14 +154,8 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
   if (violation !== undefined) throw new RpcError(violation);
   const { policy, own } = stored(deps.store.view(), Use);
   if (policy === null && Renews) throw noPermit(Use);
-  // Both refuse a caller that has another intention, and do so before anything is written.
-  const missing = missingCallers(deps.store.view(), Use.Service, localCallers(Allow));
-  await allowPeerCallers(storedEntries(deps), Use.Service, Allow);
-  for (const SourceName of missing) {
-    const names = { SourceName, DestinationName: Use.Service };
-    const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
-    await applyIntention(deps, IntentionRequest.of({ Op: 'upsert', Intention: allowing }));
-  }
+  // This refuses a caller that has another intention, and does so before anything is written.
+  await allowCallers(storedEntries(deps), Use.Service, Allow, allowing);
   if (Use.Datacenter === deps.datacenter)
     await exportToPeerCallers(storedEntries(deps), Use.Service, Allow);
   if (own[0] !== undefined) return shown(Use, own[0]);
@@ -164,33 +168,6 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
   const Description = hostUseDescription(Use);
   const token = await createManagedToken(deps, { Description, Policies });
   return { ...shown(Use, token), IsNew: policy === null };
-}
-
-/** The config entries of this server, with the checks that a write of an operator passes. */
-function storedEntries(deps: JoinDeps & Needs<'wanMembers'>): Entries {
-  return {
-    read: async (kind, name) => configEntry(deps.store.view(), kind, name).result,
-    write: async (row) => {
-      const Entry = preparedEntry(row);
-      requireFeature(deps, featureOfEntry(Entry));
-      requirePeersKnown(deps, Entry);
-      await intentionsMayChange(deps);
-      await closeOlderIntentions(deps);
-      const command = { ...ConfigEntryRequest.zero(), Kind: Entry.Kind, Op: 'upsert-cas', Entry };
-      return (
-        (await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command)) === true
-      );
-    },
-  };
-}
-
-/** Throws if one of them has an intention that says something else: that is never replaced. */
-function missingCallers(reader: StoreReader, destination: string, callers: readonly string[]) {
-  return [...new Set(callers)].filter((source) => {
-    const known = exactIntention(reader, { source, destination }).result;
-    if (known === null || known.Action === 'allow') return known === null;
-    throw new RpcError(otherIntentionText({ Name: source, Peer: '' }, destination));
-  });
 }
 
 async function revoke(deps: JoinDeps, use: HostUse): Promise<boolean> {

@@ -8,7 +8,7 @@
  * | `calls` | report its status and its gateways, and call the methods that are marked `forSites`; no token counts |
  * | `peering` | export its own services, and import those that are exported to it |
  * | `mesh` | connect to the sidecar of a service that is exported to it |
- * | either of the last two, for another site | the same there, if each of the two wants the other |
+ * | either of the last two, for another site | the same there, if each of the two wants the other; a suspended site gets no `mesh` |
  */
 
 import { sameValue } from '../../base/same-value.ts';
@@ -28,6 +28,7 @@ import { checkedDetails, wordedClaim } from '../../federation/sites/claims.ts';
 import { LINK_LIMITS, RELAYED } from '../../federation/sites/limits.ts';
 import type { StreamKind } from '../../federation/sites/link.ts';
 import { markOf, type Site, siteNamed } from '../../federation/sites/records.ts';
+import { isSuspended, watchSuspension } from '../../federation/sites/suspensions.ts';
 import { admitGateways, listTunnelAddresses } from '../../federation/sites/tunnels/stored.ts';
 import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
 import { TOLD_TO_PROTOCOL_1 } from '../../model/cluster/protocol.ts';
@@ -175,7 +176,9 @@ export class HubEnd implements LinkServer {
     const hasRoom = bucket.tokens >= 0 && (this.#relaying.get(party) ?? 0) < RELAYED.burst;
     const far = hasRoom ? this.#relayed(kind, party) : undefined;
     if (far === undefined || far instanceof Error) {
-      const why = hasRoom ? 'that site is offline, or is not its partner' : 'it opens too many';
+      const why = hasRoom
+        ? 'it is suspended, or that site is offline or not its partner'
+        : 'it opens too many';
       if (kind === 'mesh') this.#deps.logRefusal(`${this.#site} calls another site, but ${why}`);
       turnAway(stream);
       return;
@@ -184,7 +187,14 @@ export class HubEnd implements LinkServer {
       void this.#relaying.set(party, (this.#relaying.get(party) ?? 0) + more);
     this.#relays = bucket;
     count(1);
-    network.join(stream, far, { forward: () => {}, backward: () => {}, closed: () => count(-1) });
+    // A call outlasts this link if it is resumed, so it has a watch of its own.
+    const unwatch =
+      kind === 'mesh' ? watchSuspension(this.#deps.store, this.#site, () => stream.reset()) : null;
+    const closed = (): void => {
+      count(-1);
+      unwatch?.();
+    };
+    network.join(stream, far, { forward: () => {}, backward: () => {}, closed });
   }
 
   #relayed(kind: StreamKind, party: string): ByteStream | Error {
@@ -195,6 +205,7 @@ export class HubEnd implements LinkServer {
     if (!isAllowed || !link || link.isSilent || (kind !== 'mesh' && kind !== 'peering')) {
       return new Error(`no link leads to ${party}`);
     }
+    if (kind === 'mesh' && isSuspended(reader, this.#site)) return new Error('it is suspended');
     return link.open(kind, this.#site);
   }
 

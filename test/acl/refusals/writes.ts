@@ -19,6 +19,7 @@ import {
   OPERATOR_REPORT_UNSAVED,
   OPERATOR_STORE_ACCEPTANCE,
 } from '../../../src/rpc/methods/overview.ts';
+import { HOST_DISOWN, HOST_EXPOSE } from '../../../src/rpc/methods/permits.ts';
 import { RESTART_REFUSE } from '../../../src/rpc/methods/restart.ts';
 import { SITE_ASK_AGENT, SITE_ASK_OWN_AGENT } from '../../../src/rpc/methods/site-agent.ts';
 import { SITE_CALL } from '../../../src/rpc/methods/sites.ts';
@@ -271,11 +272,15 @@ export const WRITES: readonly Write[] = [
   ...AGENT,
 ];
 
+const USE = { Datacenter: 'dc1', Node: 'own', Service: 'db' };
+
 export type Call = readonly [method: RpcMethod<unknown, unknown>, request: object];
 
 /** Writes that no route sends as they are. `csr` asks for the certificate of `db`. */
 export function callsOnly(csr: string): readonly Call[] {
   return [
+    [HOST_EXPOSE, { ...HOST_EXPOSE.request.zero(), Use: USE, Allow: ['a'] }],
+    [HOST_DISOWN, { ...HOST_DISOWN.request.zero(), Use: USE, Owners: ['expose -allow'] }],
     [CONNECT_CA_SIGN, CASignRequest.of({ CSR: csr })],
     [CONNECT_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR: csr })],
     [FEDERATION_STATE_APPLY, FederationStateRequest.of({ Op: 'delete' })],

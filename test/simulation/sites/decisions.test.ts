@@ -53,7 +53,7 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   const { text } = await scene.run(hub, 'status');
   expect(text).toMatch(/Suspended: shop-1\.[\s\S]*shop-1 \(site of hub\) +suspended/);
   const ports = await scene.run(first, 'reach', await scene.tokenOf(first));
-  expect(ports.text).toContain("the fleet's file of hub suspends shop-1");
+  expect(ports.text).toContain("the fleet's file suspends shop-1");
   expect(ports.text).not.toMatch(BY_HAND);
   expect(await scene.own(first, 'GET', '/v1/overview/calls')).toMatchObject([
     { Problem: { Kind: 'calls.suspended' } },

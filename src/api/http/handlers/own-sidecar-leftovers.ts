@@ -1,7 +1,7 @@
 /**
  * Cleans up after an `expose` or `reach` whose registration is refused. The permit is written first,
  * since the registration needs its token, and is taken back here if this request has made it. The
- * intentions stay, as after `expose -remove`: they apply to all instances of the service.
+ * intentions stay: they apply to all instances of the service.
  */
 
 import { textOf } from '../../../base/errors/text.ts';

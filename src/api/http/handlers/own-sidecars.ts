@@ -17,6 +17,7 @@ import {
   isSameListener,
   listenerPlaceViolation,
 } from '../../../mesh/own/addresses.ts';
+import { type EndedCallers, endOwnedCallers } from '../../../mesh/own/last-instance.ts';
 import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
 import { type LoopEnd, loopViolation } from '../../../mesh/own/loop.ts';
 import {
@@ -99,6 +100,11 @@ const sidecarsJson = list(jsonOf(OwnSidecar));
 const madeJson = jsonOf(MadeSidecar);
 const hopsJson = list(jsonOf(CallHop));
 const removedJson = object<{ readonly Permit: string }>({ Permit: str });
+const unexposedJson = object<{ readonly Permit: string } & EndedCallers>({
+  Permit: str,
+  Ended: list(str),
+  Stay: str,
+});
 const [exposureInput, reachInput] = [inputOf(Exposure), inputOf(Reach)];
 
 export function ownSidecarRoutes(all: AllRoutes) {
@@ -124,10 +130,10 @@ export function ownSidecarRoutes(all: AllRoutes) {
         handler: expose,
       },
       'DELETE /v1/agent/expose/{service}': {
-        says: 'Removes an exposed service with its sidecar.',
+        says: 'Removes an exposed service with its sidecar, and with its last instance the intentions of `Allow`.',
         effect: changesNamed('service'),
         parameters: ORIGIN,
-        reply: removedJson,
+        reply: unexposedJson,
         handler: (http, context, name) =>
           remove(http, context, ({ Kind, As }) => Kind === 'expose' && As === name),
       },
@@ -256,7 +262,8 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
   }
-  const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, Allow).catch(
+  const allowed = { callers: Allow, isBlock: body.Origin !== '' };
+  const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, allowed).catch(
     withStatus,
   );
   await inTurn(host, async () => {
@@ -340,7 +347,7 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
     known === undefined
       ? await reachedPortNotes(host.world.network, wanted)
       : redirectionNotes(known, wanted);
-  const access = await sidecarAccess(onBehalfOf(http, context), caller, As, []).catch(withStatus);
+  const access = await sidecarAccess(onBehalfOf(http, context), caller, As).catch(withStatus);
   const made = ({ Notes = [], ...more }: Partial<MadeSidecar>) => {
     const all = [...ofPort, ...(Notes ?? [])];
     return answer(context, is, access, { ...more, ...(all.length > 0 && { Notes: all }) });
@@ -393,9 +400,14 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   requireOrigin(found, http.query.get('origin'));
   await context.local.deregisterService(found.Kind === 'expose' ? found.Service : found.ID);
   await context.local.deregisterService(found.ID);
+  const callers =
+    found.Kind === 'expose' &&
+    (await endOwnedCallers(onBehalfOf(http, context), caller, found.Service, found.token));
   const said = (Permit: string) => {
     note(found, 'removed');
-    return jsonAnswer(removedJson.text({ Permit }));
+    return jsonAnswer(
+      callers ? unexposedJson.text({ Permit, ...callers }) : removedJson.text({ Permit }),
+    );
   };
   const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
   if (caller.may === undefined || isUsed || found.token === caller.token) return said('');

@@ -179,13 +179,13 @@ export const CALL_PROBLEMS = {
   'calls.suspended': problem({
     ...DECLARED,
     means:
-      'a port of `reach` leads from a [suspended site](../operate/fleet.md#suspend-a-shop) to its hub. `status` shows that as the state of the site; `reach` and `troubleshoot call` name it.',
+      'a port of `reach` leads from a [suspended site](../operate/fleet.md#suspend-a-shop) to its hub or to another site. `status` shows that as the state of the site; `reach` and `troubleshoot call` name it.',
     traits: [...DECLARED.traits, 'ordered'],
     follows: [],
     heeds: 'nothing',
-    cause: (one) => `${callOf(one)}: the fleet's file of ${one.place} suspends ${one.datacenter}.`,
-    remedy: ({ datacenter, place }) =>
-      advice`Nothing needs to be mended. To end the suspension, take ${datacenter} off the list of suspended sites in that file, and run ${APPLY} in ${place}.`,
+    cause: (one) => `${callOf(one)}: the fleet's file suspends ${one.datacenter}.`,
+    remedy: ({ datacenter }) =>
+      advice`Nothing needs to be mended. To end the suspension, take ${datacenter} off the list of suspended sites in that file, and run ${APPLY} at the hub.`,
   }),
   'calls.port': problem({
     ...DECLARED,

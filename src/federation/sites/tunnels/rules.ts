@@ -34,7 +34,7 @@ export interface LinkedPlace {
   readonly hasTunnels: boolean;
   /** At a hub: the public keys with which the site's gateways may open tunnels. */
   readonly keys: readonly string[];
-  /** At a hub: the sites that it may call, because each of the two has asked for the other. */
+  /** At a hub: the sites that it may call, because each of the two has asked for the other. A suspended site has none. */
   readonly partners: readonly string[];
   /** At a hub: the services that it has lost by a suspension, although they are exported to it. */
   readonly withheld?: readonly string[];

@@ -165,6 +165,7 @@ function readSites(reader: StoreReader, sites: readonly Site[]): readonly Place[
     const partners = wanted.filter(
       (other) =>
         other !== name &&
+        !suspensions.has(name) &&
         admitted.get(other)?.wanted.includes(name) &&
         !areApart(shape, name, other),
     );

@@ -1,0 +1,93 @@
+/** Ends the intentions that an exposed service has owned, after its host has stopped exposing it. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import { disownCallers, entriesAt } from '../../federation/sites/peer-callers.ts';
+import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
+import { callerOf, callerText } from '../../model/intention/caller.ts';
+import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
+import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
+import { HOST_DISOWN } from '../../rpc/methods/permits.ts';
+import { within } from '../../world/within.ts';
+import { type Host, intentionsTo, type SidecarCaller, useOf } from './access.ts';
+
+/** A datacenter that takes longer counts as one that may have an instance. */
+const LOOK_MS = 3 * SECOND_MS;
+
+export interface EndedCallers {
+  /** The callers whose intentions were deleted. */
+  readonly Ended: readonly string[];
+  /** Why callers of an `allow` stay allowed, as a clause; empty if none does. */
+  readonly Stay: string;
+}
+
+/**
+ * The host's block gives up its callers, and those of `expose -allow` go with the last instance. Never
+ * rejects, since the port is closed already. `sidecarToken` must still be valid.
+ */
+export async function endOwnedCallers(
+  host: Host,
+  caller: SidecarCaller,
+  service: string,
+  sidecarToken: string,
+): Promise<EndedCallers> {
+  const { datacenter, node } = host.agent.own;
+  try {
+    const all = (await intentionsTo(host, sidecarToken, service)).filter(
+      ({ DestinationName }) => DestinationName === service,
+    );
+    const findOwned = (owner: string) => all.filter((one) => listOwners(one).includes(owner));
+    const ofCommands = findOwned(COMMAND_OWNER).map((one) => callerText(callerOf(one)));
+    const why =
+      ofCommands.length > 0 ? await findOtherInstance(host, caller, service, sidecarToken) : '';
+    const Owners = [blockOwner(datacenter, node), ...(why === '' ? [COMMAND_OWNER] : [])].filter(
+      (owner) => findOwned(owner).length > 0,
+    );
+    const Stay = why && `${why}: ${ofCommands.join(', ')}`;
+    if (Owners.length === 0) return { Ended: [], Stay };
+    const { token: Token, may } = caller;
+    const Ended = may?.allows('acl:write')
+      ? await host.rpc.call(HOST_DISOWN, {
+          Datacenter: '',
+          Use: useOf(host, service),
+          Owners,
+          Token,
+        })
+      : await disownCallers(entriesAt(host.rpc, datacenter, Token), service, Owners);
+    return { Ended, Stay };
+  } catch (error) {
+    return { Ended: [], Stay: `its intentions could not be changed (${textOf(error)})` };
+  }
+}
+
+/** Why this may not have been the last instance; empty if it was. */
+async function findOtherInstance(
+  { rpc, clock, agent }: Host,
+  { token, may }: SidecarCaller,
+  ServiceName: string,
+  Token: string,
+): Promise<string> {
+  // The token of a permit reads the whole catalog. Any other may be shown only a part.
+  if (Token === token && may?.allows('node:read', '') === false)
+    return 'this token cannot see whether it has other instances';
+  const datacenters = await rpc.call(
+    CATALOG_LIST_DATACENTERS,
+    CATALOG_LIST_DATACENTERS.request.zero(),
+  );
+  const look = async (Datacenter: string): Promise<string> => {
+    const request = ServiceSpecificRequest.of({ Datacenter, ServiceName, Token });
+    const { ServiceNodes } = await rpc.call(CATALOG_SERVICE_NODES, request);
+    const other = [...(ServiceNodes ?? [])].find(
+      ({ Node }) => Datacenter !== agent.own.datacenter || Node !== agent.own.node,
+    );
+    return other === undefined ? '' : `${other.Node} has another instance`;
+  };
+  const found = await Promise.all(
+    datacenters.map((name) =>
+      within(clock, LOOK_MS, () => look(name)).catch(
+        () => `${name} does not say whether it has an instance`,
+      ),
+    ),
+  );
+  return found.find(Boolean) ?? '';
+}
