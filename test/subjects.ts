@@ -57,7 +57,7 @@ const TABLE = {
   },
   store: {
     paths: `
-      state/ fsm interop/store/ interop/consul/store interop/consul/snapshots server/comparison/`,
+      migrations/ state/ fsm interop/store/ interop/consul/store interop/consul/snapshots server/comparison/`,
     names: `snapshot comparison data-comparison`,
     also: `simulation/catalog/check-states`,
     isFoundation: true,

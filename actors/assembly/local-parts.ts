@@ -19,11 +19,8 @@ import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
 import { isKeptCheck } from '../../src/federation/status/checks.ts';
-import {
-  withQuietChecks,
-  withSidecarsAt,
-  withSidecarTokens,
-} from '../../src/mesh/own/registrations.ts';
+import { withSidecarsAt, withSidecarTokens } from '../../src/mesh/own/registrations.ts';
+import { withQuietChecks } from '../../src/migrations/mesh/quiet-checks.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { familyOf } from '../../src/world/addresses.ts';

@@ -23,12 +23,12 @@ import {
   refusalOfPrimary,
 } from '../../src/federation/replication/conflict.ts';
 import { stopText } from '../../src/federation/replication/copies.ts';
+import { FailureLog } from '../../src/federation/replication/failures.ts';
 import {
   hasCopiedEntries,
   secondarySince,
   wereChangedSince,
-} from '../../src/federation/replication/earlier-copy.ts';
-import { FailureLog } from '../../src/federation/replication/failures.ts';
+} from '../../src/federation/replication/unrecorded-copy.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';

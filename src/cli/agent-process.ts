@@ -8,13 +8,14 @@ import type { AddressMove } from '../agent/host-address.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { AgentPlan } from '../config/plan.ts';
 import type { ReadAgain } from '../config/reload.ts';
+import { findFormatObstacle, recordFormat } from '../migrations/agent/data-format.ts';
 import type { HttpClient } from '../wire/http/client.ts';
 import type { TlsMaterial } from '../wire/tls/configurator.ts';
 import type { Log, LogLevel } from '../world/log/log.ts';
 import { metricsDump } from '../world/metrics/dump.ts';
 import { FolderInUseError, type lockFolder } from '../world/node/folder-lock.ts';
 import { supportEndedOn } from '../world/node/supported.ts';
-import type { Endpoint, World } from '../world/world.ts';
+import type { Disk, Endpoint, World } from '../world/world.ts';
 import { CommandError } from './command.ts';
 import type { ProcessLog, ProcessLogSettings } from './process-log.ts';
 import { reportReadiness } from './readiness.ts';
@@ -94,6 +95,7 @@ export async function untilExit(
 export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): Promise<RunEnd> {
   const { plan, material, readAgain, readWith, inspectAt } = run;
   const { world, signals, abort } = surroundings;
+  if (plan.dataDir !== undefined) await requireKnownFormat(world.disk, plan.dataDir);
   const folder = await takeDataFolder(surroundings, plan);
   const removePidFile = await writePidFile(surroundings, plan);
   const running = new AbortController();
@@ -197,6 +199,12 @@ async function writePidFile(
   return () => disk.remove(pidFile).catch(() => {});
 }
 
+/** Rejects if a later release has written in the data directory. */
+export async function requireKnownFormat(disk: Disk, directory: string): Promise<void> {
+  const obstacle = await findFormatObstacle(disk, directory);
+  if (obstacle !== undefined) throw new CommandError(obstacle);
+}
+
 interface TakenFolder {
   readonly giveBack: () => Promise<void>;
   /** Why the lock is missing or weak. If the folder is not writable, the agent itself will fail. */
@@ -228,6 +236,8 @@ async function takeDataFolder(
 
 async function started(files: AgentFiles, request: StartRequest): Promise<RunningAgent> {
   try {
+    const { disk, plan, log } = files;
+    if (plan.dataDir !== undefined) await recordFormat(disk, plan.dataDir, log);
     await mendAgentFiles(files);
     return await startAgent(request);
   } catch (error) {

@@ -88,8 +88,9 @@ it('imports run one way', () => {
 
 const ORDER = FOLDERS.map(([name]) => name);
 
+/** A migration counts as part of the folder whose data it migrates. */
 function folderInSrc(path: string): string | undefined {
-  return /^src\/([^/]+)\//.exec(path)?.[1];
+  return /^src\/(?:migrations\/)?([^/]+)\//.exec(path)?.[1];
 }
 
 function importsUpward(source: Source): readonly string[] {
@@ -160,7 +161,8 @@ it('files do not import each other in a circle, not even for types', () => {
 
 it('folders do not import each other in a circle, not even for types', () => {
   // `src/state/store` is a folder, all of `machines` is one, and so is all of `actors`.
-  const folderOf = (path: string): string => /^(src\/[^/]+|[^/]+)/.exec(path)?.[0] ?? path;
+  const folderOf = (path: string): string =>
+    folderInSrc(path) ?? /^(src\/)?[^/]+/.exec(path)?.[0] ?? path;
   expect(circles(importsBetween(folderOf))).toEqual([]);
 });
 

@@ -1,8 +1,8 @@
 /** A made-up record: all its forms follow from one description. */
 
 import { expect, it } from 'vitest';
+import { completed } from '../../src/migrations/agent/completed.ts';
 import { RaftIndex } from '../../src/model/blocks.ts';
-import { completed } from '../../src/model/completed.ts';
 import { filterFields } from '../../src/model/filter/fields.ts';
 import { compileFilter } from '../../src/model/filter/filter.ts';
 import { decodeJson } from '../../src/model/json/input.ts';

@@ -1,8 +1,11 @@
 /** The contents of the files in which an agent keeps its services and checks. */
 
 import * as z from 'zod/mini';
-import { NodeService } from '../../model/catalog/catalog.ts';
-import { completed } from '../../model/completed.ts';
+import {
+  migrateCheckDefinition,
+  migrateService,
+  UNRECORDED_VERDICT,
+} from '../../migrations/agent/registrations.ts';
 import type { FileKind } from '../data/checked-files.ts';
 import {
   type AliasVerdict,
@@ -19,19 +22,16 @@ export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;
   readonly output: string;
-  /** The wall clock time at which the status of a TTL check ends. Files of 0.1.0 lack it. */
+  /** The wall clock time at which the status of a TTL check ends. Absent in format 1. */
   readonly expiresAtMs?: number;
-  /** Only of an alias: what was known of its rights, or `null`. Files of 0.2.0 lack it. */
+  /** Only of an alias: what was known of its rights, or `null`. Absent up to format 2. */
   readonly verdict?: AliasVerdict | null;
 }
 
-/**
- * The verdict with which an alias starts, so that it works before a server answers. One of an earlier
- * release has followed any service, and goes on with that until its rights are known.
- */
+/** The verdict with which an alias starts, so that it works before a server answers. */
 export function startingVerdict({ definition, verdict }: StoredCheck): AliasVerdict | undefined {
   if (definition.run.kind !== 'alias' || verdict === null) return undefined;
-  return verdict ?? { service: null, mayRead: true };
+  return verdict ?? UNRECORDED_VERDICT;
 }
 
 /** The last result that a client sent for a TTL check, and the wall clock time at which it expires. */
@@ -57,7 +57,7 @@ export function startingResult(
     : stored;
 }
 
-/** These are the fields that every release has written. The checksum vouches for the others. */
+/** These are the fields that every format has. The checksum vouches for the others. */
 const having = <Content>(shape: z.core.$ZodShape) =>
   z.custom<Content>((value) => z.object(shape).safeParse(value).success);
 
@@ -77,7 +77,7 @@ const Check = having<StoredCheck>({
 export const SERVICE_FILE: FileKind<LocalService> = {
   read: (fields) => {
     const { data } = Service.safeParse(fields);
-    return data && { ...data, service: completed(NodeService, data.service), origin: 'client' };
+    return data && { ...migrateService(data), origin: 'client' };
   },
   describe: ({ service }) => `the service ${service.ID}`,
   remedy: 'Register or expose that service again. A gateway of "start" registers itself.',
@@ -86,20 +86,13 @@ export const SERVICE_FILE: FileKind<LocalService> = {
 export const CHECK_FILE: FileKind<StoredCheck> = {
   read: (fields) => {
     const { data } = Check.safeParse(fields);
-    return data && { ...data, definition: completedDefinition(data.definition) };
+    return (
+      data && {
+        ...data,
+        definition: { ...migrateCheckDefinition(data.definition), origin: 'client' },
+      }
+    );
   },
   describe: ({ definition }) => `the check ${definition.id}`,
   remedy: 'Register that check again. Until then its service may look healthier than it is.',
 };
-
-/** Adds fields that older versions did not write. */
-function completedDefinition(stored: CheckDefinition): CheckDefinition {
-  const { run } = stored;
-  const http = { redirects: 'follow', tlsServerName: '' } as const;
-  return {
-    ...stored,
-    origin: 'client',
-    failuresBeforeWarning: stored.failuresBeforeWarning ?? 0,
-    run: run.kind === 'http' ? { ...http, ...run } : run,
-  };
-}

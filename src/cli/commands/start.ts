@@ -19,7 +19,13 @@ import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import { within } from '../../world/within.ts';
 import type { World } from '../../world/world.ts';
-import { openLogOf, runAgent, type StartSurroundings, untilExit } from '../agent-process.ts';
+import {
+  openLogOf,
+  requireKnownFormat,
+  runAgent,
+  type StartSurroundings,
+  untilExit,
+} from '../agent-process.ts';
 import { TRUST_FLAGS } from '../backup-origin.ts';
 import { CommandError, type PlainCommand } from '../command.ts';
 import { DEFAULT_DATA_DIR } from '../connection.ts';
@@ -137,6 +143,7 @@ start" with the same data directory starts it again.`,
       if (flags.rest.length > 0) terminal.err(strayWarning(flags, 0));
       const folder = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
       const order = { flags, terminal, folder };
+      await requireKnownFormat(surroundings.world.disk, folder);
       if (flags.bool('plan')) return planOnly(surroundings, order);
       // A setup that fails removes the directory that it has made, which must be empty for that.
       if (!(await hasData(folder, surroundings.world))) return start(surroundings, order);

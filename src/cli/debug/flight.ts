@@ -4,9 +4,9 @@ import type { Entry } from '../../agent/recording/format.ts';
 import type { ArchivedNode } from '../../agent/recording/manifest.ts';
 import { onOneClock } from '../../api/inspector/recorded/clocks.ts';
 import type { Flight, FlightNode } from '../../api/inspector/recorded/flight.ts';
-import { withPresentStates } from '../../api/inspector/recorded/former-states.ts';
 import { thinned } from '../../api/inspector/recorded/thinned.ts';
 import { MOBIUS_COMMIT, MOBIUS_VERSION } from '../../base/version.ts';
+import { withPresentStates } from '../../migrations/api/recordings.ts';
 import type { Opened, StoredFile } from './opened.ts';
 import { entriesOfFile } from './ring-text.ts';
 

@@ -8,7 +8,8 @@
 
 import { listNames } from '../../base/text/name-list.ts';
 import type { Fleet } from '../../config/fleet/file.ts';
-import { digestItems, findRecorded } from '../../model/fleet/digests.ts';
+import { findDigestedCallers } from '../../migrations/model/inventories.ts';
+import { findRecorded } from '../../model/fleet/digests.ts';
 import type { Inventory } from '../../model/fleet/keys.ts';
 import { objectKey } from '../../model/fleet/objects.ts';
 import { callerText, parseCaller } from '../../model/intention/caller.ts';
@@ -33,7 +34,7 @@ export function callersKey(service: string): string {
   return CALLERS + service;
 }
 
-/** An inventory as 1.0.0 would have written it. */
+/** An inventory in format 3, which lists no callers. */
 export function withoutCallers(inventory: Inventory): Inventory {
   return { ...inventory, Objects: inventory.Objects.filter(([key]) => !key.startsWith(CALLERS)) };
 }
@@ -69,7 +70,7 @@ export function mayConcernOtherFiles(
 }
 
 /**
- * The callers of the federation that a file allows. An inventory of 1.0.0 has only a digest, so this
+ * The callers of the federation that a file allows. An inventory of format 3 has only a digest, so this
  * tries the stored callers without `others`, and all of them. It returns `undefined` if neither fits.
  */
 function findLocalCallers(
@@ -84,9 +85,7 @@ function findLocalCallers(
   const sites = new Set(inventory.Sites);
   const ofSites = entry.Sources.filter(({ Peer = '' }) => sites.has(Peer)).map(nameSource);
   const all = selectLocalCallers(entry.Sources.map(nameSource));
-  return [[], subtractItems(all, others), all].find((callers) =>
-    digests.includes(digestItems([...ofSites, ...callers].sort())),
-  );
+  return findDigestedCallers(digests, ofSites, [[], subtractItems(all, others), all]);
 }
 
 /** `allowed` are the callers that the file gives this service. */

@@ -4,6 +4,7 @@
  */
 
 import { counted } from '../../base/text/counted.ts';
+import { listFormerKeys } from '../../migrations/federation/acceptances.ts';
 import { serverMembers } from '../../model/cluster/member.ts';
 import { protocolOfServer } from '../../model/cluster/protocol.ts';
 import { groupAlike } from '../../model/federation/alike-problems.ts';
@@ -17,7 +18,6 @@ import {
 } from '../../model/federation/overview.ts';
 import { atOnce } from '../../world/turns.ts';
 import { digestProblem } from '../problems/duplicates.ts';
-import { earlierKeys } from '../problems/earlier.ts';
 import { found } from '../problems/found.ts';
 import { listed } from '../problems/words.ts';
 import { federationStatus } from '../status/compose.ts';
@@ -186,7 +186,7 @@ function formerKeys(problem: Problem, known: readonly Known[]): readonly string[
   const { Servers = [], Gateways = [] } =
     known.find((one) => one.status.Name === problem.Site)?.status ?? {};
   const Key = problem.Key.replace(/:[0-9a-f]{6}$/, '');
-  return earlierKeys(
+  return listFormerKeys(
     { ...problem, Key },
     [...Servers, ...Gateways].map(({ Node }) => Node),
   );

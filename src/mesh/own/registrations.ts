@@ -170,23 +170,6 @@ export function withSidecarsAt(view: LocalView, address: string): LocalView {
   return { ...view, services, checks };
 }
 
-/** Makes the default checks quiet that 0.2.0 and earlier have stored, which connected at each run. */
-export function withQuietChecks(view: LocalView): LocalView {
-  const checks = new Map(view.checks);
-  for (const sidecar of registeredSidecars(view)) {
-    if (sidecar.Kind !== 'expose') continue;
-    const at = { address: UPSTREAM_HOST, port: sidecar.SidecarPort };
-    for (const made of exposedRegistration(sidecar, at, '').checks) {
-      const stored = view.checks.get(made.id);
-      if (stored?.definition.run.kind !== 'tcp' || stored.definition.run.isQuiet) continue;
-      const run = { ...stored.definition.run, isQuiet: true as const };
-      const definition = { ...stored.definition, run };
-      if (isSameCheck(definition, made)) checks.set(made.id, { ...stored, definition });
-    }
-  }
-  return { ...view, checks };
-}
-
 /**
  * Repairs a renewal of tokens that a crash has interrupted. An exposed service, its sidecar and their
  * checks are stored in separate files, so some of them may still have the deleted token. A renewal
@@ -224,7 +207,7 @@ function isAsExposed({ checks }: LocalView, parent: LocalService, made: Registra
   );
 }
 
-function isSameCheck(one: CheckDefinition, other: CheckDefinition): boolean {
+export function isSameCheck(one: CheckDefinition, other: CheckDefinition): boolean {
   return sameValue({ ...one, token: '' }, { ...other, token: '' });
 }
 

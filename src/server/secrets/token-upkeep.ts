@@ -4,21 +4,16 @@
  * the replaced ones.
  */
 
-import { ANONYMOUS_SECRET } from '../../acl/builtin.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { authorityPolicy, tokenDescription } from '../../federation/joining/access.ts';
 import { forgetKeptTokens, keepToken, membersIn } from '../../federation/members/records.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
-import { purposeOf, withPurpose } from '../../model/acl/token-purpose.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
-import { policyByName, tokenBySecret } from '../../state/store/read/acl.ts';
-import { ACL_BOOTSTRAP_ROW } from '../../state/store/write/acl.ts';
-import { storedToken } from '../endpoints/acl/tokens.ts';
-import { allTokens, createManagedToken, usualRights } from '../joining/access-writes.ts';
+import { policyByName } from '../../state/store/read/acl.ts';
+import { createManagedToken, usualRights } from '../joining/access-writes.ts';
 import type { ChangesMembers } from '../members/changes.ts';
-import { hasAllRights } from '../restoring/access.ts';
 import { publishTokens } from './delivering.ts';
 import { type SecretsDeps, writesGlobally } from './keeping.ts';
 
@@ -58,27 +53,6 @@ export function dueTokens(deps: SecretsDeps, tokens: ManagedTokens): readonly Wa
       ? [{ description: MANAGEMENT_DESCRIPTION, rights: async () => ({}), Local: false }]
       : []),
   ].filter(({ description }) => tokens.marked(description) === undefined);
-}
-
-/**
- * Marks the first management token as managed again. Earlier releases knew it only by its
- * description, so renaming it hid it from rotations. It is found as the token that bootstrapped the
- * ACLs.
- */
-export async function recoverManagementToken(deps: SecretsDeps): Promise<void> {
-  const view = deps.store.view();
-  // After a rotation there is nothing to recover: the token was replaced, or was left to the
-  // operator.
-  if (!writesGlobally(deps) || sharedSecretsIn(view).management !== undefined) return;
-  const index = view.indexRow(ACL_BOOTSTRAP_ROW);
-  const first = allTokens(view).find(({ CreateIndex }) => CreateIndex === index);
-  if (first === undefined || first.Type !== '' || purposeOf(first) !== '') return;
-  // The first token is older than the anonymous token. A newer one comes from a bootstrap that an
-  // operator has reset.
-  if (first.CreateIndex > (tokenBySecret(view, ANONYMOUS_SECRET).result?.CreateIndex ?? 0)) return;
-  if (!hasAllRights(first) || new ManagedTokens(view).present(MANAGEMENT_DESCRIPTION)) return;
-  await storedToken(deps, withPurpose(first, MANAGEMENT_DESCRIPTION), { CAS: true });
-  deps.log.info('the renamed management token is managed again', { accessor: first.AccessorID });
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   succeeds,
   successorOf,
 } from '../../federation/secrets/succession.ts';
+import { recoverManagementToken } from '../../migrations/server/management-token.ts';
 import type { Member } from '../../model/cluster/member.ts';
 import { policyByName } from '../../state/store/read/acl.ts';
 import { pause } from '../../world/pause.ts';
@@ -36,12 +37,7 @@ import {
   writesGlobally,
 } from './keeping.ts';
 import { keepMeshRoots } from './mesh-roots.ts';
-import {
-  createDueTokens,
-  deletableTokens,
-  deleteTokens,
-  recoverManagementToken,
-} from './token-upkeep.ts';
+import { createDueTokens, deletableTokens, deleteTokens } from './token-upkeep.ts';
 
 /**
  * How long the gossip keys must be unchanged before they are recorded. Operators often run several

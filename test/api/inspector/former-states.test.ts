@@ -5,8 +5,8 @@ import { raftMachine } from '../../../machines/raft/raft.ts';
 import type { Entry, Recorded } from '../../../src/agent/recording/format.ts';
 import { chartOf } from '../../../src/api/inspector/chart.ts';
 import { activeStates, statesBelow } from '../../../src/api/inspector/drawing/states.ts';
-import { withPresentStates } from '../../../src/api/inspector/recorded/former-states.ts';
 import { incidentsOf } from '../../../src/api/inspector/recorded/incidents.ts';
+import { withPresentStates } from '../../../src/migrations/api/recordings.ts';
 
 const CHART = chartOf(raftMachine);
 const RELEASED: readonly Recorded[] = [

@@ -7,10 +7,10 @@ import { createHash } from 'node:crypto';
 import { afterEach, expect, it, vi } from 'vitest';
 import { causesOf } from '../../../src/federation/overview/causes.ts';
 import { problemOf } from '../../../src/federation/overview/problems.ts';
-import { earlierKeys } from '../../../src/federation/problems/earlier.ts';
 import { type Fault, fault, found, worded } from '../../../src/federation/problems/found.ts';
 import { PROBLEMS } from '../../../src/federation/problems/table.ts';
 import { finding } from '../../../src/federation/status/findings.ts';
+import { listFormerKeys } from '../../../src/migrations/federation/acceptances.ts';
 import {
   DatacenterStatus,
   FederationStatus,
@@ -102,7 +102,7 @@ it('neither does a node named server, or a datacenter named backup', () => {
 it('a warning is still found under the keys that an earlier release gave it', () => {
   const problem = problemOf(found('spare.server', { datacenter: 'west', servers: 'one' }));
   const digest = createHash('sha256').update(problem.Cause).digest('hex').slice(0, 6);
-  expect(earlierKeys(problem, ['server'])).toEqual(
+  expect(listFormerKeys(problem, ['server'])).toEqual(
     expect.arrayContaining(['spare.server:west:server', `spare.server:west:${digest}`]),
   );
 });

@@ -13,10 +13,10 @@ import {
 } from '../../../src/agent/local/definitions.ts';
 import {
   exposedRegistration,
-  withQuietChecks,
   withSidecarTokens,
   withToken,
 } from '../../../src/mesh/own/registrations.ts';
+import { withQuietChecks } from '../../../src/migrations/mesh/quiet-checks.ts';
 import { HealthCheck } from '../../../src/model/catalog/health-check.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';

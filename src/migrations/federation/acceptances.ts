@@ -10,7 +10,7 @@ function wordsOf(cause: string): readonly string[] {
  * The keys under which an operator may have accepted this problem in an earlier release. That took
  * the subject from the words of the sentence, and told problems apart by a digest of it.
  */
-export function earlierKeys(
+export function listFormerKeys(
   { Key, Kind, Site, Cause }: Readonly<Record<'Key' | 'Kind' | 'Site' | 'Cause', string>>,
   nodes: readonly string[],
 ): readonly string[] {

@@ -1,7 +1,7 @@
-/** Completes records that an older version has stored as JSON. */
+/** Completes records that an earlier release has stored as JSON. */
 
-import type { Codec } from '../wire/msgpack/codec.ts';
-import { recordOf } from './record.ts';
+import { recordOf } from '../../model/record.ts';
+import type { Codec } from '../../wire/msgpack/codec.ts';
 
 /** `value` with the zero value of each field that it lacks, at any depth. */
 export function completed<T>(codec: Codec<T>, value: unknown): T {

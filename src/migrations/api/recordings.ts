@@ -3,7 +3,7 @@
  * they are still marked in the drawing and listed as incidents.
  */
 
-import type { Entry, Recorded, RecordedActor } from '../../../agent/recording/format.ts';
+import type { Entry, Recorded, RecordedActor } from '../../agent/recording/format.ts';
 
 /**
  * Up to 1.0.0, raft had one state under `serving` for its role, its disk and its membership. The

@@ -1,6 +1,6 @@
 /**
- * The first version of mobius, like Consul, copied its primary without recording that. Such a
- * secondary has no config entries of its own, so it needs no operator's consent to go on. It must not
+ * A secondary that comes from Consul has copied its primary without recording that. It
+ * has no config entries of its own, so it needs no operator's consent to go on. It must not
  * be confused with a datacenter that has entries of its own and still waits for that consent.
  */
 
@@ -18,8 +18,8 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { lineageIn } from './identity.ts';
 
 /**
- * The local index since which an earlier version has run this datacenter as a secondary of
- * `primary`; `undefined` if none has.
+ * The local index since which Consul has run this datacenter as a secondary of
+ * `primary`; `undefined` if it has not.
  */
 export function secondarySince(reader: StoreReader, primary: string): number | undefined {
   if (joinedPrimary(reader) !== undefined || lineageIn(reader) !== null) return undefined;
@@ -34,7 +34,7 @@ export function hasCopiedEntries(reader: StoreReader, sinceIndex: number): boole
   // Clients' writes of shared entries go to the primary, so later ones are those of a replicator.
   const isOwn = result.some((entry) => !isShared(entry) && entry.ModifyIndex === index);
   if (index > sinceIndex && !isOwn) return true;
-  // Every version that asks for consent records the format before it writes an intention.
+  // A datacenter that waits for consent records the format before it writes an intention.
   const hasIntentions = result.some(({ Kind }) => Kind === SERVICE_INTENTIONS);
   return hasIntentions && !intentionsAreConfigEntries(reader);
 }
