@@ -232,7 +232,7 @@ const TABLE = {
     paths: `
       federation/backups/ server/backups/ server/restoring/ server/backup- server/restore wire/s3/
       simulation/backups/`,
-    names: `backup restore genuine-backups keepers hub-restore stolen-server`,
+    names: `backup restore genuine-backups hub-restore stolen-server`,
     sample: 'simulation/backups/backup-stores',
   },
   sites: {

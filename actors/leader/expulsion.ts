@@ -38,7 +38,7 @@ function dropByName({ store, log }: MembersCaller, post: Post<'expulsion'>): voi
   const expulsion = expellingIn(store.view())?.expulsion;
   if (expulsion?.Role !== 'server' || expulsion.NodeID !== '') return;
   const name = `${expulsion.Node}.${expulsion.Datacenter}`;
-  // One try is enough: it is for Consul and earlier releases, which have no `expelled-pruner`.
+  // One try is enough: it is for Consul, which has no `expelled-pruner`.
   post
     .ask('gossip.wan', { type: 'members.force-leave', name, prune: true }, GOSSIP_LIMIT)
     .catch((error) => log.debug('cannot take an expelled server out of the WAN pool', { error }));

@@ -1,6 +1,6 @@
 /**
- * Lets the leader of a primary notice a second primary among the datacenters of Consul and of earlier
- * versions. They announce nothing, but a secondary has the roots of its primary's CA.
+ * Lets the leader of a primary notice a second primary among the datacenters of Consul.
+ * They announce nothing, but a secondary has the roots of its primary's CA.
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';

@@ -4,7 +4,7 @@
  *
  * It is written a second after a write and at a stop, and no write waits for its result. It is synced,
  * because a power failure is the likeliest cause of a damaged log, and must not take the record too.
- * It may lag, also by all that an earlier release has appended, but is never ahead of the log.
+ * It may lag by any number of entries, but is never ahead of the log.
  */
 
 import { posix } from 'node:path';

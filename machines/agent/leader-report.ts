@@ -12,7 +12,7 @@ import type { Message } from '../messages.ts';
 
 /** Changes within this time are sent together, and a trouble that passes within it is not sent at all. */
 const GATHER_MS = SECOND_MS;
-/** The pause after a server has not known the report. Consul and earlier releases log an error for each. */
+/** The pause after a server has not known the report. Consul logs an error for each. */
 const UNKNOWN_PAUSE_MS = 10 * MINUTE_MS;
 
 export type LeaderReportEvent = Message<
@@ -23,7 +23,7 @@ export type LeaderReportEvent = Message<
   | 'leader.reported'
 >;
 
-/** What becomes of a report. `unknown`: the server runs Consul or an earlier release. */
+/** What becomes of a report. `unknown`: the server runs Consul. */
 export type Delivery = 'delivered' | 'failed' | 'unknown';
 
 export interface LeaderReportContext {

@@ -121,7 +121,7 @@ export const secretsKeeperMachine = s.createMachine({
       },
     },
     unsupported: {
-      description: 'A server runs Consul or an earlier release, so no secrets are fetched.',
+      description: 'A server runs Consul, so no secrets are fetched.',
       tags: 'routine',
       on: { 'lan-members.changed': 'choosing' },
       after: { unsupported: 'choosing' },

@@ -7,7 +7,7 @@
  *
  * Such a recovery therefore begins a new era: it raises the term to a higher multiple of `ERA_TERMS`.
  * Every message of raft has a term, so each server of the recovered group shows the era, also one that
- * joins later, or that runs Consul or an earlier release. Its leader refuses the lost servers by raft's own
+ * joins later, or that runs Consul. Its leader refuses the lost servers by raft's own
  * rule, since their terms are lower. A server that has a log and meets a later era is superseded: it
  * keeps its log, and takes part in nothing until an operator empties it or recovers it too.
  */

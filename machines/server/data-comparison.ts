@@ -1,7 +1,7 @@
 /**
  * Decides when the servers of a datacenter compare their data. It runs on each server, but only one
  * of them compares unasked: soon after the group has changed, and then at intervals. Servers of Consul
- * and of earlier releases can only send a whole snapshot, so they are included less often.
+ * can only send a whole snapshot, so they are included less often.
  *
  * Requests of operators wait in a queue, since each may need the memory for a second state. A repair is
  * such a request: nothing else leads to one.

@@ -14,7 +14,7 @@ import { look } from './look.ts';
 
 /**
  * Call it before the write of this entry, and the function that it returns afterwards. That resolves
- * with the lines for standard error. They are empty with an agent of Consul or of an earlier release.
+ * with the lines for standard error. They are empty with an agent of Consul.
  */
 export async function watchAccess(
   api: AgentApi,

@@ -162,7 +162,7 @@ export async function meansAll(api: AgentApi, name: string): Promise<boolean> {
 export function reportUnanswered(read: DatacenterReads<unknown>, terminal: Terminal): number {
   for (const { Datacenter, Error: failure } of read.unanswered) {
     const cause = isUnknownMethod(failure.Message)
-      ? 'it runs Consul or an earlier release, which lacks this list'
+      ? 'it runs Consul, which lacks this list'
       : failure.Message;
     terminal.err(`${printable(`No answer from ${Datacenter}: ${cause}`)}\n`);
   }

@@ -62,7 +62,7 @@ export function timeAndAge(atMs: number, nowMs: number): string {
 export function originText({ isEncrypted, label }: FoundBackup, flags: Flags): string {
   if (!isEncrypted) return 'not encrypted and unsigned: only its place says who has made it';
   const anybody = 'anybody who knows the public recovery key may have written it';
-  if (label === undefined) return `unsigned, as the backups of earlier releases are: ${anybody}`;
+  if (label === undefined) return `unsigned, as the backups of older formats are: ${anybody}`;
   const federation = label.federation === '' ? '' : ` in the federation ${label.federation}`;
   const signed = printable(`signed by ${label.signer}${federation}`);
   if (label.isProven) return `${signed}, and the recovery key proves it genuine`;

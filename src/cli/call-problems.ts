@@ -12,13 +12,13 @@ import { type AgentApi, unlessMissing } from './agent-api.ts';
 type Call = NonNullable<ReplyOf<'GET /v1/overview/calls'>>[number];
 type Problem = NonNullable<Call['Problem']>;
 
-/** `undefined` if that is not known, as with Consul, an earlier release, or servers that do not answer. */
+/** `undefined` if that is not known, as with Consul, or servers that do not answer. */
 export async function declaredCalls(api: AgentApi): Promise<readonly Call[] | undefined> {
   const seen = await lookAtCalls(api);
   return 'found' in seen ? seen.found : undefined;
 }
 
-/** Consul and earlier releases keep no such list, which is no failure. */
+/** Consul keeps no such list, which is no failure. */
 async function lookAtCalls(api: AgentApi): Promise<Look<readonly Call[]>> {
   try {
     const calls = await unlessMissing(() => api.read('GET /v1/overview/calls'));

@@ -32,7 +32,7 @@ async function request(api: AgentApi, method: 'GET' | 'PUT', path: string, query
   if (status === 200) return JSON.parse(text);
   if (status !== 404 && !isUnknownMethod(text)) throw new UnexpectedStatusError(status, text);
   throw new CannotCompareError(
-    'This agent or its servers run Consul or an earlier release, which cannot compare. Run the command on a server of this release.',
+    'This agent or its servers run Consul, which cannot compare. Run the command on a server of this release.',
   );
 }
 

@@ -24,7 +24,7 @@ type Omitted =
   | 'ClockOffsetSeconds'
   | 'Warnings';
 
-/** JSON leaves out empty fields, and an earlier release has no warnings. */
+/** JSON leaves out empty fields. */
 type InJson<T> = T extends readonly (infer Item)[]
   ? readonly InJson<Item>[]
   : T extends object
@@ -108,7 +108,7 @@ function titleOf(one: Datacenter, status: ShownStatus, nowMs: number): string {
   if (one.Report === 'current') return name;
   if (one.Report === 'apart') return `${name}: apart from ${status.Datacenter}, as seen from there`;
   if (one.Report === 'unsupported') {
-    return `${name}: Consul or an older mobius, as seen from ${status.Datacenter}`;
+    return `${name}: Consul, as seen from ${status.Datacenter}`;
   }
   const own = status.Datacenters.find(({ Name }) => Name === status.Datacenter);
   const last = own?.Links.find(({ To }) => To === one.Name)?.LastSuccess;

@@ -94,9 +94,7 @@ function siteClient(client: CommandClient, site: string, node: string): CommandC
     const request = { timeoutMs: ANSWER_MS, ...rest, path: `${SITE_AGENT_PATH}?${query}` };
     const answer = await client.request({ ...request, method: 'PUT' });
     if (answer.status !== NOT_FOUND) return answer;
-    throw new CommandError(
-      `this agent runs Consul or an earlier release, which ${CANNOT_PASS_ON}. Upgrade it first`,
-    );
+    throw new CommandError(`this agent runs Consul, which ${CANNOT_PASS_ON}. Upgrade it first`);
   };
   return {
     request(request) {

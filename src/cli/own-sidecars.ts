@@ -34,7 +34,7 @@ function plain(cause: unknown): never {
   if (!(cause instanceof UnexpectedStatusError)) throw cause;
   const isUnknown = cause.status === 404 && cause.body === '';
   const text = isUnknown
-    ? 'The agent runs Consul or an earlier release, which lacks this command.'
+    ? 'The agent runs Consul, which lacks this command.'
     : cause.body.replace(/^(rpc error making call: )+/, '');
   throw new CommandError(text, { cause });
 }

@@ -51,7 +51,7 @@ export async function nodesOf(api: AgentApi): Promise<readonly RestartNode[]> {
 /** Why a node cannot be ordered to restart; '' if it can. */
 export function inabilityOf({ Status, Release, Run }: RestartNode): string {
   if (Status !== 'alive') return `its status in gossip is ${Status}`;
-  if (Release === '') return 'it runs Consul or an earlier release';
+  if (Release === '') return 'it runs Consul';
   return Run === '' ? 'no service manager would start it again' : '';
 }
 
@@ -152,7 +152,7 @@ async function findDifference(api: AgentApi, terminal: Terminal): Promise<string
   const comparison = await requestComparison(api).catch((error: unknown) => {
     if (!(error instanceof CannotCompareError)) throw error;
     terminal.err(
-      'Warning: the data were not compared, since the agent or its servers run an earlier release.\n',
+      'Warning: the data were not compared, since the agent or its servers run Consul.\n',
     );
   });
   if (!comparison) return '';

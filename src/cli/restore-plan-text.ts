@@ -9,7 +9,6 @@ export function restorePlanText({ Datacenter, Changes, Kept, Warnings }: Restore
     [Kind, Returning, Changed, Lost].map(String),
   );
   const named = (what: 'Lost' | 'Changed' | 'Returning') => (change: RestoreChange) => {
-    // A server of release 1.0.0 does not name what changes.
     const names = change[`${what}Names`] ?? [];
     const more = change[what] > names.length ? `, and ${change[what] - names.length} more` : '';
     return names.length === 0 ? [] : `${change.Kind}: ${names.join(', ')}${more}`;

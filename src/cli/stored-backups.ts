@@ -26,7 +26,6 @@ export function backupsIn(api: AgentApi, stores: ReplyOf<'GET /v1/operator/backu
   const all = stores.flatMap(({ Store, Backups, Kept }) =>
     Backups.map((backup, at) => {
       const chunks: BackupFile['chunks'] = () => downloaded(api, Store, backup);
-      // An earlier release sends no `Kept`.
       return { ...backup, Store, chunks, kept: Kept?.[at] };
     }),
   );

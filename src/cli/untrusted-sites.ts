@@ -41,7 +41,7 @@ export async function untrustedSites(api: Asking, timeoutMs: number): Promise<Kn
       const sites: ReplyOf<`GET ${typeof path}`> = JSON.parse(text);
       return { names: sites.map(({ Name }) => Name) };
     }
-    // Consul and earlier releases have no sites.
+    // Consul has no sites.
     if (status === NOT_FOUND || isUnknownMethod(text)) return { names: [] };
     return { failure: new UnexpectedStatusError(status, text) };
   } catch (failure) {

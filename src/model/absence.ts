@@ -1,6 +1,6 @@
 /**
  * The words by which servers and agents refuse to remove what does not exist. Commands look for them
- * to carry out `-if-exists`, also in the answers of Consul and of earlier releases, so they must not change.
+ * to carry out `-if-exists`, also in the answers of Consul, so they must not change.
  */
 
 export const ABSENT = {

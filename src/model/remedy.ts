@@ -16,7 +16,7 @@ export const REMEDY_FIELDS = { Remedy: str, RemedyParts: list(RemedyPart) };
 
 /**
  * The fields of a problem, by which servers compare and filter it; `src/federation/problems` declares
- * them for each kind. Earlier releases send none.
+ * them for each kind.
  */
 export const PROBLEM_FIELDS = {
   Fields: field(map(list(str)), { internal: true }),

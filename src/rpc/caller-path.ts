@@ -2,7 +2,7 @@
  * The addresses through which a call has come, for the history and the audit stream: first the HTTP
  * client, then each agent that has passed the call on. Like a value of a Go context, the path goes
  * with the call's signal, so handlers pass it on without knowing of it. Between agents it travels in
- * the field `From` of the request's header, which Consul and earlier releases skip.
+ * the field `From` of the request's header, which Consul skips.
  *
  * Each server adds the address of its own peer. So the last address is always one that a server has
  * seen itself, and those before it are what that peer has reported.

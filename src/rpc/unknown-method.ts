@@ -5,7 +5,7 @@ export function unknownMethodText(name: string): string {
   return `rpc: can't find method ${name}`;
 }
 
-/** Whether the error text says that the peer lacks the method: it is Consul, or an older release. */
+/** Whether the error text says that the peer lacks the method: it is Consul. */
 export function isUnknownMethod(text: string): boolean {
   return text.includes("rpc: can't find ");
 }

@@ -98,5 +98,5 @@ it('top shows the largest row by each measure, and names a server that has not a
     'The load of the server e2 is not known: no answer within 3 s\n',
   ]);
   answers = {};
-  expect((await run('top')).err).toContain('runs Consul or an earlier release');
+  expect((await run('top')).err).toContain('runs Consul');
 });

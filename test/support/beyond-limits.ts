@@ -1,4 +1,4 @@
-/** Writes as an agent of Consul or of an earlier release does: without the limits of records. */
+/** Writes as an agent of Consul does: without the limits of records. */
 
 import { askBy, callerBy, type RpcCaller } from '../../src/rpc/method.ts';
 

@@ -2,8 +2,8 @@
  * The JSON files in which an agent keeps what its API was given: services, checks and tokens. Each
  * has a checksum, and a spare copy under `spare/` from which a damaged one is repaired.
  *
- * A missing file is not brought back, because deleting it is how operators and earlier releases
- * remove a registration. Its content is put beside it, and the log says how to use that.
+ * A missing file is not brought back, because deleting it is how operators remove a registration. Its content
+ * is put beside it, and the log says how to use that.
  */
 
 import { dirname } from 'node:path';

@@ -1,7 +1,7 @@
 /**
  * JSON objects whose first field is a checksum of the rest of the file, on a line of its own.
  *
- * Earlier releases and Consul ignore the field. When they write the file, the field is gone, or no
+ * Consul ignores the field. When it writes the file, the field is gone, or no
  * longer has its own line. Such a file has no checksum, and is taken as it is, like one from which an
  * operator has deleted that line in order to edit it.
  */

@@ -1,7 +1,7 @@
 /**
  * Changes several checked files as one, such as those of a service and of its checks. The whole change
  * is first written to a journal, then to the files, and then the journal is removed. A start that finds a
- * journal completes it. The files keep their format, so earlier releases read them.
+ * journal completes it.
  */
 
 import { dirname } from 'node:path';

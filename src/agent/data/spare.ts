@@ -2,7 +2,7 @@
  * Spare copies of the small files of the data directory, from which a start repairs them.
  *
  * A spare begins with a line that has its checksum, so a spare that is used is as it was written.
- * It may be out of date, because earlier releases and operators change the file alone. So a file
+ * It may be out of date, because operators change the file alone. So a file
  * that differs from its spare is not damaged for that reason: each kind of file has its own test.
  */
 

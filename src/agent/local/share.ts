@@ -14,7 +14,7 @@ export const AGENT_FULL = 'This agent has no room for this registration';
 
 /** A server's store takes up to two thirds of the heap, for a moment. */
 const ADMITTED_SHARE = 1 / 8;
-/** A start loads more than is admitted: earlier releases had no limit, and the heap may be smaller now. */
+/** A start loads more than is admitted: stored data always open, and the heap may be smaller now. */
 const LOADED_SHARE = 1 / 4;
 /** What the agent holds for a service besides its description. */
 const SERVICE_BYTES = 1024;

@@ -25,7 +25,7 @@ import { authorFields, entryOf } from './json/history.ts';
 import { HttpError } from './message.ts';
 
 export const NO_HISTORY =
-  'the server that answered keeps no history: it is of Consul or of an earlier release, or has history.enabled = false';
+  'the server that answered keeps no history: it is of Consul, or has history.enabled = false';
 
 /** A server waits five seconds for a hung disk, and two more for the other servers. */
 const TIMEOUT_MS = 15 * SECOND_MS;

@@ -36,11 +36,6 @@ export function parseHcl(
   return new Parser(text, repeats, valuesMax).file();
 }
 
-/** Reads the quoted text, heredoc or number at `start`, in a text without a byte order mark. */
-export function hclTextAt(text: string, start: number): { value: unknown; end: number } {
-  return new Parser(text, 'last', Number.POSITIVE_INFINITY).valueAt(start);
-}
-
 /** A value with its offset `at` in the text. A label is a member whose value is the block's body. */
 export type HclNode = {
   readonly at: number;
@@ -102,11 +97,6 @@ class Parser {
     this.#skip();
     if (this.#at < this.#text.length) throw this.#error('expected a key');
     return object;
-  }
-
-  valueAt(start: number): { value: unknown; end: number } {
-    this.#at = start;
-    return { value: this.#value(), end: this.#at };
   }
 
   tree(): HclNode {

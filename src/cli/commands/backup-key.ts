@@ -15,8 +15,7 @@ import { backupStatus } from '../stored-backups.ts';
 
 const NOT_FOUND = 404;
 const SERVER_ERRORS_FROM = 500;
-const CANNOT_SIGN =
-  'The agent or its leader is of an earlier release, which gives backups no proof';
+const CANNOT_SIGN = 'The agent or its leader runs Consul, which gives backups no proof';
 
 interface KeySession {
   readonly world: Pick<World, 'disk' | 'random'>;

@@ -318,7 +318,6 @@ async function shown(session: Session, ordered: BackupStatus): Promise<number> {
   return stores.some((one) => one.Error !== '') ? 1 : 0;
 }
 
-/** An earlier release sends neither warnings nor a signer. */
 function notesOn({ Datacenter, Stores, Signer, RecoveryKeys, ProofKeys }: BackupStatus): string[] {
   const notes = Stores.flatMap(({ Store, Warning, Lack, Remark }) => [
     ...[Warning, Lack].filter(Boolean).map((text) => `Warning: in the store ${Store}, ${text}.`),

@@ -25,7 +25,7 @@ type Line = (call: readonly string[]) => string;
 
 /** The shell reads the call a second time, for each completion. */
 function bashLine(call: readonly string[]): string {
-  // In quotes also if it needs none, so that `-uninstall` finds the line of an earlier release.
+  // In quotes also if it needs none, so that `-uninstall` always finds the same line.
   return `complete -o default -C '${call.map(quoted).join(' ').replaceAll("'", "'\\''")}' mobius`;
 }
 

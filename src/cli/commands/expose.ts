@@ -241,8 +241,7 @@ function withoutScheme(text: string): string {
 }
 
 /**
- * Reads `PORT`, `HOST:PORT`, `[IPV6]:PORT` or the path of a socket. Without a host, the request is that
- * of earlier releases.
+ * Reads `PORT`, `HOST:PORT`, `[IPV6]:PORT` or the path of a socket.
  */
 function placeIn(text: string): { readonly Host?: string; readonly Port: number } {
   if (isSocket(withoutScheme(text))) return { Host: withoutScheme(text), Port: 0 };

@@ -43,10 +43,7 @@ export function formerAddressCommands(disk: Disk): readonly Command[] {
 
 function explainEarlierLeader(error: unknown): never {
   if (!isUnknownMethod(textOf(error))) throw error;
-  throw new CommandError(
-    'The leader keeps no former addresses: it runs Consul, or 1.0.0 or earlier.',
-    { cause: error },
-  );
+  throw new CommandError('The leader keeps no former addresses: it runs Consul.', { cause: error });
 }
 
 function listCommand(disk: Disk): Command {

@@ -89,7 +89,7 @@ async function untilUp(api: AgentApi, clock: Clock, to: string) {
     const body = await api.send('GET /v1/federation/status');
     const { Datacenter: name, Datacenters } = JSON.parse(body.toString('utf8')) as ShownStatus;
     const link = Datacenters.find(({ Name }) => Name === name)?.Links.find(({ To }) => To === to);
-    // An agent of an earlier release lists no sites, and is none. Any other is asked again.
+    // If the sites cannot be listed, the next round asks again.
     const sites = link
       ? []
       : await api.read('GET /v1/operator/federation/sites').catch(() => undefined);

@@ -40,7 +40,7 @@ function describeLines(seen: Look<Lines>, siteCount: number): readonly string[] 
   if ('unknown' in seen) return [describeUnchecked(question, seen.unknown)];
   const lines = seen.found;
   if (lines === undefined)
-    return siteCount > 0 ? [describeUnchecked(question, 'the agent runs an earlier release')] : [];
+    return siteCount > 0 ? [describeUnchecked(question, 'the agent runs Consul')] : [];
   if (lines.length === 0) return [];
   const rows = lines.map((line) => [
     ...[line.Name, line.Kind],

@@ -73,8 +73,7 @@ async function read(api: AgentApi, known?: string) {
   const timeoutMs = 2 * WAIT_SECONDS * SECOND_MS;
   const { status, headers, body } = await api.ask({ method: 'GET', path: PATH, query, timeoutMs });
   const text = body.toString('utf8');
-  if (status === 404)
-    throw new Error('this agent is Consul or an earlier version. Ask one of mobius');
+  if (status === 404) throw new Error('this agent is Consul. Ask one of mobius');
   if (status === 501) throw new Error(text.trim());
   if (status !== 200 && text.trim().endsWith(NO_PATH_TO_DATACENTER)) {
     throw new UnknownDatacenterError();

@@ -217,7 +217,7 @@ function writeByNames(api: AgentApi, intention: Intention): Promise<unknown> {
   return api.send('PUT /v1/connect/intentions/exact', names, JSON.stringify(body));
 }
 
-/** An agent of an earlier release would take `till@shop` for a local service, and refuses this form. */
+/** An agent of Consul would take `till@shop` for a local service, and refuses this form. */
 function sentSource(source: string): string {
   const caller = parseCaller(source);
   return caller.Peer === '' ? source : consulCallerText(caller);
@@ -456,7 +456,7 @@ async function removeByNames(api: AgentApi, source: string, destination: string)
   if (caller.Peer !== '' && source.startsWith('peer:')) {
     throw new Error(`${ABSENT.intention}: there is none from ${source} to ${destination}`);
   }
-  // Earlier releases have stored `till@shop` as the name of a local service.
+  // Older formats may have `till@shop` as the name of a local service.
   return api.send('DELETE /v1/connect/intentions/exact', { source, destination });
 }
 

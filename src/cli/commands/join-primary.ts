@@ -21,7 +21,7 @@ interface Status {
   readonly Primary: string;
   readonly Joined: boolean;
   readonly Losses: readonly { readonly Kind: string; readonly Name: string }[];
-  /** Servers of earlier versions do not send these. */
+  /** These are absent while they are empty. */
   readonly NotCompared?: string;
   readonly CopiedIndex?: number;
   readonly Cause?: string;

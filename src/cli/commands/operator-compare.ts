@@ -34,14 +34,14 @@ export function compareCommand({ disk }: Pick<World, 'disk'>): Command {
     path: NAME.split(' '),
     does: {
       usually: 'acts',
-      // The diagnosis token could not fetch the snapshot of a server of an earlier release.
+      // The diagnosis token could not fetch the snapshot of a server of Consul.
       readsSecrets: (flags) => flags.string('repair') === undefined,
     },
     synopsis: 'Checks that all servers hold the same data, and repairs one',
     explanation: `
 The exit code is 0 if the servers are equal, 2 if some differ, and 3 if one
 could not be compared. The command needs operator:read. Listing records, and
-comparing with a server of Consul or of an earlier release, also need
+comparing with a server of Consul, also need
 acl:write.
 
 With -repair, one server gets the data of the majority, while the datacenter
@@ -101,7 +101,7 @@ function conclude(comparison: DataComparison): string {
   const repair = inSentence(mobius(NAME, { repair: odd.Node }));
   const remedy = odd.Repairable
     ? `Run ${repair}.`
-    : `${printable(odd.Node)} runs Consul or an earlier release. Upgrade it to this release, and then run ${repair}.`;
+    : `${printable(odd.Node)} runs Consul. Upgrade it to this release, and then run ${repair}.`;
   return `The servers hold different data. ${explainChoice(comparison) ?? remedy}`;
 }
 

@@ -62,7 +62,7 @@ that is not, the command stops. It needs operator:write, and the right to read
 all nodes and services, whose checks show whether a node is healthy.
 
 After each server it compares the data of all servers, and stops if they
-differ. Servers of an earlier release are compared only if the token has
+differ. Servers of Consul are compared only if the token has
 acl:write.
 
 Only a node of "mobius service install" can restart itself. The others are
@@ -157,7 +157,7 @@ function limitOf(flags: Flags): number {
 function explained(cause: unknown): never {
   if (!(cause instanceof UnexpectedStatusError && cause.status === 404)) throw cause;
   throw new CommandError(
-    'This agent runs Consul or an earlier release, which cannot restart nodes. Restart it by hand.',
+    'This agent runs Consul, which cannot restart nodes. Restart it by hand.',
     { cause },
   );
 }
@@ -208,7 +208,7 @@ function refuseIfUnsafe(nodes: readonly RestartNode[], datacenter: string | fals
       ? 'Upgrade it by hand first.'
       : `Restart it by hand first, or run ${inSentence(mobius('operator raft transfer-leader', { id: successor.ID }))} on its host.`;
   throw new CommandError(
-    `Nothing was changed: the leader ${printable(leader.Node)} runs Consul or an earlier release, which cannot pass the order on. ${remedy}`,
+    `Nothing was changed: the leader ${printable(leader.Node)} runs Consul, which cannot pass the order on. ${remedy}`,
   );
 }
 

@@ -142,9 +142,7 @@ async function readOverview(api: AgentApi): Promise<ShownOverview> {
   const text = body.toString('utf8');
   if (status === 200) return JSON.parse(text) as ShownOverview;
   if (status === 404) {
-    throw new Error(
-      'this agent runs Consul or an earlier release. Ask another one, or run "mobius federation status".',
-    );
+    throw new Error('this agent runs Consul. Ask another one, or run "mobius federation status".');
   }
   if (text.trim().endsWith(NO_PATH_TO_DATACENTER)) throw new UnknownDatacenterError();
   throw new Error(sentenceIn(text));
@@ -170,9 +168,7 @@ function forEachKey(
       const { changed, text } = await change(api, key).catch((cause: unknown) => {
         if (!(cause instanceof UnexpectedStatusError)) throw cause;
         const isUnknown = cause.status === 404;
-        const text = isUnknown
-          ? 'The agent runs Consul or an earlier release.'
-          : sentenceIn(cause.body);
+        const text = isUnknown ? 'The agent runs Consul.' : sentenceIn(cause.body);
         throw new CommandError(text, { cause });
       });
       hasChanged ||= changed === true;

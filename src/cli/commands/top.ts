@@ -134,7 +134,7 @@ async function show(api: AgentApi, flags: Flags, terminal: Terminal, choose: Cho
 
 function explained(cause: unknown): never {
   if (!(cause instanceof UnexpectedStatusError)) throw cause;
-  const lacks = 'The agent runs Consul or an earlier release, which lacks this command.';
+  const lacks = 'The agent runs Consul, which lacks this command.';
   throw new CommandError(cause.status === 404 ? lacks : cause.body, { cause });
 }
 

@@ -127,7 +127,7 @@ async function restore(
 }
 
 /**
- * A script cannot be asked. It goes on, as it has in earlier releases, unless the restore is known to
+ * A script cannot be asked. It goes on, unless the restore is known to
  * undo something, or could not read what would show that.
  */
 async function agreeTo(

@@ -152,7 +152,7 @@ function failure(status: number, text: string): string {
   if (status === FORBIDDEN)
     return `${error}\nThe token needs operator:write, acl:write and keyring:write.`;
   if (status === 404 || isUnknownMethod(text))
-    return `${error}\nThis agent or a server on the way to the primary is Consul, or an earlier release.`;
+    return `${error}\nThis agent or a server on the way to the primary is Consul.`;
   return `${error}\nA rotation needs the primary. "mobius federation status" shows whether it answers.`;
 }
 

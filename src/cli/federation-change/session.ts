@@ -95,10 +95,10 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
     return `${error}\nIf ${name} is offline or its tunnel is refused, run this command on its own host.`;
   }
   if (verb === 'expel' || verb === 'accept-revert') {
-    return isOlder ? `${error}\nThis agent or the leader is Consul, or an earlier release.` : error;
+    return isOlder ? `${error}\nThis agent or the leader is Consul.` : error;
   }
   if (isOlder) {
-    return `${error}\nThis agent or ${asked} is Consul, or an earlier release. docs/operate/move-the-primary.md has the steps by hand.`;
+    return `${error}\nThis agent or ${asked} is Consul. docs/operate/move-the-primary.md has the steps by hand.`;
   }
   if (isForced) return `${error}\nCheck the name, or run the command in ${name} itself.`;
   return `${error}\nIf the primary is lost, "mobius federation promote -force NAME" makes another datacenter the primary.`;

@@ -64,7 +64,6 @@ export async function remove(session: Session, random: Random): Promise<Change> 
       tokens > 0 && (await wanted('delete-tokens', 'Delete the tokens that were made for it?'));
     plan = await request(session, { 'delete-tokens': deletes });
   }
-  // A server of an earlier release sends no list of invitations.
   const revoked = (plan.Invitations ?? []).filter(({ Ends }) => Ends).length;
   const Unanswered = plan.Progress ? (await follow(session, plan, plan.Progress)).Unanswered : [];
   terminal.out(`${name} is removed.\n`);

@@ -20,6 +20,6 @@ export async function describeBackups({ api, fleet, live }: FleetRun): Promise<r
   const failure = kept.find(({ Error: error }) => error !== '')?.Error;
   if (failure !== undefined) throw new Error(failure);
   return [
-    `The hub has no backup of ${describeSites(lacking)} yet. A site that is online sends one within two minutes, unless it runs release 1.0 or earlier.`,
+    `The hub has no backup of ${describeSites(lacking)} yet. A site that is online sends one within two minutes.`,
   ];
 }

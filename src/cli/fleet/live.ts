@@ -86,8 +86,7 @@ export async function readLiveFleet(api: AgentApi, source: FleetSource): Promise
   const inventory = await readKeys(api, { dc, key: INVENTORY_KEY });
   const sites = await api.read('GET /v1/operator/federation/sites', { dc });
   const access = await unlessMissing(() => api.read('GET /v1/internal/access', { dc }));
-  if (access === undefined)
-    throw new CommandError('The agent runs an earlier release: upgrade the hub first.');
+  if (access === undefined) throw new CommandError('The agent runs Consul: upgrade the hub first.');
   if (access.Hidden) throw new CommandError(`Permission denied: ${access.Hidden}.`);
   const entries = await api.send('GET /v1/config/{kind}', {
     kind: 'service-intentions',

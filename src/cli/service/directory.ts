@@ -31,7 +31,7 @@ import type { Remembered } from './remembered.ts';
 import { runProgram } from './systemd.ts';
 import { STATE_DIRECTORY, USER } from './unit.ts';
 
-/** Where a unit that was written by hand has the data, if it follows the manual of earlier releases. */
+/** Where a unit that was written by hand has the data, by convention. */
 const HAND_MADE_DIRECTORY = `${STATE_DIRECTORY}/mobius-data`;
 
 export async function dataDirOf(disk: Disk, flags: Flags, earlier: Remembered | undefined) {

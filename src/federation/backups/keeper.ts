@@ -1,7 +1,7 @@
 /**
  * The store that sends backups to another datacenter, the keeper. A copy goes through the gateways
- * to one server there, which passes it on to the others. If it does not, as in earlier releases,
- * this store sends the copy to a second server itself. `keeper-directory.ts` is the keeper's side.
+ * to one server there, which passes it on to the others. If the others do not take it, this store sends the
+ * copy to a second server itself. `keeper-directory.ts` is the keeper's side.
  */
 
 import { createHash } from 'node:crypto';
@@ -24,7 +24,7 @@ import { groupTicketFor, ticketFor, ticketHash } from './tickets.ts';
 export const NOT_RUNNING = 'the server is not running; if it is gone for good, expel it';
 
 /** With this, a keeper refuses to prove a copy while one of its servers is of Consul. */
-export const CANNOT_PROVE = 'is Consul or an earlier release, and cannot prove a copy';
+export const CANNOT_PROVE = 'and cannot prove a copy';
 
 export interface KeeperAccess {
   readonly pool: Pick<RpcPool, 'call'>;
@@ -212,7 +212,7 @@ class KeeperStore implements BackupStore {
       .call(server, BACKUP_KEEP, KeeperRequest.of({ ...request, Owner }))
       .catch((cause) => {
         if (!isUnknownMethod(textOf(cause))) throw cause;
-        throw new Error(`${server.node} is Consul or an earlier release, and keeps none`, {
+        throw new Error(`${server.node} is Consul, and keeps none`, {
           cause,
         });
       });

@@ -55,7 +55,7 @@ export class KeptCopies {
 
   /**
    * Lists the kept backups in the order of their arrival, including those marked as removed. A
-   * backup that an earlier release has stored lacks the receipt file that records arrival and hash:
+   * backup of an older format lacks the receipt file that records arrival and hash:
    * it has no `Hash`, and counts as received at the time in its name.
    */
   async list(): Promise<readonly KeptCopy[]> {

@@ -2,7 +2,7 @@
  * The signed label of an encrypted backup. Anybody who knows the public recovery key can encrypt a
  * file to it, so encryption says nothing about who made a backup. The label does.
  *
- * It is a stanza of the age header, which `age` and earlier releases skip. Its body is JSON:
+ * It is a stanza of the age header, which `age` skips. Its body is JSON:
  *
  *     statement   JSON text: name, federation, life, stamp, public key, size and SHA-256 of the snapshot
  *     signature   Ed25519 over the statement, by the signing key of the datacenter
@@ -43,7 +43,7 @@ const Statement = z.object({
    * onto new servers.
    */
   life: z.string(),
-  /** Where the datacenter stood in its history. Absent without a lineage, and in release 0.2.0. */
+  /** Where the datacenter stood in its history. Absent without a lineage, and up to format 2. */
   stamp: z.optional(Stamp),
   bytes: z.int(),
   sha256: z.string(),

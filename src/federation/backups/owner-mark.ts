@@ -36,7 +36,7 @@ export async function* marked(
 
 /**
  * Reads the fingerprint of the signing key from the gzip comment in the first bytes of a backup;
- * `undefined` for a backup of an earlier release, which has none.
+ * `undefined` for a backup of an older format, which has none.
  */
 export function markIn(beginning: Uint8Array): string | undefined {
   if (beginning[FLAGS_AT] !== HAS_COMMENT) return undefined;

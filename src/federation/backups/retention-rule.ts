@@ -15,7 +15,7 @@ const UNSEEN_MAX = 120;
 
 /**
  * Stands for the ID of the group of servers that made a backup (its "life"), if that was never
- * recorded, as for the backups of earlier releases.
+ * recorded, as for the backups of older formats.
  */
 const UNKNOWN_LIFE = '';
 

@@ -124,9 +124,7 @@ function traceOf({ Notes, NotesEnd }: PathProbe): Trace {
 function gatewayFindings(probe: PathProbe, survey: Survey): readonly Finding[] {
   const { notes } = traceOf(probe);
   if (notes.length === 0) {
-    return [
-      note('gateway', 'gives no reasons: it is an Envoy, another proxy, or an earlier version'),
-    ];
+    return [note('gateway', 'gives no reasons: it is an Envoy or another proxy')];
   }
   const dialed = dialedOf(probe, survey);
   return notes.flatMap((said, at) => {

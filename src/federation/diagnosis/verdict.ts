@@ -138,7 +138,7 @@ function directionOf(from: string, to: string, side: Side, opposite: Side): Dire
   }
   const why = {
     unreachable: `${from} cannot be asked from here; run this command there too`,
-    unsupported: `${from} runs Consul or an earlier version, and cannot be asked to walk`,
+    unsupported: `${from} runs Consul, and cannot be asked to walk`,
     failed: `${from} has not reported its walk: ${side.error}`,
   }[side.unasked];
   return {

@@ -1,7 +1,7 @@
 /**
  * Connects a call to an untrusted site, or from a site to its hub or a partner. The gateway tries its
  * own tunnels, or without one those of its siblings. If no tunnel delivers the call, the servers carry
- * it through the site's link, as they do for an earlier release, and it ends with the next election.
+ * it through the site's link, and it ends with the next election.
  */
 
 import { discard } from '../../world/join.ts';

@@ -11,8 +11,7 @@ const REPORT_MS = 5 * SECOND_MS;
 /** Unchanged counts are sent again after this time, for a new leader and as a sign of life. */
 const REPEAT_MS = 30 * SECOND_MS;
 /**
- * The pause after an agent has answered that it takes no reports, as Consul and earlier releases
- * do.
+ * The pause after an agent has answered that it takes no reports, as Consul does.
  */
 const UNSUPPORTED_MS = 600 * SECOND_MS;
 const TEXT_MAX = 255;

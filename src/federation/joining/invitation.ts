@@ -11,7 +11,7 @@ import { bytes, encode, list, str, struct, tryDecode } from '../../wire/msgpack/
 
 const FAMILY = 'mobius';
 const PREFIX = `${FAMILY}1_`;
-/** For an untrusted site. Earlier releases, which know none, then ask for an update. */
+/** For an untrusted site. */
 const SITE_PREFIX = `${FAMILY}2_`;
 const CHECKSUM_BYTES = 4;
 /** How much of a text is searched for an invitation, and how many beginnings of one are tried. */

@@ -39,7 +39,7 @@ export interface Mended {
 
 export async function mendNodeFiles(given: Mending): Promise<Mended> {
   const { files, world } = given;
-  // A directory of an earlier release has no spare copies yet. They are all written now, which is
+  // A directory of an older format has no spare copies yet. They are all written now, which is
   // not logged.
   const hadSpares =
     (await world.disk.exists(files.spareDirectory)) ||

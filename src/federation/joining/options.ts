@@ -16,7 +16,7 @@ const LIFE_MAX_MS = 30 * DAY_MS;
 
 /**
  * An agent chooses its HTTP status by finding these texts in the leader's error. They must not
- * change, because earlier releases use them too.
+ * change, because they are part of the protocol.
  */
 export const NO_SUCH_INVITATION = 'has no invitation with the ID';
 export const CONFLICTS = {

@@ -2,7 +2,7 @@
  * Decides for `mending.ts` whether a certificate or key file is intact.
  *
  * A file that differs from its spare copy need not be damaged. It may have been replaced on
- * purpose, for example by an earlier release, which renews a certificate without updating the spare
+ * purpose, for example by an operator, who replaces a certificate without updating the spare
  * copy.
  */
 

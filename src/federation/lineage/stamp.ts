@@ -64,7 +64,7 @@ export function readStamp(view: StoreView, options: StampOptions): Stamp | undef
 
 /**
  * When an operator last chose this history, by a restore or by `federation accept-revert`; 0 if
- * never. A `start -restore` of an earlier release writes no lineage, so its time is read from the
+ * never. In older formats a restore has left no lineage, so its time is read from the
  * expulsions of the lost servers.
  */
 export function readChosenAtMs(reader: StoreReader, datacenter: string): number {

@@ -46,7 +46,7 @@ export function knowsGossipKey({ GossipKeys }: Expulsion, ring: readonly Uint8Ar
 /**
  * The `GossipKeys` of a host that a new one has replaced: the secrets that its disk has, for a server with
  * the key of the CA. That host is taken for lost, not stolen, so the mark keeps `knowsGossipKey` from
- * restricting gossip. Earlier releases find no key that they know, and do nothing.
+ * restricting gossip.
  */
 export function listReplacedSecrets(
   reader: StoreReader,

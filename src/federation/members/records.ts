@@ -2,7 +2,7 @@
  * Reads and writes the membership record: the nodes of this datacenter with their keys, and the
  * expulsions of the whole federation.
  *
- * They are rows of system metadata, which Consul's servers and earlier releases keep without
+ * They are rows of system metadata, which Consul's servers keep without
  * reading them.
  */
 

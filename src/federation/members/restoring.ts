@@ -107,7 +107,7 @@ function restoredMetadata(merge: Merge): readonly SystemMetadataEntry[] {
 
 /**
  * Returns the row of the sites with the later entry of each, if the snapshot has any later one. That
- * needs no lineage, and so also holds on an image of release 0.2.0.
+ * needs no lineage, and so also holds on an image that has none.
  */
 function mergeSites({ present, snapshot }: Merge): readonly SystemMetadataEntry[] {
   const row = systemMetadata(snapshot, ROWS.sites.name).result;

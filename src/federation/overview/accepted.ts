@@ -1,6 +1,6 @@
 /**
  * Stores the warnings that operators have accepted, one row of system metadata for each. Consul's
- * servers and earlier releases keep such rows without reading them.
+ * servers keep such rows without reading them.
  *
  * An acceptance is stored in the datacenter that the warning is about, so that it also holds there
  * while that datacenter is cut off.
@@ -22,7 +22,7 @@ export function acceptedIn(reader: StoreReader): readonly Acceptance[] {
   return checkedRecordsIn(reader, ROWS.acceptances).map(({ Key, At }) => ({ Key, At }));
 }
 
-/** Gives a problem the key under which an earlier release has accepted it, and by which that is taken back. */
+/** Gives a problem the key under which an older format has its acceptance, and by which that is taken back. */
 export function withAcceptedKey(one: NamedProblem, accepted: ReadonlySet<string>): NamedProblem {
   const { Kind, Key, Fields } = one.Problem;
   const former = PROBLEMS.get(Kind)?.formerKey?.({ fields: Fields ?? {} });

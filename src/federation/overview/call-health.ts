@@ -305,7 +305,7 @@ function* fromLinks({
     const problem = namedProblem(one, { key: failingKey(Source, service) });
     all.push({ Source, Service: service, Place: datacenter, problem });
   }
-  // A site of an earlier release declares no calls, so the protocol is judged by the exports.
+  // Not every caller declares its calls, so the protocol is judged by the exports.
   const consumers = new Map<string, string[]>();
   for (const [peer, services] of siteLinks.size > 0 ? meshExports(reader).result : []) {
     if (isLinked(peeringByName(reader, peer)))

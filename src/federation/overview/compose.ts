@@ -173,7 +173,7 @@ function acceptance(known: readonly Known[], trusted: readonly string[]) {
     const holders = [problem.Site, ...(reporters.get(problem.Key) ?? []), ...trusted];
     const accepted = holders.flatMap((name) => lists.get(name) ?? []);
     if (accepted.length === 0) return problem;
-    // An acceptance from an earlier release keeps its key, by which it can be taken back.
+    // An acceptance in an older format keeps its key, by which it can be taken back.
     const [{ Key = problem.Key, At = '' } = {}] = [
       problem.Key,
       ...formerKeys(problem, known),

@@ -56,9 +56,9 @@ import { listUnsavedProblems } from './unsaved.ts';
 export interface Reports {
   /** The error says why it has none. */
   readonly status: GatheredPart<DatacenterStatus>;
-  /** `null`: it runs Consul or an earlier release, and the token cannot read its whole catalog. */
+  /** `null`: it runs Consul, and the token cannot read its whole catalog. */
   readonly site: DatacenterReport | null;
-  /** Set if it runs Consul or an earlier release. */
+  /** Set if it runs Consul. */
   readonly isConsul: boolean;
 }
 

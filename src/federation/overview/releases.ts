@@ -57,7 +57,7 @@ function newestOf(all: readonly ReleaseNodes[]): string | undefined {
 
 function compareVersions(a: string, b: string): number {
   const numbers = (release: string) => /^(\d+)\.?(\d*)\.?(\d*)(-?)/.exec(release)?.slice(1) ?? [];
-  // A pre-release, such as 1.0.0-rc1, comes before its release.
+  // A pre-release, such as 9.0.0-rc1, comes before its release.
   const [one, other] = [a, b].map((release) =>
     numbers(release).map((part) => (part === '-' ? -1 : Number(part))),
   ) as [number[], number[]];

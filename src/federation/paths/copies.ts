@@ -183,7 +183,7 @@ function hasGoneBack({ datacenter }: Remote, { host }: Run, now: Circumstances):
   return judgeHistory(known, stamp, 'outdated') === 'went-back';
 }
 
-/** A host of release 0.2.0 does not repeat this in its next greeting, and then counts as a copy. */
+/** What an old image lacks. Its host repeats this in its next greeting. */
 function measureGap(remote: Remote, run: Run, now: Circumstances): HostGap {
   const stamp = run.host?.progress?.stamp;
   const seen = now.knownStamps?.get(remote.datacenter);
@@ -210,7 +210,7 @@ function isOldImage({ runs }: Remote, run: Run, listed: ReadonlySet<string> | un
 
 /**
  * Whether a process lacks writes that an `earlier` one with the same key has acknowledged. The stamps
- * decide that. The indexes are for release 0.2.0, and for a host that has not begun its epoch yet.
+ * decide that. The indexes are for a host that has not begun its epoch yet.
  */
 function lacksWrites(own: LogProgress | undefined, earlier: LogProgress | undefined): boolean {
   if (own === undefined || earlier === undefined) return false;

@@ -1,6 +1,6 @@
 /**
  * Makes the report with which a spoke's gateway greets its hubs: the stamp of its lineage, and the two
- * indexes that release 0.2.0 reads instead. Those are where the Raft log ended when the process started,
+ * indexes that count until the host has begun its epoch. Those are where the Raft log ended when the process started,
  * and how far it has been committed since. A spoke with several servers reports neither a stamp nor a
  * commit, because its servers bring an old image up to date themselves.
  */

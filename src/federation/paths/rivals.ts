@@ -40,8 +40,7 @@ export interface Claimant {
   /** The node that its certificate names; '' if it names none. */
   readonly node: string;
   /**
-   * What the host says about itself. Only a gateway of `mobius start` sends it, and not in earlier
-   * releases.
+   * What the host says about itself. Only a gateway of `mobius start` sends it.
    */
   readonly host: HostReport | undefined;
   /**

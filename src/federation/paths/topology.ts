@@ -30,7 +30,7 @@ export interface GatewayEndpoint {
   /** `host:port`. */
   readonly text: string;
   /**
-   * Whether a tunnel can be opened there. It cannot to an Envoy, to an earlier version, or to a
+   * Whether a tunnel can be opened there. It cannot to an Envoy, or to a
    * gateway without a certificate.
    */
   readonly takesTunnels: boolean;

@@ -165,7 +165,7 @@ interface Declared {
   /** For a warning about one event: the fields that end its key, so that accepting it hides no later one. */
   readonly event?: readonly string[];
   readonly follows: readonly Consequence[];
-  /** The key that an earlier release gave the same trouble, under another kind. Its acceptance still holds. */
+  /** The key of the same trouble in an older format, under another kind. Its acceptance still holds. */
   formerKey?(problem: Pick<Candidate, 'fields'>): string;
   /** Replaces `remedy`, which is for hosts that were set up by hand, in a datacenter of `start`. */
   underStart?(start: StartRemedies): Remedy;

@@ -81,7 +81,7 @@ function remoteTags(view: MembersView | undefined, datacenter: string): readonly
     .map(({ tags }) => tags);
 }
 
-/** Datacenters none of whose servers announce a primary: those of Consul and earlier versions. */
+/** Datacenters none of whose servers announce a primary: those of Consul. */
 export function silentDatacenters(view: MembersView | undefined, own: string): readonly string[] {
   const all = remoteTags(view, own);
   const announcing = new Set(all.filter((tags) => NAME in tags).map((tags) => tags['dc']));

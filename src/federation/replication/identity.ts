@@ -2,7 +2,7 @@
  * Which datacenter is the primary of a federation, as the store records it. A name is not enough: a
  * primary that starts on an empty disk, or on an old copy of it, has the same name and other data.
  *
- * The records are rows of system metadata, which Consul's servers and earlier versions keep without
+ * The records are rows of system metadata, which Consul's servers keep without
  * reading them.
  */
 
@@ -16,7 +16,7 @@ export interface PrimaryIdentity {
   readonly name: string;
   /** The cluster ID of the mesh's CA, if there is one. Empty if the primary does not report any. */
   readonly clusterId: string;
-  /** Grows at each change of primary. 0 for Consul and earlier versions, which have none. */
+  /** Grows at each change of primary. 0 for Consul, which has none. */
   readonly generation: number;
 }
 

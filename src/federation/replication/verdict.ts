@@ -58,7 +58,7 @@ export function judgeStamp(known: Followed | null, stamp: PrimaryStamp): Verdict
 }
 
 /**
- * For servers of Consul and of earlier versions, which report only the cluster ID of their CA; it
+ * For servers of Consul, which report only the cluster ID of their CA; it
  * is empty if they have none. With an `optional` mesh that proves nothing: while a primary is
  * upgraded, its old servers have the mesh off, and its new ones have it on.
  */

@@ -21,7 +21,7 @@ import { hubIn } from './records.ts';
 import { readSuspensions } from './suspensions.ts';
 import type { SiteLinksView } from './view.ts';
 
-/** The `Refusal` of a call from a site that the hub's file suspends. Release 1.0.0 reads it as `intention`. */
+/** The `Refusal` of a call from a site that the hub's file suspends. */
 export const SUSPENDED = 'suspended';
 
 /** By the links of a leader, so that the reports of all its sites share one pass over the catalog. */
@@ -120,8 +120,7 @@ export function callsForSite(
 }
 
 /**
- * The name of a partner's service in a refusal that the hub passes on. A site of 0.2.0 would take the
- * plain name for a service of the hub.
+ * The name of a partner's service in a refusal that the hub passes on. A plain name means a service of the hub.
  */
 export function qualifyService(service: string, partner: string): string {
   return `${service}.${partner}`;

@@ -88,8 +88,8 @@ export interface StatusSources extends SetupSources, DecisionSources {
   /** Whether the WAN pool may still show dead servers as alive that raft and the LAN pool have lost. */
   mayShowLost(): boolean;
   /**
-   * The token with which other servers are asked for their status. Earlier releases know no diagnosis
-   * token, so the replication token stands for it. Absent: the caller's own.
+   * The token with which other servers are asked for their status. Consul knows no diagnosis token, so the
+   * replication token stands for it. Absent: the caller's own.
    */
   tokenForOthers?(token: string): string;
   /** Calls one server of this datacenter; fails without a call if it is too old to report. */

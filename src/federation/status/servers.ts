@@ -108,7 +108,7 @@ function findServerFault(
   });
 }
 
-/** Says whose return would give a datacenter a leader again. Earlier releases report no votes. */
+/** Says whose return would give a datacenter a leader again. */
 export function explainMissingLeader(datacenter: string, servers: readonly ServerStatus[]): Fault {
   const names = (some: readonly ServerStatus[]) => some.map(({ Node }) => Node);
   const isAway = ({ Status, Connection }: ServerStatus): boolean =>

@@ -246,7 +246,7 @@ async function allAllowed(host: Host, by: HostToken, service: string, callers: r
   return callers.every((source) => exact(all, parseCaller(source), service)?.Action === 'allow');
 }
 
-/** Whether `Name` is a site, a hub or a peer. Servers of earlier releases know none for these commands. */
+/** Whether `Name` is a site, a hub or a peer. Servers of Consul know none for these commands. */
 export function lookUpPeer({ rpc, agent }: Host, Token: string, Name: string): Promise<PeerAnswer> {
   return rpc
     .call(SITE_LOOKUP, { Name, Node: agent.own.node, Token, AllowStale: false })

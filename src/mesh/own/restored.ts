@@ -70,7 +70,7 @@ export function lostSidecars(backup: StoreReader, servers: readonly string[]): L
 
 /**
  * Finds a node's sidecars in the catalog. That is needed for servers that did not lead, and for
- * backups of earlier releases.
+ * backups of older formats.
  */
 function inCatalog(reader: StoreReader, node: string): readonly Sidecar[] {
   const isOwn = ({ Kind, ID, As, Service, ...place }: ReturnType<typeof described>): boolean =>

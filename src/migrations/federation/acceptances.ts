@@ -1,4 +1,4 @@
-/** Finds the acceptances that 0.2.0 and earlier have stored, whose keys were made from a problem's sentence. */
+/** Finds the acceptances that 0.1.0 has stored, whose keys were made from a problem's sentence. */
 
 import { createHash } from 'node:crypto';
 

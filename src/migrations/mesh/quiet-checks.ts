@@ -4,7 +4,7 @@ import {
   isSameCheck,
   registeredSidecars,
 } from '../../mesh/own/registrations.ts';
-import { UPSTREAM_HOST } from '../../model/catalog/own-sidecar.ts';
+import { UPSTREAM_HOST } from '../../mesh/proxy/settings.ts';
 
 /** Makes the default checks quiet that 0.2.0 and earlier have stored, which connected at each run. */
 export function withQuietChecks(view: LocalView): LocalView {

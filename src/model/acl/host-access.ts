@@ -39,7 +39,7 @@ export const DisownRequest = struct({
 export const HostTokenRequest = struct({ Use: HostUse, Token: str, AllowStale: bool });
 export type HostTokenRequest = TypeOf<typeof HostTokenRequest>;
 
-/** `IsNew` says that this call has made the permit. Earlier releases do not send it. */
+/** `IsNew` says that this call has made the permit. */
 export const HostToken = struct(
   { Policy: str, AccessorID: str, SecretID: str, IsNew: bool },
   { omitEmpty: ['IsNew'] },

@@ -4,10 +4,10 @@
  * token that copies the description does not get it.
  *
  * Every datacenter, snapshot and backup needs the purpose together with the token, so it is stored
- * in the token. `start` writes it as the description, where earlier releases look for it. As soon
+ * in the token. `start` writes it as the description. As soon
  * as a request makes the two differ, the purpose moves to the field `Type`. No request can set that
- * field to such a value, it is part of the hash that replication compares, and earlier releases
- * store and replicate it unchanged. Consul gives a meaning only to `client` and `management`.
+ * field to such a value, and it is part of the hash that replication compares. Consul gives a meaning only to
+ * `client` and `management`.
  */
 
 import { hostUseOf } from './host-access.ts';

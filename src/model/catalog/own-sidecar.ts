@@ -126,7 +126,7 @@ type Place = Pick<OwnSidecar, 'Host' | 'Port'>;
 /** The `State` of a port of `reach` at an address that its host no longer has. */
 export const ADDRESS_GONE = 'address gone';
 
-/** Whether a `Host` is the path of a unix socket. An agent of an earlier release sends none. */
+/** Whether a `Host` is the path of a unix socket. */
 export function isSocket(host: string | undefined): boolean {
   return host?.startsWith('/') === true;
 }
@@ -138,7 +138,6 @@ export function placeOf({ Host, Port }: Place): string {
 
 /** The same as `expose` and `reach` take it. */
 export function placeArgument(place: Place): string {
-  // An agent of an earlier release sends no `Host`.
   return place.Host ? placeOf(place) : `${place.Port}`;
 }
 

@@ -10,8 +10,7 @@ export const REPORTED_CALLS_MAX = 256;
 export const PEER_PLACE = 'peer:';
 
 /**
- * The first word of a `Reason` if intentions have denied the call. It is part of the protocol, in place of
- * a field, because servers of earlier releases refuse a report with a field that they do not know.
+ * The first word of a `Reason` if intentions have denied the call. It is part of the protocol.
  */
 export const DENIED_MARK = 'denied';
 

@@ -15,8 +15,7 @@ import { record } from '../record.ts';
 export const COMPARISON_LIMIT_MS = 600_000;
 
 /** The one reason for not comparing a server that does not pass by waiting. */
-export const NEEDS_SNAPSHOT =
-  'it runs Consul or an earlier release, whose snapshot needs a token with acl:write';
+export const NEEDS_SNAPSHOT = 'it runs Consul, whose snapshot needs a token with acl:write';
 
 /** `IsForwarded`: another server has chosen the receiver, which must not pass the call on. */
 const ADDRESSED = { Datacenter: str, IsForwarded: bool, ...WriteRequest.fields };
@@ -55,7 +54,7 @@ export type RecordDifferences = TypeOf<typeof RecordDifferences>;
 const ComparedServer = record('ComparedServer', {
   Node: str,
   Leader: bool,
-  /** False for a server of Consul or of an earlier release. */
+  /** False for a server of Consul. */
   Repairable: bool,
   /** `reference`, or how it compares with that server: `equal`, `different` or `not compared`. */
   State: str,

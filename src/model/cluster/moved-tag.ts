@@ -1,7 +1,7 @@
 /**
  * The tag by which a node tells its pools that it has followed its host to a new address. Gossip
- * otherwise keeps a name for its old address until that has been dead for 30 s. Consul and earlier
- * releases do so in any case.
+ * otherwise keeps a name for its old address until that has been dead for 30 s. Consul
+ * does so in any case.
  *
  *     mobius_moved=1798761600000 10.2.0.31     when it has moved, and from where
  */

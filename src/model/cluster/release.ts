@@ -1,8 +1,8 @@
 /**
- * The tags by which a node tells its LAN pool which program it runs. Consul and earlier
- * releases keep and pass on tags that they do not know.
+ * The tags by which a node tells its LAN pool which program it runs. Consul
+ * keeps and passes on tags that it does not know.
  *
- *     mobius=0.1.0:18dcdde0   release and commit
+ *     mobius=9.9.9:0a1b2c3d   release and commit
  *     mobius_run=5f0c2a9e     if a service manager starts the node again when it exits
  *
  * The run is new at each start. It shows that a node has restarted, and it binds an order to restart
@@ -28,7 +28,7 @@ export function releaseTags(run: string): Tags {
   };
 }
 
-/** Such as `0.1.0 (18dcdde0)`. Empty for Consul, and for a release that does not announce itself. */
+/** Such as `9.9.9 (0a1b2c3d)`. Empty for Consul. */
 export function releaseOf(tags: Tags): string {
   const [, version = '', commit = ''] = RELEASE_FORM.exec(tags[RELEASE_TAG] ?? '') ?? [];
   return commit === '' ? version : `${version} (${commit})`;

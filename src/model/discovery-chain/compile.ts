@@ -60,7 +60,7 @@ export interface ChainHead {
 
 /**
  * Throws as `compileChain` does, but is cheaper: nested splitters are not merged. It refuses no
- * chain for its size, because servers of Consul and of earlier releases must judge a write alike.
+ * chain for its size, because servers of Consul must judge a write alike.
  */
 export function checkChain(request: ChainRequest, entries: ChainEntries): ChainHead {
   return headOf(assembled(newDraft(request, entries)));

@@ -138,7 +138,7 @@ export type BackupQuery = TypeOf<typeof BackupQuery>;
 
 /** What a datacenter asks of a server that keeps its backups. */
 export const KeeperRequest = struct({
-  /** `list`, `read`, `write`, `remove` or `prove`. Release 1.0 refuses the last. */
+  /** `list`, `read`, `write`, `remove` or `prove`. */
   Op: str,
   Owner: str,
   Name: str,
@@ -159,7 +159,7 @@ export const KeeperReply = struct({
   Hashes: list(struct({ Node: str, Hash: str })),
   /** After the last piece of a `write`: other servers of the keeper that have the copy too. */
   Mirrors: list(str),
-  /** For a list by ticket: the servers that have answered. Earlier releases name none, here and below. */
+  /** For a list by ticket: the servers that have answered. */
   Asked: list(str),
   /** For a list by ticket: the other servers. For an owner: those that are off, or cannot prove the copy. */
   Unasked: list(str),

@@ -95,7 +95,7 @@ export const PathProbe = struct({
   Certificate: pointer(SeenCertificate),
   CallMs: f64,
   HasLeader: bool,
-  /** Absent if the server is a Consul, or an earlier version. */
+  /** Absent if the server runs Consul. */
   Peer: pointer(ServerProfile),
 });
 export type PathProbe = TypeOf<typeof PathProbe>;

@@ -110,8 +110,7 @@ const PARTS = {
   /** What is wrong besides these parts. */
   Findings: list(Finding),
   /**
-   * Weaknesses that do no harm yet, but would with the next failure. Earlier releases neither send
-   * nor read these.
+   * Weaknesses that do no harm yet, but would with the next failure.
    */
   Warnings: list(Finding),
 };
@@ -120,7 +119,7 @@ const PARTS = {
 export const ServerReport = record('ServerReport', {
   Node: str,
   Leading: bool,
-  /** The Unix time in ms on that server. Earlier releases send none. */
+  /** The Unix time in ms on that server. */
   ClockMs: pointer(i64),
   ...PARTS,
 });

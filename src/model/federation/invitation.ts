@@ -18,7 +18,7 @@ export function isForNode(kind: string): boolean {
 export const InviteRequest = struct(
   {
     Datacenter: str,
-    /** The datacenter of the agent that was asked. Earlier releases refuse the field. */
+    /** The datacenter of the agent that was asked. */
     From: str,
     Kind: str,
     /** The name of the new datacenter, or of the new node. */
@@ -42,7 +42,7 @@ export const InvitationStatus = struct({
   ExpiresAt: str,
   /** The node that has used the invitation. */
   UsedBy: str,
-  /** Accessor ID of the token that has made it; empty if an earlier release has stored it. */
+  /** Accessor ID of the token that has made it; empty in older formats. */
   MadeBy: str,
   /** The invitation ends if one of these datacenters is removed. */
   EndsWith: list(str),

@@ -144,12 +144,11 @@ export const RecordedNode = record('RecordedNode', {
   Since: str,
   /**
    * In gossip: `alive`, `leaving`, `left` or `failed`, or `unseen` if the answering server has not
-   * heard of the node since its own start. This and the next fields are empty for an expelled node,
-   * and from servers of earlier releases.
+   * heard of the node since its own start. This and the next fields are empty for an expelled node.
    */
   Status: str,
   Address: str,
-  /** Such as `0.1.0 (18dcdde0)`. Empty for Consul, and for a release that does not announce itself. */
+  /** Such as `9.9.9 (0a1b2c3d)`. Empty for Consul. */
   Release: str,
   /** When the node's failure was noticed, in RFC 3339. */
   OfflineSince: str,

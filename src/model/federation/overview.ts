@@ -57,7 +57,7 @@ export type RefusedCalls = TypeOf<typeof RefusedCalls>;
 export const BackupElsewhere = record('BackupElsewhere', { Store: str, Time: str });
 export type BackupElsewhere = TypeOf<typeof BackupElsewhere>;
 
-/** So many nodes run this release, such as `0.1.0 (18dcdde0)`, `earlier mobius` or `Consul 1.16.4`. */
+/** So many nodes run this release, such as `9.9.9 (0a1b2c3d)` or `Consul 1.16.4`. */
 export const ReleaseCount = record('ReleaseCount', { Release: str, Nodes: u64 });
 
 /** The columns of a row. Each is `null` if it is not known, or if a site of this kind has none. */
@@ -89,7 +89,7 @@ export const Site = record('Site', {
   /** Since when it has been offline. */
   Since: optional(str),
   /**
-   * Where the columns come from: `current`; `partial` if it runs Consul or an earlier release, which
+   * Where the columns come from: `current`; `partial` if it runs Consul, which
    * tell only some; `old` if they are from before it went offline, to be shown grey; `missing`.
    */
   Report: str,

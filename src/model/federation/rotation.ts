@@ -79,7 +79,7 @@ export const Readiness = struct({
   Pending: list(str),
   /** The members that are not running. */
   Absent: list(str),
-  /** Running nodes that take no part in rotations: of Consul, of earlier releases, set up by hand. */
+  /** Running nodes that take no part in rotations: of Consul, or set up by hand. */
   Others: list(str),
   /**
    * Whether some of `Others` are only waiting to be recorded as members, as in their first seconds.

@@ -47,7 +47,7 @@ export const Standing = struct({
   Token: str,
   /** Why the leader could not act on the standing of `From`; empty if it could. */
   Trouble: str,
-  /** The leader's clock, in Unix milliseconds; 0 from an earlier release. */
+  /** The leader's clock, in Unix milliseconds. */
   NowMs: u64,
 });
 export type Standing = TypeOf<typeof Standing>;

@@ -1,6 +1,5 @@
 /**
- * Records in the inventory of a fleet which sites its file suspends. Release 1.0.0 refuses an inventory
- * with a further field, but skips an object of a kind that it does not know. So the list is stored as one.
+ * Records in the inventory of a fleet which sites its file suspends. The list is stored as an object of its own kind.
  */
 
 import type { Inventory } from './keys.ts';

@@ -50,7 +50,7 @@ export function isHistoryKind(text: string): text is HistoryKind {
 export const Author = struct({
   /**
    * `caller`: a request. `server`: the servers themselves. `replication`: a copy from the primary.
-   * `unknown`: the leader was of Consul or of an earlier release. Empty for an observed event.
+   * `unknown`: the leader was of Consul. Empty for an observed event.
    */
   By: str,
   /** The accessor ID of the token, and its description at that time. */

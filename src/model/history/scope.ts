@@ -36,7 +36,7 @@ export interface Head {
   readonly endMs: number;
 }
 
-/** The `Action` of a command that has ended at this time. Earlier releases show no such action. */
+/** The `Action` of a command that has ended at this time. */
 export function scopeAction(scope: Scope, endMs: number): string {
   return `${scope} ${endMs}`;
 }

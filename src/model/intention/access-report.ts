@@ -10,7 +10,7 @@ export interface AccessReport extends Access {
   readonly Primary: string;
   /** Why the token may not see all that decides; empty if it does. */
   readonly Hidden: string;
-  /** What the other hubs export to their sites, on whose calls the same intentions decide. 1.0.0 lacks it. */
+  /** What the other hubs export to their sites, on whose calls the same intentions decide. */
   readonly Elsewhere?: readonly ServiceExport[];
   /** Why that is not known for some hub; empty if it is. */
   readonly Unchecked?: string;

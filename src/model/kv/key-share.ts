@@ -125,7 +125,7 @@ export const PullReply = struct(
     Version: str,
     Offers: list(ShareOffer),
     Page: pointer(SharePage),
-    /** With offers and last pages: the JSON of the source's stamp. Release 0.2.0 sends none. */
+    /** With offers and last pages: the JSON of the source's stamp, if it has one. */
     Stamp: str,
   },
   { omitEmpty: ['Stamp'] },

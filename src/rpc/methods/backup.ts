@@ -52,7 +52,7 @@ function orderedBy({ AddKeeper, RemoveKeeper, Recipients }: BackupOrder): Comman
   return { Name: Recipients.length > 0 ? 'backup key' : 'backup now' };
 }
 
-/** Precedes the order that sets the recovery keys. It has no field there, which earlier servers would refuse. */
+/** Precedes the order that sets the recovery keys. */
 export const BACKUP_SET_PROOF_KEYS: RpcMethod<ProofKeysRequest, BackupStatus> = {
   name: 'Backup.SetProofKeys',
   request: ProofKeysRequest,

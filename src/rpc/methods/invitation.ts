@@ -48,7 +48,7 @@ export const INVITE_DATACENTER: RpcMethod<InviteRequest, InviteReply> = {
   routing: { to: 'primary', access: 'write' },
 };
 
-/** A method of its own, because a primary of an earlier release would invite a trusted datacenter. */
+/** A method of its own, so that no server can take it for the invitation of a trusted datacenter. */
 export const INVITE_SITE: RpcMethod<InviteRequest, InviteReply> = {
   ...INVITE_DATACENTER,
   name: 'Invitation.InviteSite',

@@ -64,7 +64,7 @@ const PeerAnswer = struct({
   Note: str,
   LinkFault: str,
   LinkRemedy: str,
-  /** The hub of the datacenter that answers, if that is a site. Earlier releases send none. */
+  /** The hub of the datacenter that answers, if that is a site. */
   Hub: str,
 });
 export type PeerAnswer = TypeOf<typeof PeerAnswer>;

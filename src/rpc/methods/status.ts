@@ -70,7 +70,7 @@ export const STATUS_CLOCK: RpcMethod<{ readonly ID: string }, number> = {
 /** A voter that has answered another server. */
 export interface VoterContact {
   readonly ID: string;
-  /** False for Consul and for earlier releases, which do not tell their time. */
+  /** False for Consul, which does not tell its time. */
   readonly HasClock: boolean;
   /** By how much the voter's clock is ahead of that of the server that has asked. */
   readonly ClockOffsetMs: number;

@@ -21,7 +21,7 @@ import type { Finding, PlannedStore } from './plan.ts';
  */
 const RENEW_BEFORE_RULE_MS = 12 * HOUR_MS;
 /**
- * The same for the other stores that only list their copy: S3, and a keeper of release 1.0. A list
+ * The same for the other stores that only list their copy: S3, and a keeper with a server of Consul. A list
  * does not show that a copy is damaged, or that a rule has moved it to an archive.
  */
 const RENEW_LISTED_MS = 7 * DAY_MS;

@@ -155,8 +155,8 @@ async function catchUpWith(
   const kept = keeperDirectory.of(owner);
   const time = { nowMs: deps.world.clock.now(), delayMs: deps.settings.keeperDelayMs };
   const own = await kept.listWithReceipts(time.nowMs);
-  // A sending datacenter of an earlier release sees the same backup on several servers, and removes
-  // all but one as duplicates. So a backup counts as removed only when every server that has it was
+  // The same backup is on several servers, and the sending datacenter asks each. So a backup counts as
+  // removed only when every server that has it was
   // asked to remove it.
   const wanted = new Set(theirs.flatMap(({ Name, RemovedMs }) => (RemovedMs === 0 ? Name : [])));
   for (const { Name, RemovedMs } of own) {

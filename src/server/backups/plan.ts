@@ -24,8 +24,8 @@ export interface TakenBackup {
   readonly owner: Owner;
   readonly ledger: Ledger;
   /**
-   * The names of unencrypted backups in the data directory that an earlier release has made, and
-   * that therefore do not name their signing key.
+   * The names of unencrypted backups in the data directory that have an older format, and therefore do not
+   * name their signing key.
    */
   readonly unmarked: readonly string[];
   /** The hash of its data; empty if they changed while it was taken. */
@@ -73,8 +73,8 @@ export function nameTaken(name: string): string {
 }
 
 /**
- * Returns the ledger's records of the backups in `store`, and a record for the new backup. Earlier
- * releases recorded nothing, so their encrypted copies are added if the data directory has the
+ * Returns the ledger's records of the backups in `store`, and a record for the new backup. Older formats have
+ * no ledger, so their encrypted copies are added if the data directory has the
  * unencrypted backup of the same name.
  */
 export function entriesFor(store: string, taken: TakenBackup): StoreEntries {

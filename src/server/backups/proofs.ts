@@ -65,7 +65,7 @@ export async function proveCopy(deps: BackupDeps, request: KeeperRequest): Promi
       const reply = await askServer(deps, server, BACKUP_MIRROR, asked).catch((cause: unknown) => {
         // A server of Consul is not one that lacks the copy, so the owner must verify it by reading it.
         if (isUnknownMethod(textOf(cause)))
-          throw new RpcError(`${server.node} ${CANNOT_PROVE}`, { cause });
+          throw new RpcError(`${server.node} is Consul, ${CANNOT_PROVE}`, { cause });
         // A server that does not answer is reported to the owner as one without the copy.
         return undefined;
       });

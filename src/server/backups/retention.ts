@@ -31,7 +31,7 @@ export interface OwnFiles {
   /** For each name among the files, its record in the ledger, the list of written backups. */
   readonly entries: readonly LedgerEntry[];
   /**
-   * The names of the unencrypted backups that an earlier release has made, which name no signing
+   * The names of the unencrypted backups of older formats, which name no signing
    * key.
    */
   readonly unmarked: readonly string[];

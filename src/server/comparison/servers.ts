@@ -13,7 +13,7 @@ export interface GroupServer {
   readonly isLeader: boolean;
   /** Its release and its run, as far as gossip has them. */
   readonly program: string;
-  /** False for Consul and for earlier releases, which can only send a snapshot. */
+  /** False for Consul, which can only send a snapshot. */
   readonly sendsHashes: boolean;
   /** Absent for a server of mobius. */
   readonly consulVersion: string | undefined;

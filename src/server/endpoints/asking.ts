@@ -16,7 +16,7 @@ export const SERVER_LIMIT_MS = 3 * SECOND_MS;
 export const DATACENTER_LIMIT_MS = 6 * SECOND_MS;
 /** Consul logs an error for each call that it does not know, so it is not asked as often. */
 const CONSUL_MS = 2 * MINUTE_MS;
-export const RUNS_CONSUL = 'it runs Consul or an earlier release';
+export const RUNS_CONSUL = 'it runs Consul';
 
 export interface MonitoringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'acls' | 'lanMembers'> {
   /** Absent: these methods are not served. */

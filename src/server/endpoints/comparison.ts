@@ -54,7 +54,7 @@ async function repairData(deps: ComparisonEndpointDeps, request: RepairRequest) 
   if (request.IsForwarded) throw new RpcError(`${deps.node} has the address of ${server.node}`);
   if (!server.sendsHashes) {
     throw new RpcError(
-      `${server.node} runs Consul or an earlier release, which cannot be repaired. Upgrade it to this release first`,
+      `${server.node} runs Consul, which cannot be repaired. Upgrade it to this release first`,
     );
   }
   return deps.pool.call(entry, method.OPERATOR_REPAIR_DATA, { ...request, IsForwarded: true });

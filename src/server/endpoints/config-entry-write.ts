@@ -37,7 +37,7 @@ export function preparedEntry(
   }
   const { kept: prepared, violation } = checkedEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
-  // Consul and earlier releases have no such budget, and tools write their entries again and again.
+  // Consul has no such budget, and tools write their entries again and again.
   const isExempt = violation === OVER_PATTERN_BUDGET && equalsStoredEntry(prepared, stored);
   const refused = (isExempt ? null : violation) ?? gatewayModeViolation(prepared);
   if (refused !== null) throw new RpcError(refused);

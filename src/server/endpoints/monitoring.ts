@@ -108,7 +108,7 @@ async function datacenterMetrics(
     askServers(asking, method.OPERATOR_SERVER_METRICS, request),
     leader === '' ? [] : inTurns(catalogGroups(asking), clock, signal),
     leader === '' ? { error: 'no leader' } : ask(`leader ${leader}`, SERVER_LIMIT_MS, askLeader),
-    // An earlier release may count calls without judging them, so this question has its own pause.
+    // The leader may run Consul while other servers do not, so this question has its own pause.
     leader === '' ? { error: 'no leader' } : ask(`judge ${leader}`, SERVER_LIMIT_MS, judge),
   ]);
   const own: Group = {

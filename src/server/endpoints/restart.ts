@@ -19,7 +19,7 @@ import type { Needs } from './deps.ts';
 const ORDER_LIFE_MS = 30_000;
 /** Longer than the pause between two orders of one command, also on a slow line, and too short to mend a file. */
 const REFUSAL_LIFE_MS = 10_000;
-/** Matches no name, so that Consul and earlier releases neither list the event nor run a watch. */
+/** Matches no name, so that Consul neither lists the event nor runs a watch. */
 const NO_NODE = '^$';
 
 interface RestartDeps extends Needs<'clock' | 'random' | 'log' | 'lanMembers'> {

@@ -32,7 +32,7 @@ export function statusEndpoints(deps: StatusDeps): readonly ServedMethod[] {
       const view = deps.consensus.view();
       return {
         LastContact: lastContact(view.leading ? 0 : view.lastContactMs),
-        // Consul and earlier releases do not read `Obstacle`, but find a wrong term unhealthy.
+        // Consul does not read `Obstacle`, but finds a wrong term unhealthy.
         LastTerm: view.obstacle === undefined ? view.lastLogTerm : 0,
         LastIndex: view.lastLogIndex,
         Obstacle: view.obstacle ?? '',

@@ -425,7 +425,7 @@ export class Capture implements FsmObserver {
     const timeMs = Math.max(0, Math.floor(appendedAtMs ?? this.#deps.clock.now()));
     const isApproximate = appendedAtMs === undefined;
     if (namesAuthor(trailer)) return { timeMs, index, isApproximate, trailer };
-    // Consul and earlier releases leave the caller's token in some of their commands.
+    // Consul leaves the caller's token in some of its commands.
     const { Token: secret } = body as { readonly Token?: unknown };
     const token = typeof secret === 'string' ? tx.first(aclTokensTable, secret) : undefined;
     const author = { ...NO_AUTHOR, By: token ? 'caller' : 'unknown', ...namesOfToken(token) };

@@ -59,8 +59,7 @@ function expiryOf(token: ACLToken): number {
 
 /**
  * Returns the invitation, marked as revoked if its maker has ended. This is computed at each use
- * and not stored, because tokens end in many ways, also by replication and under a leader of an
- * earlier release.
+ * and not stored, because tokens end in many ways, also by replication and under a leader of Consul.
  */
 export async function judged(deps: JoinDeps, record: InvitationRecord): Promise<InvitationRecord> {
   const { maker } = record;

@@ -32,9 +32,9 @@ export interface InvitationRecord {
   readonly secretHash: string;
   readonly expiresAtMs: number;
   readonly wrongTries: number;
-  /** Who has made the invitation. Earlier releases did not record that. */
+  /** Who has made the invitation. Absent in older formats. */
   readonly maker?: Maker;
-  /** The gateways that the invitation of a datacenter or a site names. 1.0.0 did not record them. */
+  /** The gateways that the invitation of a datacenter or a site names. Absent up to format 3. */
   readonly addresses?: readonly string[];
   /** Why it was revoked, as the end of a sentence. */
   readonly revoked?: string;

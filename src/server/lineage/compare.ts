@@ -92,7 +92,7 @@ export async function compareWith(
   return results.every(Boolean) && isTold && !seen?.gap && !missed;
 }
 
-/** `undefined` for the empty text that an earlier release sends. */
+/** `undefined` for the empty text of a sender that has no stamp. */
 export function parseStamp(json: string, sender: string): Stamp | undefined {
   return json === '' ? undefined : checkedJson(Stamp, json, `the stamp of ${sender}`);
 }

@@ -82,7 +82,7 @@ function listSuspicions({ warnings, datacenter }: ConsentDeps): readonly string[
  */
 async function askAllNeighbours(deps: RoundDeps, signal: AbortSignal): Promise<readonly string[]> {
   if (!deps.isEnabled()) {
-    const reason = `${deps.datacenter} has not joined its primary, or has servers of Consul or of an earlier release`;
+    const reason = `${deps.datacenter} has not joined its primary, or has servers of Consul`;
     return [describeUnchecked('what the neighbours have seen', reason)];
   }
   const neighbours = deps.listPlaces().filter((place) => isNeighbour(deps, place));

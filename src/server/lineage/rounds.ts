@@ -202,7 +202,7 @@ async function visit(deps: RoundDeps, name: string, news: Stamp | undefined, sig
     const isDone = await compareWith(deps, name, signal, news);
     return { isDone, pauseMs: isDone ? NEWS_MS : AGAIN_MS };
   } catch (error) {
-    // The link to that place reports an outage, and the status an earlier release.
+    // The link to that place reports an outage, and the status a place that is too old.
     deps.log.debug('cannot compare histories with a neighbour', { datacenter: name, error });
     return { isDone: false, pauseMs: isUnknownMethod(textOf(error)) ? IDLE_MS : AGAIN_MS };
   }

@@ -1,6 +1,6 @@
 /**
  * Adds a node to the record of members when it already has a valid certificate. This is how the
- * first server of a datacenter is recorded, as is a node of an earlier release, or one that joined
+ * first server of a datacenter is recorded, as is a node whose directory has an older format, or one that joined
  * after the snapshot from which its datacenter was rebuilt.
  */
 
@@ -49,7 +49,7 @@ export async function enrol(deps: MembersDeps, request: Enrolment): Promise<void
   const hasToken =
     (token !== null && purposeOf(token) === tokenDescription(datacenter, `agent ${name}`)) ||
     token?.NodeIdentities?.some((one) => one.NodeName === name && one.Datacenter === datacenter);
-  // A recorded name changes its key only with the node's token. Certificates of earlier releases
+  // A recorded name changes its key only with the node's token. Certificates of older formats
   // name servers, but not clients.
   if (before !== undefined && !(hasToken && (isNamed || before.role === 'client'))) {
     throw refused('another host has that name');

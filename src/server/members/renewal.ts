@@ -29,7 +29,7 @@ export function renewalRefusal(
   if (member !== undefined) {
     return keyOf(member) === key ? undefined : `the member ${node} has another key`;
   }
-  // Nodes of earlier releases were never recorded as members, so such a node is accepted if gossip
+  // Older formats have no record of members, so a node without one is accepted if gossip
   // shows it alive.
   const isRunning = [...lan].some(
     (one) => one.name === node && one.status === 'alive' && serverOfMember(one) === null,

@@ -86,7 +86,7 @@ export function listFollowers(
   });
   const gateways = serviceDumpByKind(reader, GATEWAY_KIND).result;
   const published = gateways.map(wanAddress);
-  // An invitation of 1.0.0 does not record its addresses, so it may have only the former one.
+  // An invitation of format 3 does not record its addresses, so it may have only the former one.
   const invitations = storedInvitations(reader)
     .filter((one) => !isForNode(one.kind) && statusOf(one, nowMs).State === 'open')
     .filter(({ addresses }) => addresses?.includes(move.address) ?? true)

@@ -14,7 +14,7 @@ const LEAD_MS_MAX = 30 * SECOND_MS;
 
 /** What the clocks of the leaders showed, at some moments within `tookMs`. */
 export interface ClockReadings {
-  /** By datacenter. One of an earlier release tells no time, and is left out. */
+  /** By datacenter. One of Consul tells no time, and is left out. */
   readonly timesMs: ReadonlyMap<string, number>;
   readonly tookMs: number;
 }

@@ -1,6 +1,6 @@
 /**
- * Writes the instructions that the plan of a promotion or removal gives for datacenters of Consul
- * or of earlier releases. Their servers do not read the charter, so operators must change their
+ * Writes the instructions that the plan of a promotion or removal gives for datacenters of Consul.
+ * Their servers do not read the charter, so operators must change their
  * settings by hand.
  */
 
@@ -40,7 +40,7 @@ export function stepsAfterMove(
  */
 export function stepsOfLostPrimary(deps: SurveyDeps, name: string, to: string): string {
   return (
-    `${name}, if its servers are Consul's or of an earlier release: they never step down. Before ` +
+    `${name}, if its servers are Consul's: they never step down. Before ` +
     `they start again, set ${settingsFor(deps, to)}, a replication token and enable_token_replication.`
   );
 }

@@ -152,7 +152,7 @@ async function surveyWithClocks(
 }
 
 function foreignText(name: string): string {
-  return `${name} has servers of Consul or of an earlier release, which change their role only by their files. If a server has just joined or started, try again: gossip shows its kind after a few seconds.`;
+  return `${name} has servers of Consul, which change their role only by their files. If a server has just joined or started, try again: gossip shows its kind after a few seconds.`;
 }
 
 function moveTo(deps: PlanDeps, target: Standing, how: Pick<Move, 'Forced' | 'Behind'>): Move {

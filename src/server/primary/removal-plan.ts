@@ -44,7 +44,7 @@ export async function planRemoval(
   }
   if (deps.foreign().includes(role.datacenter)) {
     const remedy = `Upgrade them, or stop ${name} and use "force-leave -wan -prune".`;
-    const cause = `${role.datacenter} has servers of Consul or of an earlier release, which know no removal.`;
+    const cause = `${role.datacenter} has servers of Consul, which know no removal.`;
     return { Refusals: [`${cause} ${remedy}`] };
   }
   const Refusals = removalRefusals(store.view(), name);

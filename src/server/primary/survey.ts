@@ -14,7 +14,7 @@ export interface SurveyDeps extends StandingDeps {
   /** All datacenters with a member in the WAN pool or a federation state, this one too. */
   readonly known: () => readonly string[];
   /**
-   * The datacenters with a server of Consul or of an earlier release. Such servers do not read the
+   * The datacenters with a server of Consul. Such servers do not read the
    * charter.
    */
   readonly foreign: () => readonly string[];

@@ -119,7 +119,7 @@ export function sentLimit({ heapBytes, totalBytes }: StoreLimit): SentLimit {
   return { StoreHeapMax: sent(heapBytes), StoreTotalMax: sent(totalBytes) };
 }
 
-/** Consul and earlier releases report no limit. Theirs is unknown, and lowers nothing. */
+/** Consul reports no limit. Its limit is unknown, and lowers nothing. */
 export function receivedLimit({ StoreHeapMax, StoreTotalMax }: SentLimit): StoreLimit {
   return { heapBytes: StoreHeapMax || Infinity, totalBytes: StoreTotalMax || Infinity };
 }

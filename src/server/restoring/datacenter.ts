@@ -209,7 +209,7 @@ function ownStanding(draft: Draft, place: Place, kept: ManagedNode | undefined):
     const lack = `the snapshot was saved from another datacenter, and lacks the key of ${place.datacenter}`;
     throw needsInvitation(place.datacenter, `${lack}. Take one of its own backups`);
   }
-  // Snapshots of earlier releases lack the server's settings, such as the gossip key. They are then
+  // Snapshots of older formats lack the server's settings, such as the gossip key. They are then
   // taken from the data directory, if it still has them.
   const setup =
     setupIn(view) ?? (kept?.record.datacenter === place.datacenter ? kept.record : null);

@@ -208,7 +208,7 @@ async function ask(
       const present = await exchangeOnce(stream, world.clock, RESTORE_ASK, { Lost: lost });
       return { kind: 'answered', present };
     } catch (error) {
-      if (isUnknownMethod(textOf(error))) return failed('silent', 'Consul, or an earlier release');
+      if (isUnknownMethod(textOf(error))) return failed('silent', 'Consul');
       return failed(isReached && !NO_VERDICT.test(textOf(error)) ? 'refused' : 'silent', error);
     }
   };

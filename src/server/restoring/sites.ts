@@ -76,15 +76,13 @@ export async function keepRemovals(
 }
 
 /**
- * A site makes a backup when it learns of the restore. One of 0.2.0 does not, and its status shows the
- * copy that the lost servers had.
+ * A site makes a backup when it learns of the restore.
  */
 export function lostCopiesNotes({ store }: Draft, datacenter: string): readonly string[] {
   const names = sitesIn(store.view()).flatMap(({ name, hub }) => (hub === datacenter ? name : []));
   if (names.length === 0) return [];
-  const backUp = inSentence(mobius('backup now', { datacenter: blank('SITE') }));
   return [
-    `No backup has the copies that ${datacenter} kept for its sites. Each site makes a new one when it has its link again. If they run 0.2.0 or earlier, run ${backUp} for each: ${listed(names)}`,
+    `No backup has the copies that ${datacenter} kept for its sites. Each site makes a new one when it has its link again: ${listed(names)}`,
   ];
 }
 
@@ -115,7 +113,7 @@ async function removeSites(draft: Draft, hasEnded: (name: string, site: SiteFact
   return sites.map(([name]) => name);
 }
 
-/** A datacenter of an earlier release, or one that was set up by hand, keeps no record of sites. */
+/** A datacenter that was set up by hand keeps no record of sites. */
 function knowsSites({ Facts }: PresentFederation): boolean {
   return (
     checkedJson(ROWS.sharedSecrets.shape, Facts, 'the facts of another server').sites !== undefined

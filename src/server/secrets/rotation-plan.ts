@@ -91,7 +91,7 @@ function leftInOthers(
   all: readonly Standing[],
 ): readonly string[] {
   const others = (some: readonly Standing[]) => some.filter(({ kind }) => kind === 'other');
-  const why = 'its servers are of Consul, of an earlier release, or were set up by hand';
+  const why = 'its servers are of Consul, or were set up by hand';
   return [
     ...others(chosen).map(
       ({ name }) => `The tokens and the certificate authority of ${name}: ${why}.`,

@@ -32,7 +32,7 @@ export type Standing = { readonly name: string } & (
   /** The datacenter takes part in rotations, but is offline. */
   | { readonly kind: 'absent' }
   /**
-   * The datacenter takes no part: it has servers of Consul, of an earlier release, or that were set
+   * The datacenter takes no part: it has servers of Consul, or servers that were set
    * up by hand.
    */
   | { readonly kind: 'other'; readonly isReachable: boolean }
@@ -55,7 +55,7 @@ export async function survey(
   const others = [...names].filter((name) => name !== datacenter && !Removed.includes(name));
   const asked = await Promise.all(others.map((name) => ask(deps, name, signal)));
   const facts = sharedSecretsIn(store.view());
-  // The sites are no step of a rotation, and an earlier release does not keep them.
+  // The sites are no step of a rotation.
   const current = [sharedSecretsDigest(facts), digestWithoutSites(facts)];
   const standings = asked.map(([standing, theirs = '']): Standing => {
     if (standing.kind !== 'answers' || current.includes(theirs)) return standing;

@@ -169,8 +169,7 @@ function announce(deps: UpkeepDeps, { certPem, former = [] }: Authority): Promis
 }
 
 /**
- * Updates the policies that publish each datacenter's authority. New datacenters and servers of
- * earlier releases learn from them whom to trust.
+ * Updates the policies that publish each datacenter's authority. New datacenters learn from them whom to trust.
  */
 async function keepAuthorityPolicies(deps: UpkeepDeps): Promise<void> {
   const view = deps.store.view();

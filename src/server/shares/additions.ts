@@ -38,7 +38,7 @@ export function mergeShares(present: Branch, snapshot: Branch): readonly Share[]
   return [...shares.values()].sort((one, other) => (one.prefix < other.prefix ? -1 : 1));
 }
 
-/** An addition by release 0.2.0 has no record, and counts as part of the common past. */
+/** An addition in format 2 has no record, and counts as part of the common past. */
 function listUnended(own: Branch, other: Branch): readonly Share[] {
   if (!other.hasChanged) return sharesIn(own.view);
   const ends = new Map(readEpochs(other.view));

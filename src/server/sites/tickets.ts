@@ -12,8 +12,7 @@
  * A restore may fail after it has used its invitation. The host that has used it can then still fetch the
  * backups, with a signature of its key, for as long as that key holds the name or may yet get it.
  *
- * The keeper stores each hash of a ticket twice: plain, for servers of earlier releases, and bound to
- * its holder. A bound hash has the length of a plain one, so those servers pass it on unchanged.
+ * The keeper stores each hash of a ticket twice: plain, and bound to its holder. Both have the same length.
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';

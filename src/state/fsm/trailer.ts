@@ -1,6 +1,6 @@
 /**
  * What a leader adds to a command for the history of changes. A command is a type byte and one
- * msgpack value. Consul and earlier releases decode that value and never look at what follows, so the
+ * msgpack value. Consul decodes that value and never looks at what follows, so the
  * trailer stands behind it, and changes nothing in their state or in ours.
  *
  *     type | body | 'M' 1 | By, Token, TokenName, From, Via     who made this write

@@ -3,7 +3,7 @@
 import * as z from 'zod/mini';
 import { TEXTS } from './row.ts';
 
-/** A text field that records of earlier releases lack. It is then read as ''. */
+/** A text field that records of older formats lack. It is then read as ''. */
 const LaterText = z._default(z.string(), '');
 
 export const BackupOrders = z.object({
@@ -28,7 +28,7 @@ const StoreResult = z.object({
   CurrentMs: z._default(z.number(), 0),
   /**
    * What the backup `Name` holds, by which a later check knows that no new one is needed. It is absent
-   * after a failure, and in records of release 1.0.
+   * after a failure, and up to format 3.
    */
   held: z.optional(
     z.object({
@@ -98,7 +98,7 @@ const Sidecar = z.object({
   Service: z.string(),
   Datacenter: z.string(),
   IsPeer: z.optional(z.boolean()),
-  /** Earlier releases have none. */
+  /** Absent in older formats. */
   Host: z._default(z.string(), ''),
   Port: z.int(),
   SidecarPort: z.int(),

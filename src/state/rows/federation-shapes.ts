@@ -93,7 +93,7 @@ export const StoredSecrets = z.object({
    * name.
    */
   datacenters: z.readonly(z.array(z.readonly(z.tuple([z.string(), StoredDatacenterSecrets])))),
-  /** The untrusted sites, sorted by name. Earlier releases know none. */
+  /** The untrusted sites, sorted by name. Absent in older formats. */
   sites: z.optional(z.readonly(z.array(z.readonly(z.tuple([z.string(), StoredSiteFact]))))),
 });
 

@@ -2,8 +2,8 @@
  * Declares every row of system metadata: its name, its shape, and what snapshots, backups and restores
  * do with it. Reads and writes take an entry of this table, never a name.
  *
- * The names are stored, and must stay as they are. Their prefixes decide nothing here. Earlier releases
- * go by them, though, so give a new row the prefix that `fateOfUnknown` maps to its fate.
+ * The names are stored, and must stay as they are. Their prefixes decide nothing here. A server that does not
+ * know a row yet goes by them, though, so give a new row the prefix that `fateOfUnknown` maps to its fate.
  */
 
 import type * as z from 'zod/mini';

@@ -8,7 +8,7 @@ import { encode, str, struct, type TypeOf, u64 } from '../msgpack/schema.ts';
 export const RequestHeader = struct({ ServiceMethod: str, Seq: u64 });
 export type RequestHeader = TypeOf<typeof RequestHeader>;
 
-/** `From` is the path of a write through the agents. Consul and earlier releases skip it. */
+/** `From` is the path of a write through the agents. Consul skips it. */
 export const PathHeader = struct({ ...RequestHeader.fields, From: str }, { omitEmpty: ['From'] });
 export type PathHeader = TypeOf<typeof PathHeader>;
 

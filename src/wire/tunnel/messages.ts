@@ -83,7 +83,7 @@ const PathReport = z.object({
   problem: TEXT,
   /** The datacenter in which the problem must be fixed. */
   problemAt: z.string().check(z.maxLength(128)),
-  /** Set if a relay is reached, and the path fails beyond it. Earlier releases leave it out. */
+  /** Set if a relay is reached, and the path fails beyond it. */
   endsAtRelay: z.optional(z.boolean()),
 });
 export type PathReport = Readonly<z.infer<typeof PathReport>>;
@@ -102,7 +102,7 @@ const LogProgress = z.object({
   committed: INDEX,
   /** When the host was last started with `-take-over`; 0 if never. */
   tookOverAtMs: MS,
-  /** The epochs of its datacenter, as far as this host has applied them. Release 0.2.0 sends none. */
+  /** The epochs of its datacenter, as far as this host has applied them. */
   stamp: z.optional(Stamp),
 });
 export type LogProgress = Readonly<z.infer<typeof LogProgress>>;
@@ -126,7 +126,7 @@ const HostReport = z.object({
   refusedBy: z.optional(DIGEST),
   /** With `refusedBy`, if this host was refused as an old image, and not for a rival that runs. */
   gap: z.optional(HostGap),
-  /** Only a spoke sends it, and not in earlier releases. */
+  /** Only a spoke sends it. */
   progress: z.optional(LogProgress),
 });
 export type HostReport = Readonly<z.infer<typeof HostReport>>;
@@ -147,11 +147,11 @@ const MESSAGES = {
     /** The number of `model/cluster/protocol.ts`. Read it with `protocolOfPeer`. */
     protocol: z.optional(z.int().check(z.gte(1))),
     host: z.optional(HostReport),
-    /** Whether the sender refuses hosts that are clones of another. Earlier releases admit them. */
+    /** Whether the sender refuses hosts that are clones of another. */
     refusesCopies: z.optional(z.boolean()),
-    /** Whether the sender takes connections that outlive their tunnel. Earlier releases do not. */
+    /** Whether the sender takes connections that outlive their tunnel. */
     resumes: z.optional(z.boolean()),
-    /** Whether the sender dials and accepts lanes. Earlier releases do not. */
+    /** Whether the sender dials and accepts lanes. */
     lanes: z.optional(z.boolean()),
     /** The longest pause between pings that the sender offers for an idle tunnel. The lower offer holds. */
     heartbeatMs: z.optional(z.int().check(z.gte(1_000))),

@@ -51,7 +51,7 @@ export async function lockFolder(
   try {
     if (socket) await prevail(folder, socket, socket.own);
     link = await claimByProcess(folder, own).catch((error: unknown) => {
-      // Where no link can be created, no earlier release has a claim either.
+      // Where no link can be created, no other process has such a claim either.
       if (socket) return undefined;
       throw error;
     });

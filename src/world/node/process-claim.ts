@@ -1,6 +1,6 @@
 /**
  * A claim to a folder that is judged by its process ID: a dangling symbolic link with the ID and
- * the start time in its name. Earlier releases know no other claim, and some file systems hold no
+ * the start time in its name. Some file systems hold no
  * sockets. It means nothing in another PID namespace.
  */
 

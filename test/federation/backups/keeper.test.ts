@@ -35,7 +35,7 @@ test('the error for a keeper of an earlier release has its answer as the cause',
   const pool = { call: () => Promise.reject(cause) };
   const store = keeperStore({ datacenter: 'east', router, pool }, 'west', []);
   await expect(store.piece({ Name: westName(1), Bytes: 1, Node: 'w' }, 0)).rejects.toMatchObject({
-    message: 'w is Consul or an earlier release, and keeps none',
+    message: 'w is Consul, and keeps none',
     cause,
   });
 });

@@ -152,7 +152,7 @@ test('the history tells an incident in order, after all servers have restarted',
 });
 
 test.skipIf(consul === null || earlier === null)(
-  'Consul and an earlier release apply our entries and calls, and what Consul leads has no author',
+  'Consul apply our entries and calls, and what Consul leads has no author',
   { timeout: 600_000 },
   async () => {
     const folder = temporaryFolder();

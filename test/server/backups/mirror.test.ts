@@ -83,7 +83,7 @@ describe('the owner', () => {
     const { put, fail, store } = scene(['a', 'b']);
     fail('a');
     fail('b', "rpc: can't find service");
-    const text = 'a: refused; b: b is Consul or an earlier release, and keeps none';
+    const text = 'a: refused; b: b is Consul, and keeps none';
     for (const call of [put(), store.list(), store.remove(stored('a'))])
       expect(await errorOf(call)).toBe(text);
   });

@@ -199,7 +199,7 @@ describe('the other datacenters', () => {
     const { draft, ask, answering, seconds } = scene();
     await setGateways(draft, 'north', gateway(NORTH));
     await answering(NORTH, 'north', "rpc: can't find service");
-    const failures = `north at ${at(NORTH)}: Consul, or an earlier release; west has no gateway`;
+    const failures = `north at ${at(NORTH)}: Consul; west has no gateway`;
     expect([await errorOf(ask({}, { primary: 'west' })), seconds()]).toEqual([
       noAnswer(failures),
       4,

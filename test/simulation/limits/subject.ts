@@ -7,7 +7,7 @@ import type { Answered } from '../../support/acl/acl-agent.ts';
 import type { Json, SampleObject } from './cases.ts';
 import type { Names, Server } from './server.ts';
 
-/** `beyond`: as an agent of Consul, or an earlier release, writes. */
+/** `beyond`: as an agent of Consul, writes. */
 export type Way = 'limited' | 'beyond';
 
 export interface Subject {

@@ -63,7 +63,7 @@ test('a later backup beside the restored one keeps its removals', {
     return { next, notes };
   };
   const copiesOf = (sites: string) =>
-    `No backup has the copies that hub kept for its sites. Each site makes a new one when it has its link again. If they run 0.2.0 or earlier, run "mobius backup now -datacenter=SITE" for each: ${sites}`;
+    `No backup has the copies that hub kept for its sites. Each site makes a new one when it has its link again: ${sites}`;
   const doubt = /would admit these untrusted sites.*: kiosk, plant, shop\. Add -removed-sites=/;
   await expect(restored('hub-2', [old])).rejects.toThrow(doubt);
   await expect(restored('hub-3', [old], {}, undefined, '/copies')).rejects.toThrow(doubt);

@@ -39,7 +39,7 @@ const TOO_LATE =
   'primary datacenter. Ask the agent of a server, with its recovery token (acl.tokens.agent_recovery).';
 
 const NOT_OURS =
-  'The server that answered runs Consul or an earlier version, which cannot explain. Ask the agent ' +
+  'The server that answered runs Consul, which cannot explain. Ask the agent ' +
   'of a mobius server, in this datacenter or the other one.';
 
 export const FEDERATION_EXPLAIN_ROUTES = routesOf({
@@ -71,7 +71,7 @@ async function explain(http: HttpRequest, context: HttpContext): Promise<HttpAns
     const timer = clock.setTimeout(() => reject(new HttpError(504, TOO_LATE)), ANSWER_MS);
     answer.then(resolve, (error) => reject(worded(error))).finally(() => clock.clearTimeout(timer));
   });
-  // Without the right to list them, or with servers of an earlier release, the name stays unknown.
+  // Without the right to list them, or with servers of Consul, the name stays unknown.
   const listed = DCSpecificRequest.of({ Datacenter: agent.own.datacenter, Token });
   const isUnknown = explanation.id === 'datacenter.unknown';
   const sites = isUnknown ? await rpc.call(SITE_LIST, listed, http.signal).catch(() => []) : [];

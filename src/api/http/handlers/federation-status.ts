@@ -18,7 +18,7 @@ import { READ } from '../parameters.ts';
 import { answerRead } from '../read.ts';
 
 const NOT_OURS =
-  'All servers of that datacenter run Consul or an earlier version, which report no status: ask a datacenter that has a mobius server.';
+  'All servers of that datacenter run Consul, which reports no status: ask a datacenter that has a mobius server.';
 
 const statusJson = jsonOf(FederationStatus);
 /** All clients that a change wakes get the same object. */

@@ -210,7 +210,7 @@ async function exact(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
     const { Datacenter, Token } = written(http, context);
     const entries = entriesAt(context.rpc, Datacenter, Token);
     const isDone = call && (await deletePeerIntention(entries, call.destination, call.caller));
-    // Earlier releases have stored `till@shop` as the name of a local service.
+    // Older formats may have `till@shop` as the name of a local service.
     if (!isDone) await write(http, context, 'delete', names);
     return afterWrite(http, context, names);
   }

@@ -46,8 +46,5 @@ export const MONITORING_ROUTES = routesOf({
 
 function explained(error: unknown): never {
   if (!isUnknownMethod(textOf(error))) throw error;
-  throw new HttpError(
-    501,
-    'The server runs Consul or an earlier release, which lacks this report.',
-  );
+  throw new HttpError(501, 'The server runs Consul, which lacks this report.');
 }

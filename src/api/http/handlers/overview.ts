@@ -41,7 +41,7 @@ import { ask, call } from '../plain-operations.ts';
 import { answerRead } from '../read.ts';
 
 const NOT_OURS =
-  'The server that answered runs Consul or an earlier release, which has no overview. Ask an agent of a datacenter whose servers have this release, or run "mobius federation status".';
+  'The server that answered runs Consul, which has no overview. Ask an agent of a datacenter whose servers have this release, or run "mobius federation status".';
 /** For a caller whose rights cannot be checked, so it names no address. */
 const ADDRESS_IS_LOST =
   'No server answers, and the host no longer has the address of this node. The log of the node says what to do.';

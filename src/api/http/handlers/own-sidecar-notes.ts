@@ -34,7 +34,7 @@ export function sidecarNotes(http: HttpRequest, context: HttpContext) {
       TookMs: Math.ceil(clock.monotonic() - beganMs),
     };
     // The command has had its effect, so it neither waits for the servers nor fails with them. Without
-    // the note, as with servers of an earlier release, its writes are listed one by one.
+    // the note, as with servers of Consul, its writes are listed one by one.
     rpc.call(HISTORY_NOTE_SIDECAR, note).catch(() => {});
   };
 }

@@ -482,7 +482,7 @@ async function refusalOf(
   call: CallEnds,
 ): Promise<CallHop | undefined> {
   const request = DCSpecificRequest.of({ Datacenter: agent.own.datacenter, Token });
-  // Without an answer, as from an earlier release, the hop that has failed is all that is known.
+  // Without an answer, the hop that has failed is all that is known.
   const all = await rpc.call(OPERATOR_CALL_HEALTH, request).catch(() => []);
   const Problem = problemOfCall(all, call);
   if (!Problem || !(Problem.Kind === 'calls.refused' || Problem.Fields?.[CLAIMED]))

@@ -1,6 +1,6 @@
 /**
  * The routes `/v1/connect/intentions/exact` and `/check` for a caller in an untrusted site or a peer.
- * The methods `Intention.*` name only local callers, and servers of earlier releases would take
+ * The methods `Intention.*` name only local callers, and servers would take
  * `till@shop` for one. So the agent works on the intentions of the destination as a whole.
  */
 

@@ -72,7 +72,7 @@ export function withStatus(error: unknown): never {
   if (!text.includes(unknownMethodText('HostAccess'))) throw error;
   throw new HttpError(
     501,
-    'A server on the way to the primary runs Consul or an earlier release, which has no permits. ' +
+    'A server on the way to the primary runs Consul, which has no permits. ' +
       'Upgrade it, or name a token without acl:write that has agent:write and the identity of the service.',
   );
 }

@@ -17,7 +17,7 @@ import { written } from '../options.ts';
 import { DC, text } from '../parameters.ts';
 
 const EARLIER_LEADER =
-  'The leader runs Consul or an earlier version: give its servers the address as primary_gateways, and restart them.';
+  'The leader runs Consul: give its servers the address as primary_gateways, and restart them.';
 
 export const SET_ADDRESS_ROUTES = routesOf({
   'PUT /v1/operator/federation/address': {

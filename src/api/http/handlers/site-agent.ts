@@ -102,7 +102,7 @@ function explainUnknownMethod(site: string, error: string): HttpError {
     FAILED,
     isAboutSite(error)
       ? `a server of the site ${site} is too old to take this command from its hub. Run it there, or upgrade the site as "mobius status" says`
-      : `the servers that were asked for ${site} run Consul or an earlier release, which ${CANNOT_PASS_ON}. Upgrade them first`,
+      : `the servers that were asked for ${site} run Consul, which ${CANNOT_PASS_ON}. Upgrade them first`,
   );
 }
 

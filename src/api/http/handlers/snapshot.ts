@@ -33,7 +33,7 @@ export const SNAPSHOT_ROUTES = routesOf({
     body: 'application/octet-stream',
     handler: snapshot,
   },
-  // Not a parameter of the restore, which Consul and earlier releases would ignore.
+  // Not a parameter of the restore, which Consul would ignore.
   'PUT /v1/snapshot/plan': {
     says: 'Shows what a restore of the archive would change.',
     effect: ONLY_READS,

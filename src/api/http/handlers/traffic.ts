@@ -53,10 +53,7 @@ function unlogged(operation: Operation): Operation {
         const text = textOf(error);
         if (error instanceof HttpError || isRefusal(text)) throw error;
         if (!text.includes(unknownMethodText(''))) throw new HttpError(503, text);
-        throw new HttpError(
-          501,
-          'The leader runs Consul or an earlier release, which keeps no counts.',
-        );
+        throw new HttpError(501, 'The leader runs Consul, which keeps no counts.');
       }
     },
   };

@@ -21,7 +21,7 @@ const UNDONE_KINDS: ReadonlySet<string> = new Set(['key', 'lock', 'config', 'int
  * difference.
  */
 const INDEXES = /,"CreateIndex":\d+,"ModifyIndex":\d+(?=[,}])/;
-/** The longest sentence that is shown whole. Earlier releases have stored names in full. */
+/** The longest sentence that is shown whole. Older formats have names in full. */
 const SENTENCE_LENGTH_MAX = 4096;
 /** The longest value that is indented, so that both versions of a change fit on a page. */
 const INDENTED_LENGTH_MAX = PAGE_BYTES_MAX / 2;

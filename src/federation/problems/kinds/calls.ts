@@ -75,7 +75,7 @@ export function failingKey(caller: string, service: string): string {
   return `calls.failing:${caller}:${service}`;
 }
 
-/** Earlier releases knew of such a problem only when a call had failed. */
+/** An older format has the acceptance of such a problem as that of failing calls. */
 function asFailing(call: Pick<Candidate, 'fields'>): string {
   return failingKey(fieldOf(call, 'source'), fieldOf(call, 'service'));
 }
@@ -360,7 +360,7 @@ export const CALL_PROBLEMS = {
   'calls.misnamed': problem({
     ...OF_CALL,
     means:
-      'an intention is stored for a local service that is named like `till@shop`, and so has no effect on that caller in the site or peer. Earlier releases have written such intentions.',
+      'an intention is stored for a local service that is named like `till@shop`, and so has no effect on that caller in the site or peer',
     fields: {
       caller: 'name',
       peer: 'name',

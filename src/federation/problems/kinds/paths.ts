@@ -368,7 +368,7 @@ export const PATH_PROBLEMS = {
   }),
   'call.no-way-back': problem({
     ...ON_PATH,
-    means: 'a datacenter of Consul or of an earlier release is reached, and cannot call back',
+    means: 'a datacenter of Consul is reached, and cannot call back',
     hop: 'call',
     fields: { ...ENDS, addresses: 'names', error: 'text' },
     cause: ({ from, to, error }) =>

@@ -20,7 +20,7 @@ const OF_CONFLICT = { ...OF_AGREEMENT, mutual: ['datacenter', 'source'] } as con
 const REFUSED = {
   ...COPY,
   isPrimary: 'flag',
-  /** Set if the primary runs Consul or an earlier release. */
+  /** Set if the primary runs Consul. */
   isForeign: 'flag',
   /** The cluster ID that the secondary has replicated, and the one that the primary has now. */
   knownId: 'text?',
@@ -56,7 +56,7 @@ function restoreRemedy(primary: string, secondary: string): Remedy {
   return advice`To restore ${primary} from ${secondary}, run ${save(secondary)} in ${secondary}, then ${restore} in ${primary}; a recent snapshot of ${primary} itself works too. That undoes the later changes of config entries, intentions and ACLs in ${primary}, denials too; with -plan, the command only lists them. ${giveUp(primary, secondary)} In both cases ${secondary} goes back to the shared keys and values of ${primary}, so first save each shared prefix with ${keep} there, and in each site that has one.`;
 }
 
-/** Consul and earlier versions take all of a snapshot, and do not replace a missing root key. */
+/** Consul takes all of a snapshot, and does not replace a missing root key. */
 function foreignRemedy(primary: string, secondary: string): Remedy {
   return advice`Restore a snapshot of ${primary} there, which undoes all its later changes, denials too. Without one, run ${save(secondary)} in ${secondary} and restore that in ${primary}, whose catalog and keys it replaces too; then give ${primary} a new CA root with "connect ca set-config", a new PrivateKey and ForceWithoutCrossSigning. ${giveUp(primary, secondary)}`;
 }

@@ -114,13 +114,13 @@ export const REPORT_PROBLEMS = {
     fields: { datacenter: 'name', lacks: ['calls', 'backups', 'catalog'], isOld: 'flag' },
     cause: ({ datacenter, lacks }) =>
       lacks === 'catalog'
-        ? `The nodes and services of ${datacenter} are not known: its servers run Consul or an earlier release, and have not listed them all.`
+        ? `The nodes and services of ${datacenter} are not known: its servers run Consul, and have not listed them all.`
         : `The calls${lacks === 'backups' ? ', backups' : ''} and peers of ${datacenter} are not known: its leader does not report them.`,
     remedy({ lacks, isOld }) {
       if (lacks === 'catalog')
         return advice`Use a global token that may read all nodes and services.`;
       return isOld
-        ? advice`Consul and earlier releases report only nodes and services. Upgrade its servers, or accept this.`
+        ? advice`Consul reports only nodes and services. Upgrade its servers, or accept this.`
         : advice`Try again in a moment. If it lasts, the leader is overloaded or cannot be reached.`;
     },
   }),

@@ -91,7 +91,7 @@ export function listTunnelAddresses(reader: StoreReader, own: string): readonly 
   return [...all].filter(Boolean).sort().slice(0, ADDRESSES_MAX);
 }
 
-/** At a hub: admits these gateways of a site, and no others. A site of an earlier release has no `keys`. */
+/** At a hub: admits these gateways of a site, and no others. Without `keys` it admits none. */
 export function admitGateways(
   writer: Writer,
   site: Pick<Site, 'name' | 'key'>,

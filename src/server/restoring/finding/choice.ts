@@ -44,7 +44,7 @@ export function objectionTo(name: string, finding: Finding, trust: Trust): strin
   const { label } = finding;
   if (label === undefined) {
     if (trust.allowsUnsigned || (!trust.demandsProof && trust.signer === undefined)) return;
-    return `${name} is unsigned, so anybody who knows the public recovery key may have written it. If you know that a server of an earlier release has made it, name this backup and add -unsigned`;
+    return `${name} is unsigned, so anybody who knows the public recovery key may have written it. If you know that your own server has made it, name this backup and add -unsigned`;
   }
   if (trust.signer !== undefined && trust.signer !== label.signer) {
     return `${name} is signed by ${label.signer}, not by ${trust.signer}`;

@@ -42,7 +42,7 @@ export function setConfig(tx: Transaction, config: CAConfiguration, index = tx.i
 }
 
 /**
- * The leader may have stored the same configuration one index higher, as 0.2.0 did for a write of
+ * The leader may have stored the same configuration one index higher, as a log of format 2 has it for a write of
  * Consul. An outdated request has a lower index, and is still refused.
  */
 export function setConfigCas(tx: Transaction, config: CAConfiguration): boolean {

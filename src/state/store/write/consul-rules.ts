@@ -34,7 +34,7 @@ const CONSUL_RULES = {
   'proxy-defaults are judged without their protocol': { from: '1.16.4', through: '1.16.4' },
 } satisfies Readonly<Record<string, Releases>>;
 
-/** The versions that releases of mobius have announced. 0.1.0 added no author to its commands. */
+/** The versions that releases of mobius have announced. Commands in a log of format 1 have no author. */
 const ANNOUNCED_BY_MOBIUS: readonly string[] = ['1.9.1', '2.0.0'];
 
 interface ConsulServer {

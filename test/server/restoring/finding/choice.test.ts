@@ -27,7 +27,7 @@ const BAD: Finding = { kind: 'bad', reason: 'it is cut' };
 const UNREADABLE: Finding = { kind: 'unreadable', reason: 'timeout' };
 
 const IS_UNSIGNED =
-  'a is unsigned, so anybody who knows the public recovery key may have written it. If you know that a server of an earlier release has made it, name this backup and add -unsigned';
+  'a is unsigned, so anybody who knows the public recovery key may have written it. If you know that your own server has made it, name this backup and add -unsigned';
 const NO_PROOF =
   'a has no proof by this recovery key, so anybody who knows the public key may have written it. If its servers were given only the public key, add -signer with the fingerprint that "mobius backup now" printed there, or name this backup and add -unsigned';
 const OTHER_KEY = 'a cannot be read: it was encrypted to another recovery key';

@@ -17,7 +17,7 @@ token.subscribe(() => {
   cutOffCalls.value = undefined;
 });
 
-/** Never rejects: the write has succeeded, and servers of Consul or an earlier release do not judge calls. */
+/** Never rejects: the write has succeeded, and servers of Consul do not judge calls. */
 export async function checkCalls(entry: WrittenEntry): Promise<void> {
   if (!decidesOnCalls(entry)) return;
   // Only the primary is sure to have the write already.

@@ -20,7 +20,7 @@ export function useOverview(): Live<Overview> {
   return useLive(api('GET /v1/overview'));
 }
 
-/** Whether a datacenter has no such route, because it runs Consul or an earlier release. */
+/** Whether a datacenter has no such route, because it runs Consul. */
 export function isUnsupported({ error }: Pick<Live<unknown>, 'error'>): boolean {
   return error !== undefined && (error.status === 501 || isUnknownMethod(error.message));
 }

@@ -211,8 +211,7 @@ function Gap({ part, exists, cut, showsServers }: GapProps) {
         {name} refuses the token: {error.message}
       </>
     );
-  if (isUnsupported(part))
-    return <>{name} runs Consul or an earlier release, which does not report this.</>;
+  if (isUnsupported(part)) return <>{name} runs Consul, which does not report this.</>;
   if (!isSilent(part))
     return (
       <>

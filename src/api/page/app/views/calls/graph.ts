@@ -60,7 +60,7 @@ export interface Known {
 }
 
 function endOf(name: string, place: string, { services }: Known): End {
-  // Sidecars of earlier releases name a peer's service by its datacenter.
+  // A place that is no known datacenter is taken for a peer.
   const peer = peerOf(place) || (place === '' || services.has(place) ? '' : place);
   return { id: callerText({ Name: name, Peer: peer }), name, peer };
 }

@@ -75,7 +75,7 @@ export interface Federation {
   readonly Datacenter: string;
   readonly Primary: string;
   readonly Findings: readonly Finding[];
-  /** Absent from servers of earlier releases. */
+  /** Absent if there are none. */
   readonly Warnings?: readonly Finding[];
   readonly Datacenters: readonly Datacenter[];
 }

@@ -130,8 +130,7 @@ function OnlyLinks({
         health={first?.Health ?? 'unknown'}
         title={first && status ? status.Summary : NOT_KNOWN}
       >
-        The servers run Consul or an earlier release, which do not check nodes, services and calls
-        for this screen.
+        The servers run Consul, which does not check nodes, services and calls for this screen.
       </Headline>
       <FirstProblems problems={status ? problemsOf(status) : []} paths={paths} />
     </div>
