@@ -39,9 +39,31 @@ precedence over its variable. Either flag for a token has precedence over both \
 - \`CONSUL_HTTP_SSL_VERIFY=false\` does not verify the certificate of the agent.
 - \`CONSUL_HTTP_AUTH=user:password\` is for an HTTP proxy in front of the agent.`;
 
+const FLAG_HEAD = '| Flag | Type | Default | Meaning |\n| --- | --- | --- | --- |';
+const FIELD_HEAD = '| Field | Meaning |\n| --- | --- |';
+/** A flag or field that so many commands have alike is explained once, at the top of the page. */
+const COMMON_FROM = 3;
+
+/** A line of a table, about the flag or field `name`. */
+interface Row {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** What the page has explained before the section that is being written. */
+interface Printed {
+  readonly flagRows: readonly Row[];
+  readonly fieldRows: readonly Row[];
+  /** By the text of a form's fields: the path of the first command that has it. */
+  readonly forms: Map<string, readonly string[]>;
+}
+
 export function markdown(program: string, commands: readonly Command[]): string {
   const sorted = byName(commands);
   const connection = sorted.map(flagsOf).find((flags) => flags.connection.length > 0)?.connection;
+  const flagRows = findCommonRows(sorted.map(listFlagRows));
+  const fieldRows = findCommonRows(sorted.map((one) => jsonFormsOf(one).flatMap(listFieldRows)));
+  const printed: Printed = { flagRows, fieldRows, forms: new Map() };
   const firsts = sorted.filter(({ path }, at) => path[0] !== sorted[at - 1]?.path[0]);
   return [
     '# Commands',
@@ -52,16 +74,58 @@ export function markdown(program: string, commands: readonly Command[]): string 
     firsts.map(({ path }) => `[${path[0]}](#${path.join('-')})`).join(' · '),
     ...(connection === undefined
       ? []
-      : ['## Flags of the connection', CONNECTION, table(connection), DATA_DIR]),
-    ...sorted.flatMap((command) => section(program, command)),
+      : [
+          '## Flags of the connection',
+          CONNECTION,
+          table(FLAG_HEAD, connection.map(flagRow).sort(byRowName)),
+          DATA_DIR,
+        ]),
+    ...commonSection('Common flags', FLAG_HEAD, flagRows),
+    ...commonSection('Common fields', FIELD_HEAD, fieldRows),
+    ...sorted.flatMap((command) => section(program, command, printed)),
   ].join('\n\n');
 }
 
-function section(program: string, command: Command): readonly string[] {
+function commonSection(title: string, head: string, rows: readonly Row[]): readonly string[] {
+  const lead = 'The section of a command names those of these that it has, without their meaning.';
+  return rows.length === 0 ? [] : [`## ${title}`, lead, table(head, rows)];
+}
+
+/** For each name, the row that most commands have, if several do. */
+function findCommonRows(byCommand: readonly (readonly Row[])[]): readonly Row[] {
+  const uses = new Map<string, number>();
+  for (const rows of byCommand) {
+    for (const text of new Set(rows.map((row) => row.text)))
+      uses.set(text, (uses.get(text) ?? 0) + 1);
+  }
+  const usesOf = ({ text }: Row): number => uses.get(text) ?? 0;
+  const rarestFirst = byCommand
+    .flat()
+    .filter((row) => usesOf(row) >= COMMON_FROM)
+    .sort((a, b) => usesOf(a) - usesOf(b));
+  return [...new Map(rarestFirst.map((row) => [row.name, row])).values()].sort(byRowName);
+}
+
+/** The table of the rows that are not common, and the names of the others. */
+function divide(head: string, rows: readonly Row[], common: readonly Row[]) {
+  const isCommon = (row: Row): boolean => common.some(({ text }) => text === row.text);
+  const names = rows.filter(isCommon).map(({ name }) => `\`${name}\``);
+  return {
+    own: table(
+      head,
+      rows.filter((row) => !isCommon(row)),
+    ),
+    names,
+  };
+}
+
+function section(program: string, command: Command, printed: Printed): readonly string[] {
   const name = command.path.join(' ');
-  const { own, connection } = flagsOf(command);
-  const listed = own.filter((flag) => flag !== FORMAT && flag !== SHORT_JSON);
   const call = `${program} ${name} [flags] ${command.parameters}`.trimEnd();
+  const { own, names } = divide(FLAG_HEAD, listFlagRows(command), printed.flagRows);
+  const connection =
+    flagsOf(command).connection.length > 0 ? ['[connection](#flags-of-the-connection)'] : [];
+  const common = [...names, ...connection];
   return [
     `## ${name}`,
     `\`${call}\``,
@@ -69,31 +133,50 @@ function section(program: string, command: Command): readonly string[] {
     command.explanation?.trim() ?? '',
     ...twinsOf(program, command),
     `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
-    listed.length === 0 ? '' : table(listed),
-    ...jsonFormsOf(command).flatMap(formParagraphs),
-    connection.length === 0
-      ? ''
-      : 'It also takes the [flags of the connection](#flags-of-the-connection).',
+    own,
+    common.length === 0 ? '' : `[Common flags](#common-flags): ${common.join(', ')}`,
+    ...jsonFormsOf(command).flatMap((form) => formParagraphs(form, command, printed)),
   ].filter((paragraph) => paragraph !== '');
 }
 
-function formParagraphs({ says, fields }: JsonForm): readonly string[] {
-  const rows = Object.entries(fields).map(
-    ([name, meaning]) => `| \`${name}\` | ${meaning.replaceAll('|', '\\|')} |`,
-  );
-  const head = ['| Field | Meaning |', '| --- | --- |'];
-  return [
-    `Output of \`-format=json\`: ${says}`,
-    rows.length === 0 ? '' : [...head, ...rows].join('\n'),
+function formParagraphs(form: JsonForm, { path }: Command, printed: Printed): readonly string[] {
+  const lead = `Output of \`-format=json\`: ${form.says}`;
+  const { own, names } = divide(FIELD_HEAD, listFieldRows(form), printed.fieldRows);
+  const fields = [
+    own,
+    names.length === 0 ? '' : `[Common fields](#common-fields): ${names.join(', ')}`,
   ];
+  const first = printed.forms.get(fields.join());
+  if (first !== undefined)
+    return [`${lead} Its fields are those of [${first.join(' ')}](#${first.join('-')}).`];
+  if (own !== '') printed.forms.set(fields.join(), path);
+  return [lead, ...fields];
 }
 
-function table(flags: readonly FlagSpec[]): string {
-  const rows = flags
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, kind, fallback, help }) => {
-      const standard = fallback ? `\`${fallback}\`` : '';
-      return `| \`-${name}\` | ${kind} | ${standard} | ${help.replaceAll('|', '\\|')} |`;
-    });
-  return ['| Flag | Type | Default | Meaning |', '| --- | --- | --- | --- |', ...rows].join('\n');
+function listFlagRows(command: Command): readonly Row[] {
+  const listed = flagsOf(command).own.filter((flag) => flag !== FORMAT && flag !== SHORT_JSON);
+  return listed.map(flagRow).sort(byRowName);
+}
+
+function flagRow({ name, kind, fallback, help }: FlagSpec): Row {
+  return rowOf(`-${name}`, kind, fallback ? `\`${fallback}\`` : '', help);
+}
+
+function listFieldRows({ fields }: JsonForm): readonly Row[] {
+  return Object.entries(fields).map(([name, meaning]) => rowOf(name, meaning));
+}
+
+function rowOf(name: string, ...cells: readonly string[]): Row {
+  return {
+    name,
+    text: `| \`${name}\` | ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`,
+  };
+}
+
+function byRowName(a: Row, b: Row): number {
+  return a.name < b.name ? -1 : 1;
+}
+
+function table(head: string, rows: readonly Row[]): string {
+  return rows.length === 0 ? '' : [head, ...rows.map(({ text }) => text)].join('\n');
 }
