@@ -3,6 +3,7 @@
 import { hostname, tmpdir } from 'node:os';
 import { commandLine, programCommand } from './base/shell/command.ts';
 import type { AgentSurroundings } from './cli/agent-process.ts';
+import { watchOutputs } from './cli/closed-output.ts';
 import { completionRequest, completions } from './cli/completion.ts';
 import { crashText } from './cli/crash.ts';
 import { type CommandLoader, commandsFor } from './cli/loaders.ts';
@@ -28,10 +29,11 @@ function endWith(text: string, code: number): void {
   end.now(code);
 }
 
-process.on('uncaughtException', (error) => {
-  const failure = findOutputFailure();
-  endWith(failure && error === failure ? `${failure.message}\n` : crashText(error), 1);
-});
+process.on('uncaughtException', (error) => endWith(crashText(error), 1));
+
+const endWithReader = watchOutputs(process, (code, failure) =>
+  endWith(failure ? `${failure.message}\n` : '', code),
+);
 
 // Without a handler, this signal opens Node's debugger to every user of the host.
 process.on('SIGUSR1', () => {});
@@ -41,7 +43,12 @@ const world = createNodeWorld({ args: [...ownScript(), 'forwarding-worker'] });
 
 // A copy of the object would read `ask`, and with it open the standard input.
 const terminal = Object.assign(createProcessTerminal(process), {
-  openStream: () => openStandardStream(process),
+  endWithReader: () => endWithReader(true),
+  openStream: () => {
+    // The stream's user hears of its end.
+    endWithReader(false);
+    return openStandardStream(process);
+  },
 });
 
 function onSignals(interrupted: () => void): void {
@@ -74,7 +81,6 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
     openLog: (settings) => {
       end = processEnd(world.disk);
       // An agent serves on without its output, also if its first line has found the disk full.
-      process.stdout.on('error', () => {});
       findOutputFailure = () => undefined;
       // Only commands that run for long have a log.
       void returnStartGarbage();
@@ -173,7 +179,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
   },
   async () => [(await import('./cli/commands/watch.ts')).watchCommand(world, onSignals)],
   async () => (await import('./cli/commands/backup.ts')).backupCommands(world),
-  async () => (await import('./cli/commands/snapshot.ts')).snapshotCommands(world.disk),
+  async () => (await import('./cli/commands/snapshot.ts')).snapshotCommands(world),
   async () => (await import('./cli/commands/acl/index.ts')).aclCommands(world.disk),
   async () => (await import('./cli/commands/acl/login.ts')).loginCommands(world.disk),
   async () => (await import('./cli/commands/tls.ts')).tlsCommands(world),
@@ -188,7 +194,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
     ...(await import('./cli/commands/operator.ts')).operatorCommands(world.disk),
     (await import('./cli/commands/operator-compare.ts')).compareCommand(world),
     (await import('./cli/commands/operator-restart.ts')).restartCommand(world),
-    ...(await import('./cli/commands/join-primary.ts')).joinPrimaryCommands(world.disk),
+    ...(await import('./cli/commands/join-primary.ts')).joinPrimaryCommands(world),
   ],
   async () => (await import('./cli/commands/cluster.ts')).clusterCommands(world.disk),
   async () => [(await import('./cli/commands/top.ts')).topCommand(world)],

@@ -32,6 +32,7 @@ import {
   readText,
   truth,
 } from './connection.ts';
+import type { AgentReader, ApiRequest, Query } from './effect/foresight.ts';
 import {
   knownDatacenters,
   lacksPath,
@@ -46,8 +47,7 @@ const FORBIDDEN = 403;
 /** How long an error waits for the names of the datacenters. */
 const NAMES_MS = 2_000;
 
-/** Flags of all commands that connect to an agent. */
-export const AGENT_FLAGS: readonly FlagSpec[] = [
+const PLACE_FLAGS: readonly FlagSpec[] = [
   {
     name: 'http-addr',
     kind: 'string',
@@ -60,7 +60,16 @@ export const AGENT_FLAGS: readonly FlagSpec[] = [
     help: 'Directory of `start`. Its agent and its management.token are used unless others are named. Without a node there: that of `service install`.',
     fallback: DEFAULT_DATA_DIR,
   },
-  { name: 'token', kind: 'string', help: 'ACL token to send. Also CONSUL_HTTP_TOKEN.' },
+];
+
+/** An empty value of these overrides their variable. */
+const CREDENTIAL_FLAGS: readonly FlagSpec[] = [
+  {
+    name: 'token',
+    kind: 'string',
+    help: 'ACL token to send. Also CONSUL_HTTP_TOKEN.',
+    isSecret: true,
+  },
   { name: 'token-file', kind: 'string', help: 'File that holds the ACL token.' },
   { name: 'ca-file', kind: 'string', help: 'CA certificate for https. Also CONSUL_CACERT.' },
   {
@@ -79,6 +88,12 @@ export const AGENT_FLAGS: readonly FlagSpec[] = [
     kind: 'string',
     help: 'Name to verify the agent by. Also CONSUL_TLS_SERVER_NAME.',
   },
+];
+
+/** Flags of all commands that connect to an agent. */
+export const AGENT_FLAGS: readonly FlagSpec[] = [
+  ...PLACE_FLAGS,
+  ...CREDENTIAL_FLAGS.map((flag) => ({ ...flag, mayBeEmpty: true })),
 ];
 
 /** Flags of commands that read or write data of a datacenter. */
@@ -109,14 +124,10 @@ export function otherDatacenters(
 }
 
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */
-export interface AgentApi {
+export interface AgentApi extends AgentReader {
   readonly connection: Connection;
-  /** The value of `-datacenter`, which a suggested command must repeat to act in the same place. */
-  readonly datacenter: string | undefined;
   /** The same API for another datacenter, whose requests pass the client that `wrap` returns. */
   via(datacenter: string, wrap: (client: CommandClient) => CommandClient): AgentApi;
-  /** Whether the answers so far may lack what the token must not read. */
-  mayBeFiltered(): boolean;
   /** The body of the answer to a described operation. */
   send<Key extends OperationKey>(
     key: Key,
@@ -134,26 +145,9 @@ export interface AgentApi {
   put(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
   post(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
   delete(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
-  /** Returns the whole response, whatever its status. */
-  ask(request: ApiRequest): Promise<HttpAnswer>;
-  /** Like `get`, but streams the body to `take` with backpressure. Rejects if `take` throws. */
-  download(
-    path: string,
-    take: (piece: Uint8Array) => Promise<void>,
-    signal?: AbortSignal,
-  ): Promise<void>;
-  /** Like `put`, but streams the body with backpressure. */
-  upload(path: string, body: AsyncIterable<Uint8Array>): Promise<Buffer>;
 }
 
-export interface ApiRequest extends HttpRequest {
-  readonly query?: Query;
-}
-
-/** Query parameters: `true` adds the name without a value, `undefined` and `false` omit it. */
-export type Query = Readonly<
-  Record<string, string | number | boolean | readonly string[] | undefined>
->;
+export type { ApiRequest, Query };
 
 /** The client of a proxy or gateway. These run for long, and say at their start whom they ask. */
 export async function openHttpClient(
@@ -232,6 +226,7 @@ export async function usingAgent<T>(
     stale: flags.has('stale') ? flags.bool('stale') : undefined,
   });
   try {
+    await invocation.terminal.beforeChange?.(api);
     return await work(api);
   } catch (error) {
     const datacenter = invocation.flags.string('datacenter') ?? '';

@@ -100,10 +100,17 @@ export async function runChange(
     if (own !== '') terminal.out(own);
     throw error;
   });
-  const note = change.note ?? usualNote(change, effect);
+  const isMissed = effect === 'removes' && hasMissed(change, flags);
+  const usual = change.note ?? usualNote(change, effect);
+  const note = isMissed ? `${usual} Check the name, or add -${IF_EXISTS.name}.` : usual;
   if (note !== '') terminal.err(`${printable(note)}\n`);
   if (isJson) terminal.out(`${withChange(own || '{}', change)}\n`);
-  return change.exitCode ?? 0;
+  return isMissed ? 1 : (change.exitCode ?? 0);
+}
+
+/** A removal of a mistyped name leaves in place what the user wants to be gone. */
+function hasMissed({ changed, note, wasSo }: Change, flags: Flags): boolean {
+  return changed === false && note !== '' && !wasSo && !flags.bool(IF_EXISTS.name);
 }
 
 /** The JSON of a command with the fields of its change, indented as it was. */

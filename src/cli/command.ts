@@ -6,6 +6,7 @@
 import type { ArgumentKind, FlagSpec, Flags } from '../config/flag-syntax.ts';
 import type { AgentAddress, HttpClient } from '../wire/http/client.ts';
 import type { StandardStream } from '../world/stream-types.ts';
+import type { AgentReader, Foreseen, Undo } from './effect/foresight.ts';
 
 export type CommandClient = Pick<HttpClient, 'request' | 'stream' | 'upload' | 'close'>;
 
@@ -30,6 +31,10 @@ export interface Terminal {
   openStream?(): StandardStream;
   /** Set by `runCommandLine` for a command that only reads, which may then use the diagnosis token. */
   readonly onlyReads?: boolean;
+  /** Set by `guardChange` for a command with `foresee`. `usingAgent` awaits it before the command's work. */
+  readonly beforeChange?: (api: AgentReader) => Promise<void>;
+  /** Set by a process: from now on it ends when the reader of its output has gone, as after `| head`. */
+  endWithReader?(): void;
   /** The client with which a command calls its agent; by default one over HTTP. Simulations set it. */
   readonly connect?: (agent: Pick<AgentAddress, 'url' | 'token'>) => CommandClient;
 }
@@ -118,9 +123,15 @@ interface Described {
   readonly parameters: string;
   /** In a command without arguments: the flag that a user has probably left out before a stray word. */
   readonly flagOfStrays?: string;
+  /** What to tell a user who has given a stray word, in place of the usual advice. */
+  readonly strayAdvice?: string;
   /** Needed if there can be more than one argument. */
   readonly argumentKind?: ArgumentKind;
+  /** The position of an argument that may be empty, from 0. A command that changes something refuses others. */
+  readonly emptyArgument?: number;
   readonly flags: readonly FlagSpec[];
+  /** Computes the effect of a run that changes something, before that run. See `effect/guard.ts`. */
+  readonly foresee?: (api: AgentReader, flags: Flags, terminal: Terminal) => Promise<Foreseen>;
 
   /** Exit code for invalid flags, if 1 has another meaning. */
   readonly badFlagsCode?: number;
@@ -129,10 +140,21 @@ interface Described {
 /** Runs a command. The text of a rejection is printed, and gives exit code 1. */
 export type Run<Result> = (flags: Flags, terminal: Terminal) => Promise<Result>;
 
-type PlainEffect = Exclude<Effect, 'sets' | 'removes'>;
+export function argumentKindOf({ argumentKind, parameters }: Described): ArgumentKind {
+  return argumentKind ?? (parameters === '' ? 'verbatim' : 'one');
+}
 
-export interface PlainCommand extends Described {
-  readonly does: PlainEffect | (Modes<PlainEffect> & { readonly removesWith?: never });
+type Harmless = 'reads' | 'reads secrets' | 'runs';
+type Does<Usual extends Effect> = Usual | (Modes<Usual> & { readonly removesWith?: never });
+
+/** What a command does that neither sets nor removes. One that acts says how that is undone. */
+export type PlainEffect =
+  | { readonly does: Does<Harmless>; readonly undo?: undefined }
+  | { readonly does: Does<'acts'>; readonly undo: Undo };
+
+export type PlainCommand = Described & PlainEffect & PlainRun;
+
+interface PlainRun {
   /** What `-format=json` prints; several forms if that depends on the arguments. */
   readonly json: JsonForm | readonly JsonForm[] | WithoutJson;
   /** Resolves to the exit code. */
@@ -142,6 +164,7 @@ export interface PlainCommand extends Described {
 /** A command that sets or removes. `changes.ts` reports its result, in words and as JSON. */
 export interface ChangingCommand extends Described {
   readonly does: 'sets' | 'removes' | Modes<'sets' | 'removes'>;
+  readonly undo: Undo;
   /** The JSON that it prints itself, to which the fields of the change are added. */
   readonly json?: JsonForm | readonly JsonForm[];
   readonly run: Run<Change>;
@@ -157,6 +180,8 @@ export interface Change {
   readonly replaced?: Readonly<Record<string, unknown>>;
   /** A sentence for standard error in place of the usual one; '' if the command has said it all. */
   readonly note?: string;
+  /** Set by a removal that has found its object, and had nothing left to do. Any other then fails. */
+  readonly wasSo?: boolean;
   /** 0 if absent. */
   readonly exitCode?: number;
 }

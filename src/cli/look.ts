@@ -9,7 +9,7 @@ import type { Look } from '../base/look.ts';
 import type { Flags } from '../config/flag-syntax.ts';
 import { UnexpectedStatusError } from '../wire/http/client.ts';
 import type { AgentApi, Query } from './agent-api.ts';
-import { IF_EXISTS, nothingToRemove } from './changes.ts';
+import { nothingToRemove } from './changes.ts';
 import type { Change } from './command.ts';
 
 /** Less than the 7 s for which servers wait for a leader, which the write may still spend. */
@@ -69,12 +69,9 @@ export function judged<Value>(
   return { changed: undefined, note };
 }
 
-/**
- * Whether to print Consul's sentence of success. Consul prints it also for an object that was missing
- * `before`, and its scripts may expect that, but they have no `-if-exists`.
- */
-export function announcesRemoval(flags: Flags, before: Look<unknown>): boolean {
-  return !flags.bool(IF_EXISTS.name) || 'unknown' in before || before.found !== undefined;
+/** Whether to print Consul's sentence of success, which Consul also prints for an object that was missing. */
+export function announcesRemoval(before: Look<unknown>): boolean {
+  return 'unknown' in before || before.found !== undefined;
 }
 
 /**

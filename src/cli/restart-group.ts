@@ -20,7 +20,7 @@ import { UnexpectedStatusError } from '../wire/http/client.ts';
 import { type AgentApi, attempt, unlessMissing } from './agent-api.ts';
 import { columns } from './columns.ts';
 import { CommandError } from './command.ts';
-import { confirm } from './federation-change/session.ts';
+import { confirm } from './effect/question.ts';
 import { inSite } from './in-site.ts';
 import { jsonForm, printJson, wantsJson } from './json-output.ts';
 import {

@@ -7,8 +7,15 @@ import { textOf } from '../base/errors/text.ts';
 import { Flags, parseFlags } from '../config/flag-syntax.ts';
 import { IF_EXISTS, runChange } from './changes.ts';
 import { tinted } from './colours.ts';
-import { type Command, CommandError, type Terminal, UsageError } from './command.ts';
+import {
+  argumentKindOf,
+  type Command,
+  CommandError,
+  type Terminal,
+  UsageError,
+} from './command.ts';
 import { allFlagsOf, effectOf, isChanging, removalFlagOf } from './derived.ts';
+import { guardChange } from './effect/guard.ts';
 import { manPage } from './help/man.ts';
 import { markdown } from './help/markdown.ts';
 import { overview } from './help/overview.ts';
@@ -35,16 +42,13 @@ export async function runCommandLine(
   const found = findCommand(commands, normalised(args));
   if (found === undefined) return answerWithoutCommand(program, commands, args, terminal);
   const { command, rest } = found;
-  const kind = command.argumentKind ?? (command.parameters === '' ? 'verbatim' : 'one');
+  const kind = argumentKindOf(command);
   const outcome = parseFlags([...allFlagsOf(command), ...scopeFlags(command)], rest, kind);
   if (!outcome.ok) {
     if (outcome.help) terminal.out(`${usage(program, command)}\n`);
     else terminal.err(`${flagHint(command, outcome.text)}\n${shortUsage(program, command)}\n`);
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }
-  if (kind === 'pair' && !rest.includes('--')) warnOfFlag(command, outcome.flags.rest[1], terminal);
-  const cutOff = command.parameters === '' ? ignoredFlagsWarning(command, outcome.flags.rest) : '';
-  if (cutOff !== '') terminal.err(cutOff);
   let flags: Flags;
   try {
     flags = new Flags(withLongFormat(outcome.flags));
@@ -58,12 +62,17 @@ export async function runCommandLine(
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
     warnOfIdleFlags(command, flags, terminal);
-    // Most warn afterwards, because some commands refuse such arguments.
-    const warnsFirst = command.flagOfStrays !== undefined;
-    if (cutOff === '' && warnsFirst) warnOfStrays(command, flags, terminal);
-    const exitCode = await runCommand(command, flags, terminal);
-    if (cutOff === '' && !warnsFirst) warnOfStrays(command, flags, terminal);
-    return exitCode;
+    const hasEnd = rest.includes('--');
+    const effect = effectOf(command, flags);
+    if (flags.bool(IF_EXISTS.name) && effect !== 'removes') {
+      throw new UsageError(`-${IF_EXISTS.name} requires -${removalFlagOf(command)}.`);
+    }
+    if (effect !== 'sets' && effect !== 'removes' && effect !== 'acts') {
+      return await runUnchanging(command, flags, terminal, hasEnd);
+    }
+    const guarded = guardChange(command, flags, terminal, hasEnd);
+    if (effect === 'acts' || !isChanging(command)) return await runPlainly(command, flags, guarded);
+    return await runChange(command, effect, flags, guarded);
   } catch (error) {
     terminal.err(`${tinted(terminal, 'red', textOf(error))}\n`);
     terminal.err(suggestionText(program, argumentSuggestions(commands, command, flags.rest[0])));
@@ -77,15 +86,31 @@ export async function runCommandLine(
   }
 }
 
-async function runCommand(command: Command, flags: Flags, given: Terminal): Promise<number> {
+async function runPlainly(command: Command, flags: Flags, terminal: Terminal): Promise<number> {
+  const result = await command.run(flags, terminal);
+  return typeof result === 'number' ? result : (result.exitCode ?? 0);
+}
+
+/** Runs a command that reads, or that runs a program. It only warns of a mistake in its line. */
+async function runUnchanging(
+  command: Command,
+  flags: Flags,
+  terminal: Terminal,
+  hasEnd: boolean,
+): Promise<number> {
+  if (command.argumentKind === 'pair' && !hasEnd) warnOfFlag(command, flags.rest[1], terminal);
+  const cutOff = command.parameters === '' ? ignoredFlagsWarning(command, flags.rest) : '';
+  if (cutOff !== '') terminal.err(cutOff);
+  // Most warn afterwards, because some commands refuse such arguments.
+  const warnsFirst = command.flagOfStrays !== undefined;
+  if (cutOff === '' && warnsFirst) warnOfStrays(command, flags, terminal);
   const effect = effectOf(command, flags);
-  if (flags.bool(IF_EXISTS.name) && effect !== 'removes') {
-    throw new UsageError(`-${IF_EXISTS.name} requires -${removalFlagOf(command)}.`);
-  }
-  const terminal = effect === 'reads' ? { ...given, onlyReads: true } : given;
-  if (!isChanging(command)) return command.run(flags, terminal);
-  if (effect === 'sets' || effect === 'removes') return runChange(command, effect, flags, terminal);
-  return (await command.run(flags, terminal)).exitCode ?? 0;
+  // Files and programs are the point of the others, which go on without a reader.
+  if (effect !== 'runs' && command.json !== 'writes files') terminal.endWithReader?.();
+  const own = effect === 'reads' ? { ...terminal, onlyReads: true } : terminal;
+  const exitCode = await runPlainly(command, flags, own);
+  if (cutOff === '' && !warnsFirst) warnOfStrays(command, flags, terminal);
+  return exitCode;
 }
 
 /** Whether a word of `args` is neither a command nor a request for help. Its suggestions need all commands. */

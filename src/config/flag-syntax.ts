@@ -14,6 +14,10 @@ export interface FlagSpec {
   readonly fallback?: string;
   /** Whether the command ignores the flag. Giving it prints a warning that includes `help`. */
   readonly isIgnored?: boolean;
+  /** Whether an empty value has a meaning. A command that changes something refuses it otherwise. */
+  readonly mayBeEmpty?: boolean;
+  /** Whether a message that repeats the command must leave the value out. */
+  readonly isSecret?: boolean;
 }
 
 export type FlagValue = string | boolean | number | readonly string[];

@@ -77,6 +77,7 @@ const SERVER = testCertificate('agent.example');
 const who: Command = {
   path: ['who'],
   does: 'acts',
+  undo: { needless: 'it is a test' },
   json: 'prints one value',
   synopsis: '',
   examples: [],

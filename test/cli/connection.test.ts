@@ -178,7 +178,10 @@ describe('beside a running node', () => {
 
   it('does not stop the node when `leave` is given the name of another', async () => {
     const { exit, stderr } = await run('leave web-3');
-    expect([exit, stderr]).toEqual([1, expect.stringMatching(/^leave takes no arguments/)]);
+    expect([exit, stderr]).toEqual([
+      1,
+      expect.stringMatching(/takes no arguments.* use force-leave/),
+    ]);
   });
 
   it('does not blame ACLs if the token may read everything', async () => {

@@ -105,7 +105,6 @@ test.each([
   ['old', 'shop/price', 'old/shop/price'],
   ['old/', 'shop/price', 'old/shop/price'],
   ['old/', '/shop/', 'old/shop/'],
-  ['', 'shop/price', 'shop/price'],
 ])('kv import -prefix=%s writes %s as %s', async (prefix, key, written) => {
   answers[`PUT /v1/kv/${written}?flags=0`] = { body: 'true' };
   const { out } = await run('kv', 'import', `-prefix=${prefix}`, JSON.stringify([{ key }]));

@@ -10,6 +10,7 @@ const COMMANDS = [['login'], ['connect', 'envoy']].map(
   (path): Command => ({
     path,
     does: 'acts',
+    undo: { needless: 'it is a test' },
     json: 'prints one value',
     synopsis: '',
     examples: [],

@@ -31,7 +31,7 @@ const commands = [
 ].map(
   (command): Command => ({
     ...command,
-    does: 'acts',
+    ...(command.undo ? { does: 'acts', undo: command.undo } : { does: 'reads', undo: undefined }),
     json: jsonFormsOf(command),
     run: async (flags, terminal) => {
       const names = allFlagsOf(command)
@@ -61,13 +61,13 @@ it.each([
 it.each([
   ['kv put key -5', 'key -5|'],
   ['kv put key -h', 'key -h|'],
+  ['kv put key -Xmx512m', 'key -Xmx512m|'],
+  ['kv put -- key -cas', 'key -cas|'],
+  ['exec -- ls -node=a', 'ls -node=a|'],
   ['kv put key --', 'key --|'],
-  ['kv put key -cas', 'key -cas|'],
   ['kv put -- -key -cas', '-key -cas|'],
   ['kv get -- -key', '-key|'],
-  ['intention create web -deny', 'web -deny|'],
   ['intention delete web -db', 'web -db|'],
-  ['acl set-agent-token agent -token', 'agent -token|'],
   ['lock -n=2 jobs ./job -verbose -n 3 -- -h', 'jobs ./job -verbose -n 3 -- -h|n'],
   ['exec ls -verbose', 'ls -verbose|'],
   ['watch -type=nodes ./handler -type=x', './handler -type=x|type'],
@@ -76,10 +76,32 @@ it.each([
   expect(await run(line)).toMatchObject({ exit: 0, stdout });
 });
 
-it('warns of a value that looks like a flag, without printing it', async () => {
-  expect((await run('kv put key -token=secret')).stderr).toBe(
-    'Warning: -token is the second argument here. As a flag, put it first.',
-  );
+it.each([
+  ['kv put price -datacenter=shop', '-datacenter=shop price VALUE', '-- price -datacenter=shop'],
+  ['kv put price -datcenter=shop', '-datacenter=shop price VALUE', '-- price -datcenter=shop'],
+  ['kv put key -cas', '-cas key VALUE', '-- key -cas'],
+  ['kv put key -token=secret', '-token=TOKEN key VALUE', "-- key -token='…'"],
+  ['intention create web -deny', '-deny web VALUE', '-- web -deny'],
+  ['exec reboot -node=a', '-node=a reboot', '-- reboot -node=a'],
+])('%s is refused, with the command for each reading', async (line, asFlag, asArgument) => {
+  const { exit, stdout, stderr } = await run(line);
+  const name = line.split(' ', line.startsWith('exec') ? 1 : 2).join(' ');
+  expect([exit, stdout, ...stderr.split('\n').slice(1)]).toEqual([
+    ...[1, ''],
+    `  mobius ${name} ${asFlag}  # it is a flag`,
+    `  mobius ${name} ${asArgument}  # it is an argument`,
+  ]);
+});
+
+it.each([
+  ['acl policy delete -name=a b', 'takes no arguments, and would ignore "b".'],
+  ['kv delete -recurse my folder/', 'takes one argument, and would ignore "folder/".'],
+  ['kv put a b c', 'takes two arguments, and would ignore "c".'],
+  [`acl token delete ${'a'.repeat(36)}`, 'would ignore a word that may be a secret.'],
+  ['kv put -datacenter= price 1', '-datacenter is empty.'],
+  ['exec -node= reboot', '-node is empty.'],
+])('%s does not run', async (line, words) => {
+  expect(await run(line)).toEqual({ exit: 1, stdout: '', stderr: expect.stringContaining(words) });
 });
 
 it('warns of the flags that a stray word cuts off, without printing their values', async () => {
@@ -105,11 +127,10 @@ it.each(['kv get key -h', 'intention delete web db -h', 'help kv put key', 'help
 );
 
 it.each([
-  ['acl policy delete -name=a b', 'no arguments, and ignores "b".'],
   ['acl token list -meta false', 'no arguments, and ignores "false".'],
   ['kv export a/ b/ c/', 'one argument, and ignores "b/" and 1 more.'],
   ['acl token list -token= root', 'no arguments, and ignores a word that may be a secret.'],
-  [`acl token delete ${'a'.repeat(36)}`, 'no arguments, and ignores a word that may be a secret.'],
+  [`acl token read ${'a'.repeat(36)}`, 'no arguments, and ignores a word that may be a secret.'],
 ])('%s runs, and names what it ignores', async (line, words) => {
   const stderr = expect.stringContaining(`Warning: this command takes ${words}`);
   expect(await run(line)).toMatchObject({ exit: 0, stderr });

@@ -5,6 +5,7 @@ import { commandsFor } from '../../src/cli/loaders.ts';
 const command = (word: string): Command => ({
   path: [word],
   does: 'acts',
+  undo: { needless: 'it is a test' },
   json: 'prints one value',
   synopsis: '',
   examples: [],

@@ -97,7 +97,7 @@ it.each([1, 2])('keeps one of %i places with -stale, which has no effect', async
   expect(holder.line.answered.filter((path) => /\/kv\/.*[?&]stale/.test(path))).toEqual([]);
   expect(holder.line.runs).toBe(true);
   expect(holder.terminal.stderr()).toContain('-stale has no effect');
-  await run(`kv delete -recurse stale/${places}`);
+  await run(`kv delete -recurse stale/${places}/`);
   await holder.exit;
 });
 

@@ -13,6 +13,7 @@ import { createFolderDisk } from '../support/world/folder-disk.ts';
 const command = (words: string): Command => ({
   path: words.split(' '),
   does: 'acts',
+  undo: { needless: 'it is a test' },
   json: 'prints one value',
   synopsis: `Does ${words}`,
   examples: [],

@@ -51,6 +51,7 @@ const FACTS: readonly Route<HttpContext>[] = [
   },
 ];
 
+const { clock } = createNodeWorld();
 let disk: Disk;
 let agent: HttpListener;
 /** The agent's handler for a request. */
@@ -78,7 +79,7 @@ async function run(...args: readonly string[]) {
   });
   const code = await runCommandLine(
     'mobius',
-    snapshotCommands(disk),
+    snapshotCommands({ disk, clock }),
     ['snapshot', ...args],
     terminal,
   );
@@ -158,7 +159,12 @@ test('decode prints each record as a line of JSON', async () => {
   );
   const terminal = createMemoryTerminal({});
   const decode = (file: string) =>
-    runCommandLine('mobius', snapshotCommands(disk), ['snapshot', 'decode', file], terminal);
+    runCommandLine(
+      'mobius',
+      snapshotCommands({ disk, clock }),
+      ['snapshot', 'decode', file],
+      terminal,
+    );
   expect(await decode('two.snap')).toBe(0);
   expect(terminal.stdout()).toContain('"Flags":9223372036854775808');
   expect(
@@ -219,6 +225,61 @@ describe('save', () => {
 });
 
 describe('restore', () => {
+  /** An agent that has the snapshot `good`. Returns the list of the requests that it gets. */
+  function serve(): string[] {
+    const steps: string[] = [];
+    exchange = async ({ Op }, archive) => {
+      const isRestore = Op === SNAPSHOT_RESTORE;
+      steps.push(isRestore ? 'restore' : 'save');
+      for await (const _piece of archive);
+      return { response: RESPONSE, archive: isRestore ? NO_ARCHIVE : piecesOf(good) };
+    };
+    return steps;
+  }
+
+  async function* piecesOf(bytes: Uint8Array) {
+    yield bytes;
+  }
+
+  test('saves the present state first, and never over an earlier way back', async () => {
+    const steps = serve();
+    const files = [];
+    for (const _ of ['first', 'second']) {
+      const { code, err } = await run('restore', 'good.snap');
+      expect(code).toBe(0);
+      files.push(/To go back: mobius snapshot restore (\S+)\n/.exec(err)?.[1] ?? '');
+    }
+    expect(steps).toEqual(['save', 'restore', 'save', 'restore']);
+    expect(new Set(files).size).toBe(2);
+    for (const file of files) expect(Buffer.from(await disk.readFile(file))).toEqual(good);
+  });
+
+  test('restores nothing if the way back cannot be saved', async () => {
+    const steps = serve();
+    const { code, err } = await run('restore', '-save-to=bad.snap', 'good.snap');
+    expect([code, steps]).toEqual([1, []]);
+    expect(err).toContain('bad.snap exists already');
+    expect(err).toContain('  mobius snapshot restore -no-save good.snap  #');
+  });
+
+  test.each([
+    ['n', [], 1, []],
+    ['y', [], 0, ['save', 'restore']],
+    ['n', ['-yes'], 0, ['save', 'restore']],
+  ])('on a terminal, the answer %s with the flags %j', async (answer, flags, code, wanted) => {
+    const steps = serve();
+    const address = { CONSUL_HTTP_ADDR: `127.0.0.1:${agent.endpoint.port}` };
+    const ask = async () => {
+      // The plan has been requested by now.
+      steps.length = 0;
+      return answer;
+    };
+    const terminal = { ...createMemoryTerminal(address), ask };
+    const line = ['snapshot', 'restore', ...flags, 'good.snap'];
+    const exit = await runCommandLine('mobius', snapshotCommands({ disk, clock }), line, terminal);
+    expect([exit, steps]).toEqual([code, wanted]);
+  });
+
   test('sends the file, and prints why the agent rejects it', async () => {
     const sent: Buffer[] = [];
     exchange = async ({ Op }, archive) => {
@@ -226,7 +287,7 @@ describe('restore', () => {
       for await (const piece of archive) sent.push(Buffer.from(piece));
       return { response: RESPONSE, archive: NO_ARCHIVE };
     };
-    expect(await run('restore', 'good.snap')).toEqual({
+    expect(await run('restore', '-no-save', 'good.snap')).toEqual({
       code: 0,
       out: 'Restored snapshot\n',
       err: '',
@@ -238,7 +299,7 @@ describe('restore', () => {
       for await (const _piece of archive) break;
       throw new Error('failed to decompress snapshot: gzip: invalid header');
     };
-    expect(await run('restore', 'large.snap')).toEqual({
+    expect(await run('restore', '-no-save', 'large.snap')).toEqual({
       code: 1,
       out: '',
       err:
@@ -327,7 +388,7 @@ describe('a file larger than the memory', () => {
       return { response: RESPONSE, archive: NO_ARCHIVE };
     };
     disk = { ...files, open };
-    expect(await run('restore', 'good.snap')).toMatchObject({ code: 0 });
+    expect(await run('restore', '-no-save', 'good.snap')).toMatchObject({ code: 0 });
     expect(taken).toBe(size);
     expect(aheadMost).toBeLessThan(UNDER_WAY_BYTES_MAX);
   });

@@ -13,6 +13,9 @@ import {
 } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
 
+const IS_EMPTY =
+  'is empty. Is a variable not set? Give it a value, or leave the flag out. Nothing was changed.';
+
 let disk: FolderDisk;
 beforeEach(async () => {
   disk = await createFolderDisk();
@@ -86,8 +89,8 @@ describe('tls commands', () => {
   it.each([
     ['tls cert create -server -client', 'Please provide either -server, -client, or -cli'],
     ['tls cert create -client -node a', '-node requires -server'],
-    ['tls cert create -server -ca=', 'Please provide the ca'],
-    ['tls cert create -server -key=', 'Please provide the key'],
+    ['tls cert create -server -ca=', `-ca ${IS_EMPTY}`],
+    ['tls cert create -server -key=', `-key ${IS_EMPTY}`],
     [
       'tls cert create -server -ca nope.pem',
       'Error reading CA: open nope.pem: no such file or directory',
@@ -98,7 +101,10 @@ describe('tls commands', () => {
     ],
     ['tls cert create -server -days 0', 'Failed to parse args: -days must be positive, was: 0'],
     ['tls cert create -server -additional-ipaddress 1.2.3', 'invalid IP address "1.2.3"'],
-    ['tls ca create -domain b extra', 'Failed to parse args: unexpected arguments: [extra]'],
+    [
+      'tls ca create -domain b extra',
+      'Too many arguments: this command takes no arguments, and would ignore "extra". Join a value to its flag with "=", and quote one that has spaces. Nothing was changed.',
+    ],
   ])('refuses `%s` in one line', async (line, text) => {
     await run('tls ca create');
     const { exit, stderr } = await run(line);

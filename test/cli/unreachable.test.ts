@@ -31,7 +31,7 @@ it.each([
   ['debug', '==> Capture validation failed: error querying target agent'],
   ['event -name=x', 'Error querying Consul agent'],
   ['kv delete a', 'Error deleting key a'],
-  ['kv delete -recurse a', 'Error! Did not delete prefix a'],
+  ['kv delete -recurse a/', 'Error! Did not delete prefix a/'],
   ['maint', 'Error querying Consul agent'],
   ['monitor', 'Error starting monitor'],
   ['watch -type=nodes', 'Error querying Consul agent'],

@@ -89,7 +89,7 @@ const VARYING: readonly RegExp[] = [
   // Durations and sizes.
   /\b\d+(?:\.\d+)? ?(?:ms|s|min|h|days?|B|[kK]B|MB)\b/,
   // The time and the raft index in the name of a backup, and its age.
-  /\b\d{8}T\d{6}Z-\d+\b/,
+  /\b\d{8}T\d{6}Z(?:-\d+)?\b/,
   /\b\d+ (?:second|minute)s? ago\b/,
   // What a backup holds depends on all pages before it.
   /(?<=\bHolds {2}.*)\b[1-9]\d* config entr(?:y|ies)\b/,

@@ -124,7 +124,7 @@ async function run(line: string, input: string, recorded = '') {
     ...clusterCommands(disk),
     ...catalogCommands(disk),
     ...kvCommands(disk),
-    ...snapshotCommands(disk),
+    ...snapshotCommands(world),
     ...serviceCommands(world, 'host1'),
     keyringCommand(disk),
     rttCommand(disk),

@@ -15,7 +15,7 @@ import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
 import { ONLY_SHOWN, said } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { confirm } from '../federation-change/session.ts';
+import { confirm } from '../effect/question.ts';
 import { describeBackups } from '../fleet/backups.ts';
 import { refuseHiddenObjects } from '../fleet/hidden.ts';
 import { type InvitationFile, planInvitations, writeInvitation } from '../fleet/invitations.ts';
@@ -54,6 +54,7 @@ export function applyCommand(world: Session['world']): Command {
   return {
     path: ['apply'],
     does: { usually: 'sets', readsSecrets: (flags) => flags.isOn('plan') },
+    undo: { by: 'apply', how: 'with the earlier file' },
     synonyms: ['fleet', 'plan', 'suspend'],
     synopsis: 'Makes the access and the ports of many sites as one file says',
     group: 'Calls',

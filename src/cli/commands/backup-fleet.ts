@@ -37,6 +37,7 @@ export function fleetBackupCommands(world: World): readonly Command[] {
     {
       path: ['backup', 'new-key'],
       does: 'sets',
+      undo: { needless: 'it only writes new files' },
       synopsis: "Makes a recovery key for a group of a fleet's file",
       explanation: `
 It needs no agent, so run it on your own computer. It prints the public half,

@@ -95,6 +95,7 @@ export function backupCommands(world: World): readonly Command[] {
     {
       path: ['backup', 'now'],
       does: 'acts',
+      undo: { needless: 'it only adds a backup' },
       groupTwin: { name: 'snapshot', which: 'saves or restores one file by hand' },
       synopsis: 'Makes a backup in every store, and shows the results',
       group: 'Data',
@@ -108,6 +109,7 @@ export function backupCommands(world: World): readonly Command[] {
     {
       path: ['backup', 'to'],
       does: { usually: 'sets', removesWith: 'stop' },
+      undo: { by: 'backup to', how: 'with or without -stop' },
       everyday: { typed: 'DATACENTER', to: 'Keep copies of the backups in another place' },
       synopsis: 'Lets another datacenter keep an encrypted copy of each backup',
       explanation: `
@@ -127,6 +129,7 @@ from the servers: without it no copy can be restored.`,
     {
       path: ['backup', 'key'],
       does: 'acts',
+      undo: { by: 'backup key', how: 'with the file of the earlier key' },
       synopsis: 'Sets the recovery key, to which copies of backups are encrypted',
       explanation: `
 Run it on a host of that datacenter. From the key, the servers get its public

@@ -111,6 +111,7 @@ function poolCommands(withApi: WithApi, orSite: WithApi): readonly Command[] {
     {
       path: ['join'],
       does: 'acts',
+      undo: { by: 'leave', how: 'on the agent that has joined' },
       twin: { name: 'start', which: 'joins a federation with -join=INVITATION' },
       json: 'answers with its exit code',
       synopsis: 'Joins the agent to the cluster of another agent',
@@ -129,20 +130,17 @@ function poolCommands(withApi: WithApi, orSite: WithApi): readonly Command[] {
     {
       path: ['leave'],
       does: 'acts',
+      undo: { never: 'the agent must be started again on its host' },
       synonyms: ['stop', 'shutdown', 'down', 'quit'],
       json: 'answers with its exit code',
       synopsis: 'Makes the agent leave its cluster and stop',
       group: 'Federation',
       examples: [''],
       parameters: '',
+      strayAdvice:
+        'It stops the agent that it asks. Name another with -http-addr, or use force-leave for one that has failed.',
       flags: AGENT_FLAGS,
-      run: withApi(async (api, flags, terminal) => {
-        if (flags.rest.length > 0) {
-          throw new UsageError(
-            'leave takes no arguments: it stops the agent that it asks. Name another with ' +
-              '-http-addr, or use force-leave for one that has failed.',
-          );
-        }
+      run: withApi(async (api, _flags, terminal) => {
         await attempt('Error leaving', () => api.send('PUT /v1/agent/leave'));
         terminal.out('Graceful leave complete\n');
         return 0;
@@ -151,6 +149,7 @@ function poolCommands(withApi: WithApi, orSite: WithApi): readonly Command[] {
     {
       path: ['force-leave'],
       does: 'removes',
+      undo: { needless: 'a node that still runs joins again' },
       synopsis: 'Marks a failed member as left',
       group: 'Federation',
       examples: ['web-3', '-wan -prune west-1.west'],
@@ -175,6 +174,7 @@ function agentCommands(withApi: WithApi, orSite: WithApi): readonly Command[] {
     {
       path: ['reload'],
       does: 'acts',
+      undo: { by: 'reload', how: 'after you have put the earlier files back' },
       json: 'answers with its exit code',
       synopsis: 'Makes the agent read its configuration and certificates again',
       group: 'Operate',
@@ -191,6 +191,7 @@ the hub: they are named, and the exit code is then 2.`,
     {
       path: ['event'],
       does: 'acts',
+      undo: { never: 'the watches have run' },
       json: 'answers with its exit code',
       synopsis: 'Fires a user event',
       group: 'Data',
@@ -203,6 +204,7 @@ with the earlier events that the agent remembers, or with an empty list.
 The token needs a rule such as event "deploy" { policy = "write" }.`,
       examples: ['-name=deploy -service=web v2'],
       parameters: '[PAYLOAD]',
+      emptyArgument: 0,
       flags: [
         ...AGENT_FLAGS,
         ...DATACENTER_FLAGS,
@@ -392,7 +394,7 @@ async function forceLeave(api: AgentApi, flags: Flags): Promise<Change> {
   if (prune || !change.changed) return change;
   return judged(before, (all) => {
     const member = all?.find(({ Name }) => Name === node);
-    return { changed: member && STATUS_NAMES[member.Status] !== 'left' };
+    return { changed: member && STATUS_NAMES[member.Status] !== 'left', wasSo: true };
   });
 }
 

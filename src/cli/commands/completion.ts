@@ -39,6 +39,7 @@ export function completionCommand(disk: Disk, call: readonly string[]): Command 
   return {
     path: ['completion'],
     does: { usually: 'sets', removesWith: 'uninstall', reads: (flags) => !flags.bool('install') },
+    undo: { by: 'completion', how: 'with the other of -install and -uninstall' },
     synonyms: ['autocomplete'],
     synopsis: 'Prints or installs shell completion',
     group: 'Start',

@@ -28,6 +28,7 @@ import {
 import { cutOffWarnings } from '../call-problems.ts';
 import { difference, nothingToRemove } from '../changes.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm } from '../json-output.ts';
 import { announcesRemoval, judged, lookAtEntry, partOf } from '../look.ts';
@@ -104,6 +105,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     {
       path: ['config', 'delete'],
       does: 'removes',
+      undo: UNDO_BY_HISTORY,
       synopsis: 'Deletes a config entry',
       examples: ['-kind=service-defaults -name=web'],
       parameters: '',
@@ -132,7 +134,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
           return nothingToRemove(given, refusal);
         }
         const current = partOf(before, (found) => found.current);
-        if (announcesRemoval(given, current)) terminal.out(`Config entry deleted: ${name}\n`);
+        if (announcesRemoval(current)) terminal.out(`Config entry deleted: ${name}\n`);
         terminal.err(await describeEffect());
         terminal.err(await cutOffWarnings(api, { Kind: entry.kind, Name: entry.name }));
         return judged(before, (found) => ({ changed: found?.current !== undefined }));
@@ -145,6 +147,7 @@ function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
   return {
     path: ['config', 'write'],
     does: 'sets',
+    undo: UNDO_BY_HISTORY,
     synopsis: 'Creates or changes a config entry from HCL or JSON',
     explanation: `
 Replaces the whole entry with this Kind and Name, in all datacenters. To

@@ -35,6 +35,10 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
     {
       path: ['connect', 'ca', 'set-config'],
       does: 'sets',
+      undo: {
+        by: 'connect ca set-config',
+        how: 'with the earlier settings, but a replaced root does not return',
+      },
       synopsis: 'Changes the configuration of the certificate authority; may replace its root',
       examples: ['-config-file=ca.json'],
       parameters: '',

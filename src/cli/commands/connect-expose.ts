@@ -12,6 +12,7 @@ import {
 } from '../agent-api.ts';
 import { difference } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 
 const KIND = 'ingress-gateway';
 
@@ -45,6 +46,7 @@ export function connectExposeCommand(disk: Disk): Command {
   return {
     path: ['connect', 'expose'],
     does: 'sets',
+    undo: UNDO_BY_HISTORY,
     twin: { name: 'expose', which: 'puts a port of this host into the mesh' },
     synopsis: 'Makes a service reachable through an ingress gateway',
     examples: ['-ingress-gateway=edge -service=web -port=8080'],

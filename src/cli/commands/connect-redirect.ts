@@ -52,6 +52,9 @@ export function connectRedirectCommand(world: World): Command {
   return {
     path: ['connect', 'redirect-traffic'],
     does: 'acts',
+    undo: {
+      never: 'the rules stay until you delete them with iptables, or their network namespace ends',
+    },
     json: 'answers with its exit code',
     synopsis: 'Sends the TCP connections of this host through a transparent proxy',
     examples: ['-proxy-uid=envoy -proxy-id=web-sidecar-proxy -exclude-inbound-port=22'],

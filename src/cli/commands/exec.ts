@@ -35,6 +35,7 @@ export function execCommand(world: ExecWorld, onInterrupt: (stop: () => void) =>
   return {
     path: ['exec'],
     does: 'acts',
+    undo: { never: 'the program has run' },
     json: 'prints the output of another program',
     synopsis: 'Runs a program on the nodes of a datacenter',
     group: 'Operate',

@@ -90,6 +90,7 @@ export function exposeCommands(world: World): readonly Command[] {
     {
       path: ['expose'],
       does: ADDS_REMOVES_OR_LISTS,
+      undo: { by: 'expose', how: 'with or without -remove' },
       everyday: { typed: 'NAME PORT', to: 'Offer a port of this host as a service' },
       synonyms: ['publish', 'offer'],
       twin: { name: 'connect expose', which: 'adds a service to an ingress gateway' },
@@ -146,6 +147,7 @@ operator:write, which the data directory of a server gives.`,
     {
       path: ['reach'],
       does: { ...ADDS_REMOVES_OR_LISTS, readsSecrets: (flags) => flags.isOn('stdio') },
+      undo: { by: 'reach', how: 'with or without -remove' },
       everyday: { typed: 'NAME PORT', to: 'Open a local port that leads to a service' },
       synonyms: ['forward', 'tunnel', 'dial', 'call'],
       synopsis: 'Makes a port of this host lead to a service, in any datacenter',

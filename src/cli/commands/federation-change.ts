@@ -14,7 +14,10 @@ export const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
 export function federationChangeCommands(world: World): readonly Command[] {
   const command = (
     verb: Session['verb'],
-    help: Pick<ChangingCommand, 'does' | 'synonyms' | 'synopsis' | 'explanation' | 'examples'>,
+    help: Pick<
+      ChangingCommand,
+      'does' | 'undo' | 'synonyms' | 'synopsis' | 'explanation' | 'examples'
+    >,
     own: readonly FlagSpec[],
     work: (session: Session) => Promise<Change>,
   ): Command => ({
@@ -38,6 +41,7 @@ export function federationChangeCommands(world: World): readonly Command[] {
       'promote',
       {
         does: 'sets',
+        undo: { by: 'federation promote', how: 'with the former primary' },
         synonyms: ['failover', 'primary'],
         synopsis: 'Makes another datacenter the primary',
         explanation: `
@@ -56,6 +60,7 @@ is then lost too.`,
       'remove',
       {
         does: 'removes',
+        undo: { never: 'the place must be admitted or invited again' },
         synopsis: 'Removes a datacenter, alive or dead, and keeps it out',
         explanation: `
 Prints its plan and asks. The datacenter may be alive or dead, but must not
@@ -78,6 +83,7 @@ each secret. "mobius federation admit" lets it join again.`,
       {
         // It takes back a removal.
         does: 'removes',
+        undo: { by: 'federation remove' },
         synopsis: 'Lets a removed datacenter join again',
         examples: ['north'],
       },
@@ -91,6 +97,7 @@ each secret. "mobius federation admit" lets it join again.`,
       'accept-revert',
       {
         does: 'sets',
+        undo: { never: 'the other datacenters give up what the reverted one has lost' },
         synopsis: 'Lets a datacenter or a site go on from an old image',
         explanation: `
 A host that runs on an old image of its disk lacks changes that its neighbours

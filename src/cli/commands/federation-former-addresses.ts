@@ -86,6 +86,9 @@ function retireCommand(disk: Disk): Command {
   return {
     path: ['federation', 'retire-address'],
     does: 'removes',
+    undo: {
+      never: 'a place that knows only that address must be given the new one on its own host',
+    },
     synopsis: 'Closes the former address of a gateway that has moved',
     explanation: `
 The gateway closes the former port without a restart, and sites and spokes

@@ -9,7 +9,7 @@ import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
 import { NO_SUCH_INVITATION } from '../../federation/joining/options.ts';
 import type { InvitationKind } from '../../model/federation/invitation.ts';
-import { isFor } from '../../server/shares/patterns.ts';
+import { forSites, isFor } from '../../server/shares/patterns.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import {
@@ -78,6 +78,7 @@ export function invitationCommands(world: World): readonly Command[] {
     {
       path: ['federation', 'invite'],
       does: 'acts',
+      undo: { by: 'federation revoke', how: 'until the invitation is used' },
       everyday: { typed: 'NAME', to: 'Add a datacenter, a site, a server or a client' },
       synonyms: ['add', 'federate', 'enroll'],
       synopsis: 'Prints an invitation with which a datacenter, a server or a client agent joins',
@@ -156,6 +157,7 @@ token: an invited datacenter or server can read every token.`,
     {
       path: ['federation', 'revoke'],
       does: 'removes',
+      undo: { by: 'federation invite', how: 'which makes a new invitation' },
       synopsis: 'Revokes an invitation that has not been used',
       examples: ['5f1c09a27be4'],
       parameters: 'ID',
@@ -198,7 +200,7 @@ async function invite(
   terminal: Terminal,
 ): Promise<number> {
   const [name] = flags.rest;
-  if (name === undefined || flags.rest.length > 1) throw new UsageError('One name is needed.');
+  if (name === undefined) throw new UsageError('One name is needed.');
   const kind = kindOf(flags, name);
   const isForOthers = FOR_OTHERS.some((one) => flags.has(one));
   const consul = isForOthers ? await consulOrderOf(flags, name, world.disk) : undefined;
@@ -261,12 +263,12 @@ async function revokedText(
     .join('');
 }
 
-/** A pattern such as `*` may have been meant for trusted datacenters, and covers a new site too. */
+/** A pattern such as `shop-*` covers a new site too. */
 async function sharedText(api: AgentApi, { Name, Invitation }: z.infer<typeof Invited>) {
   try {
     const dc = readInvitation(Invitation).host;
     const { Shared } = await api.read('GET /v1/operator/kv-shares', { dc });
-    const own = (Shared ?? []).filter(({ To }) => isFor({ to: To ?? [] }, Name));
+    const own = (Shared ?? []).filter(({ To }) => isFor(forSites({ to: To ?? [] }), Name));
     const prefixes = printable(own.map(({ Prefix }) => Prefix).join(', '));
     return own.length === 0 ? '' : `It will get the keys that are shared with it: ${prefixes}\n`;
   } catch (error) {
@@ -289,7 +291,7 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
 
 async function revoke(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [given] = flags.rest;
-  if (given === undefined || flags.rest.length > 1)
+  if (given === undefined)
     throw new UsageError('One ID is needed; "federation invitations" lists them.');
   const id = looksLikeInvitation(given) ? readInvitation(given).id : given;
   const before = await look<readonly Invitation[] | null>(api, INVITATIONS);
@@ -304,5 +306,6 @@ async function revoke(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   if (!change.changed) return change;
   return judged(before, (all) => ({
     changed: all?.find(({ ID }) => ID === id)?.State !== 'revoked',
+    wasSo: true,
   }));
 }

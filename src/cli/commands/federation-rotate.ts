@@ -20,6 +20,7 @@ export function federationRotateCommand({ disk, clock }: World): Command {
   return {
     path: ['federation', 'rotate'],
     does: 'acts',
+    undo: { never: 'the replaced secrets stay invalid' },
     synonyms: ['rekey'],
     synopsis: 'Replaces the gossip key, the tokens and the certificate authorities',
     explanation: `

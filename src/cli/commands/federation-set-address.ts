@@ -24,6 +24,7 @@ export function federationAddressCommand({ disk, clock }: Pick<World, 'disk' | '
   return {
     path: ['federation', 'set-address'],
     does: 'acts',
+    undo: { by: 'federation set-address', how: 'with the earlier address' },
     synopsis: 'Tells this datacenter the new address of another one, if both have moved',
     explanation: `
 Datacenters learn new addresses from each other, unless both move while they

@@ -76,6 +76,7 @@ export function federationShapeCommand(disk: Disk): Command {
   return {
     path: ['federation', 'shape'],
     does: { usually: 'sets', reads: onlyShows },
+    undo: { by: 'federation shape', how: 'with the earlier values, or with -reset' },
     synopsis:
       'Shows and changes who relays, and which datacenters talk through a relay or not at all',
     explanation: `

@@ -10,21 +10,24 @@ import type { Disk, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { ONLY_SHOWN, removeUnless } from '../changes.ts';
 import { type Command, hasNoArgument, type Terminal, UsageError } from '../command.ts';
-import { confirm } from '../federation-change/session.ts';
+import { AS_TEXT, demandSlash } from '../effect/prefixes.ts';
+import { confirm, DO_NOT_ASK } from '../effect/question.ts';
 import { warnOfOwnRights } from '../hidden-lists.ts';
 import {
   ENTRY,
+  foreseePrefix,
   INTENTION,
   idIn,
   KEY,
   objectOf,
+  PREFIX,
   TIME_HELP,
   timeIn,
   withoutSlash,
 } from '../history/flags.ts';
 import { historyText, localTime } from '../history/text.ts';
 import { undoCommand } from '../history/undo.ts';
-import { patternWarning, unmatchedWarning } from '../history/unmatched.ts';
+import { unmatchedWarning } from '../history/unmatched.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { judged, look } from '../look.ts';
 
@@ -40,7 +43,6 @@ const DATACENTER: FlagSpec = {
   kind: 'string',
   help: 'Datacenter to ask; by default that of the agent.',
 };
-const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
 
 const ENTRIES = jsonForm('A list with one object for each change or event, the oldest first.', {
   ID: 'The ID for an undo, within its datacenter. Events have none.',
@@ -236,6 +238,7 @@ function eraseCommand(disk: Disk): Command {
   return {
     path: ['history', 'erase'],
     does: 'acts',
+    undo: { never: 'destroying the values is its purpose' },
     json: 'answers with its exit code',
     synopsis: 'Erases the values of keys or of a config entry from the history',
     explanation: `
@@ -247,11 +250,8 @@ and backups are not changed.
 The token needs operator:write, and the right to write the keys or the entry.`,
     examples: ['-key=app/password', '-prefix=secrets/ -yes'],
     parameters: '',
-    flags: [
-      ...[...AGENT_FLAGS, DATACENTER, KEY, ENTRY],
-      { name: 'prefix', kind: 'string', help: 'All keys that begin with this.' },
-      YES,
-    ],
+    flags: [...[...AGENT_FLAGS, DATACENTER, KEY, ENTRY], PREFIX, AS_TEXT, DO_NOT_ASK],
+    foresee: foreseePrefix,
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const object = objectOf(flags);
       const prefix = flags.has('prefix') ? withoutSlash(flags.string('prefix') ?? '') : undefined;
@@ -279,6 +279,7 @@ function excludeCommand(disk: Disk): Command {
   return {
     path: ['history', 'exclude'],
     does: { usually: 'sets', removesWith: 'stop', reads: hasNoArgument },
+    undo: { never: 'the erased values are gone, although -stop records the keys again' },
     synopsis: 'Keeps the keys below a prefix out of the history',
     explanation: `
 The servers of the datacenter no longer record changes of these keys, and
@@ -288,12 +289,18 @@ ones.
 The token needs operator:write, and the right to write the keys.`,
     examples: ['vault/', '-stop vault/', ''],
     parameters: '[PREFIX]',
+    emptyArgument: 0,
     json: EXCLUSIONS,
     flags: [
       ...[...AGENT_FLAGS, DATACENTER],
       { name: 'stop', kind: 'bool', help: 'Record the keys below PREFIX again.' },
-      YES,
+      AS_TEXT,
+      DO_NOT_ASK,
     ],
+    async foresee(_api, flags) {
+      if (flags.bool('stop')) return {};
+      return { doubt: demandSlash(flags.rest[0] ?? '', flags, (prefix) => ({ args: [prefix] })) };
+    },
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const [given, more] = flags.rest;
       const stops = flags.bool('stop');
@@ -311,7 +318,6 @@ The token needs operator:write, and the right to write the keys.`,
         await removeUnless(flags, ABSENT.exclusion, () =>
           attempt('Error changing the exclusions', () => api.send(operation, { dc, prefix })),
         );
-        if (!stops) terminal.err(patternWarning(prefix));
       }
       const found = await attempt('Error listing the exclusions', () =>
         api.read('GET /v1/history/exclusions', { dc }),

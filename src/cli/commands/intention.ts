@@ -35,6 +35,7 @@ import { cutOffWarnings } from '../call-problems.ts';
 import { CHANGED, difference, removeUnless, together } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { INTENTION_FIELDS, type Intention } from '../intention-fields.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
@@ -108,6 +109,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'delete'],
       does: 'removes',
+      undo: UNDO_BY_HISTORY,
       synopsis: 'Deletes an intention',
       explanation: `
 Name a caller in an untrusted site or a peer as CALLER@PEER.`,
@@ -124,6 +126,7 @@ function createCommand(disk: Disk): Command {
   return {
     path: ['intention', 'create'],
     does: 'sets',
+    undo: UNDO_BY_HISTORY,
     everyday: { typed: 'FROM TO', to: 'Allow or deny the calls of one service to another' },
     synonyms: ['allow', 'deny', 'block', 'grant'],
     twin: { name: 'permit', which: 'lets a client agent use the name of a service' },

@@ -3,18 +3,17 @@
 import { describeUnchecked } from '../../base/look.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import type { Disk } from '../../world/world.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
-import {
-  type Command,
-  CommandError,
-  hasNoArgument,
-  type Terminal,
-  UsageError,
-} from '../command.ts';
+import { type Command, hasNoArgument, type Terminal, UsageError } from '../command.ts';
+import type { AgentReader, Doubt } from '../effect/foresight.ts';
+import { DO_NOT_ASK } from '../effect/question.ts';
+import { savingSnapshot, WAY_BACK_FLAGS } from '../effect/way-back.ts';
 import { formatted, jsonForm, proseTerminal, wantsJson } from '../json-output.ts';
 
 const COULD_NOT = 'Error joining the primary datacenter';
+const OK = 200;
 const QUESTION = 'what joining would delete, since the datacenters could not be compared';
 
 interface Status {
@@ -38,13 +37,17 @@ const STATUS = jsonForm('One object, after the agreement if one is given.', {
   Remedy: 'What to do about it.',
 });
 
-export function joinPrimaryCommands(disk: Disk): readonly Command[] {
+export function joinPrimaryCommands(world: Pick<World, 'disk' | 'clock'>): readonly Command[] {
   return [
     {
       path: ['operator', 'join-primary'],
       does: { usually: 'acts', reads: hasNoArgument },
+      undo: { by: 'snapshot restore', how: 'in this datacenter, once it is its own primary again' },
       synopsis:
         'Lists what replicating from a new or changed primary would delete, or agrees to it',
+      explanation: `
+If joining deletes anything, the command first saves the present state in the
+working directory, as before-join-TIME.snap. Keep that file secret.`,
       examples: ['', 'east'],
       parameters: '[PRIMARY]',
       flags: [
@@ -53,14 +56,29 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
           kind: 'bool',
           help: 'Agree also if it is not known what would be deleted.',
         },
+        DO_NOT_ASK,
+        ...WAY_BACK_FLAGS,
         ...AGENT_FLAGS,
       ],
+      async foresee(api, flags, terminal) {
+        const status = await readStatus(api);
+        const { Primary, Joined, Cause, Losses, NotCompared } = status;
+        // The servers refuse a wrong name.
+        if (Primary !== flags.rest[0] || (Joined && !Cause)) return {};
+        if (NotCompared && !flags.bool('force')) return { doubt: uncompared(Primary, NotCompared) };
+        if (Losses.length === 0 && !NotCompared) return {};
+        const loss = {
+          question: `Replace the ACLs and config entries here by those of ${Primary}?`,
+          describe: async () => Losses.map(({ Kind, Name }) => `   ${Kind} ${Name}\n`).join(''),
+          ...savingSnapshot({ world, api, flags, terminal }, 'join', ['.']),
+        };
+        return { loss };
+      },
       json: STATUS,
       run: (flags, terminal) => {
-        if (flags.rest.length > 1) throw new UsageError('One primary datacenter can be joined.');
         if (flags.bool('force') && hasNoArgument(flags))
           throw new UsageError('-force requires the name of the primary.');
-        return withAgentApi(disk, joinPrimary)(flags, terminal);
+        return withAgentApi(world.disk, joinPrimary)(flags, terminal);
       },
     },
   ];
@@ -69,7 +87,6 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
 async function joinPrimary(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [primary] = flags.rest;
   if (primary !== undefined) {
-    if (!flags.bool('force')) await requireComparison(api, primary);
     await attempt(COULD_NOT, () => api.send('PUT /v1/operator/primary-join', { primary }));
     proseTerminal(flags, terminal).out(`Joined: this datacenter becomes a replica of ${primary}\n`);
     if (!wantsJson(flags)) return 0;
@@ -79,19 +96,20 @@ async function joinPrimary(api: AgentApi, flags: Flags, terminal: Terminal): Pro
   return 0;
 }
 
-async function readStatus(api: AgentApi): Promise<Status> {
-  const body = await attempt(COULD_NOT, () => api.send('GET /v1/operator/primary-join'));
-  return JSON.parse(body.toString('utf8')) as Status;
+async function readStatus(api: AgentReader): Promise<Status> {
+  return attempt(COULD_NOT, async () => {
+    const { status, body } = await api.ask({ method: 'GET', path: '/v1/operator/primary-join' });
+    if (status !== OK) throw new UnexpectedStatusError(status, body.toString('utf8'));
+    return JSON.parse(body.toString('utf8')) as Status;
+  });
 }
 
-/** Stops an agreement to losses that nobody has been able to list. The servers refuse a wrong name. */
-async function requireComparison(api: AgentApi, primary: string): Promise<void> {
-  const { Primary, NotCompared } = await readStatus(api);
-  if (!NotCompared || Primary !== primary) return;
-  const forced = inSentence(mobius('operator join-primary', { force: true }, primary));
-  throw new CommandError(
-    `${describeUnchecked(QUESTION, NotCompared)}\nNothing was changed. The comparison needs an answer of ${primary}, and a replication token that it knows. To join without it, save a snapshot, and run ${forced}.`,
-  );
+/** Stops an agreement to losses that nobody has been able to list. */
+function uncompared(primary: string, reason: string): Doubt {
+  return {
+    says: `${describeUnchecked(QUESTION, reason)} The comparison needs an answer of ${primary}, and a replication token that it knows.`,
+    readings: [{ means: 'join without the comparison', flags: { force: true } }],
+  };
 }
 
 function described(status: Status): string {
@@ -114,7 +132,6 @@ function described(status: Status): string {
     `Nothing is replicated from ${Primary} yet: it would delete`,
     ...Losses.map(({ Kind, Name }) => `   ${Kind} ${Name}`),
     '',
-    'Save what is still needed ("mobius snapshot save FILE" keeps everything), then agree by',
-    `${inSentence(mobius('operator join-primary', {}, Primary))}.`,
+    `To agree, run ${inSentence(mobius('operator join-primary', {}, Primary))}. It saves a snapshot first.`,
   ].join('\n');
 }

@@ -57,6 +57,7 @@ export function keyringCommand(disk: Disk): Command {
       removesWith: 'remove',
       readsSecrets: (flags) => flags.bool('list') || flags.bool('list-primary'),
     },
+    undo: { by: 'keyring', how: 'with the opposite step' },
     synopsis: 'Lists and changes the keys that encrypt gossip',
     group: 'Security',
     examples: ['-list', '-install="$NEW_KEY"'],
@@ -145,8 +146,8 @@ async function perform(
     if (action === 'install') await api.send('POST /v1/operator/keyring', query, body);
     else if (action === 'use') await api.send('PUT /v1/operator/keyring', query, body);
     else await api.send('DELETE /v1/operator/keyring', query, body);
-    return judged(before, (pools = []) => ({
-      changed: pools.some((pool) => differs(pool, action, Key)),
+    return judged(before, (pools) => ({
+      changed: pools?.length ? pools.some((pool) => differs(pool, action, Key)) : undefined,
     }));
   } catch (error) {
     if (error instanceof UnsafeStep) throw error;

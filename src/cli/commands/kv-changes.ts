@@ -27,10 +27,14 @@ export async function lookAtKey(api: AgentApi, key: string): Promise<Look<Stored
   return partOf(seen, ([pair]) => pair);
 }
 
+/** The keys and folders that begin with the prefix, each up to its next slash. */
+export function lookAtNames(api: Pick<AgentApi, 'ask'>, prefix: string) {
+  return look<readonly string[]>(api, keyPath(prefix), { query: { keys: true, separator: '/' } });
+}
+
 /** Finds something if any key begins with the prefix. */
 export async function lookBelow(api: AgentApi, prefix: string): Promise<Look<string>> {
-  const query = { keys: true, separator: '/' };
-  return partOf(await look<readonly string[]>(api, keyPath(prefix), { query }), ([key]) => key);
+  return partOf(await lookAtNames(api, prefix), ([key]) => key);
 }
 
 export function keyChange(before: Look<Stored>, { value, flags, session }: Written): Change {

@@ -3,7 +3,7 @@
 import type { Flags } from '../../config/flag-syntax.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { type AgentApi, attempt } from '../agent-api.ts';
-import { CommandError } from '../command.ts';
+import { CommandError, UsageError } from '../command.ts';
 
 const ODD = /^\/|\/\/|(^|\/)\.\.?(\/|$)/;
 
@@ -11,6 +11,13 @@ const ODD = /^\/|\/\/|(^|\/)\.\.?(\/|$)/;
 export function keyPath(key: string): string {
   const path = `/v1/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
   return ODD.test(key) ? `${path}?exact` : path;
+}
+
+/** The first argument, without a leading slash. */
+export function keyArgument(flags: Flags, mayBeEmpty: boolean): string {
+  const key = (flags.rest[0] ?? '').replace(/^\//, '');
+  if (key === '' && !mayBeEmpty) throw new UsageError('Error! Missing KEY argument');
+  return key;
 }
 
 /** The first argument. A leading slash is dropped, as in Consul, unless the key with it exists. */

@@ -6,16 +6,19 @@ import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import type { KeyReplicaStatus, KeySharing } from '../../model/kv/key-share.ts';
-import { isFor } from '../../server/shares/patterns.ts';
+import { forSites, isFor } from '../../server/shares/patterns.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { CHANGED, IF_EXISTS, said, UNCHANGED } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
-import { agrees } from '../federation-change/session.ts';
+import type { AgentReader, Foreseen } from '../effect/foresight.ts';
+import { AS_TEXT, demandSlash } from '../effect/prefixes.ts';
+import { agrees } from '../effect/question.ts';
 import { firstUnreadable, warnIfHidden } from '../hidden-lists.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
+import { look } from '../look.ts';
 import {
   hasChanged,
   mayStartWider,
@@ -57,6 +60,7 @@ function shareCommand({ disk, clock }: Needs): Command {
   return {
     path: ['kv', 'share'],
     does: 'sets',
+    undo: { by: 'kv unshare', how: 'but the replicas keep the keys that they have got' },
     everyday: { typed: 'PREFIX PLACE', to: 'Replicate keys to other datacenters or sites' },
     synonyms: ['replicate', 'sync'],
     synopsis: 'Keeps a prefix of keys replicated in other datacenters',
@@ -64,7 +68,7 @@ function shareCommand({ disk, clock }: Needs): Command {
 Run this in the datacenter that has the keys. The others read and watch them
 locally, with their own tokens, also while this one cannot be reached. They
 refuse writes to them. A pattern such as 'shop-*' also covers datacenters that
-join later.
+join later. A plain '*' covers all trusted datacenters, and no untrusted site.
 
 A datacenter that has other keys under the prefix keeps them, and replicates
 nothing, until you agree. The exit code is 1 if a replica waits for you. With
@@ -84,7 +88,9 @@ the whole prefix.`,
         kind: 'bool',
         help: 'If the prefix is empty now, delete all its keys in the replicas too.',
       },
+      AS_TEXT,
     ],
+    foresee: foreseeShare,
     run: (flags, terminal) => {
       if (flags.rest.length < 2) {
         throw new UsageError('This command takes a prefix, and at least one datacenter.');
@@ -92,6 +98,17 @@ the whole prefix.`,
       return withAgentApi(disk, (api) => share(api, clock, flags, terminal))(flags, terminal);
     },
   };
+}
+
+/** A share also covers later keys, so a missing slash is refused although no neighbour exists yet. */
+async function foreseeShare(api: AgentReader, flags: Flags): Promise<Foreseen> {
+  const { prefix } = argumentsOf(flags);
+  const doubt = demandSlash(prefix, flags, (meant) => ({ args: flags.rest.with(0, meant) }));
+  // The servers refuse an empty prefix.
+  if (doubt === undefined || prefix === '') return {};
+  const seen = await look<KeySharing>(api, '/v1/operator/kv-shares');
+  const isKnown = 'found' in seen && seen.found?.Shared.some(({ Prefix }) => Prefix === prefix);
+  return isKnown ? {} : { doubt };
 }
 
 async function share(
@@ -202,7 +219,9 @@ may read a key.`,
       if (rows.length > 0) terminal.out(table(rows));
       else if (isEmpty && !isHidden) terminal.out(`${Datacenter} shares no keys, and gets none.\n`);
       for (const { Prefix, To } of Shared) {
-        const patterns = To.filter((name) => name.includes('*')).join(', ');
+        const patterns = To.filter((name) => name.includes('*'))
+          .map((name) => (name === '*' ? 'trusted datacenter' : name))
+          .join(', ');
         if (patterns !== '')
           terminal.out(`${printable(Prefix)} is shared with every ${patterns}.\n`);
       }
@@ -215,6 +234,7 @@ function unshareCommand({ disk }: Needs): Command {
   return {
     path: ['kv', 'unshare'],
     does: 'removes',
+    undo: { by: 'kv share' },
     synopsis: 'Ends the share of a prefix; the replicas keep their keys',
     explanation: `
 Run this in the source, with the names or patterns that "mobius kv share" got,
@@ -260,7 +280,10 @@ async function stillShared(api: AgentApi, ended: ReturnType<typeof argumentsOf>,
     return ended;
   const share = source ? undefined : Shared.find(({ Prefix }) => Prefix === prefix);
   const covered = to.filter(
-    (name) => share?.To.includes(name) || isFor({ to: share?.To ?? [] }, name),
+    (name) =>
+      share?.To.includes(name) ||
+      share?.Replicas.some(({ Replica }) => Replica === name) ||
+      isFor(forSites({ to: share?.To ?? [] }), name),
   );
   return share && (to.length === 0 || covered.length > 0) ? { prefix, to: covered } : undefined;
 }
@@ -288,7 +311,6 @@ async function unshare(api: AgentApi, { prefix, to }: ReturnType<typeof argument
 }
 
 function argumentsOf({ rest: [prefix = '', ...to] }: Flags) {
-  if (to.includes('')) throw new UsageError('The name of a datacenter is empty.');
   return {
     prefix: prefix.replace(/^\//, ''),
     to: to.flatMap((name) => name.toLowerCase().split(',')),

@@ -24,13 +24,14 @@ import {
 } from '../all-datacenters.ts';
 import { together } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
 import { warnIfHidden, warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm, jsonText, printJson, wantsJson } from '../json-output.ts';
-import { announcesRemoval, judged } from '../look.ts';
-import { keyChange, lookAtKey, lookBelow } from './kv-changes.ts';
+import { keyChange, lookAtKey } from './kv-changes.ts';
+import { kvDeleteCommand } from './kv-delete.ts';
 import { keyBelow, pairsToImport } from './kv-import.ts';
-import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
+import { keyArgument, keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
 
 const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
 
@@ -66,7 +67,7 @@ export function kvCommands(disk: Disk): readonly Command[] {
   return [
     getCommand(disk),
     putCommand(disk),
-    deleteCommand(disk),
+    kvDeleteCommand(disk),
     exportCommand(disk),
     importCommand(disk),
   ];
@@ -116,6 +117,7 @@ function putCommand(disk: Disk): Command {
   return {
     path: ['kv', 'put'],
     does: 'sets',
+    undo: UNDO_BY_HISTORY,
     everyday: { typed: 'KEY VALUE', to: 'Store a value; "kv get" reads it' },
     synopsis: 'Writes a key',
     explanation: `
@@ -128,6 +130,7 @@ To overwrite no change of another client, give -cas and the ModifyIndex that
     examples: ['shop/price 12', 'shop/logo @logo.png', '-cas -modify-index=42 shop/price 13'],
     parameters: 'KEY [DATA | @FILE | -]',
     argumentKind: 'pair',
+    emptyArgument: 1,
     flags: [
       ...COMMON,
       { name: 'acquire', kind: 'bool', help: 'Take the lock on the key; needs -session.' },
@@ -146,7 +149,6 @@ To overwrite no change of another client, give -cas and the ModifyIndex that
     async run(flags, terminal) {
       keyArgument(flags, false);
       const data = await valueArgument(flags, terminal, disk);
-      if (flags.rest.length > 2) throw new CommandError(tooManyArguments(flags, '1 or 2'));
       if ((flags.bool('acquire') || flags.bool('release')) && !flags.string('session')) {
         throw new CommandError('Error! Missing -session (required with -acquire and -release)');
       }
@@ -171,61 +173,6 @@ To overwrite no change of another client, give -cas and the ModifyIndex that
         const taken = flags.bool('acquire') ? flags.string('session') : undefined;
         const session = flags.bool('release') ? '' : taken;
         return keyChange(before, { value: data, flags: flags.string('flags') || '0', session });
-      });
-    },
-  };
-}
-
-function deleteCommand(disk: Disk): Command {
-  return {
-    path: ['kv', 'delete'],
-    does: 'removes',
-    synopsis: 'Deletes a key, or all keys below a prefix',
-    examples: ['shop/price', '-recurse shop/'],
-    parameters: 'KEY_OR_PREFIX',
-    flags: [
-      ...COMMON,
-      { name: 'cas', kind: 'bool', help: 'Delete only if the key is still at -modify-index.' },
-      { name: 'modify-index', kind: 'string', help: 'Index for -cas.', fallback: '0' },
-      { name: 'recurse', kind: 'bool', help: 'Act on all keys that begin with the prefix.' },
-    ],
-    async run(flags, terminal) {
-      // With a space that was not quoted, -recurse would delete more than was meant.
-      if (flags.rest.slice(1).some(Boolean)) throw new CommandError(tooManyArguments(flags, '1'));
-      const given = keyArgument(flags, flags.bool('recurse'));
-      if (flags.bool('cas') && flags.bool('recurse')) {
-        throw new CommandError('Cannot specify both -cas and -recurse!');
-      }
-      const hasIndex = (flags.string('modify-index') ?? '0') !== '0';
-      if (flags.bool('cas') && !hasIndex) {
-        throw new CommandError(
-          'Cannot delete a key that does not exist. Provide a -modify-index greater than than 0.',
-        );
-      }
-      if (hasIndex && !flags.bool('cas')) {
-        throw new CommandError('Cannot specify -modify-index without -cas!');
-      }
-      return usingAgent({ flags, terminal, disk }, async (api) => {
-        const key = flags.bool('recurse') ? given : await meantKey(api, flags);
-        const failure = flags.bool('recurse')
-          ? `Error! Did not delete prefix ${key}`
-          : flags.bool('cas')
-            ? `Error! Did not delete key ${key}`
-            : `Error deleting key ${key}`;
-        const before = await (flags.bool('recurse') ? lookBelow : lookAtKey)(api, key);
-        const done = await attempt(failure, () =>
-          api.delete(keyPath(key), {
-            recurse: flags.bool('recurse'),
-            cas: flags.bool('cas') ? flags.string('modify-index') : undefined,
-          }),
-        );
-        if (done.toString().trim() !== 'true') {
-          throw new CommandError(`Error! Did not delete key ${key}: CAS failed`);
-        }
-        const what = flags.bool('recurse') ? 'keys with prefix' : 'key';
-        const change = judged<unknown>(before, (found) => ({ changed: found !== undefined }));
-        if (announcesRemoval(flags, before)) terminal.out(`Success! Deleted ${what}: ${key}\n`);
-        return change;
       });
     },
   };
@@ -259,6 +206,7 @@ function importCommand(disk: Disk): Command {
   return {
     path: ['kv', 'import'],
     does: 'sets',
+    undo: { by: 'history undo', how: 'with -prefix and -at' },
     synopsis: 'Writes the keys of an exported tree',
     examples: ['@shop.json'],
     parameters: '[DATA | @FILE | -]',
@@ -405,16 +353,6 @@ function detailed(pair: Pair, flags: Flags): string {
 function shownValue(pair: Pair, flags: Flags): string {
   const base64 = pair.Value ?? '';
   return flags.bool('base64') ? base64 : Buffer.from(base64, 'base64').toString('utf8');
-}
-
-function keyArgument(flags: Flags, mayBeEmpty: boolean): string {
-  const key = (flags.rest[0] ?? '').replace(/^\//, '');
-  if (key === '' && !mayBeEmpty) throw new UsageError('Error! Missing KEY argument');
-  return key;
-}
-
-function tooManyArguments(flags: Flags, expected: string): string {
-  return `Error! Too many arguments (expected ${expected}, got ${flags.rest.length})`;
 }
 
 async function valueArgument(flags: Flags, terminal: Terminal, disk: Disk): Promise<Buffer> {

@@ -33,6 +33,7 @@ export function localCommands(random: Random): readonly Command[] {
     {
       path: ['keygen'],
       does: 'acts',
+      undo: { needless: 'it only prints a key' },
       json: 'prints one value',
       synopsis: 'Generates a key for gossip encryption',
       group: 'Security',

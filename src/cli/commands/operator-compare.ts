@@ -14,7 +14,7 @@ import {
   requestComparison,
   requestRepair,
 } from '../data-comparison.ts';
-import { confirm } from '../federation-change/session.ts';
+import { confirm } from '../effect/question.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
 
 const NAME = 'operator raft compare';
@@ -32,6 +32,7 @@ const COMPARISON = jsonForm('Without -repair: one object.', {
 export function compareCommand({ disk }: Pick<World, 'disk'>): Command {
   return {
     path: NAME.split(' '),
+    undo: { never: '-repair replaces the data of that server by those of another' },
     does: {
       usually: 'acts',
       // The diagnosis token could not fetch the snapshot of a server of Consul.

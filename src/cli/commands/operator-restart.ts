@@ -13,7 +13,7 @@ import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
-import { confirm } from '../federation-change/session.ts';
+import { confirm } from '../effect/question.ts';
 import { firstUnreadable } from '../hidden-lists.ts';
 import { inSite, SITE_FLAG, siteOf } from '../in-site.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
@@ -34,8 +34,6 @@ const LIMIT_MAX_MS = 86_400_000;
 /** With fewer, the majority is gone while one server restarts. */
 const SERVERS_WITHOUT_PAUSE = 3;
 /** To ignore the name of a site or a node would restart the whole datacenter of the agent. */
-const NO_ARGUMENTS =
-  'This command takes no arguments. Name a site with -datacenter, a group of sites with -group, or a node with -node.';
 
 const PLAN = jsonForm(
   'With -plan: a list with one object for each node, in the order of restarts.',
@@ -52,6 +50,7 @@ export function restartCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): 
   return {
     path: ['operator', 'restart'],
     does: 'acts',
+    undo: { needless: 'it changes no data' },
     synonyms: ['upgrade'],
     synopsis: 'Restarts the nodes of a datacenter one at a time, for an upgrade',
     explanation: `
@@ -76,6 +75,8 @@ upgrade the hub first. A second run then takes only what is left, such as the
 sites that were offline.`,
     examples: ['-plan', '', '-yes -outdated', '-node=east-2', '-datacenter=shop', '-group=shops'],
     parameters: '',
+    strayAdvice:
+      'Name a site with -datacenter, a group of sites with -group, or a node with -node.',
     flags: [
       { name: 'plan', kind: 'bool', help: 'Only print the nodes, their releases and their order.' },
       { name: 'yes', kind: 'bool', help: 'Do not ask.' },
@@ -101,7 +102,6 @@ sites that were offline.`,
     ],
     json: [PLAN, GROUP_PLAN],
     run: withAgentApi(disk, (own, flags, terminal) => {
-      if (flags.rest.length > 0) throw new UsageError(NO_ARGUMENTS);
       const [site, group] = [siteOf({ flags }), flags.string('group')];
       const api = site === undefined ? own : inSite(own, site);
       const session = { api, clock, flags, terminal, limitMs: limitOf(flags) };

@@ -66,9 +66,15 @@ const CONFIG_FLAGS: readonly (readonly [FlagSpec, string])[] = [
     ),
     'ServerStabilizationTime',
   ],
-  [flag('redundancy-zone-tag', 'string', WITHOUT_EFFECT), 'RedundancyZoneTag'],
+  [
+    { ...flag('redundancy-zone-tag', 'string', WITHOUT_EFFECT), mayBeEmpty: true },
+    'RedundancyZoneTag',
+  ],
   [flag('disable-upgrade-migration', 'bool', WITHOUT_EFFECT), 'DisableUpgradeMigration'],
-  [flag('upgrade-version-tag', 'string', WITHOUT_EFFECT), 'UpgradeVersionTag'],
+  [
+    { ...flag('upgrade-version-tag', 'string', WITHOUT_EFFECT), mayBeEmpty: true },
+    'UpgradeVersionTag',
+  ],
 ];
 
 function flag(name: string, kind: FlagSpec['kind'], help: string): FlagSpec {
@@ -132,6 +138,7 @@ function raftCommands(disk: Disk, withApi: WithApi): readonly Command[] {
     {
       path: ['operator', 'raft', 'remove-peer'],
       does: 'removes',
+      undo: { needless: 'a server that still runs is added again' },
       synopsis: 'Takes a dead server out of the raft configuration',
       examples: ['-address=10.1.0.13:8300'],
       parameters: '',
@@ -145,6 +152,7 @@ function raftCommands(disk: Disk, withApi: WithApi): readonly Command[] {
     {
       path: ['operator', 'raft', 'transfer-leader'],
       does: 'acts',
+      undo: { by: 'operator raft transfer-leader', how: 'with the ID of the former leader' },
       json: 'answers with its exit code',
       synopsis: 'Transfers leadership to another server',
       examples: [''],
@@ -185,6 +193,10 @@ function autopilotCommands(disk: Disk, withApi: WithApi): readonly Command[] {
     {
       path: ['operator', 'autopilot', 'set-config'],
       does: 'sets',
+      undo: {
+        by: 'operator autopilot set-config',
+        how: 'with the earlier values, which it prints',
+      },
       synopsis: 'Changes the settings of autopilot',
       examples: ['-min-quorum=3'],
       parameters: '',

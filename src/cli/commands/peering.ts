@@ -16,6 +16,7 @@ import {
   type Command,
   CommandError,
   type PlainCommand,
+  type PlainEffect,
   type Terminal,
   UsageError,
 } from '../command.ts';
@@ -52,7 +53,8 @@ const MORE = 'Further fields are those of GET /v1/peerings.';
 export function peeringCommands(disk: Disk): readonly Command[] {
   const command = (
     name: string,
-    about: Pick<PlainCommand, 'synopsis' | 'does' | 'examples' | 'group' | 'synonyms' | 'json'>,
+    about: Pick<PlainCommand, 'synopsis' | 'examples' | 'group' | 'synonyms' | 'json'> &
+      PlainEffect,
     flags: readonly FlagSpec[],
     work: (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<string>,
   ): Command => ({
@@ -80,6 +82,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
       'generate-token',
       {
         does: 'acts',
+        undo: { by: 'peering delete' },
         synopsis: 'Makes the token with which another cluster becomes a peer',
         group: 'Federation',
         examples: ['-name=partner'],
@@ -92,6 +95,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
       'establish',
       {
         does: 'acts',
+        undo: { by: 'peering delete' },
         json: 'answers with its exit code',
         synopsis: 'Becomes the peer of the cluster that has made a token',
         examples: ['-name=shop -peering-token=-'],
@@ -125,6 +129,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
     {
       path: ['peering', 'delete'],
       does: 'removes',
+      undo: { never: 'the two clusters must be peered again, with a new token' },
       synopsis: 'Ends a peering, and removes its imports on both sides',
       examples: ['-name=shop'],
       parameters: '',
@@ -201,7 +206,7 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     await attempt(`Error deleting peering for ${name}`, () =>
       api.send('DELETE /v1/peering/{name}', { name }),
     );
-    if (!announcesRemoval(flags, before)) return;
+    if (!announcesRemoval(before)) return;
     terminal.out(`Successfully submitted peering connection, ${name}, for deletion\n`);
   });
 }

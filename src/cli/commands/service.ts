@@ -2,7 +2,8 @@
 
 import { parseGoDurationMs } from '../../base/go/duration.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { type Command, CommandError, UsageError } from '../command.ts';
+import { type Command, CommandError } from '../command.ts';
+import { FOR_SET_UP } from '../service/flags.ts';
 import { install, type ServiceSurroundings, uninstall } from '../service/install.ts';
 import { STATE_DIRECTORY } from '../service/unit.ts';
 import { START_FLAGS } from './start.ts';
@@ -40,6 +41,7 @@ export function systemServiceCommands(surroundings: ServiceSurroundings): readon
     {
       path: ['service', 'install'],
       does: 'sets',
+      undo: { by: 'service uninstall' },
       everyday: { to: 'Keep it running under systemd, also after a boot' },
       synonyms: ['systemd', 'daemon', 'autostart'],
       groupTwin: { name: 'services', which: 'registers your own services in the catalog' },
@@ -59,15 +61,15 @@ It remembers its flags. Run it again to change one; an empty value, as in
         '-dns -config-file=/etc/mobius/more.hcl',
       ],
       parameters: '',
-      flags: FLAGS,
+      flags: FLAGS.map((flag) => ({ ...flag, mayBeEmpty: !FOR_SET_UP.includes(flag.name) })),
       async run(flags, terminal) {
-        refuseArguments(flags);
         return install(surroundings, { flags, terminal, waitMs: waitOf(flags) });
       },
     },
     {
       path: ['service', 'uninstall'],
       does: 'removes',
+      undo: { by: 'service install' },
       synonyms: ['stop'],
       synopsis: 'Stops the node of this host and removes its unit, but keeps its data',
       explanation: `
@@ -77,17 +79,11 @@ datacenter; "mobius federation expel" takes a host out for good.`,
       examples: [''],
       parameters: '',
       flags: [],
-      async run(flags, terminal) {
-        refuseArguments(flags);
+      async run(_flags, terminal) {
         return uninstall(surroundings, terminal);
       },
     },
   ];
-}
-
-/** The argument is not repeated, since it may be an invitation. */
-function refuseArguments({ rest }: Flags): void {
-  if (rest.length > 0) throw new UsageError('This command takes only flags, as in -name=value.');
 }
 
 function waitOf(flags: Flags): number {

@@ -14,6 +14,7 @@ import {
 import { columns } from '../columns.ts';
 import { type Change, type Command, type Terminal, UsageError } from '../command.ts';
 import { changeConfigEntry } from '../config-entry-change.ts';
+import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
 import { jsonForm, wantsJson } from '../json-output.ts';
 
@@ -31,6 +32,7 @@ export function peerServiceCommands(disk: Disk): readonly Command[] {
     {
       path: ['services', 'export'],
       does: 'sets',
+      undo: UNDO_BY_HISTORY,
       synopsis: 'Lets peers find and call a service',
       examples: ['-name=db -consumer-peers=partner'],
       parameters: '',

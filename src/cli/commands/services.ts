@@ -25,7 +25,7 @@ import { difference, IF_EXISTS, ONLY_SHOWN, together, UNCHANGED } from '../chang
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
 import { jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { judged, look, removeLookedAt } from '../look.ts';
+import { announcesRemoval, judged, look, removeLookedAt } from '../look.ts';
 import { peerServiceCommands } from './services-peers.ts';
 
 type FileWorld = Pick<World, 'disk' | 'network' | 'clock'>;
@@ -38,6 +38,7 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
     {
       path: ['services', 'register'],
       does: 'sets',
+      undo: { by: 'services deregister' },
       groupTwin: { name: 'service', which: 'runs mobius itself under systemd' },
       synopsis: 'Registers services with the local agent',
       group: 'Services',
@@ -77,6 +78,7 @@ agent is down.`,
     {
       path: ['services', 'deregister'],
       does: 'removes',
+      undo: { by: 'services register' },
       synopsis: 'Deregisters services from the local agent',
       explanation: `
 Run it at the agent that has the service. Give the ID, which is the name
@@ -261,11 +263,12 @@ async function deregister(
 ): Promise<Change> {
   const changes: [string, Change][] = [];
   for (const id of ids) {
-    const change = await removeLookedAt(flags, await lookAtService(api, id), async () => {
+    const before = await lookAtService(api, id);
+    const change = await removeLookedAt(flags, before, async () => {
       await attempt(`Error deregistering service ${JSON.stringify(id)}`, () =>
         api.send('PUT /v1/agent/service/deregister/{id}', { id }),
       );
-      terminal.out(`Deregistered service: ${id}\n`);
+      if (announcesRemoval(before)) terminal.out(`Deregistered service: ${id}\n`);
     });
     changes.push([id, change]);
   }
@@ -285,6 +288,7 @@ function maintCommand({ disk }: FileWorld): Command {
   return {
     path: ['maint'],
     does: { usually: 'sets', removesWith: 'disable', reads: (flags) => !flags.bool('enable') },
+    undo: { by: 'maint', how: 'with the other of -enable and -disable' },
     synonyms: ['maintenance', 'drain'],
     synopsis: 'Turns maintenance mode of the node or a service on or off, or shows it',
     group: 'Services',
@@ -297,7 +301,12 @@ the service or the node, as one with -service-identity or -node-identity has.`,
       ...AGENT_FLAGS,
       { name: 'enable', kind: 'bool', help: 'Begin maintenance.' },
       { name: 'disable', kind: 'bool', help: 'End maintenance.' },
-      { name: 'reason', kind: 'string', help: 'Reason that is shown in the maintenance check.' },
+      {
+        name: 'reason',
+        kind: 'string',
+        help: 'Reason that is shown in the maintenance check.',
+        mayBeEmpty: true,
+      },
       { name: 'service', kind: 'string', help: 'ID of a service; the node when absent.' },
     ],
     json: IN_MAINTENANCE,
@@ -322,6 +331,7 @@ the service or the node, as one with -service-identity or -node-identity has.`,
       );
       const change = judged(before, (checks = {}) => ({
         changed: Object.hasOwn(checks, check) !== (options === 'enable'),
+        wasSo: true,
       }));
       const title = id === '' ? 'Node' : 'Service';
       const whose = id === '' ? '' : ` for ${JSON.stringify(id)}`;

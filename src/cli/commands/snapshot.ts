@@ -1,27 +1,32 @@
 /** `snapshot save` and `snapshot restore`. */
 
-import { dirname, extname } from 'node:path';
+import { extname } from 'node:path';
+import { textOf } from '../../base/errors/text.ts';
+import { describeUnchecked } from '../../base/look.ts';
 import type { RestorePlan } from '../../model/federation/restore-plan.ts';
 import { APPLY_AGAIN, INVENTORY_KEY } from '../../model/fleet/keys.ts';
-import { readArchive } from '../../state/fsm/archive/read.ts';
-import { FileAppender } from '../../world/file-pieces.ts';
-import type { Disk } from '../../world/world.ts';
+import type { Disk, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, DATACENTER_FLAGS, usingAgent } from '../agent-api.ts';
 import type { Command, Terminal } from '../command.ts';
+import type { AgentReader } from '../effect/foresight.ts';
+import { DO_NOT_ASK } from '../effect/question.ts';
+import { directoriesNear, savingSnapshot, WAY_BACK_FLAGS } from '../effect/way-back.ts';
 import { look } from '../look.ts';
 import { restorePlanText } from '../restore-plan-text.ts';
-import { byteSize, fileArgument, reading } from '../snapshot-file.ts';
+import { fileArgument, reading } from '../snapshot-file.ts';
+import { createByteStatus, saveSnapshot } from '../snapshot-saving.ts';
 import { snapshotDecodeCommand } from './snapshot-decode.ts';
 import { snapshotInspectCommand } from './snapshot-inspect.ts';
 
 const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
-/** Number of bytes after which the status line is written again. */
-const STATUS_STEP_BYTES = 1024 * 1024;
 
-export function snapshotCommands(disk: Disk): readonly Command[] {
+type Needs = Pick<World, 'disk' | 'clock'>;
+
+export function snapshotCommands(world: Needs): readonly Command[] {
+  const { disk } = world;
   return [
     saveCommand(disk),
-    restoreCommand(disk),
+    restoreCommand(world),
     snapshotInspectCommand(disk),
     snapshotDecodeCommand(disk),
   ];
@@ -58,22 +63,9 @@ of its certificate authorities. Keep it secret. The token needs acl = "write".
           given,
           (flags.string('append-filename') ?? '').split(','),
         );
-        const unverified = `${file}.unverified`;
-        try {
-          const saved = createByteStatus(terminal, 'Saving');
-          await download(api, disk, unverified, saved);
-          const { Index } = await attempt('Error verifying snapshot file', () =>
-            reading(disk, unverified, (pieces) => readArchive(pieces, () => {})),
-          );
-          await attempt('Error writing snapshot file', async () => {
-            await disk.rename(unverified, file);
-            await disk.syncDirectory(dirname(file));
-          });
-          terminal.out(`Saved and verified snapshot to index ${Index}\n`);
-          return 0;
-        } finally {
-          await disk.remove(unverified);
-        }
+        const index = await saveSnapshot(api, disk, file, terminal);
+        terminal.out(`Saved and verified snapshot to index ${index}\n`);
+        return 0;
       });
     },
   };
@@ -98,39 +90,12 @@ async function withFacts(api: AgentApi, file: string, wanted: readonly string[])
   return `${name}${ending}`;
 }
 
-/** Writes the agent's response to a new file, which is durable when the promise resolves. */
-async function download(
-  api: AgentApi,
-  disk: Disk,
-  path: string,
-  saved: (piece: Uint8Array) => void,
-): Promise<void> {
-  const writing = 'Error writing unverified snapshot file';
-  const file = await attempt(writing, async () => {
-    await disk.remove(path);
-    return disk.open(path, 'exclusive');
-  });
-  try {
-    const appender = new FileAppender(file);
-    await attempt('Error saving snapshot', () =>
-      api.download('/v1/snapshot', (piece) => {
-        saved(piece);
-        return appender.append(piece);
-      }),
-    );
-    await attempt(writing, async () => {
-      await appender.flush();
-      await file.sync();
-    });
-  } finally {
-    await file.close();
-  }
-}
-
-function restoreCommand(disk: Disk): Command {
+function restoreCommand(world: Needs): Command {
+  const { disk } = world;
   return {
     path: ['snapshot', 'restore'],
     does: 'acts',
+    undo: { by: 'snapshot restore', how: 'with the file that it has saved before' },
     json: 'answers with its exit code',
     synopsis: 'Replaces the state of a datacenter by that of a file',
     explanation: `
@@ -138,22 +103,36 @@ Replaces the state of the datacenter on all its servers. After a restore in
 the primary, the secondaries go back to its config entries and ACLs too. The
 present shares of keys stay, and their replicas go back with their source.
 
+On a terminal, it shows what would change, and asks. It then saves the present
+state beside FILE, as before-restore-TIME.snap. Keep that file secret too.
+
 Under "mobius start", the present members keep their certificates and tokens,
 expelled nodes stay out, and replaced secrets stay invalid. Other tokens that
 were created after the snapshot are lost.`,
     examples: ['-plan backup.snap', 'backup.snap'],
     parameters: 'FILE',
-    flags: [{ name: 'plan', kind: 'bool', help: 'Only print what would change.' }, ...COMMON],
+    flags: [
+      { name: 'plan', kind: 'bool', help: 'Only print what would change.' },
+      DO_NOT_ASK,
+      ...WAY_BACK_FLAGS,
+      ...COMMON,
+    ],
+    async foresee(api, flags, terminal) {
+      if (flags.bool('plan')) return {};
+      const file = fileArgument(flags);
+      const loss = {
+        question: `Replace the state of ${api.datacenter ?? 'this datacenter'} by that of ${file}?`,
+        describe: () => describeRestore(api, disk, file, terminal),
+        ...savingSnapshot({ world, api, flags, terminal }, 'restore', directoriesNear(file)),
+      };
+      return { loss };
+    },
     async run(flags, terminal) {
       const file = fileArgument(flags);
       return reading(disk, file, async (pieces) => {
         return usingAgent({ flags, terminal, disk }, async (api) => {
           if (flags.bool('plan')) {
-            const read = observed(pieces, createByteStatus(terminal, 'Comparing'));
-            const plan = await attempt('Error planning the restore', () =>
-              api.upload('/v1/snapshot/plan', read),
-            );
-            terminal.out(restorePlanText(JSON.parse(plan.toString('utf8')) as RestorePlan));
+            terminal.out(await planRestore(api, pieces, terminal));
             return 0;
           }
           // The token may not outlast the restore, so this is also read before it.
@@ -171,6 +150,28 @@ were created after the snapshot are lost.`,
   };
 }
 
+async function planRestore(
+  api: AgentReader,
+  pieces: AsyncIterable<Uint8Array>,
+  terminal: Terminal,
+) {
+  const read = observed(pieces, createByteStatus(terminal, 'Comparing'));
+  const plan = await attempt('Error planning the restore', () =>
+    api.upload('/v1/snapshot/plan', read),
+  );
+  return restorePlanText(JSON.parse(plan.toString('utf8')) as RestorePlan);
+}
+
+/** An agent of Consul makes no plan, and a restore must be possible there too. */
+async function describeRestore(api: AgentReader, disk: Disk, file: string, terminal: Terminal) {
+  try {
+    if ((await disk.inspect(file)).kind !== 'file') throw new Error('a pipe can be read only once');
+    return await reading(disk, file, (pieces) => planRestore(api, pieces, terminal));
+  } catch (error) {
+    return `${describeUnchecked('what the restore would change', textOf(error))}\n`;
+  }
+}
+
 async function showsFleet(api: AgentApi): Promise<boolean> {
   const seen = await look(api, `/v1/kv/${INVENTORY_KEY}`);
   return 'found' in seen && Array.isArray(seen.found);
@@ -184,16 +185,4 @@ async function* observed(
     seen(piece);
     yield piece;
   }
-}
-
-/** Returns a function that counts the bytes of an archive, and shows their number. */
-function createByteStatus(terminal: Terminal, verb: string): (piece: Uint8Array) => void {
-  let bytes = 0;
-  let shownAt = 0;
-  return (piece) => {
-    bytes += piece.length;
-    if (bytes - shownAt < STATUS_STEP_BYTES) return;
-    shownAt = bytes;
-    terminal.status?.(`${verb}: ${byteSize(bytes)}`);
-  };
 }

@@ -77,6 +77,7 @@ services whose names it is to show.`,
     {
       path: ['status', 'accept'],
       does: 'sets',
+      undo: { by: 'status unaccept' },
       synonyms: ['ack', 'acknowledge', 'silence', 'mute', 'ignore'],
       synopsis: 'Accepts a warning, so that it stays quiet',
       explanation: `
@@ -103,6 +104,7 @@ operator = "write", which the data directory of a server gives.`,
     {
       path: ['status', 'unaccept'],
       does: 'removes',
+      undo: { by: 'status accept' },
       synopsis: 'Takes back the acceptance of a warning',
       explanation: `
 "mobius status -all" lists the accepted warnings with their keys.`,

@@ -76,6 +76,7 @@ function machinesCommand(plan: ProgramStructure, disk: Disk): Command {
   return {
     path: ['machines'],
     does: 'acts',
+    undo: { needless: 'it only writes descriptions of this program' },
     json: 'writes files',
     synopsis: 'Writes every statechart as JSON, for the visualizer',
     group: 'Diagnose',

@@ -46,6 +46,7 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     {
       path: ['tls', 'ca', 'create'],
       does: 'acts',
+      undo: { needless: 'it only writes new files' },
       json: 'writes files',
       synopsis: 'Creates a certificate authority for the agents',
       group: 'Security',
@@ -72,6 +73,7 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     {
       path: ['tls', 'cert', 'create'],
       does: 'acts',
+      undo: { needless: 'it only writes new files' },
       json: 'writes files',
       synopsis: 'Creates a certificate for a server, a client or the command line',
       examples: ['-server -dc=east -node=east-1', '-client -dc=east'],
@@ -110,6 +112,7 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     {
       path: ['tls', 'cert', 'renew'],
       does: 'acts',
+      undo: { needless: 'a renewed certificate has the same names and the same key' },
       json: 'writes files',
       synopsis: 'Renews certificates in place, with the same names and keys',
       examples: ['east-server-consul-0.pem'],
@@ -126,7 +129,6 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
 }
 
 async function createCaFiles(world: TlsWorld, flags: Flags, terminal: Terminal): Promise<number> {
-  refuseArguments(flags);
   const days = positiveDays(flags, 1825);
   const domain = flags.string('domain') ?? 'consul';
   const certFile = `${domain}-agent-ca.pem`;
@@ -161,9 +163,6 @@ async function createCertificateFiles(
   flags: Flags,
   terminal: Terminal,
 ): Promise<number> {
-  refuseArguments(flags);
-  if (flags.string('ca') === '') throw new CommandError('Please provide the ca');
-  if (flags.string('key') === '') throw new CommandError('Please provide the key');
   const kind = kindOf(flags);
   const days = positiveDays(flags, 365);
   const dc = flags.string('dc') ?? 'dc1';
@@ -317,11 +316,6 @@ function positiveDays(flags: Flags, fallback: number): number {
   if (days <= 0)
     throw new CommandError(`Failed to parse args: -days must be positive, was: ${days}`);
   return days;
-}
-
-function refuseArguments(flags: Flags): void {
-  if (flags.rest.length === 0) return;
-  throw new CommandError(`Failed to parse args: unexpected arguments: [${flags.rest.join(' ')}]`);
 }
 
 /** Loaded on demand, so that the other commands start faster. */

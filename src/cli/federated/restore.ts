@@ -26,7 +26,7 @@ import type { StartSurroundings } from '../agent-process.ts';
 import { originText, timeAndAge } from '../backup-origin.ts';
 import { backupAt } from '../backup-source.ts';
 import { CommandError } from '../command.ts';
-import { agrees } from '../federation-change/session.ts';
+import { agrees } from '../effect/question.ts';
 import { inspectAddress } from '../inspect-flags.ts';
 import { FEDERATION_FLAGS } from './flags.ts';
 import { placeGateway } from './gateway-place.ts';

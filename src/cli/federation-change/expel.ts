@@ -10,9 +10,10 @@ import type { ExpelPlan } from '../../model/federation/membership.ts';
 import type { Query } from '../agent-api.ts';
 import { CHANGED, said, UNCHANGED } from '../changes.ts';
 import type { Change } from '../command.ts';
+import { agrees, confirm } from '../effect/question.ts';
 import { section } from './plan-text.ts';
 import { type RotateSession, rotate } from './rotate.ts';
-import { agrees, askFor, confirm, follow, isGone, type Session, unlessRefused } from './session.ts';
+import { askFor, follow, isGone, type Session, unlessRefused } from './session.ts';
 import { underWay } from './verbs.ts';
 
 export async function expel(session: Session & RotateSession): Promise<Change> {

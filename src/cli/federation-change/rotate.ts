@@ -14,8 +14,9 @@ import { pause } from '../../world/pause.ts';
 import type { Disk } from '../../world/world.ts';
 import type { AgentApi } from '../agent-api.ts';
 import { CommandError } from '../command.ts';
+import { confirm } from '../effect/question.ts';
 import { section } from './plan-text.ts';
-import { confirm, type Session } from './session.ts';
+import type { Session } from './session.ts';
 import { type BegunRotation, omitStandbyToken, withStandbyToken } from './standby-token.ts';
 
 const [FORBIDDEN, REFUSED] = [403, 409];

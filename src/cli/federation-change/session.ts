@@ -13,7 +13,7 @@ import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 import type { AgentApi, Query } from '../agent-api.ts';
 import { IF_EXISTS } from '../changes.ts';
-import { CommandError, type Terminal } from '../command.ts';
+import { CommandError } from '../command.ts';
 import type { Noting, OutcomePart } from './outcome.ts';
 import { planText, section } from './plan-text.ts';
 
@@ -102,24 +102,6 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
   }
   if (isForced) return `${error}\nCheck the name, or run the command in ${name} itself.`;
   return `${error}\nIf the primary is lost, "mobius federation promote -force NAME" makes another datacenter the primary.`;
-}
-
-/** Asks the operator to confirm the plan, and throws unless the operator agrees. */
-export async function confirm(
-  { flags, terminal }: Pick<Session, 'flags' | 'terminal'>,
-  question: string,
-): Promise<void> {
-  if (flags.bool('yes')) return;
-  if (terminal.ask === undefined) {
-    throw new CommandError(
-      'Nothing was changed: there is no terminal to ask on. Add -yes to agree.',
-    );
-  }
-  if (!(await agrees(terminal, question))) throw new CommandError('Nothing was changed.');
-}
-
-export async function agrees(terminal: Terminal, question: string): Promise<boolean> {
-  return /^y(es)?$/i.test((await terminal.ask?.(`${question} [y/N] `))?.trim() ?? '');
 }
 
 /** Prints each phase. Resolves when the change is done, and throws if it has failed. */

@@ -9,10 +9,11 @@ import type { ChangePlan, ChangeProgress } from '../../model/federation/federati
 import type { Random } from '../../world/world.ts';
 import { CHANGED, ONLY_SHOWN, said, UNCHANGED } from '../changes.ts';
 import { type Change, CommandError } from '../command.ts';
+import { agrees, confirm } from '../effect/question.ts';
 import { untrustedSites } from '../untrusted-sites.ts';
 import { replaceGossipKey } from './gossip-key.ts';
 import { planText } from './plan-text.ts';
-import { agrees, askFor, confirm, follow, isGone, request, type Session } from './session.ts';
+import { askFor, follow, isGone, request, type Session } from './session.ts';
 
 const SITES_MS = 5_000;
 

@@ -15,7 +15,7 @@ import { objectKey, parseObjectKey } from '../../model/fleet/objects.ts';
 import { AccessIndex } from '../../model/intention/access.ts';
 import { describeSites, summarizeCalls } from '../../model/intention/access-text.ts';
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
-import { isFor } from '../../server/shares/patterns.ts';
+import { forSites, isFor } from '../../server/shares/patterns.ts';
 import type { LiveFleet } from './live.ts';
 import { listConsumers } from './objects.ts';
 import { describeAtLine, type FleetSource } from './source.ts';
@@ -220,7 +220,7 @@ function listForeignShares(
       name.startsWith(GROUPS_PREFIX) ||
       declared.has(name) ||
       inventoried.has(objectKey({ kind: 'share', name }));
-    const served = isOwned ? [] : sites.filter((site) => isFor({ to }, site));
+    const served = isOwned ? [] : sites.filter((site) => isFor(forSites({ to }), site));
     if (served.length === 0) return [];
     return `The keys under ${name} still go to ${describeSites(served)}, by a share that the file does not own.`;
   });

@@ -3,6 +3,7 @@
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command, JsonForm } from '../command.ts';
 import { jsonFormsOf } from '../derived.ts';
+import { undoText } from '../effect/undo.ts';
 import { FORMAT, SHORT_JSON } from '../json-output.ts';
 import { byName, examplesOf, flagsOf, twinsOf } from './usage.ts';
 
@@ -12,8 +13,8 @@ A command whose section describes an output of \`-format=json\` takes that flag,
 \`-format=pretty\`. [Scripts](../operate/scripts.md) explains \`-format=json\` and \`-datacenter=all\`.`;
 
 const ORDER = `Flags may stand before or after the arguments, and \`--\` ends them. In \`lock\`, \`exec\`, \`watch\` and
-\`connect envoy\`, all words from the first argument on belong to the program. A single word after the first argument of
-\`kv put\`, \`intention create\`, \`intention check\` or \`acl set-agent-token\` is the second argument, also with a dash.`;
+\`connect envoy\`, all words from the first argument on belong to the program. A command that changes something
+[refuses a doubtful line](../operate/scripts.md#what-a-command-refuses).`;
 
 const DATA_DIR = `Beside the data directory of a node of \`start\`, commands use its agent and its \`management.token\`. Elsewhere, they use
 the directory of \`service install\` as if \`-data-dir\` had named it, if they may read it:
@@ -131,6 +132,7 @@ function section(program: string, command: Command, printed: Printed): readonly 
     `\`${call}\``,
     `${command.synopsis}.`,
     command.explanation?.trim() ?? '',
+    command.undo ? undoText(program, command.undo) : '',
     ...twinsOf(program, command),
     `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
     own,

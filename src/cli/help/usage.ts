@@ -3,6 +3,7 @@
 import { describeFlags, type FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command, JsonForm, Twin } from '../command.ts';
 import { allFlagsOf, jsonFormsOf } from '../derived.ts';
+import { undoText } from '../effect/undo.ts';
 
 /** The flags with which a command reaches its agent. They are listed after its own. */
 const CONNECTION_FLAGS = new Set([
@@ -27,6 +28,7 @@ export function usage(program: string, command: Command): string {
     usageLine(program, command),
     indented(command.synopsis),
     ...(explanation === undefined ? [] : [indented(explanation)]),
+    ...(command.undo ? [indented(wrapped(undoText(program, command.undo)))] : []),
     ...twinsOf(program, command).map(indented),
     ...(examples.length === 0 ? [] : ['Examples:', indented(examples.join('\n'))]),
     ...(own.length === 0 ? [] : ['Flags:', describeFlags(own)]),
@@ -74,6 +76,12 @@ export function flagsOf(command: Command): Record<'own' | 'connection', readonly
   const connects = flags.some(({ name }) => name === 'http-addr');
   const connection = flags.filter(({ name }) => connects && CONNECTION_FLAGS.has(name));
   return { own: flags.filter((flag) => !connection.includes(flag)), connection };
+}
+
+/** Breaks a sentence into lines as wide as those of an explanation. */
+function wrapped(sentence: string): string {
+  // Short input: a sentence of a declaration.
+  return sentence.replace(/(.{1,76})(?: |$)/g, '$1\n').trimEnd();
 }
 
 function indented(text: string): string {

@@ -4,6 +4,8 @@ import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { isDate, momentOf } from '../../model/history/times.ts';
 import { parseCaller, recordedIntention } from '../../model/intention/caller.ts';
 import { UsageError } from '../command.ts';
+import type { Foreseen } from '../effect/foresight.ts';
+import { demandSlash } from '../effect/prefixes.ts';
 
 const LOCAL_TIME =
   /^(?:(\d{4})-(\d\d)-(\d\d))?[T ]?(?:([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?)?$/i;
@@ -13,6 +15,12 @@ export const TIME_HELP = `A TIME is a span before now (90m, 12h, 3d), a local ti
 '2026-03-01 02:14:07'), or an RFC 3339 time with its zone.`;
 
 export const KEY: FlagSpec = { name: 'key', kind: 'string', help: 'One key.' };
+export const PREFIX: FlagSpec = {
+  name: 'prefix',
+  kind: 'string',
+  help: 'All keys that begin with this.',
+  mayBeEmpty: true,
+};
 export const ENTRY: FlagSpec = {
   name: 'entry',
   kind: 'string',
@@ -54,6 +62,13 @@ export function objectOf(
     kind: 'intention',
     name: recordedIntention(parseCaller(source), destination.replace(/^default\//, '')),
   };
+}
+
+/** For a command that changes what is recorded below `-prefix`, where also deleted keys count. */
+export async function foreseePrefix(_api: unknown, flags: Flags): Promise<Foreseen> {
+  const given = flags.string('prefix');
+  if (given === undefined) return {};
+  return { doubt: demandSlash(given, flags, (prefix) => ({ flags: { prefix: [prefix] } })) };
 }
 
 /** The `kv` commands drop a leading slash too. */

@@ -8,9 +8,22 @@ import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
-import { confirm } from '../federation-change/session.ts';
+import { AS_TEXT } from '../effect/prefixes.ts';
+import { confirm, DO_NOT_ASK } from '../effect/question.ts';
+import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
-import { ENTRY, INTENTION, idIn, KEY, objectOf, TIME_HELP, timeIn, withoutSlash } from './flags.ts';
+import {
+  ENTRY,
+  foreseePrefix,
+  INTENTION,
+  idIn,
+  KEY,
+  objectOf,
+  PREFIX,
+  TIME_HELP,
+  timeIn,
+  withoutSlash,
+} from './flags.ts';
 
 type Plan = ReplyOf<'PUT /v1/history/undo'>;
 
@@ -35,6 +48,7 @@ export function undoCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Com
   return {
     path: ['history', 'undo'],
     does: 'acts',
+    undo: UNDO_BY_HISTORY,
     everyday: { typed: 'ID', to: 'Take back a change' },
     synonyms: ['revert', 'rollback', 'undelete', 'recover', 'restore'],
     synopsis: 'Puts back keys, a config entry or an intention as they were',
@@ -61,11 +75,13 @@ ${TIME_HELP}`,
       },
       { name: 'at', kind: 'string', help: 'The TIME whose state is put back.' },
       ...[KEY, ENTRY, INTENTION],
-      { name: 'prefix', kind: 'string', help: 'All keys that begin with this.' },
+      PREFIX,
       { name: 'force', kind: 'bool', help: 'Also replace or delete what was written since.' },
       { name: 'plan', kind: 'bool', help: 'Only show the plan.' },
-      { name: 'yes', kind: 'bool', help: 'Do not ask.' },
+      AS_TEXT,
+      DO_NOT_ASK,
     ],
+    foresee: foreseePrefix,
     run: withAgentApi(disk, async (api, flags, output) => {
       const terminal = proseTerminal(flags, output);
       const [{ id, dc }, object, at] = [

@@ -14,13 +14,6 @@ interface Erased {
   readonly name?: string;
 }
 
-/** A line for standard error if `prefix` is written as a pattern; otherwise empty. */
-export function patternWarning(prefix: string): string {
-  return prefix.includes('*')
-    ? 'Warning: a prefix is no pattern, so this concerns only keys with a * in their name. Leave out the *.\n'
-    : '';
-}
-
 /** Lines for standard error unless the history is seen to have a change of what was erased. */
 export async function unmatchedWarning(api: Api, erased: Erased): Promise<string> {
   const { kind = 'key', name, prefix } = erased;
@@ -37,7 +30,6 @@ export async function unmatchedWarning(api: Api, erased: Erased): Promise<string
   const failure = page.Datacenters?.find((source) => source.Error)?.Error;
   if (failure) return doubtOf(failure);
   const advice =
-    patternWarning(prefix ?? '') ||
     'Check the name. The keys of a folder need -prefix, and those of another datacenter -datacenter.\n';
   return `Warning: the history of ${printable(dc)} has no change of that, so no value is erased.\n${advice}`;
 }

@@ -20,7 +20,7 @@ import {
 } from '../federated/flags.ts';
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 
-const FOR_SET_UP = [
+export const FOR_SET_UP = [
   ...[
     'join',
     'restore',

@@ -12,7 +12,7 @@ import { isPlainName } from '../../model/catalog/own-sidecar.ts';
 import { isRecipient } from '../../model/fleet/backups.ts';
 import { FLEET_PREFIX, type ListedPort } from '../../model/fleet/keys.ts';
 import type { Caller } from '../../model/intention/caller.ts';
-import { matches } from '../../server/shares/patterns.ts';
+import { matches, mayLackSlash } from '../../server/shares/patterns.ts';
 import {
   type Block,
   type BlockReader,
@@ -203,8 +203,11 @@ function prefixViolation(prefix: string): string | undefined {
     return `this looks like a list or has quotes in it: give each prefix its own straight double quotes, as in ["prices/", "menus/"]. ${IF_MEANT}`;
   }
   if (prefix.endsWith('*')) return 'a prefix of keys is no pattern: leave out the "*"';
-  return prefix.startsWith(FLEET_PREFIX) || FLEET_PREFIX.startsWith(prefix)
-    ? `the keys under ${FLEET_PREFIX} belong to "mobius apply": choose another prefix`
+  if (prefix.startsWith(FLEET_PREFIX) || FLEET_PREFIX.startsWith(prefix)) {
+    return `the keys under ${FLEET_PREFIX} belong to "mobius apply": choose another prefix`;
+  }
+  return mayLackSlash(prefix)
+    ? `this prefix would also share keys such as ${prefix}-old/: end it with a slash. ${IF_MEANT}`
     : undefined;
 }
 

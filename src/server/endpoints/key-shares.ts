@@ -20,7 +20,7 @@ import { kvsTable } from '../../state/store/tables.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { TlsHandshake } from '../../world/world.ts';
 import { isFor } from '../shares/patterns.ts';
-import { hasSource } from '../shares/records.ts';
+import { covers, hasSource } from '../shares/records.ts';
 import { type ReplicaDeps, sizeRefusal } from '../shares/replica.ts';
 import { tokenRefusal } from '../shares/rights.ts';
 import type { ShareSource, SourceDeps } from '../shares/source.ts';
@@ -165,7 +165,9 @@ async function shareRefusal(
 function share(deps: KeyShareDeps, { Prefix, To, Overwrite, AllowEmpty }: ShareRequest) {
   const overwrite = deps
     .others()
-    .filter((name) => isFor({ to: To }, name) && isFor({ to: Overwrite }, name));
+    .filter(
+      (name) => covers(deps.store.view(), { to: To }, name) && isFor({ to: Overwrite }, name),
+    );
   const mayEmpty = AllowEmpty && !deps.store.view().hasUnder(kvsTable, Prefix);
   const isConsent = Overwrite.length > 0 || AllowEmpty;
   return deps.change('share', { prefix: Prefix, to: To, overwrite, mayEmpty, isConsent });

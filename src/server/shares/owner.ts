@@ -12,9 +12,9 @@ import { ROWS } from '../../state/rows/table.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { recordAdditions } from './additions.ts';
-import { isFor, matches } from './patterns.ts';
 import {
   type Claim,
+  covers,
   findClaim,
   hasSource,
   overlaps,
@@ -66,7 +66,8 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
   return {
     async share(added) {
       const before = stored(added.prefix);
-      const isNew = (name: string) => !added.isConsent || !before || !isFor(before, name);
+      const isNew = (name: string) =>
+        !added.isConsent || !before || !covers(store.view(), before, name);
       const share = {
         ...before,
         prefix: added.prefix,
@@ -83,7 +84,7 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
       const refusal = unshareRefusal(deps, before, { prefix, to: ended });
       if (before === undefined || refusal !== '') return refusal;
       const to = ended.length === 0 ? [] : before.to.filter((name) => !ended.includes(name));
-      const overwrite = before.overwrite.filter((name) => isFor({ to }, name));
+      const overwrite = before.overwrite.filter((name) => covers(store.view(), { to }, name));
       await put(prefix, to.length === 0 ? undefined : { ...before, to, overwrite });
       return '';
     },
@@ -167,7 +168,9 @@ function unshareRefusal(
   }
   const kept = share.to.filter((name) => !ended.includes(name));
   for (const name of ended) {
-    const pattern = name.includes('*') ? undefined : kept.find((one) => matches(one, name));
+    const pattern = name.includes('*')
+      ? undefined
+      : kept.find((one) => covers(store.view(), { to: [one] }, name));
     if (pattern !== undefined) {
       return `${name} gets ${quoted} by the pattern ${pattern}: share it with the others by name, and then end the share with the pattern`;
     }

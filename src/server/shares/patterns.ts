@@ -16,3 +16,13 @@ export function matches(pattern: string, name: string): boolean {
 export function isFor({ to }: { readonly to: readonly string[] }, datacenter: string): boolean {
   return to.some((pattern) => matches(pattern, datacenter));
 }
+
+/** The part of a share that counts for an untrusted site: as in intentions, a plain `*` never means one. */
+export function forSites({ to }: { readonly to: readonly string[] }) {
+  return { to: to.filter((pattern) => /[^*]/.test(pattern)) };
+}
+
+/** Whether a prefix may be the name of a folder without its slash. `session-` is plainly meant as text. */
+export function mayLackSlash(prefix: string): boolean {
+  return !/[/_:.-]$/.test(prefix);
+}

@@ -4,13 +4,14 @@
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { siteNamed } from '../../federation/sites/records.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import { systemMetadataTable } from '../../state/store/tables.ts';
 import { type StoreReader, StoreView } from '../../state/store/view.ts';
 import { Cache } from '../../world/cache.ts';
-import { isFor } from './patterns.ts';
+import { forSites, isFor } from './patterns.ts';
 
 export interface Share {
   readonly prefix: string;
@@ -86,6 +87,12 @@ export function overlaps(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
 }
 
+/** Whether the names and patterns of a share cover this datacenter or site. */
+export function covers(reader: StoreReader, share: Pick<Share, 'to'>, place: string): boolean {
+  if (!isFor(share, place)) return false;
+  return isFor(forSites(share), place) || siteNamed(reader, place) === undefined;
+}
+
 const GRANTS = new WeakMap<readonly Share[], Cache<string, readonly Share[]>>();
 const REFERENCE_BYTES = 16;
 
@@ -93,14 +100,16 @@ const REFERENCE_BYTES = 16;
 export function sharesFor(reader: StoreReader, datacenter: string): readonly Share[] {
   const all = sharesIn(reader);
   const byName = GRANTS.get(all) ?? new Cache<string, readonly Share[]>('notes');
-  const known = byName.get(datacenter);
+  // A name may pass from a datacenter to a site while the shares stay the same.
+  const key = siteNamed(reader, datacenter) === undefined ? datacenter : `${datacenter} (site)`;
+  const known = byName.get(key);
   if (known !== undefined) return known;
-  const own = all.filter((share) => isFor(share, datacenter));
+  const own = all.filter((share) => covers(reader, share, datacenter));
   own.sort(({ prefix: one }, { prefix: other }) => {
     if (overlaps(one, other)) return other.length - one.length;
     return one < other ? -1 : 1;
   });
-  byName.set(datacenter, own, REFERENCE_BYTES * own.length);
+  byName.set(key, own, REFERENCE_BYTES * own.length);
   GRANTS.set(all, byName);
   return own;
 }

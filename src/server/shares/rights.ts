@@ -9,8 +9,7 @@ import type { ACLToken } from '../../model/acl/acl.ts';
 import { nameKey } from '../../state/store/table.ts';
 import { aclPoliciesTable, aclRolesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { isFor } from './patterns.ts';
-import type { Share } from './records.ts';
+import { covers, type Share } from './records.ts';
 
 /** Stands for a datacenter that joins later. No policy that is limited to datacenters names it. */
 const LATER = '(later)';
@@ -44,7 +43,7 @@ export function tokenRefusal(
   const sufficient = new Set([policiesIn(datacenter)]);
   const hasPattern = share.to.some((name) => name.includes('*'));
   for (const place of [
-    ...others.filter((name) => isFor(share, name)),
+    ...others.filter((name) => covers(reader, share, name)),
     ...(hasPattern ? [LATER] : []),
   ]) {
     const policies = policiesIn(place);

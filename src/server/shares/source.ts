@@ -30,8 +30,7 @@ import { findFairQueue } from '../../world/queue/fair-queue.ts';
 import type { RequestChange } from '../record-change.ts';
 import { Feed, type FeedDeps } from './feed.ts';
 import type { ShareChanges } from './owner.ts';
-import { isFor } from './patterns.ts';
-import { readableShares, type Share, sharesFor, sharesIn } from './records.ts';
+import { covers, readableShares, type Share, sharesFor, sharesIn } from './records.ts';
 
 /** The longest that a replica waits for news. The connection notices a lost end long before. */
 const PULL_WAIT_MS = 30 * MINUTE_MS;
@@ -143,10 +142,10 @@ export class ShareSource {
 
   /** How far each replica of a share is, by what it has reported to this leader. */
   replicasOf(share: Share): readonly KeyReplicaStatus[] {
-    const { datacenter: Source, others } = this.#deps;
+    const { datacenter: Source, others, store } = this.#deps;
     const known = new Set(others());
     const names = new Set([...known, ...share.to.filter((name) => !name.includes('*'))]);
-    const replicas = [...names].filter((name) => isFor(share, name)).sort();
+    const replicas = [...names].filter((name) => covers(store.view(), share, name)).sort();
     return replicas.map((Replica) => {
       const reports = this.#contacts.get(Replica)?.reports ?? NO_REPORTS;
       const offered = offeredAmong(this.#sharesFor(Replica), reports);

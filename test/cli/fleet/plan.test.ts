@@ -125,9 +125,9 @@ test('a fleet that outgrows a limit is refused', () => {
   const fileOf = (shops: object, service: readonly object[] = []) =>
     JSON.stringify({ hub: 'hq', group: { shops }, service });
   const services = names('db', 31).map((name) => ({ [name]: { allow: 'till@*' } }));
-  expect(() => read(fileOf({ sites: 'shop', keys: names('keys', 100) }))).toThrow(
-    '101 groups of sites and prefixes',
-  );
+  expect(() =>
+    read(fileOf({ sites: 'shop', keys: names('keys', 100).map((name) => `${name}/`) })),
+  ).toThrow('101 groups of sites and prefixes');
   expect(() => read(fileOf({ sites: names('shop', 1_000) }, services))).toThrow('31000 pairs');
 });
 
@@ -166,7 +166,7 @@ test('the plan names what a suspended site keeps, and a doubtful caller', () => 
   const live = {
     ...APPLIED,
     access: { ...access, Exports },
-    shares: new Map([...APPLIED.shares, ['news/', ['*']]]),
+    shares: new Map([...APPLIED.shares, ['news/', ['shop-*']]]),
   };
   expect(planFleet(read(FILE.replace('reports', 'reprots')), live).warnings).toEqual([
     'f:9:40: no caller named reprots is known. Did you mean "reports"?',

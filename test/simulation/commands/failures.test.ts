@@ -97,9 +97,12 @@ test('join-primary agrees to losses that are not known only with -force', async 
     await stage.prelude();
     expect(await runLine(stage, 'operator join-primary east')).toMatchObject({
       exit: 1,
-      stderr: expect.stringMatching(/^Not checked: .*\nNothing was changed/),
+      stderr: expect.stringMatching(/^Not checked: .*Nothing was changed.*\n.* -force east/),
     });
     expect((await runLine(stage, 'operator join-primary')).stdout).toMatch(/^Stopped/);
-    expect((await runLine(stage, 'operator join-primary -force east')).stdout).toMatch(/^Joined/);
+    const joined = await runLine(stage, 'operator join-primary -force east');
+    expect(joined.stdout).toMatch(/^Joined/);
+    const wayBack = /snapshot restore (\S+)/.exec(joined.stderr)?.[1];
+    expect((await runLine(stage, `snapshot decode ${wayBack}`)).stdout).toContain('payroll');
   });
 });

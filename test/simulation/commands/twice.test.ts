@@ -183,15 +183,15 @@ describe('a command that takes something away, but misses it', () => {
     const { SecretID } = JSON.parse(
       (await succeed('acl token create -json -service-identity=web')).stdout,
     );
-    const { stderr } = await succeed(`acl token delete -accessor-id=${SecretID}`);
-    expect(stderr).toContain('may still work');
+    const { exit, stdout, stderr } = await run(`acl token delete -accessor-id=${SecretID}`);
+    expect([exit, stdout, stderr]).toEqual([1, '', expect.stringContaining('may still work')]);
   });
 
   test('history erase warns unless the history of that datacenter has the name', async () => {
     await succeed('kv put leaked/password x');
     await succeed('config write /data/api.hcl');
     const erased = async (flags: string) => (await succeed(`history erase -yes ${flags}`)).stderr;
-    const missed = ['-key=leaked/', '-prefix=leaked/*', '-entry=service-defaults/apii'];
+    const missed = ['-key=leaked/', '-entry=service-defaults/apii'];
     for (const flags of [...missed, '-datacenter=west -prefix=leaked/']) {
       expect(await erased(flags), flags).toContain('so no value is erased');
     }
@@ -204,10 +204,13 @@ describe('a command that takes something away, but misses it', () => {
     }
   });
 
-  test('history exclude warns of a pattern', async () => {
-    expect((await succeed('history exclude -yes leaked/*')).stderr).toContain('no pattern');
-    await succeed('history exclude -stop leaked/*');
-  });
+  test.each(['history exclude -yes ', 'history erase -yes -prefix=', 'kv delete -recurse '])(
+    '%sleaked/* is refused, since a prefix is no pattern',
+    async (line) => {
+      const stderr = expect.stringContaining('no pattern');
+      expect(await run(`${line}leaked/*`)).toMatchObject({ exit: 1, stderr });
+    },
+  );
 
   test('a policy is refused for a list of datacenters, and warned of for an unknown one', async () => {
     const line = 'acl policy create -name=placed -valid-datacenter=hub';

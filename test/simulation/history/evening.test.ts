@@ -48,7 +48,7 @@ test('each command is one line, with its author and a count of its writes', {
   await run(hub, 'reach -as=web api 9191');
   await run(hub, 'kv put greeting hello');
   await run(hub, 'kv put farewell bye');
-  await run(hub, 'kv delete -recurse');
+  await run(hub, 'kv delete -recurse -all');
   await run(hub, 'kv put farewell later');
   const deletion = /greeting: deleted.* (\d+)\.\d$/m.exec(await run(hub, 'history -kind=key'))?.[1];
   await run(hub, `history undo -yes ${deletion}`, 2);

@@ -99,8 +99,8 @@ test('a wrong group, or a token without the rights for sites, restarts nothing',
     [ALL, made.SecretID, 'Permission denied'],
     ['operator restart -datacenter=shop-1 -yes', made.SecretID, 'Permission denied'],
     ['operator restart -group=shop -yes', scene.token, 'no group "shop". Its groups: shops.'],
-    ['operator restart -group= -yes', scene.token, 'no group ""'],
-    ['operator restart -datacenter= -yes', scene.token, 'needs the name of an untrusted site'],
+    ['operator restart -group= -yes', scene.token, '-group is empty'],
+    ['operator restart -datacenter= -yes', scene.token, '-datacenter is empty'],
     [`${ALL} -node=a`, scene.token, 'neither -datacenter nor -node'],
   ]) {
     expect(await scene.run(hub, line, token)).toEqual({

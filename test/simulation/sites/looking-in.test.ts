@@ -50,8 +50,13 @@ function begin(scene: SiteScene, at: InvitedHost, line: string, token = scene.to
 test('a name of a site without its flag is pointed out first, and restarts nothing', async () => {
   const { scene, hub } = await openShop(1);
   const warning = /^Warning: .* ignores "shop"\. Did you mean: -datacenter=shop$/m;
-  for (const line of ['members shop', 'reload shop', 'backup now shop'])
-    expect((await scene.run(hub, line)).text).toMatch(warning);
+  expect((await scene.run(hub, 'members shop')).text).toMatch(warning);
+  for (const name of ['reload', 'backup now']) {
+    expect(await scene.run(hub, `${name} shop`)).toEqual({
+      exit: 1,
+      text: expect.stringMatching(/Nothing was changed.*\n.* -datacenter=shop .*# in shop\n/),
+    });
+  }
   const monitor = begin(scene, hub, 'monitor shop');
   await scene.simulation.run(SECOND_MS);
   expect(monitor.text()).toMatch(warning);

@@ -37,7 +37,7 @@ export interface RecordedRun {
 }
 
 const ADVICE =
-  /^(Replaced: |Nothing was changed: |Intentions decide on new|No agent runs there).*\n?/gm;
+  /^(Replaced: |Nothing was changed: |Intentions decide on new|No agent runs there|Saved the present state\.).*\n?/gm;
 
 /** The sentences on who gains or loses a call. */
 const EFFECT =
@@ -56,6 +56,28 @@ export function asRecorded<Seen extends { readonly stderr: string }>(
 ): Seen {
   return { ...seen, stderr: withoutAdvice(seen.stderr, recorded).trimEnd() };
 }
+
+const MISSED = { exit: 1, stdout: '', stderr: '' };
+const STRAY_ADVICE =
+  'Join a value to its flag with "=", and quote one that has spaces. Nothing was changed.\n';
+
+/** The recorded lines that mobius refuses on purpose, or for an earlier reason. They replace Consul's result. */
+const REFUSED: Readonly<Record<string, Partial<RecordedRun>>> = {
+  'consul kv delete nothing': MISSED,
+  'consul services deregister -id=nope': MISSED,
+  'consul acl auth-method delete -name zz': MISSED,
+  'config-delete-missing': MISSED,
+  "consul acl policy update -id global-management -rules ''": {
+    stderr:
+      '-rules is empty. Is a variable not set? Give it a value, or leave the flag out. Nothing was changed.\n',
+  },
+  'consul acl set-agent-token a b c': {
+    stderr: `Too many arguments: this command takes two arguments, and would ignore "c". ${STRAY_ADVICE}`,
+  },
+  'consul logout x': {
+    stderr: `Too many arguments: this command takes no arguments, and would ignore "x". ${STRAY_ADVICE}`,
+  },
+};
 
 /** Reads `test/vectors/cli/<name>.txt`: the output of the real Consul. */
 export function readRecordedRun(name: string): RecordedRun {
@@ -83,6 +105,7 @@ function recordedRun(name: string, text: string): RecordedRun {
     exit: Number(found[2]),
     stdout: found[3] ?? '',
     stderr: found[4] ?? '',
+    ...(REFUSED[name] ?? REFUSED[found[1] as string]),
   };
 }
 

@@ -14,6 +14,7 @@ import {
   inset,
   lines,
   metaOf,
+  noteFlag,
   type Row,
   readOptional,
   required,
@@ -72,15 +73,15 @@ const KUBERNETES: readonly (readonly [FlagSpec, string])[] = [
   ],
 ];
 const CONTENT: readonly FlagSpec[] = [
-  flag('display-name', 'string', 'Name that is shown in place of the technical one.'),
-  flag('description', 'string', 'What the method is for.'),
+  noteFlag('display-name', 'Name that is shown in place of the technical one.'),
+  noteFlag('description', 'What the method is for.'),
   flag('max-token-ttl', 'duration', 'Lifetime of the tokens that a login creates.'),
   flag(
     'token-locality',
     'string',
     'Kind of tokens that a login creates: local (default) or global.',
   ),
-  flag('token-name-format', 'string', 'Template for the names of the tokens that a login creates.'),
+  noteFlag('token-name-format', 'Template for the names of the tokens that a login creates.'),
   flag('config', 'string', 'Settings of the method as JSON, as @file, or - for standard input.'),
   ...KUBERNETES.map(([spec]) => spec),
 ];
@@ -114,6 +115,7 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'auth-method', 'delete'],
       list: '/v1/acl/auth-methods',
       isReplicated: false,
+      loses: 'its binding rules and the tokens of its logins are deleted with it',
       synopsis: 'Deletes an auth method with its binding rules and tokens',
       examples: ['-name=ci'],
       flags: [NAME],
@@ -130,6 +132,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'auth-method', 'create'],
     does: 'acts',
+    undo: { by: 'acl auth-method delete' },
     synopsis: 'Creates an auth method, which exchanges a JWT for an ACL token',
     examples: ['-name=ci -type=jwt -config=@ci.json'],
     flags: [

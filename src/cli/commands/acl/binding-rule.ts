@@ -11,6 +11,7 @@ import {
   inset,
   lines,
   metaOf,
+  noteFlag,
   type Row,
   RULES,
   readOptional,
@@ -46,7 +47,7 @@ const SHAPE: Shape = {
 const ID = flag('id', 'string', 'ID of the rule, or its unique beginning. Required.');
 /** Flags, and the field that each one sets. */
 const CONTENT: readonly (readonly [FlagSpec, string])[] = [
-  [flag('description', 'string', 'What the rule is for.'), 'Description'],
+  [noteFlag('description', 'What the rule is for.'), 'Description'],
   [
     flag(
       'selector',
@@ -105,6 +106,7 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'binding-rule', 'delete'],
       list: RULES.list,
       isReplicated: false,
+      loses: 'a new rule gets another ID, and the history has only the settings',
       synopsis: 'Deletes a binding rule; existing tokens keep their rights',
       examples: ['-id=5f0e2a9c'],
       flags: [ID],
@@ -148,6 +150,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'create'],
     does: 'acts',
+    undo: { by: 'acl binding-rule delete' },
     synopsis: 'Creates a binding rule, which gives rights to the tokens of a login',
     examples: ['-method=ci -bind-type=service -bind-name=web'],
     flags: [flag('method', 'string', 'Name of the auth method. Required.'), ...CONTENT_FLAGS],

@@ -10,7 +10,7 @@ import {
   reportUnanswered,
 } from '../../all-datacenters.ts';
 import { difference, IF_EXISTS, nothingToRemove } from '../../changes.ts';
-import type { Change, Command, PlainCommand, Terminal } from '../../command.ts';
+import type { Change, Command, PlainEffect, Terminal } from '../../command.ts';
 import { announcesRemoval, judged, look, partOf, removeLookedAt } from '../../look.ts';
 import { formOf } from './json-forms.ts';
 import {
@@ -26,7 +26,7 @@ import {
 import { atPrimary } from './primary.ts';
 
 interface Spec<Result>
-  extends Pick<Command, 'path' | 'synopsis' | 'explanation' | 'examples' | 'synonyms'> {
+  extends Pick<Command, 'path' | 'synopsis' | 'explanation' | 'examples' | 'synonyms' | 'foresee'> {
   /** Its own flags, without those of the connection and the output. */
   readonly flags?: readonly FlagSpec[];
   run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Result>;
@@ -44,7 +44,7 @@ interface ListSpec extends Omit<Spec<never>, 'run'> {
 export function printing(
   disk: Disk,
   shape: Shape,
-  { flags = [], run, ...described }: Spec<Row> & Pick<PlainCommand, 'does'>,
+  { flags = [], run, ...described }: Spec<Row> & PlainEffect,
 ): Command {
   return {
     ...described,
@@ -79,6 +79,10 @@ export function updating(
   return {
     ...described,
     does: 'sets',
+    undo: {
+      by: described.path.join(' '),
+      how: 'with the earlier values, which -json prints as Replaced',
+    },
     parameters: '',
     flags: [...ACL_FLAGS, ...flags, META],
     json: formOf(shape),
@@ -120,6 +124,8 @@ interface DeleteSpec extends Spec<string> {
   readonly list: string;
   /** Whether secondary datacenters hold replicas of these objects. */
   readonly isReplicated: boolean;
+  /** What is lost although the object can be created again. */
+  readonly loses: string;
   /** The note for a deletion without `-if-exists` that the servers accept although nothing is there. */
   readonly missing?: string;
 }
@@ -128,7 +134,7 @@ interface DeleteSpec extends Spec<string> {
 export function deleting(
   disk: Disk,
   kind: string,
-  { flags = [], run, list, isReplicated, missing, ...described }: DeleteSpec,
+  { flags = [], run, list, isReplicated, loses, missing, ...described }: DeleteSpec,
 ): Command {
   const find = async (api: AgentApi, given: Flags, terminal: Terminal) => {
     try {
@@ -144,11 +150,12 @@ export function deleting(
   return {
     ...described,
     does: 'removes',
+    undo: { never: loses },
     parameters: '',
     flags: [...ACL_FLAGS, ...flags],
     run: withAgentApi(disk, async (asked, given, terminal) => {
       const here = await find(asked, given, terminal);
-      const isInDoubt = here.isAbsent && isReplicated && given.bool(IF_EXISTS.name);
+      const isInDoubt = here.isAbsent && isReplicated;
       const primary = isInDoubt ? await atPrimary(asked) : undefined;
       const found = primary ? await find(primary, given, terminal) : here;
       if (found.error) return nothingToRemove(given, found.error);
@@ -156,8 +163,7 @@ export function deleting(
       const named = JSON.stringify(key);
       const change = await removeLookedAt(given, before, async () => {
         await attempt(`Error deleting ${kind.toLowerCase()} ${named}`, () => api.delete(path));
-        if (announcesRemoval(given, before))
-          terminal.out(`${kind} ${named} deleted successfully\n`);
+        if (announcesRemoval(before)) terminal.out(`${kind} ${named} deleted successfully\n`);
       });
       const isMissed = change.changed === false && !given.bool(IF_EXISTS.name);
       return isMissed && missing !== undefined ? { ...change, note: missing } : change;

@@ -31,6 +31,7 @@ function bootstrapCommand(disk: Disk): Command {
   return {
     path: ['acl', 'bootstrap'],
     does: 'acts',
+    undo: { never: 'it works once' },
     synopsis: 'Creates the first token, which may do everything; works once',
     group: 'Security',
     examples: [''],
@@ -40,8 +41,7 @@ function bootstrapCommand(disk: Disk): Command {
     run: withAgentApi(disk, async (api, flags, terminal) => {
       // Checked before the request: the secret is shown only once.
       formatOf(flags);
-      const [options, ...more] = flags.rest;
-      if (more.length > 0) throw new CommandError('This command takes up to one argument');
+      const [options] = flags.rest;
       const BootstrapSecret =
         options === undefined
           ? ''
@@ -73,22 +73,20 @@ function agentTokenCommand(disk: Disk): Command {
   return {
     path: ['acl', 'set-agent-token'],
     does: 'sets',
+    undo: { by: 'acl set-agent-token', how: 'with the earlier token' },
     synopsis: 'Gives the agent a token: default, agent, recovery, replication, dns and others',
     examples: ['replication "$REPLICATION_TOKEN"'],
     parameters: 'TYPE TOKEN',
     argumentKind: 'pair',
+    emptyArgument: 1,
     flags: otherDatacenters('ignored', ACL_FLAGS),
     run: withAgentApi(disk, async (api, flags, terminal) => {
-      const [type = '', token, ...more] = flags.rest;
+      const [type = '', token] = flags.rest;
       const name = Object.hasOwn(AGENT_TOKENS, type) ? AGENT_TOKENS[type] : undefined;
       if (type === '') throw new UsageError('Error! Missing TYPE and TOKEN arguments');
       if (token === undefined) {
         const missing = name === undefined ? 'MISSING TYPE' : 'Missing TOKEN';
         throw new UsageError(`Error! ${missing} argument`);
-      }
-      if (more.length > 0) {
-        const count = flags.rest.length;
-        throw new CommandError(`Error! Too many arguments: expected 2 got ${count}`);
       }
       const Token = await attempt('Error!', () => dataOf(token, disk, terminal));
       if (name === undefined) throw new CommandError('Unknown token type');

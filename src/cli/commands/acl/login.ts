@@ -9,7 +9,6 @@ import { CHANGED, removeUnless } from '../../changes.ts';
 import { type Change, type Command, CommandError, type Terminal } from '../../command.ts';
 import { ACL_FLAGS, flag, type Row, required, textIn } from './objects.ts';
 
-const NO_ARGUMENTS = 'Should have no non-flag arguments.';
 /** Only the owner may read the file with the secret. */
 const SINK_MODE = 0o600;
 
@@ -18,6 +17,7 @@ export function loginCommands(disk: Disk): readonly Command[] {
     {
       path: ['login'],
       does: 'acts',
+      undo: { by: 'logout' },
       json: 'writes files',
       synopsis: 'Exchanges a JWT or Kubernetes token for an ACL token',
       group: 'Security',
@@ -36,13 +36,13 @@ export function loginCommands(disk: Disk): readonly Command[] {
     {
       path: ['logout'],
       does: 'removes',
+      undo: { by: 'login', how: 'which makes a new token' },
       synopsis: 'Deletes an ACL token that was created by a login',
       group: 'Security',
       examples: ['-token-file=job.token'],
       parameters: '',
       flags: ACL_FLAGS,
       run: async (flags, terminal) => {
-        if (flags.rest.length > 0) throw new CommandError(NO_ARGUMENTS);
         return usingAgent<Change>({ flags, terminal, disk, token: 'named' }, async (api) => {
           const logOut = () =>
             attempt('Error destroying token', () => api.send('POST /v1/acl/logout'));
@@ -56,7 +56,6 @@ export function loginCommands(disk: Disk): readonly Command[] {
 }
 
 async function login(disk: Disk, flags: Flags, terminal: Terminal): Promise<number> {
-  if (flags.rest.length > 0) throw new CommandError(NO_ARGUMENTS);
   const given = (name: string): string =>
     required(flags, [name], `Missing required '-${name}' flag`);
   const [AuthMethod, sink, file] = [

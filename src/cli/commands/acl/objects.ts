@@ -19,6 +19,11 @@ export function flag(name: string, kind: FlagSpec['kind'], help: string): FlagSp
   return { name, kind, help };
 }
 
+/** A flag for a text that an empty value takes away. */
+export function noteFlag(name: string, help: string): FlagSpec {
+  return { name, kind: 'string', help, mayBeEmpty: true };
+}
+
 export const META = flag('meta', 'bool', 'Also show the hash and the raft indexes.');
 export const ACL_FLAGS: readonly FlagSpec[] = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
 

@@ -14,6 +14,7 @@ import {
   inset,
   lines,
   metaOf,
+  noteFlag,
   POLICIES,
   type Row,
   readRow,
@@ -56,7 +57,7 @@ const NAMED: readonly FlagSpec[] = [
   flag('name', 'string', 'Name of the policy.'),
 ];
 const CONTENT: readonly FlagSpec[] = [
-  flag('description', 'string', 'What the policy is for.'),
+  noteFlag('description', 'What the policy is for.'),
   flag(
     'valid-datacenter',
     'list',
@@ -91,6 +92,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'policy', 'delete'],
       list: POLICIES.list,
       isReplicated: true,
+      loses: 'the history has its rules, but tokens and roles must be given a new policy again',
       synopsis: 'Deletes a policy; tokens and roles lose it',
       examples: ['-name=deploy'],
       flags: NAMED,
@@ -113,6 +115,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'create'],
     does: 'acts',
+    undo: { by: 'acl policy delete' },
     synopsis: 'Creates a policy',
     explanation: `
 A policy is a list of rules. It has no effect until a token or a role names

@@ -14,6 +14,7 @@ import {
   lines,
   linksOf,
   metaOf,
+  noteFlag,
   ROLES,
   type Row,
   readOptional,
@@ -48,7 +49,7 @@ const NAMED: readonly FlagSpec[] = [
   flag('name', 'string', 'Name of the role.'),
 ];
 const LINK_FLAGS = [...POLICY_LINKS, ...IDENTITIES];
-const DESCRIPTION = flag('description', 'string', 'What the role is for.');
+const DESCRIPTION = noteFlag('description', 'What the role is for.');
 
 export function roleCommands(disk: Disk): readonly Command[] {
   return [
@@ -72,6 +73,7 @@ export function roleCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'role', 'delete'],
       list: ROLES.list,
       isReplicated: true,
+      loses: 'the history has its policies, but tokens must be given a new role again',
       synopsis: 'Deletes a role; tokens lose it',
       examples: ['-name=developers'],
       flags: NAMED,
@@ -105,6 +107,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'role', 'create'],
     does: 'acts',
+    undo: { by: 'acl role delete' },
     synopsis: 'Creates a role: rights that many tokens share',
     examples: ['-name=developers -policy-name=readers'],
     flags: [

@@ -15,6 +15,7 @@ import {
   linksOf,
   META,
   metaOf,
+  noteFlag,
   ordered,
   printOne,
   type Row,
@@ -142,14 +143,11 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     {
       path: ['acl', 'token', 'clone'],
       does: 'acts',
+      undo: { by: 'acl token delete' },
       synopsis: 'Creates a token with the rights of another one',
       examples: ['-accessor-id=3c7a10d2 -description="second host"'],
       parameters: '',
-      flags: [
-        ...ACL_FLAGS,
-        ...NAMED,
-        flag('description', 'string', 'Description of the new token.'),
-      ],
+      flags: [...ACL_FLAGS, ...NAMED, noteFlag('description', 'Description of the new token.')],
       json: formOf(TOKEN_SHAPE),
       run: withAgentApi(disk, async (api, flags, terminal) => {
         const refusal = 'Cannot update a token without specifying the -id parameter';
@@ -174,6 +172,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'token', 'delete'],
       list: TOKENS.list,
       isReplicated: true,
+      loses: 'its holders need a new token',
       missing:
         'Nothing was changed: this datacenter has no token with that accessor ID, so the token that you mean may still work. ' +
         'Give its AccessorID, not its SecretID, and for a local token of another datacenter add -datacenter.',
@@ -221,6 +220,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'create'],
     does: 'acts',
+    undo: { by: 'acl token delete' },
     synonyms: ['tokens'],
     synopsis: 'Creates a token',
     explanation: `
@@ -236,7 +236,7 @@ policies: see "mobius acl policy create". Your own token needs acl = "write".`,
       NAME,
       flag('accessor', 'string', 'Accessor ID of the token, a UUID; random by default.'),
       flag('secret', 'string', 'Secret of the token, a UUID; random by default.'),
-      flag('description', 'string', 'What the token is for.'),
+      noteFlag('description', 'What the token is for.'),
       flag('local', 'bool', 'Make the token valid in this datacenter only.'),
       flag(
         'expires-ttl',
@@ -284,7 +284,7 @@ function updateCommand(disk: Disk): Command {
     examples: ['-accessor-id=3c7a10d2 -append-policy-name=readers'],
     flags: [
       ...NAMED,
-      flag('description', 'string', 'What the token is for.'),
+      noteFlag('description', 'What the token is for.'),
       ...LINK_FLAGS,
       ...LINK_FLAGS.map(({ name, kind }) =>
         flag(`append-${name}`, kind, `Like -${name}, but keeps the existing links.`),

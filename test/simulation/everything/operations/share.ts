@@ -21,7 +21,7 @@ export const share: Operation = (scene, places) => {
       for (const key of ['a', 'b']) await insist(scene, source, ['kv put', prefix + key, '1']);
       await insist(scene, source, ['kv share', prefix, replica.name]);
       await insist(scene, source, ['kv put', `${prefix}c`, '1']);
-      await insist(scene, source, ['kv delete', `${prefix}a`]);
+      await insist(scene, source, ['kv delete', '-if-exists', `${prefix}a`]);
       scene.claims.set(prefix, { text: `${prefix} is shared with ${replica.name}`, doubt });
     },
   };

@@ -13,7 +13,7 @@ export const undo: Operation = (scene, places) => {
     text: `deletes ${prefix} in ${datacenter.name}, and undoes that`,
     async run() {
       for (const key of KEYS) await insist(scene, datacenter, ['kv put', prefix + key, key]);
-      await insist(scene, datacenter, ['kv delete', '-recurse', prefix]);
+      await insist(scene, datacenter, ['kv delete', '-recurse', '-if-exists', prefix]);
       let id = '';
       await scene.until(`Finding the deletion of ${prefix} in the history`, async () => {
         const flags = ['-format=json', `-datacenter=${datacenter.name}`, `-prefix=${prefix}`];

@@ -110,7 +110,12 @@ export function UndoDialog({ title, what, onChange, onClose, children }: UndoPro
           text={
             'id' in what
               ? command('history undo', flags, what.id)
-              : command('history undo', { ...flags, prefix: what.prefix, at: what.at })
+              : command('history undo', {
+                  ...flags,
+                  prefix: [what.prefix],
+                  'as-text': !what.prefix.endsWith('/'),
+                  at: what.at,
+                })
           }
         />
       </div>

@@ -103,7 +103,11 @@ async function prepareExport(options: Options): Promise<Next> {
 async function prepareDeletion(options: Options): Promise<Next> {
   const { dc, path } = options;
   const steps = deleting(dc, (await source(options)).pairs);
-  const summary = command('kv delete', { datacenter: dc, recurse: true }, path);
+  const summary = command(
+    'kv delete',
+    { datacenter: dc, recurse: true, all: path === '' },
+    ...(path ? [path] : []),
+  );
   const done = `Deleted ${counted(steps.length, 'key')}`;
   const proposal = { verb: 'Delete', subject: nameOf(path), done, steps, summary };
   return async () => (await proposeSteps(proposal)) && go(keyHref(parentOf(path)));
