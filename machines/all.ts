@@ -64,6 +64,7 @@ import { federationChangeMachine } from './leader/federation-change.ts';
 import { federationChecksMachine } from './leader/federation-checks.ts';
 import { federationPrunerMachine } from './leader/federation-pruner.ts';
 import { federationPusherMachine } from './leader/federation-pusher.ts';
+import { holderReviewMachine } from './leader/holder-review.ts';
 import { keyReplicatorMachine } from './leader/key-replicator.ts';
 import { keySharingMachine } from './leader/key-sharing.ts';
 import { leaderDutiesMachine } from './leader/leader-duties.ts';
@@ -154,6 +155,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   rotationMachine,
   federationChecksMachine,
   periodicDutyMachine,
+  holderReviewMachine,
   tokenExpiryMachine,
   tombstoneGcMachine,
   backupsMachine,

@@ -139,8 +139,9 @@ const TABLE = {
       acl/ model/acl/ model/foreign-pages rpc/permits/ rpc/tokens/ rpc/changed-rights rpc/guard rpc/needs rpc/visible
       api/http/cache-rights api/http/lasting-rights api/http/local-guard api/http/rights agent/acls
       agent/own-tokens model/rights simulation/access/ simulation/withdrawals/
+      model/withdrawals/ federation/withdrawals/ server/withdrawals/
       interop/consul/acl- interop/clients/acl-`,
-    names: `acl initial-acls token-expiry tokens-by-hand`,
+    names: `acl holder-review initial-acls ledger-exchange token-expiry tokens-by-hand`,
     also: `simulation/rotation/lifetimes`,
     sample: 'simulation/access/acl-tokens',
   },

@@ -35,6 +35,8 @@ export interface MembersParts {
   /** The actor that owns the members. */
   readonly owner: ChildSpec;
   readonly duties: readonly ChildSpec[];
+  /** The other datacenters, also those that are offline, without those that have servers of Consul. */
+  readonly partners: () => readonly string[];
 }
 
 /** Also adds the methods to the server. */
@@ -112,6 +114,10 @@ export function membersParts(
   return {
     owner: recordOwnerSpec('member-record', memberChanges(owning)),
     duties: managed === undefined ? [] : [expulsion, memberUpkeepDuty(upkeep), exchange],
+    partners: () => {
+      const foreign = deps.foreign();
+      return deps.others().filter((name) => !foreign.includes(name));
+    },
   };
 }
 

@@ -88,6 +88,7 @@ import { siteParts } from './site-parts.ts';
 import { snapshotServer } from './snapshot-server.ts';
 import { overviewDeps, statusSources } from './status-parts.ts';
 import { addServerWarnings } from './warning-parts.ts';
+import { withdrawalDuties } from './withdrawal-parts.ts';
 import { writerSpecs } from './writer-specs.ts';
 
 export interface ServerParts {
@@ -239,6 +240,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...secrets.duties(),
         ...federation.duties(),
         ...members.duties,
+        ...withdrawalDuties(base, deps, stored, members.partners),
         ...peering.duties,
         shares.duty,
         ...sites.duties,

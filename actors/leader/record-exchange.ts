@@ -1,6 +1,6 @@
-/** Binds the exchange between leaders to one record: the charter, the expulsions or the secrets. */
+/** Binds the exchange between leaders to one record: the charter, the expulsions, the secrets or the withdrawals. */
 
-import { fromPromise } from 'xstate';
+import { type AnyEventObject, fromCallback, fromPromise } from 'xstate';
 import {
   type Outcome,
   type Partners,
@@ -15,11 +15,13 @@ export interface ExchangedRecord {
   readonly partners: () => Partners;
   /** Makes the calls of one exchange, and stores what they bring. */
   readonly exchangeWith: (datacenter: string, signal: AbortSignal) => Promise<unknown>;
+  /** For a record that must not wait for the next round: reports its version, and each new one. */
+  readonly watch?: (changed: (version: number) => void) => () => void;
 }
 
 export function createRecordExchangeActor(
   { clock, log }: { readonly clock: Clock; readonly log: Log },
-  { name, partners, exchangeWith }: ExchangedRecord,
+  { name, partners, exchangeWith, watch }: ExchangedRecord,
 ): typeof recordExchangeMachine {
   const attempt = async (datacenter: string, signal: AbortSignal): Promise<Outcome> => {
     try {
@@ -33,6 +35,13 @@ export function createRecordExchangeActor(
   };
   return recordExchangeMachine.provide({
     actors: {
+      watch: fromCallback<AnyEventObject, number | null>(({ input, sendBack }) => {
+        let known = input;
+        return watch?.((version) => {
+          known ??= version;
+          if (version !== known) sendBack({ type: 'record.changed' });
+        });
+      }),
       plan: fromPromise(async () => ({ nowMs: clock.monotonic(), ...partners() })),
       exchange: fromPromise<readonly Outcome[], readonly string[]>(({ input, signal }) =>
         Promise.all(input.map((datacenter) => attempt(datacenter, signal))),

@@ -8,6 +8,7 @@ import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
 import { envoyEntries } from '../../src/mesh/proxy/needs-envoy.ts';
 import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
+import { watchRights } from '../../src/mesh/proxy/rights.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
 import type { WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import { endpointText } from '../../src/world/errors.ts';
@@ -83,6 +84,14 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
           sendBack({ type: 'identity.read', identity }),
         ),
       ),
+      rights: fromCallback<AnyEventObject, ProxySettings>(({ sendBack, input }) => {
+        // Settings from a registration can get a public listener at any time.
+        const isCalled =
+          typeof source === 'string' || input.listeners.some(({ kind }) => kind === 'inbound');
+        return watchRights(agent, isCalled ? input.service : undefined, (rights) =>
+          sendBack({ type: 'rights.read', rights }),
+        );
+      }),
       sockets: fromCallback(({ sendBack }) =>
         proxy.watchSockets(world.clock, () => sendBack({ type: 'socket.lost' })),
       ),
@@ -99,6 +108,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
         log.info('received certificate and roots');
         proxy.use(identity);
       },
+      useRights: (_, { rights }) => proxy.useRights(rights),
       setListeners: ({ self }, { settings }) => {
         void proxy
           .follow(settings)
@@ -120,6 +130,10 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
           warn(`cannot open ${problem}`, '', {});
         }
       },
+      announceWithdrawal: () =>
+        log.warn(
+          'closed its ports: its host or token has lost the right to the name of its service',
+        ),
       close: () => {
         shown = '';
         proxy.close();

@@ -14,9 +14,11 @@ import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import type { Publish } from '../../src/base/views.ts';
+import { digestOf } from '../../src/federation/members/digest.ts';
 import { closedPortOf } from '../../src/federation/overview/closed-ports.ts';
 import { fetchHostToken } from '../../src/mesh/own/access.ts';
 import { isAddressGone } from '../../src/mesh/own/addresses.ts';
+import { listFormerTokens, listHandOvers, withHolder } from '../../src/mesh/own/holders.ts';
 import {
   type RegisteredSidecar,
   reachSettings,
@@ -27,6 +29,7 @@ import {
 import { ADDRESS_GONE } from '../../src/model/catalog/own-sidecar.ts';
 import type { HttpAnswer, HttpRequest } from '../../src/wire/http/client.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
+import { WaitController } from '../../src/world/signals.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { OpenCalls } from '../processes/api-calls.ts';
@@ -44,6 +47,9 @@ interface Running {
   readonly sidecar: RegisteredSidecar;
   state: SidecarState;
   token: string;
+  formerTokens: readonly string[];
+  /** Aborted when the token is replaced, so that waiting requests are made again with the new one. */
+  tokenEnd: AbortController;
   /** When it was last seen to listen, or was set up, on the monotonic clock. */
   openAtMs: number;
   /** The last attempt to replace the token `gone`. */
@@ -74,6 +80,8 @@ class SidecarPool {
   readonly #api: OwnApi;
   readonly #publish: Publish<ReadonlyMap<string, SidecarState>>;
   readonly #warn: LimitedWarnings;
+  /** The agent's token, if it has one, so that a restart adds no holder of certificates at the servers. */
+  readonly #seed: string;
   /** By `keyOf`. */
   readonly #running = new Map<string, Running>();
   readonly #calls = new OpenCalls();
@@ -87,6 +95,7 @@ class SidecarPool {
   constructor(base: Foundation, api: OwnApi) {
     this.#base = base;
     this.#api = api;
+    this.#seed = base.tokens.secret('agent') || digestOf(base.world.random.bytes(16));
     this.#publish = base.own('sidecars');
     this.#warn = limitedWarnings(base.log.child('sidecar'), base.world.clock);
   }
@@ -96,13 +105,14 @@ class SidecarPool {
     const registered = registeredSidecars(view);
     const wanted = new Map(registered.map((one) => [keyOf(one), one]));
     for (const key of this.#running.keys()) if (!wanted.has(key)) this.#running.delete(key);
+    const renewed: Running[] = [];
     for (const [key, sidecar] of wanted) {
       const { token } = sidecar;
       const known = this.#running.get(key);
-      if (known === undefined)
-        this.#running.set(key, { sidecar, state: 'no certificate', token, openAtMs: nowMs });
-      else known.token = token;
+      if (known === undefined) this.#running.set(key, begin(sidecar, nowMs));
+      else if (known.token !== token) renewed.push(replaceToken(known, token));
     }
+    this.#handOver(renewed);
     if (this.#keys() !== this.#told) {
       this.#publishStates();
       this.#tellRunner();
@@ -111,6 +121,21 @@ class SidecarPool {
     if (sameValue(registered, this.#registered)) return;
     this.#registered = registered;
     this.#base.bus.postFor('own-sidecars').send('backups', { type: 'own-sidecars.changed' });
+  }
+
+  /** Passes the certificates of former tokens on to the present ones. */
+  #handOver(renewed: readonly Running[]): void {
+    const all = [...this.#running.values()];
+    for (const running of renewed) {
+      for (const request of listHandOvers(this.#seed, running, all)) {
+        this.#ask(running, request).catch((error: unknown) =>
+          this.#warn('the open calls of a sidecar will end with its former token', '', {
+            id: running.sidecar.ID,
+            reason: textOf(error),
+          }),
+        );
+      }
+    }
   }
 
   close(): void {
@@ -213,14 +238,23 @@ class SidecarPool {
    * one too, if it was made while the old tokens of agents could still fetch it.
    */
   async #ask(running: Running, request: HttpRequest): Promise<HttpAnswer> {
-    const { token } = running;
+    const { token, tokenEnd } = running;
+    const over = new WaitController();
+    const ends = [request.signal ?? [], request.method === 'GET' ? tokenEnd.signal : []].flat();
+    const end = (): void => over.abort();
+    if (request.signal?.aborted) end();
+    for (const signal of ends) signal.addEventListener('abort', end);
     try {
-      return await ownApiClient(this.#api, token).expectOk(request);
+      const asked = { ...withHolder(this.#seed, running, request), signal: over.signal };
+      return await ownApiClient(this.#api, token).expectOk(asked);
     } catch (error) {
+      if (over.signal.aborted && !request.signal?.aborted) return this.#ask(running, request);
       if (token === '' || !textOf(error).includes(ACL_NOT_FOUND)) throw error;
       if (running.token === token) await this.#renewal(running);
       if (running.token === token) throw error;
       return this.#ask(running, request);
+    } finally {
+      for (const signal of ends) signal.removeEventListener('abort', end);
     }
   }
 
@@ -243,6 +277,9 @@ class SidecarPool {
   async #renew(running: Running): Promise<void> {
     const { tokens, bus, log } = this.#base;
     const { ID, As } = running.sidecar;
+    if (this.#api.context.local.view().services.get(ID)?.isOfUser) {
+      throw new Error('it has run with the token of a user: open the port again with another one');
+    }
     const { SecretID, AccessorID } = await fetchHostToken(this.#api.context, As, tokens.own());
     const registration = withToken(this.#api.context.local.view(), ID, SecretID);
     const isCurrent = this.#running.get(keyOf(running.sidecar)) === running;
@@ -253,6 +290,20 @@ class SidecarPool {
       .ask('local-services', question, { timeoutMs: REGISTER_TIMEOUT_MS });
     log.child('sidecar').info('has a new token', { id: ID, accessor: AccessorID });
   }
+}
+
+function begin(sidecar: RegisteredSidecar, openAtMs: number): Running {
+  const [{ token }, tokenEnd] = [sidecar, new WaitController()];
+  return { sidecar, state: 'no certificate', token, formerTokens: [], tokenEnd, openAtMs };
+}
+
+function replaceToken(running: Running, token: string): Running {
+  const { tokenEnd } = running;
+  running.formerTokens = listFormerTokens(running, token);
+  running.token = token;
+  running.tokenEnd = new WaitController();
+  tokenEnd.abort();
+  return running;
 }
 
 /** The sidecar of `expose` follows changes of its registration by itself. */

@@ -112,6 +112,7 @@ class SidecarRunner {
     actor.subscribe((snapshot) => {
       if (snapshot.matches({ running: { configured: 'open' } })) enter('listening');
       if (snapshot.matches({ running: { configured: 'incomplete' } })) enter('port in use');
+      if (snapshot.matches({ running: { configured: 'withdrawn' } })) enter('no certificate');
     });
     mayOutliveParent(actor);
     actor.start();

@@ -1,6 +1,6 @@
 /**
- * Spreads a record between the leaders of datacenters. The charter, the expulsions and the secrets
- * all travel this way. Each of them can be merged in any order, so any datacenter may pass it on, and
+ * Spreads a record between the leaders of datacenters. The charter, the expulsions, the secrets
+ * and the withdrawals all travel this way. Each of them can be merged in any order, so any datacenter may pass it on, and
  * one that was offline catches up with its first exchange.
  *
  * In each round the record names its partners. The chart exchanges the record with those that have
@@ -8,7 +8,7 @@
  * has answered, it tries the record's substitutes.
  */
 
-import { fromPromise, setup } from 'xstate';
+import { type AnyEventObject, fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { outputOf } from '../invoked.ts';
 
@@ -65,8 +65,14 @@ function dueSubstitutes({ round, peers }: ExchangeContext): readonly string[] {
 }
 
 const s = setup({
-  types: { context: {} as ExchangeContext, input: {} as ExchangeTimes },
+  types: {
+    context: {} as ExchangeContext,
+    input: {} as ExchangeTimes,
+    events: {} as { readonly type: 'record.changed' },
+  },
   actors: {
+    /** For an urgent record: reports as soon as it has another version than the given one. */
+    watch: fromCallback<AnyEventObject, number | null>(() => {}),
     plan: fromPromise<Round>(async () => NO_ROUND),
     /** Exchanges the record with all these datacenters at once. It never rejects. */
     exchange: fromPromise<readonly Outcome[], readonly string[]>(async () => []),
@@ -147,6 +153,8 @@ export const recordExchangeMachine = s.createMachine({
     waiting: {
       description: 'The leader waits for the next round.',
       tags: 'routine',
+      invoke: { src: 'watch', input: ({ context }) => context.round.version },
+      on: { 'record.changed': 'planning' },
       after: { interval: 'planning' },
     },
   },

@@ -12,6 +12,7 @@ import { SECOND_MS } from '../base/time.ts';
 import { reachSettings } from '../mesh/own/registrations.ts';
 import { ProxyAgentClient } from '../mesh/proxy/agent-client.ts';
 import { UpstreamDialer } from '../mesh/proxy/dialer.ts';
+import { calledParty } from '../mesh/proxy/owners.ts';
 import { type HttpRequest, ok } from '../wire/http/client.ts';
 import { silentLog } from '../world/log/log.ts';
 import { pause } from '../world/pause.ts';
@@ -20,6 +21,7 @@ import type { ByteStream, Clock, World } from '../world/world.ts';
 import type { AgentApi } from './agent-api.ts';
 import { CommandError } from './command.ts';
 import { targetText } from './own-sidecars.ts';
+import { type CallGrounds, followGrounds } from './stdio-rights.ts';
 
 /** ssh sends SIGHUP as it exits. Its last bytes and the end of its input then get this long. */
 const HANG_UP_MS = 2 * SECOND_MS;
@@ -42,6 +44,10 @@ type Ending =
 
 /** Runs `work` with the agent and the token that the command finds at this moment. */
 type UsingAgent = <Result>(work: (api: AgentApi) => Promise<Result>) => Promise<Result>;
+
+interface Opened extends CallGrounds {
+  readonly far: ByteStream;
+}
 
 interface NotOpened {
   readonly error: unknown;
@@ -70,7 +76,7 @@ export async function callOverStdio(
   for (;;) {
     const exitCode = await usingAgent(async (api) => {
       const opened = await open(world, api, call);
-      if ('far' in opened) return carry(clock, api, call, near, opened.far);
+      if ('far' in opened) return carry(clock, api, call, near, opened);
       const { token } = api.connection;
       const isNew = opened.unknown === 'token of the command' && token !== refusedToken;
       const mayPass = isNew || opened.unknown === 'token of the call';
@@ -88,9 +94,9 @@ async function carry(
   api: AgentApi,
   call: StdioCall,
   near: StandardStream,
-  far: ByteStream,
+  opened: Opened,
 ): Promise<number> {
-  const ending = await joinStreams(clock, near, far);
+  const ending = await joinStreams(clock, near, opened);
   if (ending.kind === 'unusable') {
     const text = `The standard input or output has failed: ${textOf(ending.error)}.`;
     throw new CommandError(text, { cause: ending.error });
@@ -108,11 +114,7 @@ function describe(call: StdioCall): string {
 }
 
 /** Gets the token for the call, reads a certificate and the instances with it, and dials. */
-async function open(
-  world: CallWorld,
-  api: AgentApi,
-  call: StdioCall,
-): Promise<{ readonly far: ByteStream } | NotOpened> {
+async function open(world: CallWorld, api: AgentApi, call: StdioCall): Promise<Opened | NotOpened> {
   let hasAccess = false;
   let unknown: NotOpened['unknown'];
   // The dialer sums up what has failed, so its own error may no longer name the token.
@@ -134,7 +136,14 @@ async function open(
     const agent = new ProxyAgentClient({ client: { expectOk }, clock, log: silentLog });
     const [settings] = reachSettings({ ...call, ...place, Host: '', Port: 0 }).listeners;
     const dialer = new UpstreamDialer({ world, agent, needsEnvoy: () => {} });
-    return { far: await dialer.dial(settings, await agent.identity(call.As)) };
+    const identity = await agent.identity(call.As);
+    const far = await dialer.dial(settings, identity);
+    const owner = { service: call.As, own: identity.own, called: calledParty(far.tls, identity) };
+    if (token === '') return { far, owner, agent };
+    const client = { expectOk: (request: HttpRequest) => api.ask(request).then(ok) };
+    const ofCommand = new ProxyAgentClient({ client, clock, log: silentLog });
+    const askAccess = () => ofCommand.send('GET /v1/agent/call-access/{service}', asked);
+    return { far, owner, agent, command: { agent: ofCommand, askAccess } };
   } catch (error) {
     return { error, hasAccess, unknown };
   }
@@ -155,8 +164,10 @@ async function explainRefusal(api: AgentApi, call: StdioCall, cause: unknown): P
 }
 
 /** Copies both ways, with backpressure, and passes the end of each direction on by itself. */
-function joinStreams(clock: Clock, near: StandardStream, far: ByteStream): Promise<Ending> {
-  return new Promise((resolve) => {
+function joinStreams(clock: Clock, near: StandardStream, opened: Opened): Promise<Ending> {
+  const { far } = opened;
+  let unfollow = (): void => {};
+  const ended = new Promise<Ending>((resolve) => {
     let hasAnswered = false;
     let isHungUp = false;
     let flushed: Promise<void> | undefined;
@@ -199,5 +210,7 @@ function joinStreams(clock: Clock, near: StandardStream, far: ByteStream): Promi
         }, HANG_UP_MS);
       },
     );
+    unfollow = followGrounds(opened, (error) => abort({ kind: 'cut', error, hasAnswered: true }));
   });
+  return ended.finally(unfollow);
 }

@@ -10,8 +10,11 @@ import type { IssuedCert } from '../model/ca/connect-ca.ts';
 import { CASignRequest } from '../model/ca/connect-ca.ts';
 import { commonName, identityUri, type MeshIdentity } from '../model/ca/identity.ts';
 import { isSuperseded, ROOT_CHANGE_SPREAD_MS } from '../model/ca/signer.ts';
+import { claimAttributes, type HolderClaim } from '../model/withdrawals/claim.ts';
+import { markOfSerial } from '../model/withdrawals/mark.ts';
 import type { RpcCaller } from '../rpc/method.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../rpc/methods/connect-ca.ts';
+import { WITHDRAWAL_BARS } from '../rpc/methods/withdrawals.ts';
 import { sequence } from '../wire/tls/pki/der.ts';
 import { createKey } from '../wire/tls/pki/keys.ts';
 import { dnsName } from '../wire/tls/pki/name-constraints.ts';
@@ -30,6 +33,8 @@ export interface CertificateDeps {
   readonly random: Random;
   /** Must have write permission for the service; absent = anonymous. */
   readonly token?: string;
+  /** By which the servers know the holder of the certificate. */
+  readonly claim?: HolderClaim | undefined;
 }
 
 /** In place of a service: the identity that all mesh gateways have. */
@@ -57,7 +62,8 @@ export async function signService(
     name: service ?? '',
   };
   const key = createKey(random);
-  const subject = sequence(attribute(OID.commonName, commonName(identity)));
+  const claimed = deps.claim ? claimAttributes(deps.claim) : [];
+  const subject = sequence(...claimed, attribute(OID.commonName, commonName(identity)));
   const names = extension(
     OID.subjectAltName,
     sequence(...hosts.map(dnsName), uriName(identityUri(identity))),
@@ -80,12 +86,12 @@ const RENEWAL_REST_MS = 5_000;
 const EARLY_RETRY_MS = 30_000;
 
 /**
- * Resolves when the certificate should be replaced: because of its age, or because the CA key
- * changed. Rejects when the signal is aborted.
+ * Resolves when the certificate should be replaced: because of its age, because the CA key
+ * changed, or because it was withdrawn. Rejects when the signal is aborted.
  */
 export function whenDue(
   { reads, datacenter, clock, random }: CertificateDeps,
-  { CertPEM }: IssuedCert,
+  { CertPEM, SerialNumber }: IssuedCert,
   signal: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -94,6 +100,8 @@ export function whenDue(
       clock.clearTimeout(old);
       forgetChange();
       unfollow();
+      unfollowBars();
+      if (withdrawn !== undefined) clock.clearTimeout(withdrawn);
       unwatchClock();
       signal.removeEventListener('abort', end);
       if (signal.aborted) reject(signal.reason);
@@ -123,6 +131,13 @@ export function whenDue(
       if (!isSuperseded(CertPEM, roots)) forgetChange();
       else replaced ??= clock.setTimeout(end, random.float() * ROOT_CHANGE_SPREAD_MS);
     });
+    let withdrawn: TimerId | undefined;
+    const mark = markOfSerial(SerialNumber);
+    const unfollowBars = mark
+      ? reads.follow(WITHDRAWAL_BARS, followedRead(datacenter), ({ Bars }) => {
+          if (Bars.Marks.includes(mark)) withdrawn ??= clock.setTimeout(end, 0);
+        })
+      : () => {};
     signal.addEventListener('abort', end);
   });
 }

@@ -156,6 +156,7 @@ it('only these methods are answered with any token', () => {
     'Status.ReadPosition',
     'Status.Standing',
     'Status.Survey',
+    'Withdrawal.Bars',
   ]);
 });
 

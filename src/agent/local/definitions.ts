@@ -133,6 +133,8 @@ export interface LocalService {
   readonly fileTags?: readonly string[];
   /** Set by `expose` and `reach`. No other registration can make the agent open a port. */
   readonly runBy?: 'agent';
+  /** Set if such a port runs with the token of the user who has opened it. It then ends with that token. */
+  readonly isOfUser?: true;
 }
 
 /** A service to register, with its checks and its sidecar proxy. */

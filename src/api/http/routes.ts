@@ -21,6 +21,7 @@ import { CONFIG_ROUTES } from './handlers/config-entry.ts';
 import { CONNECT_AUTHORIZE_ROUTES } from './handlers/connect-authorize.ts';
 import { CONNECT_CA_ROUTES } from './handlers/connect-ca.ts';
 import { CONNECT_LEAF_ROUTES } from './handlers/connect-leaf.ts';
+import { CONNECT_RIGHTS_ROUTES } from './handlers/connect-rights.ts';
 import { COORDINATE_ROUTES } from './handlers/coordinate.ts';
 import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
@@ -119,6 +120,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...CONNECT_CA_ROUTES,
   ...CONNECT_LEAF_ROUTES,
   ...CONNECT_AUTHORIZE_ROUTES,
+  ...CONNECT_RIGHTS_ROUTES,
   ...INTERNAL_UI_ROUTES,
   ...INTERNAL_UI_SERVICE_ROUTES,
   ...KEYRING_ROUTES,

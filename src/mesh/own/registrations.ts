@@ -235,6 +235,19 @@ export function reachRegistration(
   return { ...made, service: runByAgent(made.service) };
 }
 
+/** Notes if the sidecar runs with a user's token, in whose place it must never take a permit of the host. */
+export function withOwner(
+  made: Registration,
+  caller: { readonly token: string; readonly isAgent?: boolean },
+  access: { readonly Policy: string },
+): Registration {
+  if (access.Policy !== '' || caller.isAgent || caller.token === '') return made;
+  const { service, sidecar } = made;
+  return sidecar === null
+    ? { ...made, service: { ...service, isOfUser: true } }
+    : { ...made, sidecar: { ...sidecar, service: { ...sidecar.service, isOfUser: true } } };
+}
+
 function runByAgent(service: LocalService): LocalService {
   return { ...service, runBy: 'agent' };
 }

@@ -8,6 +8,7 @@ import { sameValue } from '../../base/same-value.ts';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
 import type { PeerRoots } from '../../model/peering/peering.ts';
+import type { Party } from '../../model/withdrawals/bars.ts';
 import { AgentHttp, type Outages } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
@@ -20,6 +21,8 @@ import { type ProxySettings, parseProxySettings } from './settings.ts';
 /** The certificate of the service, and the roots that sign those of other services. */
 export interface ProxyIdentity {
   readonly leaf: TlsIdentity;
+  /** The same certificate, as withdrawals name it. */
+  readonly own?: Party;
   readonly rootsPem: readonly string[];
   /** The roots of the cluster peers to which the service is exported. */
   readonly peers?: readonly PeerRoots[];
@@ -45,6 +48,7 @@ const leafAnswer = z.object({
   CertPEM: z.string(),
   PrivateKeyPEM: z.string(),
   ServiceURI: z.string(),
+  SerialNumber: z.string(),
 });
 const rootsAnswer = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
 export const peerRootsAnswer = z.array(
@@ -81,6 +85,17 @@ function outagesOf(log: Log, clock: Clock): Outages {
   };
 }
 
+type OwnLeaf = Pick<ProxyIdentity, 'leaf' | 'own' | 'datacenter'>;
+
+function readLeaf(body: unknown): OwnLeaf {
+  const { CertPEM, PrivateKeyPEM, ServiceURI: uri, SerialNumber } = leafAnswer.parse(body);
+  return {
+    leaf: { certPem: CertPEM, keyPem: PrivateKeyPEM },
+    own: { uri, serialNumber: SerialNumber, isOfPeer: false },
+    datacenter: readIdentity(uri)?.datacenter ?? '',
+  };
+}
+
 /** Each watch reports at once and after every change, until the returned function is called. */
 export class ProxyAgentClient extends AgentHttp {
   readonly #outages: Outages;
@@ -97,14 +112,13 @@ export class ProxyAgentClient extends AgentHttp {
   }
 
   watchIdentity(service: string, changed: (identity: ProxyIdentity) => void): () => void {
-    let leaf: TlsIdentity | undefined;
-    let datacenter = '';
+    let leaf: OwnLeaf | undefined;
     let rootsPem: readonly string[] | undefined;
     // Absent until a peer is known, so that an empty list says that the last one has gone.
     let peers: readonly PeerRoots[] | undefined;
     const report = (): void => {
       if (leaf !== undefined && rootsPem !== undefined)
-        changed({ leaf, rootsPem, datacenter, ...(peers && { peers }) });
+        changed({ ...leaf, rootsPem, ...(peers && { peers }) });
     };
     const ends = [
       // A failure of this watch is ignored: agents of Consul do not serve it, and the other reads
@@ -127,9 +141,7 @@ export class ProxyAgentClient extends AgentHttp {
         api('GET /v1/agent/connect/ca/leaf/{service}', { service }),
         this.#outages,
         (body) => {
-          const { CertPEM: certPem, PrivateKeyPEM: keyPem, ServiceURI } = leafAnswer.parse(body);
-          datacenter = readIdentity(ServiceURI)?.datacenter ?? '';
-          leaf = { certPem, keyPem };
+          leaf = readLeaf(body);
           report();
         },
       ),
@@ -141,15 +153,9 @@ export class ProxyAgentClient extends AgentHttp {
 
   /** Reads the service's certificate and the roots once, without watching them. */
   async identity(service: string): Promise<ProxyIdentity> {
-    const leaf = leafAnswer.parse(
-      await this.send('GET /v1/agent/connect/ca/leaf/{service}', { service }),
-    );
+    const leaf = readLeaf(await this.send('GET /v1/agent/connect/ca/leaf/{service}', { service }));
     const { Roots } = rootsAnswer.parse(await this.send('GET /v1/agent/connect/ca/roots', {}));
-    return {
-      leaf: { certPem: leaf.CertPEM, keyPem: leaf.PrivateKeyPEM },
-      rootsPem: Roots.map(({ RootCert }) => RootCert),
-      datacenter: readIdentity(leaf.ServiceURI)?.datacenter ?? '',
-    };
+    return { ...leaf, rootsPem: Roots.map(({ RootCert }) => RootCert) };
   }
 
   /** Whether the owner of a certificate may connect to `service`. */

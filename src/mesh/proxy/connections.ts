@@ -1,7 +1,7 @@
 /**
- * The data path of a built-in proxy. An inbound connection needs a certificate of the mesh and the
- * agent's permission, and goes on to the local service without TLS. `dialer.ts` opens the outbound
- * ones. A call that arrives in a shared connection is authorized and counted like any other.
+ * The data path of a built-in proxy. An inbound connection needs a certificate of the mesh and an
+ * intention, and goes on to the local service without TLS. `dialer.ts` opens the outbound ones, and
+ * `open-calls.ts` judges all of them. A call that arrives in a shared connection is like any other.
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -13,21 +13,22 @@ import {
 } from '../../federation/gateway/traffic.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
 import { DENIED_MARK, PEER_PLACE } from '../../model/catalog/traffic.ts';
-import type { PeerRoots } from '../../model/peering/peering.ts';
 import { fingerprintsOf } from '../../wire/tls/configurator.ts';
 import type { TunnelStream } from '../../wire/tunnel/stream.ts';
-import { cutError, logCut } from '../../world/cuts.ts';
+import { logCut } from '../../world/cuts.ts';
 import { TlsError } from '../../world/errors.ts';
 import { turnAway } from '../../world/join.ts';
 import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, TlsHandshake, World } from '../../world/world.ts';
-import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
+import type { ProxyIdentity } from './agent-client.ts';
 import { chooseCallerRoots } from './caller-roots.ts';
 import { DialQueue } from './dial-queue.ts';
 import type { UpstreamDialer } from './dialer.ts';
 import { handshakesFor } from './handshakes.ts';
+import { Denial, type OpenCalls, type Owner } from './open-calls.ts';
+import { calledParty, inboundOwner } from './owners.ts';
 import { PageGuard } from './page-guard.ts';
 import { peekHello } from './peek-hello.ts';
 import type { ListenerSettings, UpstreamSettings } from './settings.ts';
@@ -43,13 +44,12 @@ const CERTIFICATE_REFUSALS: Partial<Record<TlsError['failure'], string>> = {
 
 /** The most open calls of one proxy. Further ones are reset at once. */
 const CONNECTIONS_MAX = 20_000;
-const PEER_GONE = 'the site or peer of its caller may no longer call this service';
 const MIN_VERSION = 'TLSv1.2';
 
 export interface ConnectionsOptions {
   readonly world: Pick<World, 'network' | 'clock'>;
   readonly log: Log;
-  readonly agent: Pick<ProxyAgentClient, 'authorize'>;
+  readonly calls: OpenCalls;
   readonly dialer: Pick<UpstreamDialer, 'dial'>;
   readonly callers: SharedCallers;
   readonly traffic: TrafficCounts;
@@ -65,15 +65,11 @@ interface Pair {
   readonly far: ByteStream;
   /** The handshake of the caller, if the call is inbound. */
   readonly tls?: TlsHandshake | undefined;
-  /** The peer or site from which an inbound call comes; '' for this mesh. */
-  readonly peer?: string;
+  readonly owner: Owner;
   /** Called if this process is overloaded, and the call is among its heavy ones. */
   readonly overloaded?: () => void;
   readonly guard?: PageGuard | undefined;
 }
-
-/** The agent has answered that the caller may not call. */
-class Denial extends Error {}
 
 export class ProxyConnections {
   readonly #options: ConnectionsOptions;
@@ -83,11 +79,6 @@ export class ProxyConnections {
   readonly #shares: PeerShares;
   /** The denial that a shared connection has got. It also answers the calls that were waiting then. */
   readonly #denials = new WeakMap<SharedCaller, Denial>();
-  readonly #open = new Set<Joined>();
-  /** The trust domain of each open connection that a service of a peer or a site has made. */
-  readonly #fromPeers = new Map<Joined, string>();
-  /** The peers that may call, once that is known. */
-  #peerDomains: ReadonlySet<string> | undefined;
   #opening = 0;
   /**
    * Counts the calls of `destroy`. A connection that was still opening during such a call is
@@ -104,11 +95,11 @@ export class ProxyConnections {
 
   /** Connects an accepted stream with its destination. Failures are logged. */
   accept(stream: ByteStream, acceptance: Acceptance): Promise<void> {
-    const { identity, listener } = acceptance;
+    const { listener } = acceptance;
     return this.#serve(stream, acceptance, () =>
       listener.kind === 'inbound'
         ? this.#inbound(stream, { ...acceptance, listener })
-        : this.#outbound(stream, identity, listener),
+        : this.#outbound(stream, { ...acceptance, listener }),
     );
   }
 
@@ -122,20 +113,21 @@ export class ProxyConnections {
     connect: () => Promise<Pair | undefined>,
     ended?: () => void,
   ): Promise<void> {
-    if (this.#open.size + this.#opening >= CONNECTIONS_MAX) {
+    const { calls } = this.#options;
+    if (calls.size + this.#opening >= CONNECTIONS_MAX) {
       this.#warn('connection refused: too many', '', { limit: CONNECTIONS_MAX });
       turnAway(stream);
       ended?.();
       return;
     }
-    const era = this.#era;
+    const [era, { version }] = [this.#era, calls];
     let isJoined = false;
     this.#opening += 1;
     try {
       const pair = await connect();
       if (pair === undefined) return;
       isJoined = era === this.#era;
-      if (isJoined) this.#join(pair, listener, identity, ended);
+      if (isJoined) this.#join(pair, { listener, identity, version }, ended);
       else for (const one of [pair.near, pair.far]) turnAway(one);
     } catch (error) {
       // A client that closes before the handshake is not logged, because TCP health checks do that
@@ -160,24 +152,13 @@ export class ProxyConnections {
     }
   }
 
-  /**
-   * Resets the connections of all other peers. A removed site could otherwise keep a connection that it
-   * has opened at the public gateway, past its link.
-   */
-  keepPeers(peers: readonly PeerRoots[]): void {
-    const domains = new Set(peers.map(({ TrustDomain }) => TrustDomain));
-    this.#peerDomains = domains;
-    for (const [one, domain] of [...this.#fromPeers])
-      if (!domains.has(domain)) one.destroy(cutError(PEER_GONE));
-  }
-
   /** Resets all connections. */
   destroy(): void {
     this.#era += 1;
-    const count = this.#open.size + this.#opening;
+    const count = this.#options.calls.size + this.#opening;
     if (count > 0)
       this.#options.log.info('ended its connections', { count, reason: 'the sidecar stops' });
-    for (const one of [...this.#open]) one.destroy();
+    this.#options.calls.destroy();
   }
 
   #reportUnreached(upstream: UpstreamSettings, identity: ProxyIdentity, error: unknown): void {
@@ -188,11 +169,11 @@ export class ProxyConnections {
   }
 
   #join(
-    { near, far, tls, peer, overloaded, guard }: Pair,
-    settings: ListenerSettings,
-    identity: ProxyIdentity,
+    { near, far, tls, owner, overloaded, guard }: Pair,
+    { listener: settings, identity, version }: Omit<Acceptance, 'service'> & { version: number },
     ended?: () => void,
   ) {
+    const { world, cores, calls } = this.#options;
     // A shared call counts only once it is taken: it may yet fail, or go to another datacenter.
     let tally: Pick<Tally, 'BytesSent' | 'BytesReceived' | 'Open'> = {
       BytesSent: 0,
@@ -208,8 +189,10 @@ export class ProxyConnections {
     else if (!(far instanceof SharedCall)) count(this.#tally('caller', far.tls, identity));
     else {
       far.settled = (error) => {
-        if (error === undefined) count(this.#tally('caller', far.tls, identity));
-        else this.#reportUnreached(settings, identity, error);
+        if (error !== undefined) return this.#reportUnreached(settings, identity, error);
+        count(this.#tally('caller', far.tls, identity));
+        const called = calledParty(far.tls, identity);
+        if (calls.has(joined)) calls.add(joined, { called, ...owner }, version);
       };
     }
     const listener: JoinListener = {
@@ -223,20 +206,13 @@ export class ProxyConnections {
       closed: (error) => {
         logCut(this.#warn, error);
         tally.Open -= 1;
-        this.#open.delete(joined);
-        this.#fromPeers.delete(joined);
+        calls.delete(joined);
         ended?.();
       },
     };
-    const { world, cores } = this.#options;
     const joined: Joined =
       guard?.join(far, listener, cores) ?? world.network.join(near, far, listener, cores);
-    this.#open.add(joined);
-    const domain = identity.peers?.find(({ PeerName }) => PeerName === peer)?.TrustDomain;
-    if (domain === undefined) return;
-    this.#fromPeers.set(joined, domain);
-    // The peer may have gone during the handshake.
-    if (this.#peerDomains?.has(domain) === false) joined.destroy(cutError(PEER_GONE));
+    calls.add(joined, owner, version);
   }
 
   /**
@@ -278,8 +254,9 @@ export class ProxyConnections {
       if (uri === undefined) throw new Error('the client certificate has no URI');
       const peer = callingPeer(identity, uri, tls?.peer?.rootFingerprint ?? '');
       if (shared === undefined) {
-        await this.#authorize({ ...terms, tls, peer });
-        return { near, far: await this.#connectService(terms), tls, peer };
+        const owner = inboundOwner({ ...terms, tls, peer });
+        await this.#options.calls.admit(owner);
+        return { near, far: await this.#connectService(terms), tls, owner };
       }
       if (era !== this.#era) turnAway(near);
       else {
@@ -301,14 +278,15 @@ export class ProxyConnections {
   }
 
   #inboundShared(near: TunnelStream, caller: SharedCaller, share: PeerCall | undefined) {
-    const { connection, identity, tls, peer } = caller;
+    const { connection, identity, tls } = caller;
+    const owner = inboundOwner(caller);
     const connect = async (): Promise<Pair | undefined> => {
       // One write can open thousands of calls, so the agent is asked only about those that may succeed.
       if (near.isClosed) return undefined;
       if (!(await this.#options.callers.admits(caller))) return void connection.decline(near);
       const denial = this.#denials.get(caller);
       if (denial !== undefined) throw denial;
-      await this.#authorize(caller).catch((error: unknown) => {
+      await this.#options.calls.admit(owner).catch((error: unknown) => {
         if (error instanceof Denial) this.#denials.set(caller, error);
         // A caller that is not allowed must not keep a connection.
         connection.retire('a call was refused');
@@ -318,7 +296,7 @@ export class ProxyConnections {
       if (near.isClosed) return undefined;
       const far = await this.#connectService(caller);
       connection.take(near);
-      return { near, far, tls, peer, overloaded: () => connection.noteOverload() };
+      return { near, far, tls, owner, overloaded: () => connection.noteOverload() };
     };
     const arrive = () => this.#arrivals.run(connect);
     return this.#orRefuse(near, tls, identity, () => share?.queue.run(arrive) ?? arrive());
@@ -341,17 +319,6 @@ export class ProxyConnections {
     }
   }
 
-  async #authorize({ service, tls, peer }: Pick<SharedCaller, 'service' | 'tls' | 'peer'>) {
-    const { uris: [uri = ''] = [], serialNumber = '' } = tls?.peer ?? {};
-    const decision = await this.#options.agent.authorize(
-      service,
-      uri,
-      colonHex(serialNumber),
-      peer,
-    );
-    if (!decision.Authorized) throw new Denial(`${uri} is denied: ${decision.Reason}`);
-  }
-
   #connectService({ listener }: Terms): Promise<ByteStream> {
     const { network } = this.#options.world;
     const { service, serviceSocket, connectTimeoutMs: timeoutMs } = listener;
@@ -364,14 +331,18 @@ export class ProxyConnections {
 
   async #outbound(
     near: ByteStream,
-    identity: ProxyIdentity,
-    upstream: UpstreamSettings,
+    { service, identity, listener }: Acceptance & { readonly listener: UpstreamSettings },
   ): Promise<Pair> {
-    const guard = upstream.pages && new PageGuard(this.#options.world, near, upstream.pages);
+    const { calls, dialer, world } = this.#options;
+    const guard = listener.pages && new PageGuard(world, near, listener.pages);
+    const owner = { service, own: identity.own };
     try {
-      const far = await this.#options.dialer.dial(upstream, identity);
-      if (!(far instanceof SharedCall)) return { near, far, guard };
-      return { near, far, guard, overloaded: () => far.noteOverload() };
+      await calls.admit(owner);
+      const far = await dialer.dial(listener, identity);
+      if (far instanceof SharedCall) {
+        return { near, far, guard, owner, overloaded: () => far.noteOverload() };
+      }
+      return { near, far, guard, owner: { called: calledParty(far.tls, identity), ...owner } };
     } catch (error) {
       turnAway(near);
       throw error;
@@ -399,9 +370,4 @@ function callingPeer({ rootsPem, peers = [] }: ProxyIdentity, uri: string, root:
   if (isAmong(rootsPem)) return '';
   if (peer !== undefined && isAmong(peer.RootPEMs)) return peer.PeerName;
   throw new Error(`${uri} is not signed by the roots of its trust domain`);
-}
-
-/** `0a:1b`, as Consul writes serial numbers. */
-function colonHex(hex: string): string {
-  return hex.toLowerCase().match(/../g)?.join(':') ?? '';
 }

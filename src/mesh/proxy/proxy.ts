@@ -5,23 +5,27 @@
 
 import { TrafficCounts } from '../../federation/gateway/traffic.ts';
 import type { Clock } from '../../world/world.ts';
-import type { ProxyIdentity } from './agent-client.ts';
+import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
 import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
 import { type DialerOptions, UpstreamDialer } from './dialer.ts';
 import { type OpenedListeners, ProxyListeners } from './listeners.ts';
+import { OpenCalls } from './open-calls.ts';
+import type { ProxyRights } from './rights.ts';
 import type { ProxySettings } from './settings.ts';
 import { type CallersDeps, SharedCallers } from './shared/callers.ts';
 import { ConnectionPools } from './shared/pools.ts';
 
 const STOPS = 'the sidecar stops';
 
-type ProxyOptions = Omit<ConnectionsOptions, 'dialer' | 'traffic' | 'callers'> &
-  Omit<DialerOptions, 'pools'> &
+type ProxyOptions = Omit<ConnectionsOptions, 'dialer' | 'traffic' | 'callers' | 'calls'> & {
+  readonly agent: Pick<ProxyAgentClient, 'authorize'>;
+} & Omit<DialerOptions, 'pools'> &
   CallersDeps;
 
 export class ConnectProxy {
   readonly traffic = new TrafficCounts();
   readonly #connections: ProxyConnections;
+  readonly #calls: OpenCalls;
   readonly #dialer: UpstreamDialer;
   readonly #listeners: ProxyListeners;
   readonly #pools: ConnectionPools;
@@ -30,6 +34,7 @@ export class ConnectProxy {
   #service = '';
 
   constructor(options: ProxyOptions) {
+    this.#calls = new OpenCalls(options.agent);
     this.#pools = new ConnectionPools(options);
     this.#callers = new SharedCallers(options);
     this.#dialer = new UpstreamDialer({ ...options, pools: this.#pools });
@@ -38,6 +43,7 @@ export class ConnectProxy {
       dialer: this.#dialer,
       traffic: this.traffic,
       callers: this.#callers,
+      calls: this.#calls,
     });
     this.#listeners = new ProxyListeners(options.world.network, (stream, listener) => {
       const identity = this.#identity;
@@ -48,9 +54,14 @@ export class ConnectProxy {
 
   /** Sets certificate and roots for new calls. Open ones end only if their peer has gone. */
   use(identity: ProxyIdentity): void {
-    if (identity.peers !== undefined) this.#connections.keepPeers(identity.peers);
+    if (identity.peers !== undefined) this.#calls.usePeers(identity.peers);
     this.#identity = identity;
     this.#callers.use(identity);
+  }
+
+  /** Replaces the view of the rights, and ends the open calls that have lost theirs. */
+  useRights(rights: ProxyRights): void {
+    this.#calls.useRights(rights);
   }
 
   /** Opens and closes listeners until they are those of the settings. */

@@ -206,7 +206,7 @@ export class SharedReads {
     });
   }
 
-  /** Servers that are too old for peers, or have them disabled, have none. */
+  /** Servers of Consul may have no peers, or have them disabled, and they withdraw no certificates. */
   async #withoutPeers<Request, Reply>(
     method: RpcMethod<Request, Reply>,
     index: number,
@@ -214,7 +214,7 @@ export class SharedReads {
   ): Promise<Reply> {
     const lacksPeers =
       isUnknownMethod(textOf(error)) || /peering must be enabled/.test(textOf(error));
-    if (!method.name.startsWith('Peering.') || !lacksPeers) throw error;
+    if (!/^(Peering|Withdrawal)\./.test(method.name) || !lacksPeers) throw error;
     if (index > 0) await pause(this.#clock, WITHOUT_PEERS_MS);
     return { ...method.reply.zero(), Index: 1 };
   }

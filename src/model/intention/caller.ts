@@ -61,6 +61,17 @@ export function coversCaller(source: Caller, caller: Caller): boolean {
   return isSameCaller(source, caller) || isSameCaller(source, { Name: '*', Peer: caller.Peer });
 }
 
+/**
+ * The intention that decides on a caller, among those to one service in order of precedence. Servers,
+ * sidecars, plans and the page all search with this function.
+ */
+export function findDeciding<Rule extends Parameters<typeof callerOf>[0]>(
+  rules: readonly Rule[],
+  caller: Caller,
+): Rule | undefined {
+  return rules.find((one) => coversCaller(callerOf(one), caller));
+}
+
 /** The name under which the history stores an intention. */
 export function recordedIntention(caller: Caller, destination: string): string {
   return `${consulCallerText(caller)} -> ${destination}`;

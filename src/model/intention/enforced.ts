@@ -6,7 +6,7 @@
 
 import { headerConditions } from '../config-entry/http-match-rules.ts';
 import { laterPaths } from '../later-fields.ts';
-import { type Caller, callerOf, callerText, coversCaller } from './caller.ts';
+import { type Caller, callerOf, callerText, findDeciding } from './caller.ts';
 import type { Intention, IntentionPermission } from './intention.ts';
 import { providersIn } from './jwt.ts';
 
@@ -28,7 +28,7 @@ export function intentionFor(
   intentions: readonly Intention[],
   caller: Caller,
 ): Intention | undefined {
-  const found = intentions.find((one) => coversCaller(callerOf(one), caller));
+  const found = findDeciding(intentions, caller);
   return found && enforced(found);
 }
 
@@ -68,7 +68,7 @@ export function unknownConditions(intentions: readonly Intention[]): readonly st
 }
 
 /** Permissions before the first unknown one keep their effect, since the first match decides. */
-function enforced(intention: Intention): Intention {
+export function enforced(intention: Intention): Intention {
   const permissions = intention.Permissions ?? [];
   const isKnown =
     intention.later === undefined &&

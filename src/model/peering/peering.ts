@@ -96,6 +96,8 @@ export const TrustBundle = message({
   ExportedPartition: [5, text],
   CreateIndex: [6, index],
   ModifyIndex: [7, index],
+  /** Not in Consul: the marks of the certificates that this mesh has withdrawn, one after the other. */
+  WithdrawnMarks: [1000, text],
 });
 export type TrustBundle = MessageValue<typeof TrustBundle>;
 

@@ -40,6 +40,8 @@ import type { LeafNumbers, LeafNumbersDeps } from './leaf-numbers.ts';
 
 /** Leaf certificates are valid from a minute ago, since clocks differ. */
 const CLOCK_ALLOWANCE_MS = 60_000;
+/** With a mark, a serial number has the 20 bytes that RFC 5280 allows. */
+const NUMBER_BITS = 96n;
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
 export const DNS_NAME_TAG = 2;
@@ -71,15 +73,20 @@ export interface LeafDeps extends LeafNumbersDeps {
 
 /**
  * Signs a certificate request of a service or an agent. Rejects if the request is malformed, if its
- * identity belongs to another cluster or datacenter, or if there is no authority yet.
+ * identity belongs to another cluster or datacenter, or if there is no authority yet. The serial number
+ * begins with `mark`, by which the certificate can be withdrawn.
  */
-export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<IssuedCert> {
+export async function signLeaf(
+  deps: LeafDeps,
+  requestPem: string,
+  mark = '0',
+): Promise<IssuedCert> {
   const request = readRequest(requestPem);
   const material = signingMaterial(deps, deps.primary);
   const identity = ownIdentity(deps, request, material);
   refuseServerNames(request, deps.domain ?? 'consul', identity);
   const numbered = await deps.numbers.next();
-  const serial = serialBytes(numbered.serial);
+  const serial = serialBytes((BigInt(`0x${mark}`) << NUMBER_BITS) + numbered.serial);
   const period = periodFrom(deps.clock.now(), material);
   return issuedCert(identity, {
     SerialNumber: hexPairs(serial),

@@ -20,6 +20,8 @@ import { LeafNumbers } from '../ca/leaf-numbers.ts';
 import { signForSecondary } from '../ca/primary.ts';
 import { RequestLimit } from '../ca/request-limit.ts';
 import { signLeafInVault } from '../ca/vault/leaf.ts';
+import { identifyApplicant, noteHolder } from '../withdrawals/holders.ts';
+import { storesOwnRows } from '../withdrawals/support.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { answerRead, readable } from './read.ts';
 
@@ -34,7 +36,7 @@ const CHANGES = {
 
 export interface CaDeps
   extends WriteDeps,
-    Needs<'replication' | 'connect' | 'rpc' | 'log' | 'world'> {
+    Needs<'replication' | 'connect' | 'rpc' | 'log' | 'world' | 'lanMembers'> {
   /** The domain in the names of servers. Absent: `consul`. */
   readonly domain?: string;
 }
@@ -61,7 +63,12 @@ export function connectCaEndpoints(deps: CaDeps & ChangesCa): readonly ServedMet
 
     serve(CONNECT_CA_SIGN, async (request) => {
       requireConnect(deps);
-      return signLimited(request.CSR);
+      const applicant = storesOwnRows(deps)
+        ? identifyApplicant(deps, request.CSR, request.Token)
+        : undefined;
+      const issued = await signLimited(request.CSR, applicant?.mark);
+      if (applicant !== undefined) await noteHolder(deps, applicant, issued);
+      return issued;
     }),
 
     serve(CONNECT_CA_CONFIGURATION_GET, async (request) => {
@@ -90,18 +97,20 @@ export function connectCaEndpoints(deps: CaDeps & ChangesCa): readonly ServedMet
 }
 
 /** Signs certificate requests (PEM) at the rate that the settings of the CA allow. */
-export function leafSigner(deps: CaDeps): (requestPem: string) => Promise<IssuedCert> {
+export function leafSigner(
+  deps: CaDeps,
+): (requestPem: string, mark?: string) => Promise<IssuedCert> {
   const { store, raftApply, clock, random, world, datacenter, domain } = deps;
   const limit = new RequestLimit(clock);
   const numbers = new LeafNumbers(deps);
-  return async (requestPem) => {
+  return async (requestPem, mark) => {
     const config = caConfiguration(deps.store.view()).result;
     const { primary } = deps.connect;
     const how = { store, raftApply, clock, random, world, datacenter, domain, numbers, primary };
     return limit.run(readProviderConfig(config?.Config ?? null), () =>
       config !== null && isVault(config)
         ? signLeafInVault(how, config, requestPem)
-        : signLeaf(how, requestPem),
+        : signLeaf(how, requestPem, mark),
     );
   };
 }

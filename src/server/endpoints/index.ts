@@ -44,6 +44,7 @@ import { statusEndpoints } from './status.ts';
 import { trafficEndpoints } from './traffic.ts';
 import { txnEndpoints } from './txn.ts';
 import { virtualAddressEndpoints } from './virtual-addresses.ts';
+import { withdrawalEndpoints } from './withdrawals.ts';
 
 const GROUPS = [
   aclEndpoints,
@@ -80,6 +81,7 @@ const GROUPS = [
   trafficEndpoints,
   peeringEndpoints,
   siteEndpoints,
+  withdrawalEndpoints,
 ] as const;
 
 /** The needs of all groups together: for the code that builds a server, not for endpoints. */

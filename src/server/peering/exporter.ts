@@ -6,6 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import { textOf } from '../../base/errors/text.ts';
+import { writeMarksForPeers } from '../../federation/withdrawals/bars.ts';
 import { PROXY_SUFFIX, TrustBundle } from '../../model/peering/peering.ts';
 import { consumersOf, exportedNames } from '../../state/store/read/exports.ts';
 import { trustDomainIn } from '../../state/store/read/peering.ts';
@@ -270,7 +271,8 @@ function ownBundle(reader: StoreReader): Uint8Array | null {
   const TrustDomain = trustDomainIn(reader);
   const RootPEMs = caRoots(reader).result.map(({ RootCert }) => RootCert);
   if (TrustDomain === '' || RootPEMs.length === 0) return null;
-  return TrustBundle.encode(TrustBundle.of({ TrustDomain, RootPEMs }));
+  const WithdrawnMarks = writeMarksForPeers(reader);
+  return TrustBundle.encode(TrustBundle.of({ TrustDomain, RootPEMs, WithdrawnMarks }));
 }
 
 /**

@@ -3,6 +3,7 @@
  * that it has no right to state is refused.
  */
 
+import { areMarksOfPeer } from '../../federation/withdrawals/bars.ts';
 import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
 import {
   type Peering,
@@ -128,13 +129,15 @@ export function readAddresses(content: Uint8Array): readonly string[] {
 }
 
 export function readBundle(PeerName: string, content: Uint8Array): TrustBundle {
-  const { TrustDomain, RootPEMs } = TrustBundle.decode(content, 2 * ROOTS_MAX);
+  const { TrustDomain, RootPEMs, WithdrawnMarks } = TrustBundle.decode(content, 2 * ROOTS_MAX);
   if (!/^(?=.{1,253}$)[a-z0-9-]+(\.[a-z0-9-]+)*$/.test(TrustDomain)) {
     throw new Error('its trust domain is no name in lower case');
   }
   const violation = RootPEMs.length === 0 ? 'there is no root' : rootsViolation(RootPEMs);
   if (violation !== null) throw new Error(violation);
-  return TrustBundle.of({ PeerName, TrustDomain, RootPEMs });
+  if (!areMarksOfPeer(WithdrawnMarks))
+    throw new Error('its withdrawn marks are malformed, or too many');
+  return TrustBundle.of({ PeerName, TrustDomain, RootPEMs, WithdrawnMarks });
 }
 
 /**

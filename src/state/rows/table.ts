@@ -16,6 +16,7 @@ import * as federation from './federation-shapes.ts';
 import * as key from './key-shapes.ts';
 import * as member from './member-shapes.ts';
 import { type Fate, type Rewritten, type Row, type Rows, TEXTS, type TextRow } from './row.ts';
+import * as withdrawal from './withdrawal-shapes.ts';
 
 function row<Shape>(name: string, shape: z.ZodMiniType<Shape>, fate: Fate): Row<Shape> {
   return { name, shape, ...fate } as Row<Shape>;
@@ -232,6 +233,22 @@ export const ROWS = {
     triggersBackup: false,
     onSnapshotRestore: 'present',
     forgottenOn: 'never',
+  }),
+
+  // Withdrawn rights
+  /** The ledger of withdrawals. No restore takes an entry back. */
+  withdrawals: rows('members-withdrawn-', withdrawal.StoredWithdrawal, {
+    isSecret: false,
+    triggersBackup: true,
+    onSnapshotRestore: 'present-or-any',
+    forgottenOn: 'never',
+  }),
+  /** Who holds the certificates of services. Those outlast the servers that have signed them. */
+  holders: rows('upkeep-holder-', withdrawal.StoredHolder, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'present',
+    forgottenOn: 'new-site',
   }),
 
   // Backups

@@ -53,7 +53,7 @@ export interface Operations {
   'PUT /v1/agent/check/warn/{id}': { values: { id: string; note?: Text }; body: null; reply: null };
   'GET /v1/agent/checks': { values: { filter?: Text }; body: null; reply: Readonly<Record<string, Schemas['HealthCheck']>> };
   'POST /v1/agent/connect/authorize': { values: { 'source-peer'?: Text }; body: Schemas['ConnectAuthorizeRequestInput']; reply: Readonly<{ Authorized: boolean; Reason: string }> };
-  'GET /v1/agent/connect/ca/leaf/{service}': { values: { service: string; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Schemas['IssuedCert'] };
+  'GET /v1/agent/connect/ca/leaf/{service}': { values: { service: string; index?: Whole; wait?: Text; cached?: Flag; holder?: Text }; body: null; reply: Schemas['IssuedCert'] };
   'GET /v1/agent/connect/ca/roots': { values: { dc?: Text; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Readonly<{ ActiveRootID: string; TrustDomain: string; Roots: readonly (Schemas['CARoot'])[] }> };
   'PUT /v1/agent/expose/{service}': { values: { service: string }; body: Schemas['ExposureInput']; reply: Schemas['MadeSidecar'] };
   'DELETE /v1/agent/expose/{service}': { values: { service: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string; Ended: readonly (string)[]; Stay: string }> };
@@ -142,6 +142,8 @@ export interface Operations {
   'POST /v1/internal/acl/authorize': { values: { dc?: Text }; body: readonly (Schemas['ACLAuthorizationRequestInput'] | null)[]; reply: readonly (Schemas['ACLAuthorizationResponse'])[] };
   'POST /v1/internal/acl/why': { values: { dc?: Text }; body: Schemas['WhyInput']; reply: Readonly<{ AccessorID: string; Description: string; Allowed: boolean; Reasons: readonly (Readonly<{ Right: string; Name: string; Allowed: boolean; Source: string; Rule: string; Remedy: string }>)[]; Unnamed: number; Status: number }> };
   'GET /v1/internal/barred': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Barred'] };
+  'GET /v1/internal/connect/bars': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Bars'] };
+  'GET /v1/internal/connect/callers/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['CallerRules'] };
   'GET /v1/internal/federation-state/{datacenter}': { values: { datacenter: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['FederationStateResponseStored'] };
   'GET /v1/internal/federation-states': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['FederationStateStored'])[] };
   'GET /v1/internal/federation-states/mesh-gateways': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Readonly<Record<string, readonly (Schemas['CheckServiceNodeStored'])[]>> };
@@ -278,6 +280,7 @@ export interface Schemas {
   AgentServiceOfAgent: Readonly<{ Kind?: string; ID: string; Service: string; Tags: readonly (string)[]; Meta: Readonly<Record<string, string>>; Port: number; Ports?: readonly (Schemas['ServicePortOfAgent'])[] | null; Address: string; TaggedAddresses?: Readonly<Record<string, Schemas['ServiceAddressOfAgent']>> | null; SocketPath?: string; Weights: Schemas['WeightsOfAgent']; EnableTagOverride: boolean; Locality?: Schemas['LocalityOfAgent'] | null; ContentHash?: string; Proxy?: Schemas['ConnectProxyConfigOfAgent'] | null; Connect?: Schemas['ServiceConnectOfAgent'] | null; Datacenter: string }>;
   AgentTokenInput: Readonly<{ Token?: string | null }>;
   AlikeProblems: Readonly<{ Key: string; Site: string }>;
+  ApartRule: Readonly<{ Pattern: string; Except: readonly (string)[] | null }>;
   AssignServiceManualVIPsRequestInput: Readonly<{ Service?: string | null; ManualVIPs?: readonly (string | null)[] | null; Datacenter?: string | null }>;
   AutopilotConfiguration: Readonly<{ CleanupDeadServers: boolean; LastContactThreshold: string; MaxTrailingLogs: number; MinQuorum: number; ServerStabilizationTime: string; RedundancyZoneTag: string; DisableUpgradeMigration: boolean; UpgradeVersionTag: string; CreateIndex: number; ModifyIndex: number }>;
   AutopilotConfigurationInput: Readonly<{ CleanupDeadServers?: boolean | null; LastContactThreshold?: string | number | null; MaxTrailingLogs?: number | null; MinQuorum?: number | null; ServerStabilizationTime?: string | number | null; RedundancyZoneTag?: string | null; DisableUpgradeMigration?: boolean | null; UpgradeVersionTag?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
@@ -285,6 +288,7 @@ export interface Schemas {
   BackupStatus: Readonly<{ Datacenter: string; Enabled: boolean; RecoveryKeys: number; Ordered: number; Served: number; Stores: readonly (Schemas['StoreStatus'])[]; RestoreFrom: readonly (string)[]; HubAddresses?: readonly (string)[] | null; DialsOut: boolean; HasConfigFile?: boolean; Signer: string; ProofKeys: number }>;
   Barred: Readonly<{ Removed: readonly (string)[] | null; Expelled: readonly (Schemas['BarredKey'])[] | null }>;
   BarredKey: Readonly<{ Datacenter: string; Key: string; PublicKey: string; Authorities: readonly (string)[] | null; Servers: readonly (string)[] | null }>;
+  Bars: Readonly<{ Marks: readonly (string)[] | null; Removed: readonly (string)[] | null; Apart: readonly (Schemas['ApartRule'])[] | null }>;
   BootstrapRequestInput: Readonly<{ BootstrapSecret?: string | null }>;
   CAConfiguration: Readonly<{ Provider: string; Config: Readonly<Record<string, unknown>> | null; State: Readonly<Record<string, string>> | null; ForceWithoutCrossSigning: boolean; CreateIndex: number; ModifyIndex: number }>;
   CAConfigurationInput: Readonly<{ Provider?: string | null; Config?: Readonly<Record<string, unknown>> | null; State?: Readonly<Record<string, string | null>> | null; ForceWithoutCrossSigning?: boolean | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
@@ -292,6 +296,8 @@ export interface Schemas {
   CallAccess: Readonly<{ Token: string; Datacenter: string; IsPeer: boolean }>;
   CallHealth: Readonly<{ Source: string; Service: string; Place: string; PeerDecides: boolean; Problem: Schemas['Problem'] | null }>;
   CallHop: Readonly<{ Hop: string; OK: boolean; Text: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null }>;
+  CallerRule: Readonly<{ SourceName: string; SourcePeer: string; Allows: boolean }>;
+  CallerRules: Readonly<{ Rules: readonly (Schemas['CallerRule'])[] | null; AllowsOthers: boolean; Index: number }>;
   Calls: Readonly<{ SeenBy: string; Source: string; SourceDatacenter: string; Destination: string; DestinationDatacenter: string; Connections: number; Open: number; Refused: number; BytesSent: number; BytesReceived: number; Reason: string }>;
   CallsInput: Readonly<{ SeenBy?: string | null; Source?: string | null; SourceDatacenter?: string | null; Destination?: string | null; DestinationDatacenter?: string | null; Connections?: number | null; Open?: number | null; Refused?: number | null; BytesSent?: number | null; BytesReceived?: number | null; Reason?: string | null }>;
   CertificateStatus: Readonly<{ Kind: string; Node: string; Subject: string; NotBefore: string; NotAfter: string; Renews?: boolean; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;

@@ -16,6 +16,7 @@ export interface Certificate {
   readonly uris: readonly string[];
   readonly fingerprint: string;
   readonly der?: Uint8Array;
+  readonly serialNumber?: string;
   readonly extendedKeyUsage: readonly string[];
   readonly validFromMs: number;
   readonly validToMs: number;
@@ -62,6 +63,7 @@ function readX509(text: string): Certificate {
     uris: names.filter((name) => name.startsWith('URI:')).map((name) => name.slice(4)),
     fingerprint: x509.fingerprint256.replaceAll(':', '').toLowerCase(),
     der: x509.raw,
+    serialNumber: x509.serialNumber,
     extendedKeyUsage: x509.keyUsage ?? [],
     isSignedBy: (authority) => {
       const remembered = signers.get(authority);

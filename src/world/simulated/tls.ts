@@ -210,7 +210,7 @@ function factsOf(chain: readonly Certificate[], caPem: readonly string[]): PeerC
   const [leaf] = chain;
   if (!leaf) throw new Error('a verified chain has a certificate');
   const { commonName, dnsNames, uris, fingerprint, extendedKeyUsage, der } = leaf;
-  const { issuer, validFromMs, validToMs } = leaf;
+  const { issuer, validFromMs, validToMs, serialNumber } = leaf;
   const summary = { dnsNames, issuer, validFromMs, validToMs };
   const root = rootOf(chain, caPem);
   const facts = {
@@ -220,6 +220,7 @@ function factsOf(chain: readonly Certificate[], caPem: readonly string[]): PeerC
     fingerprint,
     extendedKeyUsage,
     ...(der && { der }),
+    ...(serialNumber && { serialNumber }),
   };
   return root === undefined ? facts : { ...facts, rootFingerprint: root.fingerprint };
 }

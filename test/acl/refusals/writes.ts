@@ -23,6 +23,7 @@ import { HOST_DISOWN, HOST_EXPOSE } from '../../../src/rpc/methods/permits.ts';
 import { RESTART_REFUSE } from '../../../src/rpc/methods/restart.ts';
 import { SITE_ASK_AGENT, SITE_ASK_OWN_AGENT } from '../../../src/rpc/methods/site-agent.ts';
 import { SITE_CALL } from '../../../src/rpc/methods/sites.ts';
+import { WITHDRAWAL_EXCHANGE } from '../../../src/rpc/methods/withdrawals.ts';
 import type { AclCluster } from '../../support/acl/acl-cluster.ts';
 
 /** May read everything, and write what is called `web`, `own` or `N1`. */
@@ -295,6 +296,7 @@ export function callsOnly(csr: string): readonly Call[] {
     [SITE_ASK_AGENT, SITE_ASK_AGENT.request.zero()],
     [SITE_ASK_OWN_AGENT, SITE_ASK_OWN_AGENT.request.zero()],
     [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
+    [WITHDRAWAL_EXCHANGE, WITHDRAWAL_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],
   ] as readonly unknown[] as readonly Call[];
 }

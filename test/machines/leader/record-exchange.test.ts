@@ -53,6 +53,7 @@ test('a partner is left out only if it has confirmed this version, or has just f
     events: (snapshot) => [
       ...rounds.map((one) => done('planning', one)),
       ...(snapshot.matches('planning') ? [UNREADABLE] : []),
+      { type: 'record.changed' },
       ...outcomes('west').map((one) => done('askingPartners', one)),
       ...outcomes('north').map((one) => done('askingSubstitutes', one)),
     ],

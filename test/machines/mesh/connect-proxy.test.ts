@@ -14,23 +14,45 @@ const [web, api] = [settingsFor('web'), settingsFor('api')];
 const changedWeb = { ...web, omitted: ['an upstream'] };
 const identity = { leaf: { certPem: 'c', keyPem: 'k' }, rootsPem: ['r'], datacenter: 'dc1' };
 const identityRead = { type: 'identity.read', identity } as const;
+const MARK = '4000000000000001';
+const certified = (mark: string) => {
+  const own = { uri: '', serialNumber: mark + '0'.repeat(24), isOfPeer: false };
+  return { type: 'identity.read', identity: { ...identity, own } } as const;
+};
+const barring = (...Marks: readonly string[]) =>
+  ({
+    type: 'rights.read',
+    rights: { rules: [], bars: [{ Marks, Removed: [], Apart: [] }] },
+  }) as const;
 const read = (settings: ProxySettings) => ({ type: 'settings.read', settings }) as const;
 const set = (settings: ProxySettings, ...problems: readonly string[]) =>
   ({ type: 'listeners.set', settings, opened: { open: [], problems } }) as const;
 
 describe('connect-proxy', () => {
-  it('reaches all states and transitions, and listens only with a certificate', () => {
+  it('reaches all states and transitions, and listens only with a certificate that is not withdrawn', () => {
     const events: readonly EventObject[] = [
       ...[web, changedWeb, api].map(read),
       ...[web, changedWeb, api].flatMap((settings) => [set(settings), set(settings, 'in use')]),
-      identityRead,
+      ...[MARK, '4000000000000002'].map(certified),
+      barring(),
+      barring(MARK),
       { type: 'socket.lost' },
       { type: 'shutdown' },
     ];
     modelTest(connectProxyMachine, {
       events,
-      key: ({ settings }: ConnectProxyContext) => [web, changedWeb, api].indexOf(settings),
-      invariant: ({ effects, path, event }) => {
+      key: ({ settings, own, rights }: ConnectProxyContext) => [
+        [web, changedWeb, api].indexOf(settings),
+        own,
+        rights.bars[0]?.Marks.length ?? 0,
+      ],
+      invariant: ({ effects, path, event, snapshot }) => {
+        const { own, rights } = snapshot.context as ConnectProxyContext;
+        if (own?.serialNumber.startsWith(MARK) && rights.bars[0]?.Marks.includes(MARK)) {
+          for (const configured of ['open', 'incomplete']) {
+            expect(snapshot.matches({ running: { configured } })).toBe(false);
+          }
+        }
         if (effects.some(({ type }) => type === 'setListeners')) {
           expect([...path, event.type]).toContain('identity.read');
         }

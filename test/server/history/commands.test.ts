@@ -267,7 +267,7 @@ it('takes for routine only the changes that agents and servers make by themselve
     ...['Operator.ClosedPorts', 'Operator.ReportUnmetPorts'],
     ...['Operator.ReportUnregistered', 'Operator.ReportUnsaved'],
     'Secrets.Exchange',
-    ...['Session.Renew', 'Site.Report', 'Traffic.Report'],
+    ...['Session.Renew', 'Site.Report', 'Traffic.Report', 'Withdrawal.Exchange'],
   ]);
 });
 

@@ -36,6 +36,8 @@ function formerFate(name: string): Fate {
 /** The rows for which the patterns are wrong. */
 const MENDED: Readonly<Record<string, Partial<Fate>>> = {
   'upkeep-accepted-x': { forgottenOn: 'never' },
+  'members-withdrawn-x': { onSnapshotRestore: 'present-or-any' },
+  'upkeep-holder-x': { forgottenOn: 'never' },
   'history-rule-x': { triggersBackup: true },
   'server-management-token': { isSecret: true, forgottenOn: 'new-authority' },
 };

@@ -5,21 +5,28 @@
 
 import type { Authorizer } from '../../../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../../../acl/errors.ts';
-import { shapeAmong } from '../../../federation/paths/stored.ts';
+import { textOf } from '../../../base/errors/text.ts';
 import { apartText } from '../../../federation/problems/words.ts';
+import { DCSpecificRequest } from '../../../model/blocks.ts';
 import { readIdentity } from '../../../model/ca/identity.ts';
-import { ConfigEntryQuery } from '../../../model/config-entry/rpc.ts';
-import { areApart, SHAPE_KIND } from '../../../model/federation/shape.ts';
 import { callerOf, callerText } from '../../../model/intention/caller.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
-import { enforcedIntentions } from '../../../model/intention/enforced.ts';
+import { intentionFor } from '../../../model/intention/enforced.ts';
 import { type Intention, IntentionQueryRequest } from '../../../model/intention/intention.ts';
 import { object as objectIn, str as strIn } from '../../../model/json/input.ts';
 import { bool, object, str } from '../../../model/json/output.ts';
+import {
+  type Bar,
+  Bars,
+  describeBar,
+  findBar,
+  type Party,
+} from '../../../model/withdrawals/bars.ts';
+import { isUnknownMethod } from '../../../rpc/errors.ts';
 import { readFromLeaderOrStale } from '../../../rpc/leader-or-stale.ts';
 import { RpcError } from '../../../rpc/method.ts';
-import { CONFIG_ENTRY_LIST } from '../../../rpc/methods/config-entry.ts';
 import { INTENTION_MATCH } from '../../../rpc/methods/intention.ts';
+import { WITHDRAWAL_BARS } from '../../../rpc/methods/withdrawals.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
@@ -49,8 +56,6 @@ export const CONNECT_AUTHORIZE_ROUTES = routesOf({
   },
 });
 
-const ANY = '*';
-
 /** Requires a right for the target, whose name is known only when its intentions are read. */
 function authorizesOwnTarget({ rpc }: HttpContext, may: Authorizer): Partial<HttpContext> {
   return {
@@ -70,7 +75,7 @@ function authorizesOwnTarget({ rpc }: HttpContext, may: Authorizer): Partial<Htt
 }
 
 async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const { Target, ClientCertURI } = await prefixedBody(http, question);
+  const { Target, ClientCertURI, ClientCertSerial } = await prefixedBody(http, question);
   if (Target === '') throw prefixedBadRequest('Target service must be specified');
   const source = sourceOf(ClientCertURI);
   const request = IntentionQueryRequest.of({
@@ -78,27 +83,34 @@ async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpA
     Token: tokenOf(http, context.agent),
     Match: { Type: 'destination', Entries: [{ Namespace: 'default', Name: Target }] },
   });
-  const [{ Matches }, apart] = await Promise.all([
+  const peer = http.query.get('source-peer');
+  const party = { uri: ClientCertURI, serialNumber: ClientCertSerial, isOfPeer: peer !== '' };
+  const [{ Matches }, bars] = await Promise.all([
     readFromLeaderOrStale(context, INTENTION_MATCH, request, http.signal),
-    apartReason(http, context, ClientCertURI),
+    readBars(http, context),
   ]);
-  if (apart !== undefined) {
-    return jsonAnswer(answerJson.text({ Authorized: false, Reason: apart }), { 'X-Cache': 'MISS' });
-  }
-  const matching = Matches?.[0]?.filter(({ SourceName }) => [source, ANY].includes(SourceName));
-  const [found] = enforcedIntentions(matching ?? [], http.query.get('source-peer'));
-  return jsonAnswer(answerJson.text(decisionOf(found, context)), { 'X-Cache': 'MISS' });
+  const bar = findBar(bars, party);
+  const decision =
+    bar === undefined
+      ? decisionOf(intentionFor(Matches?.[0] ?? [], { Name: source, Peer: peer }), context)
+      : { Authorized: false, Reason: barReason(bar, party, context) };
+  return jsonAnswer(answerJson.text(decision), { 'X-Cache': 'MISS' });
 }
 
-/** No intention allows a call between datacenters that are apart. A peer has other datacenters. */
-async function apartReason(http: HttpRequest, context: HttpContext, uri: string) {
-  const { datacenter: own } = context.agent.own;
-  const from = readIdentity(uri)?.datacenter.toLowerCase() ?? own;
-  if (from === own || http.query.get('source-peer')) return undefined;
-  const Token = tokenOf(http, context.agent);
-  const asked = ConfigEntryQuery.of({ Datacenter: own, Token, Kind: SHAPE_KIND, AllowStale: true });
-  const { Entries } = await context.rpc.call(CONFIG_ENTRY_LIST, asked, http.signal);
-  return areApart(shapeAmong(Entries), from, own) ? apartText(from, own) : undefined;
+/** Servers of Consul keep no ledger, and so bar nothing. */
+async function readBars(http: HttpRequest, context: HttpContext): Promise<Bars> {
+  const request = DCSpecificRequest.of({ Datacenter: context.agent.own.datacenter });
+  try {
+    return (await readFromLeaderOrStale(context, WITHDRAWAL_BARS, request, http.signal)).Bars;
+  } catch (error) {
+    if (isUnknownMethod(textOf(error))) return Bars.zero();
+    throw error;
+  }
+}
+
+function barReason(bar: Bar, party: Party, { agent }: HttpContext): string {
+  if (bar !== 'apart') return describeBar(bar, party);
+  return apartText(readIdentity(party.uri)?.datacenter.toLowerCase() ?? '', agent.own.datacenter);
 }
 
 /** The service that the certificate identifies. TLS has already checked its trust domain. */

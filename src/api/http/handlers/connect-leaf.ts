@@ -1,5 +1,6 @@
 /** `/v1/agent/connect/ca/leaf/<service>`: the certificate and key of a service, renewed in time. */
 
+import { digestOf } from '../../../federation/members/digest.ts';
 import { signService, whenDue } from '../../../mesh/service-certificate.ts';
 import { SharedReads } from '../../../mesh/watch/shared-reads.ts';
 import { IssuedCert } from '../../../model/ca/connect-ca.ts';
@@ -10,7 +11,7 @@ import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { readOptions } from '../options.ts';
-import { BLOCKING, CACHED } from '../parameters.ts';
+import { BLOCKING, CACHED, withheld } from '../parameters.ts';
 import { waitMs, withDefaultToken } from '../read.ts';
 import { onName } from '../rights.ts';
 import { whileOpen } from '../wait.ts';
@@ -21,7 +22,13 @@ export const CONNECT_LEAF_ROUTES = routesOf({
   'GET /v1/agent/connect/ca/leaf/{service}': {
     says: 'Returns the certificate and the private key of a service.',
     effect: { does: 'read secrets', object: ({ name }) => `the private key of service ${name}` },
-    parameters: { ...BLOCKING, ...CACHED },
+    parameters: {
+      ...BLOCKING,
+      ...CACHED,
+      holder: withheld(
+        'A secret of the sidecar. Its open calls then outlast the deletion of a token that it has replaced.',
+      ),
+    },
     // Checked before any cache is read, because the response contains a private key.
     rights: onName('service:write'),
     reply: leafJson,
@@ -41,13 +48,16 @@ function readsOf({ cache, rpc, clock }: HttpContext): SharedReads {
 
 async function leaf(http: HttpRequest, context: HttpContext, service: string): Promise<HttpAnswer> {
   const { options, cache } = withDefaultToken(readOptions(http, context.agent.own), context);
-  const { datacenter } = context.agent.own;
+  const { datacenter, node } = context.agent.own;
   const { rpc, clock, random } = context;
-  const deps = { rpc, reads: readsOf(context), datacenter, clock, random, token: options.Token };
+  const holder = http.query.get('holder');
+  const claim = { node, secret: holder && digestOf(holder) };
+  const reads = readsOf(context);
+  const deps = { rpc, reads, datacenter, clock, random, claim, token: options.Token };
   const cached = await whileOpen(http, (signal) =>
     context.cache.get<IssuedCert>(
       {
-        key: `leaf ${service}`,
+        key: `leaf ${claim.secret} ${service}`,
         token: options.Token,
         options: cache ?? { maxAgeMs: null, mustRevalidate: false },
         minIndex: options.MinQueryIndex,

@@ -26,6 +26,7 @@ import {
   reachId,
   reachRegistration,
   registeredSidecars,
+  withOwner,
 } from '../../../mesh/own/registrations.ts';
 import { takenSocket } from '../../../mesh/own/sockets.ts';
 import { UPSTREAM_HOST } from '../../../mesh/proxy/settings.ts';
@@ -271,7 +272,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     const at = { address: host.bindAddress, port };
     const exposed = { Service, Host, Port, Check, Origin };
     await context.local.registerService(
-      exposedRegistration(exposed, at, access.SecretID),
+      withOwner(exposedRegistration(exposed, at, access.SecretID), caller, access),
       'replace',
     );
   }).catch(cleanUp(http, context, { Service, access, Allow }));
@@ -354,7 +355,11 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   };
   await inTurn(host, () =>
     context.local.registerService(
-      reachRegistration({ Origin, ...wanted }, access.SecretID, chooseId()),
+      withOwner(
+        reachRegistration({ Origin, ...wanted }, access.SecretID, chooseId()),
+        caller,
+        access,
+      ),
       'replace',
     ),
   ).catch(cleanUp(http, context, { Service: As, access, Allow: [] }));

@@ -70,6 +70,11 @@ export function claimedUris(pem: string): readonly string[] {
   return readParts(pem).uris;
 }
 
+/** The subject that a request names, whether its signature is valid or not. Throws a `PkiError`. */
+export function claimedSubject(pem: string): Pick<ReadRequest, 'subject' | 'uris'> {
+  return readParts(pem);
+}
+
 interface Parts extends ReadRequest {
   readonly content: Buffer;
   readonly algorithm: Der;

@@ -38,6 +38,7 @@ export const OID = {
   street: '2.5.4.9',
   postalCode: '2.5.4.17',
   organization: '2.5.4.10',
+  organizationalUnit: '2.5.4.11',
   commonName: '2.5.4.3',
   subjectKeyId: '2.5.29.14',
   keyUsage: '2.5.29.15',

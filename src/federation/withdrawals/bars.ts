@@ -1,0 +1,58 @@
+/** Lists what sidecars must refuse although its certificate is valid. The servers read it from their store. */
+
+import { Memo } from '../../base/memoize.ts';
+import { apartRules, SHAPE_KIND } from '../../model/federation/shape.ts';
+import type { TrustBundle } from '../../model/peering/peering.ts';
+import { type Bars, peerMark } from '../../model/withdrawals/bars.ts';
+import { MARK_DIGITS } from '../../model/withdrawals/mark.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { trustBundles } from '../../state/store/read/peering.ts';
+import { configEntries, systemMetadata } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { removedOthers } from '../members/barred.ts';
+import { shapeAmong } from '../paths/stored.ts';
+import { readLedger } from './ledger.ts';
+
+/** A peer is told the latest marks, and no more are taken from one. */
+const PEER_MARKS_MAX = 1_024;
+
+/** The field `WithdrawnMarks` of this mesh's trust bundle. */
+export function writeMarksForPeers(reader: StoreReader): string {
+  return readWithdrawnMarks(reader).result.slice(-PEER_MARKS_MAX).join('');
+}
+
+export function areMarksOfPeer(text: string): boolean {
+  return text.length <= PEER_MARKS_MAX * MARK_DIGITS && text.length % MARK_DIGITS === 0;
+}
+
+const OF_PEERS = new Memo<TrustBundle, readonly string[]>();
+
+function listPeerMarks(bundle: TrustBundle): readonly string[] {
+  const { TrustDomain, WithdrawnMarks: text } = bundle;
+  return OF_PEERS.from(bundle, '', () =>
+    Array.from({ length: text.length / MARK_DIGITS }, (_, at) =>
+      peerMark(TrustDomain, text.slice(at * MARK_DIGITS, (at + 1) * MARK_DIGITS)),
+    ),
+  );
+}
+
+/** The marks that this mesh has withdrawn, the oldest first. */
+function readWithdrawnMarks(reader: StoreReader) {
+  const { index, result } = readLedger(reader, 'certificates');
+  return { index, result: result.filter((one) => !one.IsRevived).map(({ Name }) => Name) };
+}
+
+export function readBars(reader: StoreReader, own: string) {
+  const marks = readWithdrawnMarks(reader);
+  const bundles = trustBundles(reader);
+  const entries = configEntries(reader, SHAPE_KIND);
+  const apart = apartRules(shapeAmong(entries.result), own);
+  const charterIndex = systemMetadata(reader, ROWS.charter.name).result?.ModifyIndex ?? 0;
+  const bars: Bars = {
+    Marks: [...marks.result, ...bundles.result.flatMap(listPeerMarks)],
+    Removed: removedOthers(reader, own),
+    Apart: apart.map(({ pattern, except }) => ({ Pattern: pattern, Except: except })),
+  };
+  const index = Math.max(1, marks.index, bundles.index, entries.index, charterIndex);
+  return { index, result: { Bars: bars } };
+}

@@ -1,0 +1,42 @@
+/**
+ * An entry of the ledger of withdrawals, and the messages with which datacenters exchange the ledger.
+ * `src/federation/withdrawals/README.md` explains the whole. Consul has none of this.
+ */
+
+import { bool, list, str, struct, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
+
+/** What the `Name` of each kind of entry is. An entry of another kind is kept and passed on. */
+const WITHDRAWAL_KINDS = {
+  certificates: 'the mark with which the serial numbers of one holder begin',
+} as const;
+export type WithdrawalKind = keyof typeof WITHDRAWAL_KINDS;
+
+export const Withdrawal = struct({
+  Kind: str,
+  Name: str,
+  /** The datacenter that has recorded it. */
+  Origin: str,
+  AtMs: u64,
+  /** The time from which nothing can revive what it names, so that the entry can go. */
+  UntilMs: u64,
+  /** Whether an operator has given the right back. Such an entry overrules an earlier one. */
+  IsRevived: bool,
+});
+export type Withdrawal = TypeOf<typeof Withdrawal>;
+
+/** What one datacenter says of its ledger. */
+export const LedgerExcerpt = struct({
+  /** Of the whole ledger. */
+  Digest: str,
+  Latest: list(Withdrawal),
+});
+export type LedgerExcerpt = TypeOf<typeof LedgerExcerpt>;
+
+export const LedgerExchange = struct({
+  Datacenter: str,
+  ...LedgerExcerpt.fields,
+  /** How many of its latest entries the receiver sends back, if its ledger still differs. */
+  Wanted: u64,
+  Token: str,
+});
+export type LedgerExchange = TypeOf<typeof LedgerExchange>;
