@@ -1,5 +1,6 @@
 /** Reads the certificates that a plan names, and reports why a file cannot be used. */
 
+import { textOfFile } from '../base/text/file.ts';
 import { fileErrorText } from '../base/errors/file.ts';
 import { afterSentence, blank, programCommand } from '../base/shell/command.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
@@ -149,10 +150,10 @@ class Reader {
 
 /** Recognizes common file types that are not PEM, for the error text. */
 function hint(bytes: Uint8Array): string {
-  const [first, second] = bytes;
+  const [first] = bytes;
   if (first === undefined) return ': it is empty';
   if (first === 0x30) return ': it is DER, convert it to PEM with openssl';
-  const utf16 =
-    second === 0 || first === 0 || (first === 0xff && second === 0xfe) || first === 0xfe;
-  return utf16 ? ': it is UTF-16, save it as UTF-8' : '';
+  const read = textOfFile(bytes);
+  const isUtf16 = read.ok && bytes.includes(0) && !read.text.includes('\0');
+  return isUtf16 ? ': it is UTF-16, save it as UTF-8' : '';
 }

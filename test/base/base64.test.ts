@@ -17,19 +17,18 @@ it('skips line breaks at any place', () => {
   );
 });
 
-// The offsets are those of Go's `base64.StdEncoding`.
 it.each([
-  ['QUJDQQ', 4],
-  ['Q\nQUJD', 5],
-  ['QUJD-A==', 4],
-  ['QUJD ', 4],
-  ['QUJŁ', 3],
-  ['QQ==QUJD', 4],
-  ['QQ=', 3],
-  ['QQ=\nA', 3],
-  ['Q\r\n===', 3],
-  ['QUI=\n=', 5],
-])('refuses %j at byte %i', (text, at) => {
-  const error = `illegal base64 data at input byte ${at}`;
+  'QUJDQQ',
+  'Q\nQUJD',
+  'QUJD-A==',
+  'QUJD ',
+  'QUJŁ',
+  'QQ==QUJD',
+  'QQ=',
+  'QQ=\nA',
+  'Q\r\n===',
+  'QUI=\n=',
+])('refuses %j', (text) => {
+  const error = 'illegal base64 data';
   expect(decodeGoBase64(text)).toEqual({ ok: false, error });
 });

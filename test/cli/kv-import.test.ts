@@ -32,7 +32,7 @@ describe('rejects before it writes anything', () => {
   it.each([
     [
       '[{"key": "a", "value": ""}, {"key": "office/door", "value": "open!"}]',
-      'Error base 64 decoding value for key office/door: illegal base64 data at input byte 4',
+      'Error base 64 decoding value for key office/door: illegal base64 data',
     ],
     [
       '{"key": "office/door", "flags": 0, "value": "b3Blbg=="}',

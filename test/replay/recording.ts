@@ -1,5 +1,6 @@
 /** Recorded HTTP exchanges of a real Consul 1.9.1, in the format of test/vectors/http. */
 
+import { withoutOffsets } from '../support/agents/terminal.ts';
 import { readFileSync } from 'node:fs';
 import { type ExactJson, parseJsonExactly } from '../../src/cli/exact-json.ts';
 
@@ -58,5 +59,5 @@ const FOLDER = new URL('../vectors/http/', import.meta.url);
 /** Loads `test/vectors/http/<name>.json`. */
 export function loadRecording(name: string): Recording {
   const text = readFileSync(new URL(`${name}.json`, FOLDER), 'utf8');
-  return parseJsonExactly(text) as unknown as Recording;
+  return parseJsonExactly(withoutOffsets(text)) as unknown as Recording;
 }

@@ -1,5 +1,7 @@
 /** The difference between two texts by lines, and the merge of two changes of one text. */
 
+import { diffArrays } from 'diff';
+
 /** Lines `from` to `to` (exclusive) of the old text are replaced by `lines`. */
 export interface Edit {
   readonly from: number;
@@ -11,7 +13,7 @@ export type DifferenceRow =
   | { readonly kind: 'same' | 'removed' | 'added'; readonly text: string; readonly line: number }
   | { readonly kind: 'skipped'; readonly count: number };
 
-/** The search takes the square of this in memory. Past it, the changed part is one replacement. */
+/** The search takes time by the square of this. Past it, the changed part is one replacement. */
 const DISTANCE_MAX = 1000;
 const CONTEXT_LINES = 3;
 
@@ -25,48 +27,20 @@ function edits(before: readonly string[], after: readonly string[]): readonly Ed
   while (end < shorter - start && before.at(-1 - end) === after.at(-1 - end)) end++;
   const a = before.slice(start, before.length - end);
   const b = after.slice(start, after.length - end);
+  const changes = diffArrays(a, b, { maxEditLength: DISTANCE_MAX });
+  if (changes === undefined) return [{ from: start, to: start + a.length, lines: b }];
   const found: Edit[] = [];
-  let [x, y] = [0, 0];
-  for (const [sameX, sameY] of [...commonLines(a, b), [a.length, b.length] as const]) {
-    if (sameX > x || sameY > y) {
-      found.push({ from: start + x, to: start + sameX, lines: b.slice(y, sameY) });
+  let at = start;
+  for (const { added, removed, value } of changes) {
+    const to = added ? at : at + value.length;
+    if (added || removed) {
+      // A removal and an addition at one place are one replacement.
+      const { from, lines } = (found.at(-1)?.to === at && found.pop()) || { from: at, lines: [] };
+      found.push({ from, to, lines: added ? [...lines, ...value] : lines });
     }
-    [x, y] = [sameX + 1, sameY + 1];
+    at = to;
   }
   return found;
-}
-
-type Place = readonly [inOld: number, inNew: number];
-
-/** A longest common subsequence, by the greedy algorithm of Myers (1986). */
-function commonLines(a: readonly string[], b: readonly string[]): readonly Place[] {
-  // `rounds[d][(k + d) / 2]` is the furthest x on diagonal k after d edits.
-  const rounds: number[][] = [];
-  const entry = (d: number, k: number): { readonly x: number; readonly fromK: number } => {
-    const above = rounds[d - 1]?.[(k + d) / 2] ?? -1;
-    const left = rounds[d - 1]?.[(k + d) / 2 - 1] ?? -1;
-    return left < above ? { x: above, fromK: k + 1 } : { x: left + 1, fromK: k - 1 };
-  };
-  const walkBack = (last: number): readonly Place[] => {
-    const places: Place[] = [];
-    for (let d = last, k = a.length - b.length; d >= 0; d--) {
-      const { x: begin, fromK } = entry(d, k);
-      for (let x = (rounds[d]?.[(k + d) / 2] ?? 0) - 1; x >= begin; x--) places.push([x, x - k]);
-      k = fromK;
-    }
-    return places.reverse();
-  };
-  for (let d = 0; d <= DISTANCE_MAX; d++) {
-    const round: number[] = [];
-    rounds.push(round);
-    for (let k = -d; k <= d; k += 2) {
-      let { x } = entry(d, k);
-      while (x < a.length && a[x] === b[x - k]) x++;
-      round.push(x);
-      if (x === a.length && x - k === b.length) return walkBack(d);
-    }
-  }
-  return [];
 }
 
 /** Changed lines with three lines around them. Removed lines have their old number. */

@@ -1,5 +1,6 @@
 /** `connect ca get-config` and `connect ca set-config`, with Consul's texts. */
 
+import { textOfFile } from '../../base/text/file.ts';
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Disk } from '../../world/world.ts';
@@ -87,9 +88,9 @@ async function readConfig(disk: Disk, path: string): Promise<string> {
     const text = `Error reading config file: ${fileErrorText('open', path, cause)}`;
     throw new CommandError(text, { cause });
   });
-  const text = Buffer.from(bytes)
-    .toString('utf8')
-    .replace(/^\uFEFF/, '');
+  const read = textOfFile(bytes);
+  if (!read.ok) throw new CommandError(`Error reading config file: ${path} is neither UTF-8 nor UTF-16, at line ${read.line}`);
+  const { text } = read;
   try {
     JSON.parse(text);
     return text;

@@ -21,7 +21,7 @@ export interface Remembered {
 /** `undefined` if the service was never installed. It uses no schema, since every command loads it. */
 export async function readRemembered(disk: Disk): Promise<Remembered | undefined> {
   if (!(await disk.exists(REMEMBERED_FILE))) return undefined;
-  const text = Buffer.from(await disk.readFile(REMEMBERED_FILE)).toString('utf8');
+  const text = new TextDecoder().decode(await disk.readFile(REMEMBERED_FILE));
   const { isInstalled, isFederated, dataDir, flags, writable } = parsed(text);
   const isTexts = (list: unknown, begin: string): list is readonly string[] =>
     Array.isArray(list) && list.every((one) => typeof one === 'string' && one.startsWith(begin));
@@ -38,7 +38,7 @@ export async function readRemembered(disk: Disk): Promise<Remembered | undefined
 
 function parsed(text: string): Readonly<Record<string, unknown>> {
   try {
-    return JSON.parse(text.replace(/^\uFEFF/, '')) ?? {};
+    return JSON.parse(text) ?? {};
   } catch {
     // The caller names the file and the remedy.
     return {};

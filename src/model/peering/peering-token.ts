@@ -58,8 +58,7 @@ type Fields = Readonly<Record<string, unknown>>;
 function fieldsOf(text: string): Fields {
   if (text.length > TOKEN_LENGTH_MAX) throw undecodable('it is too long');
   const plain = text.replace(/\s/g, '');
-  const wrong = plain.search(/[^A-Za-z0-9+/=]/);
-  if (wrong >= 0) throw undecodable(`illegal base64 data at input byte ${wrong}`);
+  if (/[^A-Za-z0-9+/=]/.test(plain)) throw undecodable('illegal base64 data');
   try {
     return objectOr(JSON.parse(Buffer.from(plain, 'base64').toString('utf8')));
   } catch (cause) {

@@ -1,6 +1,6 @@
 /**
  * Reads an HTTP/1.1 response from a stream at the pace of its consumer, for bodies of any size.
- * Unlike `probeHttp`, it reports a body that ends early as an error.
+ * A body that ends early is an error.
  */
 
 import type { ByteStream } from '../../world/world.ts';
@@ -54,17 +54,18 @@ export class AnswerStream {
   }
 
   /** The next head, which may be that of an interim response such as `100 Continue`. */
-  async head(): Promise<AnswerHead> {
-    const first = await this.#line(HEAD_BYTES_MAX);
+  async head(bytesMax = HEAD_BYTES_MAX): Promise<AnswerHead> {
+    const first = await this.#line(bytesMax);
     const [, statusText] = /^HTTP\/1\.[01] (\d{3}(?: .*)?)$/.exec(first) ?? [];
     if (statusText === undefined) throw new Error('malformed HTTP response');
     const headers = new Map<string, string>();
-    for (let left = HEAD_BYTES_MAX; ; ) {
+    for (let left = bytesMax; ; ) {
       const line = await this.#line(left);
       if (line === '') break;
       left -= line.length;
       const colon = line.indexOf(':');
-      if (colon > 0) headers.set(line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim());
+      const name = line.slice(0, colon).toLowerCase();
+      if (colon > 0 && !headers.has(name)) headers.set(name, line.slice(colon + 1).trim());
     }
     return { status: Number(statusText.slice(0, 3)), statusText: statusText.trimEnd(), headers };
   }

@@ -16,7 +16,6 @@ import {
   HEAD_BYTES_MAX,
   type ProbeAnswer,
   type ProbeRequest,
-  readAnswer,
   requestFields,
 } from './probe.ts';
 
@@ -61,6 +60,33 @@ export function probeHttp2(
   const answer = readAnswer(stream, exchange, bodyBytesMax);
   exchange.begin();
   return answer;
+}
+
+/** Gives the bytes of `stream` to the exchange, and closes the stream at the end. */
+function readAnswer(
+  stream: ByteStream,
+  reader: Exchange,
+  bodyBytesMax: number,
+): Promise<ProbeAnswer> {
+  return new Promise((resolve, reject) => {
+    const finish = (error?: Error): void => {
+      stream.destroy();
+      const answer = reader.answer(bodyBytesMax);
+      if (answer === null) reject(error ?? new Error('unexpected end of the answer'));
+      else resolve(answer);
+    };
+    stream.listen({
+      data(chunk) {
+        try {
+          if (reader.take(chunk)) finish();
+        } catch (error) {
+          finish(error as Error);
+        }
+      },
+      end: () => finish(),
+      closed: finish,
+    });
+  });
 }
 
 function headersOf(request: ProbeRequest): readonly HeaderField[] {

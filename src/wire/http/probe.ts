@@ -4,6 +4,7 @@
  */
 
 import type { ByteStream } from '../../world/world.ts';
+import { AnswerStream } from './answer-stream.ts';
 import type { HeaderField } from './hpack.ts';
 
 export interface ProbeRequest {
@@ -36,49 +37,53 @@ const DEFAULT_HEADERS = {
 export const BODY_BYTES_MAX = 1024 * 1024;
 /** Strict servers refuse these methods without a length, even of 0 (RFC 9110, 8.6). */
 const WITH_CONTENT = ['POST', 'PUT', 'PATCH'];
-/** Answers that may come before the final one; 101 is final itself. */
-const INTERIM = /^HTTP\/1\.[01] 1(?!01)\d\d/;
-const BODILESS = /^HTTP\/1\.[01] (101|204|304)/;
+const SWITCHING_PROTOCOLS = 101;
 
 /**
  * Rejects if the stream ends before the response headers do, or if the response is not HTTP. Once
  * they are there the status counts, however the stream ends.
  */
-export function probeHttp(
+export async function probeHttp(
   stream: ByteStream,
   request: ProbeRequest,
   bodyBytesMax: number,
 ): Promise<ProbeAnswer> {
-  const answer = readAnswer(stream, new AnswerReader(request.method), bodyBytesMax);
-  stream.write(Buffer.from(requestText(request)));
-  return answer;
+  const answer = new AnswerStream(stream);
+  try {
+    stream.write(Buffer.from(requestText(request)));
+    let head = await answer.head(HEAD_BYTES_MAX);
+    while (isInterim(head.status)) head = await answer.head(HEAD_BYTES_MAX);
+    const hasBody = request.method !== 'HEAD' && head.status !== SWITCHING_PROTOCOLS;
+    const body = Buffer.concat(hasBody ? await readWhatArrives(answer.body(head)) : []);
+    return {
+      status: head.status,
+      statusText: head.statusText,
+      location: head.headers.get('location') ?? null,
+      retryAfter: head.headers.get('retry-after') ?? null,
+      body: body.subarray(Math.max(body.length - bodyBytesMax, 0)),
+    };
+  } finally {
+    stream.destroy();
+  }
 }
 
-/** Gives the bytes of `stream` to the reader of one version of HTTP, and closes the stream at the end. */
-export function readAnswer(
-  stream: ByteStream,
-  reader: Pick<AnswerReader, 'take' | 'answer'>,
-  bodyBytesMax: number,
-): Promise<ProbeAnswer> {
-  return new Promise((resolve, reject) => {
-    const finish = (error?: Error): void => {
-      stream.destroy();
-      const answer = reader.answer(bodyBytesMax);
-      if (answer === null) reject(error ?? new Error('unexpected end of the answer'));
-      else resolve(answer);
-    };
-    stream.listen({
-      data(chunk) {
-        try {
-          if (reader.take(chunk)) finish();
-        } catch (error) {
-          finish(error as Error);
-        }
-      },
-      end: () => finish(),
-      closed: finish,
-    });
-  });
+function isInterim(status: number): boolean {
+  return status >= 100 && status < 200 && status !== SWITCHING_PROTOCOLS;
+}
+
+async function readWhatArrives(body: AsyncIterable<Buffer>): Promise<readonly Buffer[]> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  try {
+    for await (const part of body) {
+      parts.push(part);
+      bytes += part.length;
+      if (bytes >= BODY_BYTES_MAX) break;
+    }
+  } catch {
+    // The status counts also if the body breaks off. A caller that parses the body reports that.
+  }
+  return parts;
 }
 
 export function requestText(request: ProbeRequest): string {
@@ -107,82 +112,4 @@ export function requestFields({
       values.map((value) => [name, value.replace(/[\r\n]+/g, ' ').trim()] as const),
     ),
   ];
-}
-
-class AnswerReader {
-  readonly #method: string;
-  #bytes: Buffer = Buffer.alloc(0);
-  #head: { readonly lines: readonly string[]; readonly end: number } | null = null;
-
-  constructor(method: string) {
-    this.#method = method;
-  }
-
-  /** Returns true if the response is complete or has reached the size limit. */
-  take(chunk: Uint8Array): boolean {
-    this.#bytes = Buffer.concat([this.#bytes, chunk]);
-    if (this.#head === null) this.#readHead();
-    if (this.#head === null) return false;
-    if (this.#method === 'HEAD' || BODILESS.test(this.#head.lines[0] ?? '')) return true;
-    const got = this.#bytes.length - this.#head.end;
-    if (got >= BODY_BYTES_MAX) return true;
-    const length = this.#header('content-length');
-    if (length !== null) return got >= Number(length);
-    return this.#isChunked() && unchunked(this.#bytes.subarray(this.#head.end)).complete;
-  }
-
-  answer(bodyBytesMax: number): ProbeAnswer | null {
-    if (this.#head === null) return null;
-    const [line = ''] = this.#head.lines;
-    const found = /^HTTP\/1\.[01] (\d{3})(.*)$/.exec(line);
-    if (found === null) return null;
-    const raw = this.#bytes.subarray(this.#head.end);
-    const body = this.#isChunked() ? Buffer.concat(unchunked(raw).parts) : raw;
-    return {
-      status: Number(found[1]),
-      statusText: `${found[1]}${found[2]}`.trimEnd(),
-      location: this.#header('location'),
-      retryAfter: this.#header('retry-after'),
-      body: body.subarray(Math.max(body.length - bodyBytesMax, 0)),
-    };
-  }
-
-  /** Lines may end in LF alone, as shell scripts write them (RFC 9112, 2.2). */
-  #readHead(): void {
-    for (;;) {
-      const text = this.#bytes.toString('latin1', 0, HEAD_BYTES_MAX);
-      const blank = /\r?\n\r?\n/.exec(text);
-      if (blank === null && text.length < HEAD_BYTES_MAX) return;
-      if (blank === null) throw new Error('malformed HTTP response: headers are too long');
-      if (!text.startsWith('HTTP/1.')) throw new Error('malformed HTTP response');
-      const end = blank.index + blank[0].length;
-      if (!INTERIM.test(text)) {
-        this.#head = { lines: text.slice(0, blank.index).split(/\r?\n/), end };
-        return;
-      }
-      this.#bytes = this.#bytes.subarray(end);
-    }
-  }
-
-  #header(name: string): string | null {
-    const prefix = `${name}:`;
-    const line = this.#head?.lines.find((one) => one.toLowerCase().startsWith(prefix));
-    return line === undefined ? null : line.slice(prefix.length).trim();
-  }
-
-  #isChunked(): boolean {
-    return /chunked/i.test(this.#header('transfer-encoding') ?? '');
-  }
-}
-
-function unchunked(raw: Buffer): { readonly parts: readonly Buffer[]; readonly complete: boolean } {
-  const parts: Buffer[] = [];
-  for (let at = 0; ; ) {
-    const lineEnd = raw.indexOf('\r\n', at);
-    if (lineEnd < 0) return { parts, complete: false };
-    const size = Number.parseInt(raw.toString('latin1', at, lineEnd), 16);
-    if (!(size > 0)) return { parts, complete: true };
-    parts.push(raw.subarray(lineEnd + 2, lineEnd + 2 + size));
-    at = lineEnd + 2 + size + 2;
-  }
 }

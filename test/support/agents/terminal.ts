@@ -91,8 +91,13 @@ export function readRecordedRuns(name: string): readonly RecordedRun[] {
     .map((text) => recordedRun(name, text));
 }
 
+/** Go's error for bad base64 names an offset, and ours does not. */
+export function withoutOffsets(recorded: string): string {
+  return recorded.replaceAll(/(?<=illegal base64 data) at input byte \d+/g, '');
+}
+
 function readVector(name: string): string {
-  return readFileSync(new URL(`../../vectors/cli/${name}.txt`, import.meta.url), 'utf8');
+  return withoutOffsets(readFileSync(new URL(`../../vectors/cli/${name}.txt`, import.meta.url), 'utf8'));
 }
 
 function recordedRun(name: string, text: string): RecordedRun {

@@ -1,5 +1,6 @@
 /** Keys with their values, as the API returns them and as `mobius kv export` writes them. */
 
+import { textOfFile } from '../../../../../base/text/file.ts';
 import {
   JsonNumber,
   type JsonValue,
@@ -92,14 +93,9 @@ export function importedEntries(file: Uint8Array): readonly Entry[] {
 }
 
 function fileText(file: Uint8Array): string {
-  const [first, second] = file;
-  const little = first === 0xff || second === 0;
-  const encoding = first === 0xfe || first === 0 ? 'utf-16be' : little ? 'utf-16le' : 'utf-8';
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(file);
-  } catch (cause) {
-    throw new Error('The file is neither UTF-8 nor UTF-16.', { cause });
-  }
+  const read = textOfFile(file);
+  if (!read.ok) throw new Error('The file is neither UTF-8 nor UTF-16.');
+  return read.text;
 }
 
 function entryOf(item: JsonValue, place: number): Entry {
