@@ -7,6 +7,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { type Failure, type TunnelEvent, tunnelMachine } from '../../machines/gateway/tunnel.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { findHostRefusal } from '../../src/federation/paths/rivals.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 import type { Tunnel } from '../../src/federation/paths/tunnel.ts';
 import { codeOf } from '../../src/world/errors.ts';
@@ -28,7 +29,11 @@ export interface TunnelDials {
 export function failureOfDial(error: unknown): Failure {
   const isSilent = ['ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH'].includes(codeOf(error) ?? '');
   // The local port differs with each dial. Without it, the same failure is logged only once.
-  return { error: textOf(error).replace(/tcp [^\s>]+->\S+: /, ''), isSilent };
+  return {
+    error: textOf(error).replace(/tcp [^\s>]+->\S+: /, ''),
+    isSilent,
+    ...findHostRefusal(error),
+  };
 }
 
 /** The event that says what has just happened to an established tunnel. */

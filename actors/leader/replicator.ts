@@ -15,7 +15,7 @@ import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { hasJoined, whenRecorded } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { pause, pauseUnless } from '../../src/world/pause.ts';
+import { pause } from '../../src/world/pause.ts';
 import type { Clock, Random } from '../../src/world/world.ts';
 import type { ReportCopy } from '../server/copies.ts';
 
@@ -25,8 +25,6 @@ export const REPLICATION_PAUSES: ReplicatorInput = { pauseFirstMs: 1000, pauseMo
 const RANDOM_PART = 0.1;
 /** Pause after each command: 100 a second, as in Consul. */
 const WRITE_PAUSE_MS = 10;
-/** The pause between two looks at a disk that refuses writes. */
-const DISK_PAUSE_MS = 1000;
 
 export interface ReplicatorDeps {
   readonly log: Log;
@@ -81,11 +79,8 @@ export function createReplicatorActor<Row>(
   return replicatorMachine.provide({
     actors: {
       published: publishedCopy(reportCopy, kind),
-      permitted: fromPromise(({ input, signal }) =>
-        input.hasFailed && !replicated.probesPath && deps.isDiskFailing()
-          ? waitForDisk(deps, kind, signal).then(() => permitted(signal))
-          : permitted(signal),
-      ),
+      permitted: fromPromise(({ signal }) => permitted(signal)),
+      lookAtDisk: fromPromise(async () => !replicated.probesPath && deps.isDiskFailing()),
       fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(async ({ input, signal }) => {
         const found = await epochs.fetch(input.minIndex, (minIndex) => fetch(minIndex, signal));
         return { ...found, nowMs: clock.monotonic() };
@@ -104,6 +99,10 @@ export function createReplicatorActor<Row>(
         reportCopy({ what: 'succeeded', kind, index });
         failures.succeeded({ kind });
       },
+      reportDiskFailure: () => {
+        const error = `the disk of the leader of ${deps.datacenter} refuses writes`;
+        reportCopy({ what: 'failed', kind, error });
+      },
       announceRetry: (_, { error }) => {
         reportCopy({ what: 'failed', kind, error });
         failures.failed(error, { kind });
@@ -113,20 +112,6 @@ export function createReplicatorActor<Row>(
       backoff: ({ context }) => backoffMs(context) * (1 + random.float() * RANDOM_PART),
     },
   });
-}
-
-/**
- * Resolves when the disk takes writes again. A round after a failure fetches the whole list, so each
- * attempt before that would load the line for nothing.
- */
-async function waitForDisk(deps: ReplicatorDeps, kind: CopyKind, signal: AbortSignal) {
-  const { clock, reportCopy, isDiskFailing, datacenter } = deps;
-  const error = `the disk of the leader of ${datacenter} refuses writes`;
-  reportCopy({ what: 'failed', kind, error });
-  while (isDiskFailing()) {
-    await pauseUnless(signal, clock, DISK_PAUSE_MS);
-    signal.throwIfAborted();
-  }
 }
 
 /** An actor that lists a kind among the copies of this server for as long as it runs. */

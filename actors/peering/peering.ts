@@ -39,6 +39,7 @@ export function createPeeringActor(deps: PeeringDeps) {
     actors: {
       dial: fromPromise<DialOutcome, DialInput>(({ input, signal }) => dial(deps, input, signal)),
       session: sessionActor(deps),
+      barrier: fromPromise(() => deps.barrier()),
       terminate: fromPromise<void, PeeringRow>(({ input }) => markTerminated(deps, input.id)),
       clear: fromPromise<void, PeeringRow>(({ input, signal }) => clear(deps, input, signal)),
     },
@@ -74,33 +75,41 @@ async function dial(
 }
 
 function sessionActor(deps: PeeringDeps) {
-  return fromCallback<{ readonly type: 'beat' }, PeeringContext>(({ input, sendBack, receive }) => {
-    const { row, stream } = input;
-    if (stream === null) throw new Error(`the peering ${row.name} has no stream to run`);
-    const { address, isFirst } = stream;
-    let isStopped = false;
-    // Events are sent in a later microtask, so that the chart cannot stop the session in the middle
-    // of a step.
-    const tell = (event: PeeringEvent): void => soon(() => void (isStopped || sendBack(event)));
-    const session = new Session(
-      deps,
-      { id: row.id, name: row.name, link: objectOf(stream.link), isFirst },
-      {
-        heard: () => tell({ type: 'peer.heard' }),
-        rested: () => tell({ type: 'peer.rested' }),
-        progressed: (facts) => tell({ type: 'stream.progressed', facts }),
-        terminated: () => tell({ type: 'peer.terminated' }),
-        ended: (error) =>
-          tell({ type: 'stream.ended', fault: faultOfStream(row.name, address, error) }),
-      },
-    );
-    receive(() => session.beat());
-    session.start();
-    return () => {
-      isStopped = true;
-      session.stop();
-    };
-  });
+  return fromCallback<{ readonly type: 'beat' | 'barrier.passed' }, PeeringContext>(
+    ({ input, sendBack, receive }) => {
+      const { row, stream } = input;
+      if (stream === null) throw new Error(`the peering ${row.name} has no stream to run`);
+      const { address, isFirst } = stream;
+      let isStopped = false;
+      // Events are sent in a later microtask, so that the chart cannot stop the session in the middle
+      // of a step.
+      const tell = (event: PeeringEvent): void => soon(() => void (isStopped || sendBack(event)));
+      let passed = (): void => {};
+      const barrier = () =>
+        new Promise<void>((resolve) => {
+          passed = resolve;
+          tell({ type: 'barrier.needed' });
+        });
+      const session = new Session(
+        { ...deps, barrier },
+        { id: row.id, name: row.name, link: objectOf(stream.link), isFirst },
+        {
+          heard: () => tell({ type: 'peer.heard' }),
+          rested: () => tell({ type: 'peer.rested' }),
+          progressed: (facts) => tell({ type: 'stream.progressed', facts }),
+          terminated: () => tell({ type: 'peer.terminated' }),
+          ended: (error) =>
+            tell({ type: 'stream.ended', fault: faultOfStream(row.name, address, error) }),
+        },
+      );
+      receive(({ type }) => (type === 'beat' ? session.beat() : passed()));
+      session.start();
+      return () => {
+        isStopped = true;
+        session.stop();
+      };
+    },
+  );
 }
 
 async function clear(

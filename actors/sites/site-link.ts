@@ -93,6 +93,7 @@ function sessionActor(deps: SessionDeps) {
     // Events are sent in a later microtask, so that the chart cannot stop the session within a step.
     const tell = (event: SiteLinkEvent): void =>
       soon(() => void (stopped.signal.aborted || sendBack(event)));
+    let tellReports: ReturnType<typeof startSiteReports> | undefined;
     let told: SiteReport | undefined;
     const needsReview = (): void => tell({ type: 'news.possible' });
     const reported = (report: SiteReport): void => {
@@ -103,10 +104,14 @@ function sessionActor(deps: SessionDeps) {
       // The answer to this report may depend on other rows than the last one.
       needsReview();
     };
+    const now = () => ({ nowMs: deps.clock.monotonic() });
     const end = row.dials
-      ? new SiteEnd(deps, row.name, current.address, (Details) =>
-          reported(SiteReport.of({ Details })),
-        )
+      ? new SiteEnd(deps, row.name, current.address, {
+          heard: (Details) => reported(SiteReport.of({ Details })),
+          asked: () => tellReports?.({ type: 'hub.asked', ...now() }),
+          streamEnded: (peer, ageMs) =>
+            tellReports?.({ type: 'stream.ended', peer, ageMs, ...now() }),
+        })
       : new HubEnd(deps, row, current.address, reported);
     const offer = objectOf(current.offer);
     const link: SiteLink = new SiteLink({
@@ -117,7 +122,10 @@ function sessionActor(deps: SessionDeps) {
       resumable: { streams: deps.resumable, peer: peerOf(row) },
       listener: {
         opened: (stream, kind, party) => end.opened(stream, kind, party),
-        silenceChanged: (isSilent) => tell({ type: isSilent ? 'link.silent' : 'link.heard' }),
+        silenceChanged: (isSilent) => {
+          tell({ type: isSilent ? 'link.silent' : 'link.heard' });
+          tellReports?.(isSilent ? { type: 'link.silent' } : { type: 'link.heard', ...now() });
+        },
         closed: (error) => {
           if (!stopped.signal.aborted) deps.log.info('a link has closed', { to: row.name, error });
           tell({ type: 'link.ended' });
@@ -129,7 +137,7 @@ function sessionActor(deps: SessionDeps) {
     deps.lineCounts?.countSession(row.name, link.meter);
     setLink(deps, row.name, link);
     if (end instanceof SiteEnd)
-      startSiteReports(deps, { end, link, parent: self._parent }, stopped.signal);
+      tellReports = startSiteReports(deps, { end, link, parent: self._parent }, stopped.signal);
     return () => {
       stopped.abort();
       news?.stop();

@@ -3,21 +3,18 @@
 import { type AnyActorRef, createActor, fromCallback, fromPromise } from 'xstate';
 import { type SiteReportsEvent, siteReportsMachine } from '../../machines/sites/site-reports.ts';
 import { sameValue } from '../../src/base/same-value.ts';
-import { SECOND_MS } from '../../src/base/time.ts';
 import { listReportedPorts } from '../../src/federation/sites/fleet.ts';
 import type { SiteLink } from '../../src/federation/sites/link.ts';
 import { listGatewayKeys } from '../../src/federation/sites/tunnels/stored.ts';
 import type { EndDeps } from '../../src/server/sites/end.ts';
-import { type SiteEnd, wantedSitesIn } from '../../src/server/sites/site-end.ts';
+import { listDialedPeers, type SiteEnd, wantedSitesIn } from '../../src/server/sites/site-end.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import { soon } from '../../src/world/microtask.ts';
-import { pauseUnless } from '../../src/world/pause.ts';
 import { mayOutliveParent } from '../ended-parent.ts';
+import { followStore } from '../federation/store-watch.ts';
 
-/** How often a site looks for peerings without a stream, and for changes that its hub must know. */
-const LOOK_MS = SECOND_MS;
-
-type Deps = Pick<EndDeps, 'store' | 'clock' | 'log'>;
+type Deps = Pick<EndDeps, 'store' | 'clock' | 'log' | 'datacenter'>;
+type Send = (event: SiteReportsEvent) => void;
 
 interface OpenLink {
   readonly end: SiteEnd;
@@ -25,53 +22,63 @@ interface OpenLink {
   readonly parent: AnyActorRef | undefined;
 }
 
-/** Runs the chart until `signal` aborts. */
-export function startSiteReports(deps: Deps, open: OpenLink, signal: AbortSignal): void {
+/** Runs the chart until `signal` aborts. Returns the function that sends it the events of the link. */
+export function startSiteReports(deps: Deps, open: OpenLink, signal: AbortSignal): Send {
   const { end, link, parent } = open;
   const logic = siteReportsMachine.provide({
     actors: {
-      watch: fromCallback(({ sendBack }) => void watch(deps, open, sendBack, signal)),
+      storeWatch: fromCallback(({ sendBack }) => watchStore(deps, sendBack)),
       report: fromPromise(() => end.report(link, wantedSitesIn(deps.store.view()), signal)),
     },
-    // The chart of the link reports one that fails, so this is only a detail.
     actions: {
+      openStreams: (_, { paused }) =>
+        soon(() => void (signal.aborted || openStreams(deps, open, paused))),
+      // The chart of the link reports one that fails, so this is only a detail.
       noteFailure: (_, { error }) => deps.log.debug('cannot report to the hub', { error }),
     },
   });
+  let send: Send = () => {};
   // XState allows no actor to start while it starts the caller.
   soon(() => {
     if (signal.aborted) return;
     const actor = createActor(logic, { id: 'site-reports', ...(parent && { parent }) });
     signal.addEventListener('abort', () => soon(() => actor.send({ type: 'link.ended' })));
+    send = (event) => void (signal.aborted || actor.send(event));
     mayOutliveParent(actor);
     actor.start();
   });
+  return (event) => soon(() => send(event));
+}
+
+function openStreams({ log }: Deps, { end, link }: OpenLink, paused: readonly string[]): void {
+  try {
+    end.openPeerings(link, paused);
+  } catch (error) {
+    // A damaged record is reported by the status, and its repair is a change of the store.
+    log.debug('cannot open the streams of the peerings', { error });
+  }
 }
 
 /** What the hub must learn at once. `mobius apply` waits for the report of the fleet's ports. */
-function readUrgent(view: StoreReader) {
-  const ports = listReportedPorts(view).filter(({ Group }) => Group !== '');
-  return [wantedSitesIn(view), ports, listGatewayKeys(view)];
+function readUrgent(reader: StoreReader) {
+  const ports = listReportedPorts(reader).filter(({ Group }) => Group !== '');
+  return [wantedSitesIn(reader), ports, listGatewayKeys(reader)];
 }
 
-async function watch(
-  { store, clock, log }: Deps,
-  { end, link }: OpenLink,
-  send: (event: SiteReportsEvent) => void,
-  signal: AbortSignal,
-): Promise<void> {
-  let seen: { readonly view: StoreReader; readonly urgent: unknown } | undefined;
-  for (let wasSilent = false; !signal.aborted; await pauseUnless(signal, clock, LOOK_MS)) {
-    if (link.isSilent !== wasSilent) send({ type: wasSilent ? 'link.heard' : 'link.silent' });
-    wasSilent = link.isSilent;
-    try {
-      const [before, view] = [seen, store.view()];
-      if (before?.view !== view) seen = { view, urgent: readUrgent(view) };
-      const hasChanged = before !== undefined && !sameValue(before.urgent, seen?.urgent);
-      if (hasChanged || end.hasNews) send({ type: 'report.needed' });
-      if (!wasSilent) end.openPeerings(link);
-    } catch (error) {
-      log.debug('cannot read what the hub must know', { error });
-    }
-  }
+function watchStore({ store, clock, datacenter }: Deps, send: Send): () => void {
+  let seen: unknown;
+  const stops = [
+    followStore(store, readUrgent, (urgent) => {
+      if (seen !== undefined && !sameValue(seen, urgent)) send({ type: 'report.needed' });
+      seen = urgent;
+    }),
+    followStore(
+      store,
+      (reader) => listDialedPeers(reader, datacenter),
+      () => send({ type: 'peerings.changed', nowMs: clock.monotonic() }),
+    ),
+  ];
+  return () => {
+    for (const stop of stops) stop();
+  };
 }

@@ -45,9 +45,14 @@ interface PathContext extends PathInput {
 type Choice = 'direct' | 'relayed' | 'none' | 'apart';
 
 function reportOf({ to, options }: PathContext, choice: Choice): PathReport {
-  const { direct, relays, problem, problemAt, endsAtRelay } = options;
+  const { direct, relays, problem, problemAt, endsAtRelay, refusedAs } = options;
   const kind = choice === 'direct' ? (direct ?? 'none') : choice;
-  const why = { problem, problemAt, ...(endsAtRelay && { endsAtRelay }) };
+  const why = {
+    problem,
+    problemAt,
+    ...(endsAtRelay && { endsAtRelay }),
+    ...(refusedAs && { refusedAs }),
+  };
   return { to, kind, relays: (kind === 'relayed' && relays) || [], ...why };
 }
 

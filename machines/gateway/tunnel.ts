@@ -20,7 +20,7 @@ const METERED_FAILURES_MAX = 20;
 const SETTLED_MS = 10 * SECOND_MS;
 
 /** Why a dial or a tunnel has failed, and whether it has failed by not answering. */
-export type Failure = Pick<EndpointStatus, 'error' | 'isSilent'>;
+export type Failure = Pick<EndpointStatus, 'error' | 'isSilent' | 'refusedAs'>;
 
 export type TunnelEvent =
   /** `tunnel` is the number of the new tunnel; `undefined` if the endpoint takes none. */
@@ -100,7 +100,7 @@ function statusAfter({ endpoint, tunnel }: TunnelContext, event: TunnelEvent): E
   if (!('failure' in event)) return { ...untried(endpoint), isUp: true };
   // While a silent tunnel is still open, its connections hang, whatever error a new dial gets.
   const isSilent = event.failure.isSilent || tunnel !== undefined;
-  return { endpoint, isUp: false, isSilent, error: event.failure.error };
+  return { ...event.failure, endpoint, isUp: false, isSilent };
 }
 
 const report = s.enqueueActions(({ context, event, enqueue }) => {

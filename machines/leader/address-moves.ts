@@ -5,6 +5,7 @@
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { SECOND_MS } from '../../src/base/time.ts';
+import type { Setback, Setbacks } from '../../src/server/moves/asking.ts';
 import { outputOf } from '../invoked.ts';
 
 /** A round sends nothing for places that have answered, are offline or must wait. */
@@ -13,12 +14,29 @@ const RETRY_MS = 10 * SECOND_MS;
 
 export type AddressMovesEvent = { readonly type: 'moves.changed'; readonly isMoving: boolean };
 
-/** When each open question may be asked again. */
-type Pauses = ReadonlyMap<string, { readonly untilMs: number }>;
+/** How long a question rests, by what its last attempt has shown. */
+const REST_MS = {
+  /** The place has tried the new address, and has not reached it. */
+  unreachable: 60 * SECOND_MS,
+  unanswered: 15 * SECOND_MS,
+  /** The place has not stored the new address yet. */
+  unaware: 5 * SECOND_MS,
+} satisfies Record<Setback, number>;
 
 interface Context {
   readonly isMoving: boolean;
-  readonly pauses: Pauses;
+  /** By question: how long it still rests. */
+  readonly pauses: ReadonlyMap<string, number>;
+}
+
+function pausesAfter({ pauses }: Context, setbacks: Setbacks): Context['pauses'] {
+  return new Map([...pauses, ...[...setbacks].map(([key, why]) => [key, REST_MS[why]] as const)]);
+}
+
+function shortened({ pauses }: Context, byMs: number): Context['pauses'] {
+  return new Map(
+    [...pauses].flatMap(([key, ms]) => (ms > byMs ? [[key, ms - byMs] as const] : [])),
+  );
 }
 
 const s = setup({
@@ -26,8 +44,8 @@ const s = setup({
   actors: {
     /** Sends `moves.changed` at once, and after each change. */
     storeWatch: fromCallback(() => {}),
-    /** Asks those that are due, stores their answers, and retires what nobody needs. */
-    round: fromPromise<Pauses, Pauses>(() => new Promise(() => {})),
+    /** Asks all questions but those of the input, stores their answers, and retires what nobody needs. */
+    round: fromPromise<Setbacks, ReadonlySet<string>>(() => new Promise(() => {})),
   },
   actions: { announceFailure: (_, _params: { readonly error: unknown }) => {} },
   guards: {
@@ -35,6 +53,11 @@ const s = setup({
     isSettled: ({ context }) => !context.isMoving,
   },
   delays: { round: ROUND_MS, retry: RETRY_MS },
+});
+
+const askAfter = (ms: number) => ({
+  target: 'asking',
+  actions: s.assign(({ context }) => ({ pauses: shortened(context, ms) })),
 });
 
 export const addressMovesMachine = s.createMachine({
@@ -57,10 +80,12 @@ export const addressMovesMachine = s.createMachine({
       invoke: {
         id: 'round',
         src: 'round',
-        input: ({ context }) => context.pauses,
+        input: ({ context }) => new Set(context.pauses.keys()),
         onDone: {
           target: 'pausing',
-          actions: s.assign(({ event }) => ({ pauses: outputOf<Pauses>(event) })),
+          actions: s.assign(({ context, event }) => ({
+            pauses: pausesAfter(context, outputOf<Setbacks>(event)),
+          })),
         },
         onError: {
           target: 'failed',
@@ -72,13 +97,13 @@ export const addressMovesMachine = s.createMachine({
       description: 'Waits for places that return, or are due again.',
       tags: 'routine',
       always: { guard: 'isSettled', target: 'settled' },
-      after: { round: 'asking' },
+      after: { round: askAfter(ROUND_MS) },
     },
     failed: {
       description: 'The answers could not be stored, and are asked for again.',
       tags: 'trouble',
       always: { guard: 'isSettled', target: 'settled' },
-      after: { retry: 'asking' },
+      after: { retry: askAfter(RETRY_MS) },
     },
   },
 });

@@ -13,6 +13,7 @@ import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Rounds: one a second after a burst of five; fixed, as in Consul. */
 const ROUND_RULES = { rate: 1, burst: 5 };
+const DISK_PAUSE_MS = 1000;
 
 /** Pauses after failures: doubled each time, up to the maximum. */
 export interface ReplicatorInput {
@@ -59,10 +60,11 @@ const s = setup({
     published: fromCallback(() => {}),
     /**
      * Resolves when the records of the primary may replace those of this datacenter. It is started
-     * again after each message that may have changed this. After a round that has failed, it also
-     * waits for a disk that refuses writes.
+     * again after each message that may have changed this.
      */
-    permitted: fromPromise<void, { readonly hasFailed: boolean }>(async () => {}),
+    permitted: fromPromise<void>(async () => {}),
+    /** Resolves with whether another round would fetch all rows for a disk that refuses them. */
+    lookAtDisk: fromPromise<boolean>(async () => false),
     /** Long poll of the primary's list for a change after `minIndex`. */
     fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(() => new Promise(() => {})),
     /** Writes what differs. */
@@ -78,14 +80,17 @@ const s = setup({
     announceFullSync: () => {},
     /** Everything up to this index of the primary is stored here. */
     reportSuccess: (_, _params: { readonly index: number }) => {},
+    reportDiskFailure: () => {},
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
   guards: {
     isRetryDue: ({ context }) => context.retryDue,
+    isDiskFailing: ({ event }) => outputOf<boolean>(event),
     movedBackwards: ({ context }, params: { readonly index: number }) =>
       params.index < context.lastIndex,
   },
   delays: {
+    diskPause: DISK_PAUSE_MS,
     pace: ({ context }) => context.waitMs,
     /** The actor adds a random part. */
     backoff: ({ context }) => backoffMs(context),
@@ -151,13 +156,11 @@ export const replicatorMachine = s.createMachine({
   initial: 'waiting',
   states: {
     waiting: {
-      description:
-        'Waits until the records of the primary may replace those of this datacenter, and can be stored.',
+      description: 'Waits until the records of the primary may replace those of this datacenter.',
       entry: s.assign({ retryDue: false }),
       on: { ...onRetry(AGAIN), 'federation-states.supported': AGAIN },
       invoke: {
         src: 'permitted',
-        input: ({ context }) => ({ hasFailed: context.failures > 0 }),
         onDone: 'fetching',
         onError: { target: 'backingOff', actions: noteFailure },
       },
@@ -209,9 +212,26 @@ export const replicatorMachine = s.createMachine({
         'The round has failed, and everything is compared again after a pause or when the primary is back.',
       tags: 'trouble',
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
-      invoke: { src: 'retryEarlier', onDone: 'waiting' },
-      always: { guard: 'isRetryDue', target: 'waiting' },
-      after: { backoff: 'waiting' },
+      invoke: { src: 'retryEarlier', onDone: 'checkingDisk' },
+      always: { guard: 'isRetryDue', target: 'checkingDisk' },
+      after: { backoff: 'checkingDisk' },
+    },
+    checkingDisk: {
+      description:
+        'Looks whether the disk takes writes, since the next round fetches the whole list.',
+      tags: 'routine',
+      invoke: {
+        src: 'lookAtDisk',
+        onDone: [
+          { guard: 'isDiskFailing', target: 'awaitingDisk', actions: 'reportDiskFailure' },
+          { target: 'waiting' },
+        ],
+      },
+    },
+    awaitingDisk: {
+      description: 'The disk refuses writes, so a round would load the line for nothing.',
+      tags: ['trouble', 'routine'],
+      after: { diskPause: 'checkingDisk' },
     },
   },
 });

@@ -43,6 +43,7 @@ const GRACE_MS = 30 * SECOND_MS;
  */
 const FAILURES_MIN = 6;
 const CLEAR_AGAIN_MS = 5 * SECOND_MS;
+const BARRIER_AGAIN_MS = 2 * SECOND_MS;
 
 export interface PeeringRow {
   readonly id: string;
@@ -80,7 +81,9 @@ export type PeeringEvent =
   | { readonly type: 'stream.progressed'; readonly facts: StreamActivity }
   | { readonly type: 'stream.ended'; readonly fault: PeerFault }
   | { readonly type: 'peer.heard' | 'peer.rested' }
-  | { readonly type: 'peer.terminated' };
+  | { readonly type: 'peer.terminated' }
+  /** The first import of a stream waits until the commands of the stream before it are applied. */
+  | { readonly type: 'barrier.needed' };
 
 /** The input of one dial. `worked` is the address of the last stream, which is tried first. */
 export interface DialInput extends Pick<PeeringContext, 'row' | 'failures'> {
@@ -131,12 +134,13 @@ const isEnded = ({ stage }: PeeringRow): boolean => stage === 'deleted' || stage
 const s = setup({
   types: { context: {} as PeeringContext, events: {} as PeeringEvent, input: {} as PeeringRow },
   actors: {
+    barrier: fromPromise<void>(() => new Promise(() => {})),
     dial: fromPromise<DialOutcome, DialInput>(() => new Promise(() => {})),
     /**
      * Runs the open stream, and sends a heartbeat for each `beat`. Stopping this actor closes the
      * stream.
      */
-    session: fromCallback<{ readonly type: 'beat' }, PeeringContext>(() => {}),
+    session: fromCallback<{ readonly type: 'beat' | 'barrier.passed' }, PeeringContext>(() => {}),
     /** Records that the peer has deleted the peering. */
     terminate: fromPromise<void, PeeringRow>(() => new Promise(() => {})),
     /** Removes imports and roots, and the row if the peering was deleted here. */
@@ -157,6 +161,7 @@ const s = setup({
       event.row.generation === context.row.generation,
   },
   delays: {
+    barrierAgain: BARRIER_AGAIN_MS,
     beat: HEARTBEAT_MS,
     silence: SILENCE_MS,
     steady: STEADY_MS,
@@ -286,6 +291,34 @@ export const peeringMachine = s.createMachine({
                   actions: s.sendTo('session', { type: 'beat' }),
                 },
               },
+            },
+          },
+        },
+        importing: {
+          description: 'Lets the imports begin when the log has taken a write.',
+          initial: 'resting',
+          states: {
+            resting: {
+              description: 'No import waits for the log.',
+              on: { 'barrier.needed': 'passing' },
+            },
+            passing: {
+              description: 'Waits until all earlier commands are applied.',
+              invoke: {
+                id: 'barrier',
+                src: 'barrier',
+                onDone: {
+                  target: 'resting',
+                  actions: s.sendTo('session', { type: 'barrier.passed' }),
+                },
+                onError: 'awaitingDisk',
+              },
+            },
+            awaitingDisk: {
+              description:
+                'The log takes no writes, and the stream stays open, since a new one would bring everything again.',
+              tags: 'trouble',
+              after: { barrierAgain: 'passing' },
             },
           },
         },

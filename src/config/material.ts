@@ -1,8 +1,8 @@
 /** Reads the certificates that a plan names, and reports why a file cannot be used. */
 
-import { textOfFile } from '../base/text/file.ts';
 import { fileErrorText } from '../base/errors/file.ts';
 import { afterSentence, blank, programCommand } from '../base/shell/command.ts';
+import { textOfFile } from '../base/text/file.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { tlsProblem } from '../wire/tls/material.ts';
 import { readCaPath } from '../world/regular-files.ts';

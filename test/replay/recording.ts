@@ -1,8 +1,8 @@
 /** Recorded HTTP exchanges of a real Consul 1.9.1, in the format of test/vectors/http. */
 
-import { withoutOffsets } from '../support/agents/terminal.ts';
 import { readFileSync } from 'node:fs';
 import { type ExactJson, parseJsonExactly } from '../../src/cli/exact-json.ts';
+import { withoutOffsets } from '../support/agents/terminal.ts';
 
 export interface RecordedRequest {
   readonly method: string;

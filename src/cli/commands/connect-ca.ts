@@ -1,8 +1,8 @@
 /** `connect ca get-config` and `connect ca set-config`, with Consul's texts. */
 
-import { textOfFile } from '../../base/text/file.ts';
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { textOfFile } from '../../base/text/file.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import { difference } from '../changes.ts';
@@ -89,7 +89,10 @@ async function readConfig(disk: Disk, path: string): Promise<string> {
     throw new CommandError(text, { cause });
   });
   const read = textOfFile(bytes);
-  if (!read.ok) throw new CommandError(`Error reading config file: ${path} is neither UTF-8 nor UTF-16, at line ${read.line}`);
+  if (!read.ok)
+    throw new CommandError(
+      `Error reading config file: ${path} is neither UTF-8 nor UTF-16, at line ${read.line}`,
+    );
   const { text } = read;
   try {
     JSON.parse(text);

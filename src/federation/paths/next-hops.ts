@@ -22,6 +22,8 @@ export interface EndpointStatus {
   readonly isSilent: boolean;
   /** Why the endpoint is down; '' while it is up, and before the first dial has ended. */
   readonly error: string;
+  /** Set if the endpoint is down because this host is taken for a clone. */
+  readonly refusedAs?: NonNullable<PathReport['refusedAs']>;
 }
 
 export interface NextHop {
@@ -47,6 +49,8 @@ export interface Surroundings {
   readonly id: string;
   /** This gateway only dials out. Its connections take a tunnel even where they could be dialed. */
   readonly dialsOut: boolean;
+  /** This host has been found to be a clone, and refuses its own tunnels. */
+  readonly isCopy?: boolean;
   endpointsOf(datacenter: string): readonly EndpointStatus[];
   tunnelsTo(datacenter: string): readonly OpenTunnel[];
   /** The tunnels whose other end has announced that it can forward to further datacenters. */
@@ -100,7 +104,8 @@ export function rankOf({ via, path, relays }: NextHop): number {
 }
 
 /** The working paths to one datacenter, between which the chart `path` chooses. */
-export interface PathOptions extends Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay'> {
+export interface PathOptions
+  extends Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay' | 'refusedAs'> {
   /** Whether the federation's rules (its shape) forbid all traffic to the datacenter. */
   readonly isApart: boolean;
   /** Whether the best path without a relay is dialed or is a tunnel; `null` if none works. */
@@ -132,7 +137,7 @@ export function optionsOf(
   return { isApart: false, direct, relays, ...(problem ?? NO_PROBLEM) };
 }
 
-type Problem = Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay'>;
+type Problem = Pick<PathReport, 'problem' | 'problemAt' | 'endsAtRelay' | 'refusedAs'>;
 
 /** `datacenter` is the one in which the path has failed. */
 function lost(fields: GivenFor<'way.none'>): Problem {
@@ -152,7 +157,9 @@ function directProblem(around: Surroundings, to: string): Problem | undefined {
   if (first !== undefined) {
     const { endpoint, error } = first;
     const why = error === '' ? 'connecting' : 'failed';
-    return lost({ datacenter: to, from, to, why, address: endpoint.text, error });
+    const refusedAs = first.refusedAs ?? (around.isCopy && 'copy');
+    const problem = lost({ datacenter: to, from, to, why, address: endpoint.text, error });
+    return { ...problem, ...(refusedAs && { refusedAs }) };
   }
   const [refused] = site?.dialsOut ? [] : (site?.refused?.values() ?? []);
   if (refused !== undefined) {

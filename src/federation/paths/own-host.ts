@@ -20,7 +20,7 @@ import {
   membersIn,
   mergedExpulsions,
 } from '../members/records.ts';
-import { COPY_REFUSAL, OLD_IMAGE_REFUSAL } from './rivals.ts';
+import { COPY_REFUSAL, HostRefusedError, OLD_IMAGE_REFUSAL } from './rivals.ts';
 
 /**
  * How many of a server's own connections to the primary are remembered, so that they can be closed
@@ -73,7 +73,10 @@ export function ownHost({ world, node, storeVerdict, address, store, role }: Own
   let farStreams: readonly ByteStream[] = [];
   const isCopy = (): boolean => node.record.refusedAsCopyBy !== undefined;
   const readGap = () => (isCopy() ? node.record.refusedForGap : undefined);
-  const makeRefusal = () => new Error(readGap() ? OLD_IMAGE_REFUSAL : COPY_REFUSAL);
+  const makeRefusal = () =>
+    readGap()
+      ? new HostRefusedError(OLD_IMAGE_REFUSAL, 'image')
+      : new HostRefusedError(COPY_REFUSAL, 'copy');
   const uptimeMs = (): number => Math.floor(clock.monotonic() - beganMs);
   return {
     uptimeMs,

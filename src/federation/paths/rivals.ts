@@ -28,6 +28,26 @@ export const COPY_REFUSAL = `this host is taken for a second copy of its datacen
 export const OLD_IMAGE_REFUSAL =
   'this host has gone back in time, and talks to no other datacenter until an operator has restored it or agreed';
 
+/** What a refused host is taken for: a second `copy` of its datacenter, or an old `image` of it. */
+export type RefusedAs = 'copy' | 'image';
+
+/** The error of a connection that this host may not make, since it is taken for a clone. */
+export class HostRefusedError extends Error {
+  override readonly name = 'HostRefusedError';
+  readonly refusedAs: RefusedAs;
+
+  constructor(message: string, refusedAs: RefusedAs) {
+    super(message);
+    this.refusedAs = refusedAs;
+  }
+}
+
+/** The field that says so, if `error` or one of its causes is a `HostRefusedError`. */
+export function findHostRefusal(error: unknown): { readonly refusedAs?: RefusedAs } {
+  if (error instanceof HostRefusedError) return { refusedAs: error.refusedAs };
+  return error instanceof Error ? findHostRefusal(error.cause) : {};
+}
+
 /**
  * One process of a gateway of another datacenter that has dialed this one, with what is needed to
  * tell it from a clone.

@@ -70,6 +70,7 @@ export function surroundingsOf(table: PathTable): Surroundings {
     id,
     dialsOut,
     topology,
+    isCopy: table.isCopy,
     endpointsOf: (datacenter) => endpoints.get(datacenter) ?? [],
     tunnelsTo: (datacenter) => byDatacenter.get(datacenter) ?? [],
     offering: [...tunnels.values()].filter(({ offers }) => offers.size > 0),

@@ -27,6 +27,7 @@ import type { ByteStream, Clock, TimerId, TlsHandshake, World } from '../../worl
 import { spkiIn } from '../members/check.ts';
 import { digestOf } from '../members/digest.ts';
 import type { OwnHost } from './own-host.ts';
+import { HostRefusedError } from './rivals.ts';
 import type { GatewayEndpoint } from './topology.ts';
 
 export const CONNECT_MS = 4_000;
@@ -408,7 +409,10 @@ export class Tunnel {
     else if (message.type === 'refused') {
       if (message.isCopy && this.endpoint !== undefined)
         this.#owner.refusedAsCopy?.(this, message.gap);
-      this.close(`it refuses: ${printable(message.reason)}`);
+      const reason = `it refuses: ${printable(message.reason)}`;
+      if (message.isCopy)
+        this.session.close(new HostRefusedError(reason, message.gap ? 'image' : 'copy'));
+      else this.close(reason);
     } else if (message.type !== 'hello' || this.#hasGreeted)
       this.close('the other side does not greet');
     else this.#greet(message);

@@ -11,7 +11,6 @@ import type { Fault } from '../problems/found.ts';
 import { fault } from '../problems/found.ts';
 import type { Warning } from '../status/warnings.ts';
 import { warning } from '../status/warnings.ts';
-import { COPY_REMEDY, OLD_IMAGE_REFUSAL } from './rivals.ts';
 
 export interface PathsView {
   /**
@@ -80,9 +79,8 @@ export function pathFault(
         to,
         account,
         endsAtRelay,
-        // The refusal of a tunnel is only a text in all releases, so it is classified here, where it enters.
-        isRefusedAsCopy: account.includes(COPY_REMEDY),
-        isRefusedAsImage: account.includes(OLD_IMAGE_REFUSAL),
+        isRefusedAsCopy: lost?.refusedAs === 'copy',
+        isRefusedAsImage: lost?.refusedAs === 'image',
       });
     }
   }

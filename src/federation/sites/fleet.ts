@@ -54,7 +54,7 @@ export function listCalledServices(reader: StoreReader, hub: string) {
 /** At a site: its ports that name a place, for the report to its hub. */
 export function listReportedPorts(reader: StoreReader): SiteSummary['Ports'] {
   const ports = new Map<string, SiteSummary['Ports'][number]>();
-  for (const { service } of reader.unwatched.rows(servicesTable.by.kind, compoundKey('', ''))) {
+  for (const { service } of reader.rows(servicesTable.by.kind, compoundKey('', ''))) {
     const call = declaredCall(service);
     if (!call?.place) continue;
     const { source: As, service: Service, place: Place } = call;

@@ -36,8 +36,6 @@ import {
 
 /** Longer than a dial and a handshake at the other end may take. */
 const ANSWER_MS = 30 * SECOND_MS;
-/** A place that fails to reach the new address, or to answer, is asked again after this time. */
-const AGAIN_MS = 60 * SECOND_MS;
 /** Each trial is a new connection to the leader, which admits only so many strangers at once. */
 const AT_ONCE = 16;
 
@@ -48,13 +46,10 @@ export interface AskingDeps extends Needs<'store' | 'raftApply' | 'clock' | 'dat
   readonly token: () => string;
 }
 
-export interface Pause {
-  /** By the monotonic clock. */
-  readonly untilMs: number;
-}
-
-/** The questions that are not to be repeated yet, by `confirmationKey`. */
-export type Pauses = ReadonlyMap<string, Pause>;
+/** Why a question has brought no confirmation. The chart `address-moves` decides when it is repeated. */
+export type Setback = 'unreachable' | 'unanswered' | 'unaware';
+/** By `confirmationKey`. */
+export type Setbacks = ReadonlyMap<string, Setback>;
 
 interface Question {
   readonly dialer: Dialer;
@@ -64,17 +59,17 @@ interface Question {
 
 interface Outcome {
   readonly answer?: Pick<Confirmation, 'state' | 'error'>;
-  readonly pause?: Pause;
+  readonly setback?: Setback;
 }
 
 const STORED: Outcome = { answer: { state: 'stored', error: '' } };
 
 export async function askFollowers(
   deps: AskingDeps,
-  before: Pauses,
+  resting: ReadonlySet<string>,
   signal: AbortSignal,
-): Promise<Pauses> {
-  const { store, datacenter, clock } = deps;
+): Promise<Setbacks> {
+  const { store, datacenter } = deps;
   const view = store.view();
   const known = readConfirmations(view);
   const questions = [...new Set(listMoves(view).map(({ to }) => to))].flatMap((address) =>
@@ -83,7 +78,7 @@ export async function askFollowers(
     }),
   );
   const open = questions.filter(({ key }) => !['reaches', 'stored'].includes(stateOf(known, key)));
-  const due = open.filter(({ key }) => (before.get(key)?.untilMs ?? 0) <= clock.monotonic());
+  const due = open.filter(({ key }) => !resting.has(key));
   const outcomes = new Map<string, Outcome>();
   const work = async (): Promise<void> => {
     for (let next = due.pop(); next !== undefined && !signal.aborted; next = due.pop()) {
@@ -102,10 +97,7 @@ export async function askFollowers(
   await retireUnneeded(deps);
   await forgetRetirements(deps);
   return new Map(
-    open.flatMap(({ key }) => {
-      const pause = outcomes.has(key) ? outcomes.get(key)?.pause : before.get(key);
-      return pause ? [[key, pause] as const] : [];
-    }),
+    [...outcomes].flatMap(([key, { setback }]) => (setback ? [[key, setback] as const] : [])),
   );
 }
 
@@ -122,16 +114,16 @@ async function ask(deps: AskingDeps, question: Question, signal: AbortSignal): P
   } catch (error) {
     // The status names the place as unconfirmed, and has the reason why its link is down.
     deps.log.debug('cannot ask whether a place has the new address', { to: dialer.name, error });
-    return { pause: { untilMs: deps.clock.monotonic() + AGAIN_MS / 4 } };
+    return { setback: 'unanswered' };
   }
 }
 
-function outcomeOf({ clock }: AskingDeps, { IsStored, Error: error }: AddressTrialReply): Outcome {
-  if (!IsStored) return { pause: { untilMs: clock.monotonic() + AGAIN_MS / 12 } };
+function outcomeOf({ IsStored, Error: error }: AddressTrialReply): Outcome {
+  if (!IsStored) return { setback: 'unaware' };
   if (error === '') return { answer: { state: 'reaches', error: '' } };
   return {
     answer: { state: 'unreachable', error: printable(excerpt(error)) },
-    pause: { untilMs: clock.monotonic() + AGAIN_MS },
+    setback: 'unreachable',
   };
 }
 
@@ -145,13 +137,13 @@ async function askSite(
   const trial = AddressTrial.of({ Datacenter: name, Name: deps.datacenter, Address: address });
   const limits = { signal, timeoutMs: ANSWER_MS };
   const reply = await end.link.call(OPERATOR_TRY_ADDRESS.name, encode(AddressTrial, trial), limits);
-  return outcomeOf(deps, decode(AddressTrialReply, reply));
+  return outcomeOf(decode(AddressTrialReply, reply));
 }
 
 async function askSpoke(deps: AskingDeps, question: Question, signal: AbortSignal) {
   const { dialer, address: Address } = question;
   const trial = { Datacenter: dialer.name, Name: deps.datacenter, Address, Token: deps.token() };
-  return outcomeOf(deps, await deps.rpc.call(OPERATOR_TRY_ADDRESS, AddressTrial.of(trial), signal));
+  return outcomeOf(await deps.rpc.call(OPERATOR_TRY_ADDRESS, AddressTrial.of(trial), signal));
 }
 
 /** A datacenter that can be dialed is told each further address, so it need not try this one. */
@@ -163,7 +155,7 @@ async function askDatacenter(deps: AskingDeps, { dialer, address }: Question, si
     signal,
   );
   const isStored = State?.MeshGateways?.some((one) => wanAddress(one) === address);
-  return isStored ? STORED : outcomeOf(deps, { IsStored: false, Error: '' });
+  return isStored ? STORED : outcomeOf({ IsStored: false, Error: '' });
 }
 
 /**

@@ -6,12 +6,10 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
-import { SECOND_MS } from '../../base/time.ts';
 import { dials, isLive, type Peering } from '../../model/peering/peering.ts';
 import { peeringByName, trustBundles } from '../../state/store/read/peering.ts';
 import { nameKey } from '../../state/store/table.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { pauseUnless } from '../../world/pause.ts';
 import { createRemoteJob, type Job } from '../../world/queue/job.ts';
 import { runInTurnsOf, type Steps } from '../../world/turns.ts';
 import { excerpt } from './faults.ts';
@@ -44,8 +42,6 @@ const WAITING_BYTES_EACH = 2_048;
  */
 const WAITING_BYTES_PER_CHARACTER = 16;
 const PROBLEMS_MAX = 100;
-/** The pause before the log is asked again whether it takes writes. */
-const BARRIER_PAUSE_MS = 2 * SECOND_MS;
 const NO_BYTES = new Uint8Array(0);
 
 export interface ImporterOptions extends ImportTarget {
@@ -144,7 +140,7 @@ export class Importer {
     if (!this.#isStarted) {
       // The previous stream may have left commands in the Raft log, which must be applied before
       // imports are counted.
-      await this.#passBarrier();
+      await this.#options.barrier();
       await runInTurnsOf(this.#job, this.#sizes.measure(importsOf(this.#options)), clock, signal);
       await account.oneAtATime(() =>
         runInTurnsOf(this.#job, account.countAbsentPeers(store.view()), clock, signal),
@@ -160,22 +156,6 @@ export class Importer {
       progressed();
     }
     this.#isStoring = false;
-  }
-
-  /**
-   * Waits for as long as the log takes no writes, as on a full disk, which the server reports itself. To end
-   * the stream would only make the peer send everything again, and would show this cluster as offline there.
-   */
-  async #passBarrier(): Promise<void> {
-    const { barrier, clock, signal } = this.#options;
-    for (;;) {
-      try {
-        return await barrier();
-      } catch {
-        await pauseUnless(signal, clock, BARRIER_PAUSE_MS);
-        signal.throwIfAborted();
-      }
-    }
   }
 
   async #store(batch: readonly Response[]): Promise<void> {

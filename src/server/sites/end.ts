@@ -1,6 +1,6 @@
 /** What the two ends of a site's link have in common: their needs, and the streams of peerings. */
 
-import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../base/time.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import type { StreamKind } from '../../federation/sites/link.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
@@ -15,9 +15,6 @@ import { linkedPeering, peerLinkOver } from './peerings.ts';
 
 /** Each new stream of a peering costs a write to the Raft log, so they may not follow faster. */
 const PEERING_PAUSE_MS = SECOND_MS / 2;
-/** The pause before a site opens a stream again, which doubles with each one that has not lasted. */
-const REOPEN = { firstMs: PEERING_PAUSE_MS, mostMs: 5 * MINUTE_MS };
-const STEADY_MS = MINUTE_MS;
 
 export interface EndDeps extends MeshDeps, Needs<'datacenter' | 'raftApply' | 'random' | 'log'> {
   /** The methods of this server. */
@@ -45,30 +42,30 @@ export class PeeringStreams {
   readonly #address: string;
   readonly #open = new Map<string, ByteStream>();
   readonly #openedAtMs = new Map<string, number>();
-  /** How many streams in a row have ended soon, as those to a partner that is off do. */
-  readonly #failures = new Map<string, number>();
+  readonly #ended: (peer: string, ageMs: number) => void;
 
-  constructor(deps: EndDeps, address: string) {
+  /** `ended` is called when a peer's present stream has ended. */
+  constructor(
+    deps: EndDeps,
+    address: string,
+    ended: (peer: string, ageMs: number) => void = () => {},
+  ) {
     this.#deps = deps;
     this.#address = address;
+    this.#ended = ended;
   }
 
-  /** Whether the peering has no stream, and the pause after its last one is over. */
-  isDue(peer: string): boolean {
-    const pauseMs = doubledPauseMs(this.#failures.get(peer) ?? 0, REOPEN.firstMs, REOPEN.mostMs);
-    return !this.#open.has(peer) && this.#ageMs(peer) >= pauseMs;
+  has(peer: string): boolean {
+    return this.#open.has(peer);
   }
 
-  endPauses(): void {
-    this.#failures.clear();
-  }
-
-  take(stream: ByteStream, peer: string): void {
+  /** Takes a stream, or turns it away and returns false. */
+  take(stream: ByteStream, peer: string): boolean {
     const { store, datacenter, clock, peeringOpened } = this.#deps;
     const peering = linkedPeering(store.view(), datacenter, peer);
     if (peering === undefined || this.#ageMs(peer) < PEERING_PAUSE_MS) {
       turnAway(stream);
-      return;
+      return false;
     }
     this.#openedAtMs.set(peer, clock.monotonic());
     this.#open.get(peer)?.destroy();
@@ -76,10 +73,10 @@ export class PeeringStreams {
     const over = (): void => {
       if (this.#open.get(peer) !== stream) return;
       this.#open.delete(peer);
-      const isSteady = this.#ageMs(peer) >= STEADY_MS;
-      this.#failures.set(peer, isSteady ? 0 : (this.#failures.get(peer) ?? 0) + 1);
+      this.#ended(peer, this.#ageMs(peer));
     };
     peeringOpened(peering.ID, peerLinkOver(stream, { address: this.#address, clock }, over));
+    return true;
   }
 
   /** The time since the last stream was opened. */

@@ -47,16 +47,26 @@ const REPORT_LIMIT_MS = 15 * SECOND_MS;
 /** The token for the hub's operators is replaced after one hour, and expires after two. */
 const TOKEN_USE_MS = HOUR_MS;
 
+/** What happens on the link, for the chart `site-reports`. */
+export interface SiteEndListener {
+  /** The hub has sent its details. */
+  heard?(details: LinkDetails): void;
+  /** The hub has asked for a report. */
+  asked?(): void;
+  /** The stream of a peering has ended, or could not be opened. */
+  streamEnded?(peer: string, ageMs: number): void;
+}
+
 export class SiteEnd implements LinkServer {
-  /** Whether the hub has asked for a report since the last one. */
-  hasNews = false;
+  /** Whether the hub has asked for a report since the last one began. */
+  #isAsked = false;
   readonly #deps: EndDeps;
   readonly #hub: string;
   readonly #peerings: PeeringStreams;
   readonly #problems: OwnProblems;
   #token: { readonly secret: Promise<string>; readonly atMs: number } | undefined;
 
-  readonly #heard: (details: LinkDetails) => void;
+  readonly #listener: SiteEndListener;
   /** The last details that the hub has certainly got. */
   #sent: LinkDetails | undefined;
   /** All that went into the last report that was answered, and the answer for as long as it is not stored. */
@@ -65,18 +75,13 @@ export class SiteEnd implements LinkServer {
   readonly #address: string;
   readonly #openedAtMs: number;
 
-  constructor(
-    deps: EndDeps,
-    hub: string,
-    address: string,
-    heard: (details: LinkDetails) => void = () => {},
-  ) {
-    this.#heard = heard;
+  constructor(deps: EndDeps, hub: string, address: string, listener: SiteEndListener = {}) {
+    this.#listener = listener;
     this.#deps = deps;
     this.#hub = hub;
     this.#address = address;
     this.#openedAtMs = Math.floor(deps.clock.now());
-    this.#peerings = new PeeringStreams(deps, address);
+    this.#peerings = new PeeringStreams(deps, address, listener.streamEnded);
     this.#problems = new OwnProblems(deps, hub);
   }
 
@@ -89,20 +94,18 @@ export class SiteEnd implements LinkServer {
       void passToGateway(deps, stream, peer);
     } else turnAway(stream);
     if (kind !== 'news' || party !== undefined) return;
-    this.hasNews = true;
-    // The hub also asks for a report when a partner has returned.
-    this.#peerings.endPauses();
+    this.#isAsked = true;
+    this.#listener.asked?.();
   }
 
-  /** Opens the streams of peerings that have none. Of two sites, that with the lower name opens it. */
-  openPeerings(link: SiteLink): void {
+  /** Opens the streams of peerings that have none, except for those of the `paused` peers. */
+  openPeerings(link: SiteLink, paused: readonly string[] = []): void {
     const { store, datacenter } = this.#deps;
-    const partners = (hubIn(store.view())?.partners ?? []).filter(({ name }) => datacenter < name);
-    for (const party of [undefined, ...partners.map(({ name }) => name)]) {
-      const peer = party ?? this.#hub;
-      if (!this.#peerings.isDue(peer) || !linkedPeering(store.view(), datacenter, peer)) continue;
-      const stream = link.open('peering', party);
-      if (!(stream instanceof Error)) this.#peerings.take(stream, peer);
+    for (const peer of listDialedPeers(store.view(), datacenter)) {
+      if (this.#peerings.has(peer) || paused.includes(peer)) continue;
+      const stream = link.open('peering', peer === this.#hub ? undefined : peer);
+      if (stream instanceof Error || !this.#peerings.take(stream, peer))
+        this.#listener.streamEnded?.(peer, 0);
     }
   }
 
@@ -112,8 +115,8 @@ export class SiteEnd implements LinkServer {
    */
   async report(link: SiteLink, Wanted: readonly string[], signal: AbortSignal): Promise<void> {
     const { store, forwarder } = this.#deps;
-    if (this.hasNews) this.#settled = undefined;
-    this.hasNews = false;
+    if (this.#isAsked) this.#settled = undefined;
+    this.#isAsked = false;
     const { Status } = await forwarder.call(OPERATOR_OWN_STATUS, DCSpecificRequest.zero(), signal);
     const lasting = await this.#problems.lasting(signal);
     const details = {
@@ -151,7 +154,7 @@ export class SiteEnd implements LinkServer {
     });
     const news = decode(HubNews, answer);
     this.#sent = details;
-    if (news.Details) this.#heard(news.Details);
+    if (news.Details) this.#listener.heard?.(news.Details);
     if (signal.aborted) return;
     this.#settled = { state, unstored: news };
     link.allowRest();
@@ -213,18 +216,26 @@ export class SiteEnd implements LinkServer {
   }
 }
 
+/** The peers whose streams this site opens: its hub, and the partners with later names than its own. */
+export function listDialedPeers(reader: StoreReader, site: string): readonly string[] {
+  const hub = hubIn(reader);
+  if (hub === null) return [];
+  const partners = hub.partners.map(({ name }) => name).filter((name) => site < name);
+  return [hub.name, ...partners].filter((peer) => linkedPeering(reader, site, peer));
+}
+
 /** The names to which this site exports, or that `reach` leads to, and that may be other sites. */
 export function wantedSitesIn(reader: StoreReader): readonly string[] {
   const hub = hubIn(reader)?.name;
   const names = new Set(
     exportedNames(reader).result.flatMap((one) => [...consumersOf(reader, one)]),
   );
-  for (const { service } of reader.unwatched.rows(servicesTable.by.kind, compoundKey('', ''))) {
+  for (const { service } of reader.rows(servicesTable.by.kind, compoundKey('', ''))) {
     const peer = service.Meta?.[REACH_PEER_META];
     if (peer) names.add(peer);
   }
   const isOtherPeer = (name: string): boolean => {
-    const peering = peeringByName(reader.unwatched, name);
+    const peering = peeringByName(reader, name);
     return peering !== undefined && !isLinked(peering);
   };
   return [...names].filter((name) => name !== hub && !isOtherPeer(name)).sort();

@@ -85,6 +85,8 @@ const PathReport = z.object({
   problemAt: z.string().check(z.maxLength(128)),
   /** Set if a relay is reached, and the path fails beyond it. */
   endsAtRelay: z.optional(z.boolean()),
+  /** Set if the gateway's host is refused as a second copy of its datacenter, or as an old image. */
+  refusedAs: z.optional(z.enum(['copy', 'image'])),
 });
 export type PathReport = Readonly<z.infer<typeof PathReport>>;
 

@@ -23,7 +23,6 @@ import { limited } from '../../../src/federation/overview/datacenter-report.ts';
 import { nodeProblem } from '../../../src/federation/overview/nodes.ts';
 import { peerRows } from '../../../src/federation/overview/peers.ts';
 import { namedProblem } from '../../../src/federation/overview/problems.ts';
-import { COPY_REMEDY } from '../../../src/federation/paths/rivals.ts';
 import { detourWarnings, NO_PATHS, pathFault } from '../../../src/federation/paths/view.ts';
 import { fault as faultOf, found } from '../../../src/federation/problems/found.ts';
 import { AGREEMENT_PROBLEMS } from '../../../src/federation/problems/kinds/agreement.ts';
@@ -354,8 +353,13 @@ it('a second group that asks for the name, and a datacenter that was removed', a
 });
 
 it('does not send a host that is refused as a copy to its firewalls', () => {
-  const problem = `east cannot connect to west: it refuses: this host is a copy. ${COPY_REMEDY}.`;
-  const refused = pathFault('none', DIALED, { ...detour, kind: 'none', problem });
+  const problem = `east cannot connect to west: it refuses: this host is a copy.`;
+  const refused = pathFault('none', DIALED, {
+    ...detour,
+    kind: 'none',
+    problem,
+    refusedAs: 'copy',
+  });
   expect(remedyText(refused?.remedy ?? [])).toBe(
     'Run "mobius status" in west, which names the hosts that run as east.',
   );

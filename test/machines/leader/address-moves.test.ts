@@ -6,11 +6,11 @@ import { modelTest } from '../../support/model-test.ts';
 
 it('asks only during a move, never rests during one, and begins each without old pauses', () => {
   modelTest(addressMovesMachine, {
-    key: ({ isMoving, pauses }) => [isMoving, pauses.size],
+    key: ({ isMoving, pauses }) => [isMoving, ...pauses.values()],
     events: (snapshot) => [
       ...[true, false].map((isMoving) => ({ type: 'moves.changed', isMoving })),
       ...resultsOf(snapshot, {
-        round: [new Map(), new Map([['shop', { untilMs: 1 }]]), new Error('no leader')],
+        round: [new Map(), new Map([['shop', 'unaware']]), new Error('no leader')],
       }),
     ],
     invariant: (step) => {

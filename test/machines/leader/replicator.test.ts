@@ -44,6 +44,7 @@ describe('a replicator', () => {
   const permitted = done('waiting');
   const got = (index: number, ...rows: readonly ConfigEntryRow[]) =>
     done('fetching', { index, rows, nowMs: 0 } satisfies FetchedRows);
+  const diskWorks = done('checkingDisk', false);
   const applied = done('applying');
   const pace = { type: `xstate.after.pace.${R}.pacing` };
   const backoff = { type: `xstate.after.backoff.${R}.backingOff` };
@@ -78,6 +79,7 @@ describe('a replicator', () => {
           ];
         if (value === 'applying') return [done(value), failed(value)];
         if (value === 'backingOff') return [done(value), ...RETRY_EVENTS];
+        if (value === 'checkingDisk') return [done(value, true), done(value, false)];
         if (value !== 'fetching') return [];
         return [got(7, entry('a', 7)), got(3), failed('fetching')];
       },
@@ -102,9 +104,11 @@ describe('a replicator', () => {
   });
 
   it.each(RETRY_EVENTS)('$type ends one pause, also if it came during the attempt', (retry) => {
-    expect(run(failed('fetching'), retry).value).toBe('waiting');
-    expect(run(retry, failed('fetching')).value).toBe('waiting');
-    expect(run(retry, failed('fetching'), permitted, failed('fetching')).value).toBe('backingOff');
+    expect(run(failed('fetching'), retry, diskWorks).value).toBe('waiting');
+    expect(run(retry, failed('fetching'), diskWorks).value).toBe('waiting');
+    expect(run(retry, failed('fetching'), diskWorks, permitted, failed('fetching')).value).toBe(
+      'backingOff',
+    );
   });
 
   it('remembers the index of a round once all is written', () => {
@@ -124,7 +128,7 @@ describe('a replicator', () => {
   it('compares everything again after an error, and the next poll returns at once', () => {
     const { value, context } = run(
       ...[got(9), applied, pace, permitted],
-      ...[failed('fetching'), backoff, permitted],
+      ...[failed('fetching'), backoff, diskWorks, permitted],
     );
     expect(value).toBe('fetching');
     expect(context.lastIndex).toBe(0);

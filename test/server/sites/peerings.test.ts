@@ -81,7 +81,8 @@ describe('the peerings', () => {
 test('a peer has one stream, and gets a new one at most twice a second', async () => {
   const hub = newHub();
   const id = await hub.peering('shop', SHOP_MARK);
-  const streams = new PeeringStreams(hub, '10.0.0.2');
+  const ended: unknown[] = [];
+  const streams = new PeeringStreams(hub, '10.0.0.2', (...told) => ended.push(told));
   const taken: TestStream[] = [];
   for (const [peer, ms] of [
     ['other', 1000],
@@ -100,10 +101,10 @@ test('a peer has one stream, and gets a new one at most twice a second', async (
     [id, '10.0.0.2'],
   ]);
   await hub.clock.advance(500);
-  expect([streams.isDue('shop'), streams.isDue('other')]).toEqual([false, true]);
+  expect([streams.has('shop'), streams.has('other'), ended]).toEqual([true, false, []]);
   taken.at(-1)?.destroy();
   await settle();
-  expect(streams.isDue('shop')).toBe(true);
+  expect([streams.has('shop'), ended]).toEqual([false, [['shop', 500]]]);
 });
 
 describe('the stream of a peering', () => {

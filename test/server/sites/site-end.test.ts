@@ -1,6 +1,6 @@
 /** What a site serves to its hub and to other sites, and what it reports and stores. */
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { GLOBAL_MANAGEMENT_ID } from '../../../src/acl/builtin.ts';
 import { hubIn } from '../../../src/federation/sites/records.ts';
 import {
@@ -36,7 +36,8 @@ async function siteEnd() {
   const names = new Map([[await shop.peering('hub', 'hub'), 'hub']]);
   for (const { name, key } of partners.slice(0, 2)) names.set(await shop.peering(name, key), name);
   const peers = () => shop.peerLinks.map(([id]) => names.get(id));
-  return { shop, peers, end: new SiteEnd(shop, 'hub', '10.0.0.1') };
+  const listener = { asked: vi.fn(), streamEnded: vi.fn() };
+  return { shop, peers, ...listener, end: new SiteEnd(shop, 'hub', '10.0.0.1', listener) };
 }
 
 describe('a stream that arrives', () => {
@@ -52,21 +53,24 @@ describe('a stream that arrives', () => {
     ['news', undefined, false],
     ['news', 'plant', false],
   ] as const)('of the kind %s from %s stays open: %s', async (kind, party, stays) => {
-    const { shop, end, peers } = await siteEnd();
+    const { shop, end, peers, asked } = await siteEnd();
     const accepted = shop.gateway();
     const { near, far } = opening(end, kind, party);
     if (kind === 'mesh') near.write(helloFor(exportTo(party ?? 'hub')));
     await settle();
     expect([!far.destroyed, accepted.length > 0]).toEqual([stays, stays && kind === 'mesh']);
     expect(peers()).toEqual(stays && kind === 'peering' ? [party ?? 'hub'] : []);
-    expect(end.hasNews).toBe(kind === 'news' && party === undefined);
+    expect(asked.mock.calls.length > 0).toBe(kind === 'news' && party === undefined);
   });
 });
 
 test('a site opens the missing streams to its hub, and to partners with later names', async () => {
-  const { shop, end, peers } = await siteEnd();
+  const { shop, end, peers, streamEnded } = await siteEnd();
   const { link, opened } = notingLink();
   end.openPeerings(notingLink({ open: () => new Error('full') }).link);
+  expect(streamEnded.mock.calls.flat()).toEqual(['hub', 0, 'store', 0]);
+  end.openPeerings(link, ['hub', 'store']);
+  expect(opened).toEqual([]);
   end.openPeerings(link);
   await shop.clock.advance(1000);
   end.openPeerings(link);
@@ -168,10 +172,9 @@ describe('a report', () => {
   }
 
   test('has the servers, the wanted sites and the known partners', async () => {
-    const { shop, end, calls, report } = await reporting({
+    const { shop, calls, report } = await reporting({
       Partners: [{ Name: 'plant', Key: 'new' }],
     });
-    end.hasNews = true;
     await report();
     shop.status.Datacenters = [];
     await report();
@@ -179,11 +182,7 @@ describe('a report', () => {
       ...['Site.Report', 15_000],
       { Servers, Problems: [], Wanted: ['plant'], Known, IsQuiet: true },
     ];
-    expect([end.hasNews, ...calls]).toMatchObject([
-      false,
-      sent(3, ['plant 1', 'store 1', 'unsettled 1']),
-      sent(0, ['new']),
-    ]);
+    expect(calls).toMatchObject([sent(3, ['plant 1', 'store 1', 'unsettled 1']), sent(0, ['new'])]);
   });
 
   test('is sent only when the hub asks, or something has changed', async () => {

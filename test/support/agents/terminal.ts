@@ -97,7 +97,9 @@ export function withoutOffsets(recorded: string): string {
 }
 
 function readVector(name: string): string {
-  return withoutOffsets(readFileSync(new URL(`../../vectors/cli/${name}.txt`, import.meta.url), 'utf8'));
+  return withoutOffsets(
+    readFileSync(new URL(`../../vectors/cli/${name}.txt`, import.meta.url), 'utf8'),
+  );
 }
 
 function recordedRun(name: string, text: string): RecordedRun {

@@ -1,12 +1,12 @@
 /** Keys with their values, as the API returns them and as `mobius kv export` writes them. */
 
-import { textOfFile } from '../../../../../base/text/file.ts';
 import {
   JsonNumber,
   type JsonValue,
   parseJson,
   wholeJsonFault,
 } from '../../../../../base/json/parse.ts';
+import { textOfFile } from '../../../../../base/text/file.ts';
 
 export interface Content {
   /** In base64. */
