@@ -33,7 +33,7 @@ const MEBIBYTE = 1024 * 1024;
 const IN_MEMORY_BYTES_MAX = 16 * MEBIBYTE;
 
 /** `undefined` if it is turned off. It must exist before the state machine applies anything. */
-export function serverHistory(plan: AgentPlan, world: World, log: Log, store: Store) {
+export function openServerHistory(plan: AgentPlan, world: World, log: Log, store: Store) {
   const { enabled, mebibytesMax, ageMaxMs } = plan.history;
   if (!enabled) return undefined;
   const memory = plan.dataDir === undefined ? createMemoryDisk() : undefined;

@@ -12,7 +12,7 @@ import { lineageIn } from '../../src/federation/replication/identity.ts';
 import { findNeighbourKind, placesIn } from '../../src/federation/sites/places.ts';
 import { runsOnlyMobius } from '../../src/federation/support.ts';
 import { PLACE_KINDS, type Place } from '../../src/model/federation/place-kinds.ts';
-import { SiteCall } from '../../src/model/federation/site.ts';
+import { SiteRequest } from '../../src/model/federation/site.ts';
 import { NO_LEADER } from '../../src/rpc/errors.ts';
 import { type RpcCaller, RpcError, serve } from '../../src/rpc/method.ts';
 import { OPERATOR_ACCEPT_REVERT } from '../../src/rpc/methods/federation-change.ts';
@@ -183,7 +183,7 @@ async function askNeighbour(
     return rpc.router.forwarder.call(LINEAGE_COMPARE, question, signal);
   }
   const request = encode(LINEAGE_COMPARE.request, question);
-  const call = SiteCall.of({ Site: name, Method: LINEAGE_COMPARE.name, Body: request });
+  const call = SiteRequest.of({ Site: name, Method: LINEAGE_COMPARE.name, Body: request });
   const { Body } = await callSite(base.views.siteLinks, call, signal);
   if (Body.length <= ANSWER_BYTES_MAX) return decode(LINEAGE_COMPARE.reply, Body);
   throw new Error(`the answer of ${name} has more than ${ANSWER_BYTES_MAX} bytes`);

@@ -80,7 +80,7 @@ export function membersParts(
       const address = { address: member.address, port: serverOfMember(member)?.port ?? 0 };
       return pool.call({ node: member.name, datacenter, address }, STATUS_PING, {}, { signal });
     },
-    refusalOf: (der) => base.refusalOfPeer({ der }),
+    findBan: (der) => base.refusalOfPeer({ der }),
   };
   const depsOf = (caller: CallerOf<'member-record'>) => ({
     ...deps,
@@ -127,5 +127,5 @@ export function expelledPeers({ refusalOfPeer, log }: Foundation, store: StoreSo
     followStore(store, expulsionsIn, changed, (error) =>
       log.error('cannot follow the expulsions', { error }),
     );
-  return { refusalOf: refusalOfPeer, watch };
+  return { findBan: refusalOfPeer, watch };
 }

@@ -37,7 +37,7 @@ interface ServerRpcSources {
 export function serverRpcParts(
   base: Foundation,
   { dialer, raft, acls, wrap }: ServerRpcSources,
-  refusalOf: (peer: TlsHandshake | undefined) => string | undefined,
+  findBan: (peer: TlsHandshake | undefined) => string | undefined,
 ): ServerRpcParts {
   const pool = poolOf(base, dialer);
   const diagnosisElsewhere = (secret: string): string | undefined =>
@@ -62,7 +62,7 @@ export function serverRpcParts(
       isServerAt(base.views, raft.consensus.view().configuration.servers, address),
     dispatch: (served, request, origin) => {
       base.metrics.count('rpc.request');
-      const refusal = refusalOf(origin.tls) ?? outsideRefusal(served, request, origin.tls);
+      const refusal = findBan(origin.tls) ?? outsideRefusal(served, request, origin.tls);
       if (refusal === undefined) return router.forwarder.dispatch(served, request, origin);
       // Wrapped like the method itself, so that the refusal has its line in the audit stream.
       const refused = wrap({ ...served, handle: () => Promise.reject(new RpcError(refusal)) });

@@ -4,7 +4,7 @@ import { fitCheck } from '../../src/server/quota/fit.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
 import { Store } from '../../src/state/store/store.ts';
 import type { Foundation } from './foundation.ts';
-import { serverHistory } from './history-parts.ts';
+import { openServerHistory } from './history-parts.ts';
 
 export { ownHost } from '../../src/federation/paths/own-host.ts';
 export { watchFollowedLists } from '../../src/server/sites/followed-lists.ts';
@@ -24,7 +24,7 @@ export function serverState({
 }: Pick<Foundation, 'plan' | 'world' | 'log' | 'memory'>) {
   const requireFit = memory && fitCheck(memory, world.clock);
   const store = new Store();
-  const history = serverHistory(plan, world, log, store);
+  const history = openServerHistory(plan, world, log, store);
   const fsm = new Fsm({ log: log.child('fsm'), store, requireFit, observer: history?.capture });
   return { fsm, history };
 }

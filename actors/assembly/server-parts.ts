@@ -118,7 +118,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const base: Foundation = withFarDials(withAuthorityWatch(given), () => picker.choices);
   await checkServerPort(base);
   const picker = gatewayPicker(base, () => fsm.store.view());
-  const refusalOf = removedPeers(base, () => fsm.store.view());
+  const findBan = removedPeers(base, () => fsm.store.view());
   const dialer = dialerOf(base, picker);
   const raft = consensusParts(base, fsm, dialer);
   addRaftMetrics(base.metrics, () => raft.consensus.view());
@@ -129,7 +129,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     () => acls,
     () => rpc.server.registry,
   );
-  const rpc: ServerRpcParts = serverRpcParts(base, { dialer, raft, acls: stored, wrap }, refusalOf);
+  const rpc: ServerRpcParts = serverRpcParts(base, { dialer, raft, acls: stored, wrap }, findBan);
   const acls: ServerAcls | null = stored && serverAcls(base, raft, stored, rpc.router.forwarder);
   const copies = () => listCopies(base.views.copies, base.world.clock.monotonic());
   const primary = primaryParts(base, raft, rpc, copies);
@@ -256,7 +256,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         base,
         { ...rpc, snapshots, spool: raft.spool },
         { ...ofCallers, peers: peering.port, sites: sites.port, serveJoin: joinService(deps) },
-        refusalOf,
+        findBan,
       ),
     ],
     wan: [
@@ -463,7 +463,7 @@ function portSpec(
   base: Foundation,
   rpc: ServerParts['rpc'] & Pick<ConsensusParts, 'spool'>,
   deps: PortDeps & Pick<ServerParts, 'peers'> & Pick<PortConnectionsOptions, 'serveJoin' | 'sites'>,
-  refusalOf: PeerRefusal,
+  findBan: PeerRefusal,
 ): ChildSpec {
   const grpc = grpcServer(base, rpc, deps);
   const { plan, bus, log, tls } = base;
@@ -478,7 +478,7 @@ function portSpec(
       post: bus.postFor('alpn-listener'),
       tls,
       rpc: rpc.server,
-      refusalOf,
+      findBan,
       expelled: expelledPeers(base, deps.store),
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
       serveSnapshot: snapshotServer(base, rpc),

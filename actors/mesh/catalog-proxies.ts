@@ -20,7 +20,12 @@ import { aclTokensTable } from '../../src/state/store/tables.ts';
 import { WatchingReader } from '../../src/state/store/view.ts';
 import { WatchSet } from '../../src/state/store/watch.ts';
 import { isServedKind, Proxies, type ProxiesDeps } from './proxies.ts';
-import { identityName, refusalOf, type StreamRefusal, unresolvedRefusal } from './proxy-rights.ts';
+import {
+  findProxyRefusal,
+  identityName,
+  type StreamRefusal,
+  unresolvedRefusal,
+} from './proxy-rights.ts';
 import type { ProxySource } from './streams.ts';
 
 export interface CatalogProxiesDeps
@@ -118,7 +123,7 @@ export class CatalogProxies {
   async #refusal({ node, id, token }: Asking): Promise<StreamRefusal | null> {
     const { store, acls } = this.#deps;
     const service = serviceOn(store.view(), node, id);
-    const refusal = acls && (await refusalOf(acls, token, service && identityName(service)));
+    const refusal = acls && (await findProxyRefusal(acls, token, service && identityName(service)));
     if (refusal || service === undefined) return refusal ?? null;
     const reason = whyUnserved(service);
     return reason === '' ? null : { code: 'Internal', text: `${JSON.stringify(id)}: ${reason}` };

@@ -37,7 +37,7 @@ export function streamRights(
 ): StreamRights {
   return (token, proxy) => {
     const service = services.view().services.get(proxy)?.service;
-    return refusalOf(acls, token, service === undefined ? proxy : identityName(service));
+    return findProxyRefusal(acls, token, service === undefined ? proxy : identityName(service));
   };
 }
 
@@ -47,7 +47,7 @@ export function identityName({ Kind, Service, Proxy: proxy }: NodeService): stri
 }
 
 /** Without a `name`, any valid token passes. */
-export async function refusalOf(
+export async function findProxyRefusal(
   acls: Pick<HttpAcls, 'resolve'>,
   token: string,
   name: string | undefined,

@@ -34,7 +34,7 @@ import type { Clock, TimerId } from '../../src/world/world.ts';
 import { refusalsText } from './proxy-problems.ts';
 import type { StreamRefusal } from './proxy-rights.ts';
 
-/** Consul's interval. */
+/** How often the token of each open stream is checked again, as in Consul. */
 const CHECK_INTERVAL_MS = 300_000;
 
 const TOO_MANY_UNREGISTERED =

@@ -98,10 +98,10 @@ export interface PortConnectionsOptions {
   readonly tls: TlsConfigurator;
   readonly rpc: RpcService;
   /** Why the peer with this certificate is not served; `undefined` if it is. */
-  readonly refusalOf?: (peer: ByteStream['tls']) => string | undefined;
+  readonly findBan?: (peer: ByteStream['tls']) => string | undefined;
   /** Peers that get no connection, and lose those that they have. */
   readonly expelled?: {
-    readonly refusalOf: (peer: PeerCertificate | undefined) => string | undefined;
+    readonly findBan: (peer: PeerCertificate | undefined) => string | undefined;
     /** Calls `changed` after each expulsion, until the returned function is called. */
     readonly watch: (changed: () => void) => () => void;
   };
@@ -215,7 +215,7 @@ export class PortConnections {
 
   closeExpelled(): void {
     for (const stream of [...this.#open]) {
-      const refusal = this.#options.expelled?.refusalOf(stream.tls?.peer);
+      const refusal = this.#options.expelled?.findBan(stream.tls?.peer);
       if (refusal === undefined) continue;
       this.#logRefusal(stream.remote, refusal);
       stream.destroy();
@@ -356,12 +356,11 @@ export class PortConnections {
 
   #handOver(id: number, connection: Unsorted, protocol: PortProtocol | null): void {
     if (protocol === null) throw new Error(`connection ${id} handed over without a protocol`);
-    const { counts, refusalOf, expelled } = this.#options;
+    const { counts, findBan, expelled } = this.#options;
     const { tls } = connection.stream;
     // The calls of a removed datacenter are refused one by one, so that it gets the reason.
     const refusal =
-      expelled?.refusalOf(tls?.peer) ??
-      (protocol.startsWith('rpc-') ? undefined : refusalOf?.(tls));
+      expelled?.findBan(tls?.peer) ?? (protocol.startsWith('rpc-') ? undefined : findBan?.(tls));
     if (refusal !== undefined) {
       this.#refuse(id, connection, refusal);
       return;

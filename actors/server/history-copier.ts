@@ -4,8 +4,8 @@ import { fromCallback, fromPromise } from 'xstate';
 import {
   type CopierEvent,
   type CopyOutcome,
+  type HistoryGaps,
   historyCopierMachine,
-  type Lack,
 } from '../../machines/server/history-copier.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
@@ -25,7 +25,7 @@ export function createHistoryCopierActor(access: HistoryAccess) {
     actors: {
       // An unchanged result is not sent, so that an idle server makes no transition.
       examine: fromCallback(({ sendBack }) => {
-        let last: Lack | null = null;
+        let last: HistoryGaps | null = null;
         const run = (): void => {
           const lack = lackOf(access);
           if (sameValue(lack, last)) return;
@@ -65,7 +65,7 @@ function otherServers({ own, pool, router }: HistoryAccess) {
   );
 }
 
-function lackOf(access: HistoryAccess): Lack | null {
+function lackOf(access: HistoryAccess): HistoryGaps | null {
   const { capture, deps, lacksEarlierEvents: lacksEvents } = access.own;
   const { covered, log } = capture.progress;
   const through = covered.at(-1)?.After ?? 0;

@@ -3,11 +3,11 @@
 import { fromCallback, fromPromise } from 'xstate';
 import {
   type DialOutcome,
-  type LinkRow,
   REVIEW_MS,
   type SessionRequest,
   type SiteLinkContext,
   type SiteLinkEvent,
+  type SiteLinkRow,
   siteLinkMachine,
 } from '../../machines/sites/site-link.ts';
 import type { SitesEvent } from '../../machines/sites/sites.ts';
@@ -17,7 +17,7 @@ import type { Publish } from '../../src/base/views.ts';
 import type { LineCounts } from '../../src/federation/lines/counts.ts';
 import { dialFault } from '../../src/federation/sites/faults.ts';
 import { SiteLink } from '../../src/federation/sites/link.ts';
-import type { LinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
+import type { SiteLinkReport, SiteLinksView } from '../../src/federation/sites/view.ts';
 import { SiteReport } from '../../src/model/federation/site.ts';
 import { dialRound, type HubDialDeps } from '../../src/server/sites/dial.ts';
 import type { EndDeps } from '../../src/server/sites/end.ts';
@@ -43,7 +43,7 @@ interface SessionDeps extends SiteLinkDeps {
 }
 
 /** A site that is invited again under its name has another key, and resumes nothing. */
-function peerOf({ name, key }: LinkRow): string {
+function peerOf({ name, key }: SiteLinkRow): string {
   return `${name} ${key}`;
 }
 
@@ -147,7 +147,7 @@ function sessionActor(deps: SessionDeps) {
   });
 }
 
-const NO_REPORT: LinkReport = { isOnline: false, address: '', fault: null, told: null };
+const NO_REPORT: SiteLinkReport = { isOnline: false, address: '', fault: null, told: null };
 
 function setLink(
   { links, publish, clock }: SiteLinkDeps,
@@ -158,7 +158,7 @@ function setLink(
   publish(new Map(links()).set(name, { ...before, link }));
 }
 
-function publish(deps: SiteLinkDeps, name: string, report: LinkReport): void {
+function publish(deps: SiteLinkDeps, name: string, report: SiteLinkReport): void {
   const { links, clock, log } = deps;
   const before = links().get(name);
   const sinceMs = before?.isOnline === report.isOnline ? before.sinceMs : clock.now();

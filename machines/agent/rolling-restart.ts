@@ -90,7 +90,7 @@ function obstacleOf(look: Look, context: Context): string {
   return node.Run === '' ? 'it can no longer restart itself' : '';
 }
 
-/** What the first pending node lacks after its restart; '' if nothing. */
+/** Why the node that is restarting does not count as back yet; '' if it does. */
 function lackOf(look: Look, context: Context): string {
   const node = currentIn(look, context);
   if (node?.Status !== 'alive') return 'it is not alive in gossip';

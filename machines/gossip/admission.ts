@@ -26,7 +26,10 @@ export interface Candidate {
 }
 
 /** The reason why these candidates are refused, or null. */
-export function refusalOf(rule: Admission, candidates: readonly Candidate[]): string | null {
+export function findAdmissionRefusal(
+  rule: Admission,
+  candidates: readonly Candidate[],
+): string | null {
   switch (rule.kind) {
     case 'anyone':
       return null;

@@ -4,7 +4,7 @@ import { SMALL_POOL_MAX } from '../../src/model/cluster/member.ts';
 import { bytesToIp } from '../../src/wire/gossip/address.ts';
 import { NODE_STATE, type PushNodeState } from '../../src/wire/gossip/messages.ts';
 import { decodeTags, type PushPullState, readSerf } from '../../src/wire/gossip/serf.ts';
-import { type Candidate, refusalOf } from './admission.ts';
+import { type Candidate, findAdmissionRefusal } from './admission.ts';
 import { noteIfOwnId } from './duplicates.ts';
 import { witnessed } from './lamport.ts';
 import { aliveNode, deadNode, detailsProblem, suspectNode } from './nodes.ts';
@@ -82,7 +82,7 @@ function candidateOf(node: PushNodeState): Candidate {
 }
 
 function admissionRefusal(work: Work, candidates: readonly Candidate[]): string | null {
-  const refusal = refusalOf(work.config.admission, candidates);
+  const refusal = findAdmissionRefusal(work.config.admission, candidates);
   if (refusal !== null) for (const one of candidates) if (!one.left) noteIfOwnId(work, one);
   return refusal;
 }

@@ -15,7 +15,7 @@ const SETTLING_MS = 2 * MINUTE_MS;
 /** The least time between two of each, for all such members together. Each costs a TLS handshake. */
 const PAUSE_MS = { probe: 20 * MINUTE_MS, sync: 15 * MINUTE_MS };
 
-export type Chore = keyof typeof PAUSE_MS;
+export type MeteredTask = keyof typeof PAUSE_MS;
 
 export function noteWatched({ values, now }: Work, datacenters: readonly string[]): void {
   const before = values.watchedSinceMs;
@@ -27,12 +27,12 @@ function isWatched({ values: { watchedSinceMs }, now }: Work, { name, state }: N
   return now - (watchedSinceMs.get(datacenterOfName(name) ?? '') ?? now) >= SETTLING_MS;
 }
 
-export function isSpared(work: Work, node: Node, chore: Chore): boolean {
+export function isSpared(work: Work, node: Node, chore: MeteredTask): boolean {
   return work.now < work.values.sparedUntilMs[chore] && isWatched(work, node);
 }
 
 /** Must be called for the member that was chosen. */
-export function noteChore(work: Work, node: Node, chore: Chore): void {
+export function noteChore(work: Work, node: Node, chore: MeteredTask): void {
   if (!isWatched(work, node)) return;
   work.values.sparedUntilMs = { ...work.values.sparedUntilMs, [chore]: work.now + PAUSE_MS[chore] };
 }

@@ -13,7 +13,7 @@ import {
   type Suspect,
 } from '../../src/wire/gossip/messages.ts';
 import { decodeTags, META_BYTES_MAX } from '../../src/wire/gossip/serf.ts';
-import { refusalOf, strangerRefusal } from './admission.ts';
+import { findAdmissionRefusal, strangerRefusal } from './admission.ts';
 import { noteDuplicate, noteIfOwnId } from './duplicates.ts';
 import { type MemberNews, memberStateAfter } from './member.ts';
 import { isFormerSelf, isMovedSelf, lostMembers, replaces } from './replacement.ts';
@@ -120,7 +120,7 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
     if (claim.name !== self && ids.includes(candidate.tags['id'] ?? '')) return;
     const isNew = !work.members.current.has(claim.name);
     const refusal =
-      refusalOf(work.config.admission, [candidate]) ??
+      findAdmissionRefusal(work.config.admission, [candidate]) ??
       (isNew ? strangerRefusal(work.config.admission, admitted, candidate) : null);
     if (refusal !== null) {
       ignoreAlive(work, alive.Node, refusal);

@@ -1,6 +1,6 @@
 /** Messages about untrusted sites. */
 
-import type { LinkOffer } from '../../src/federation/sites/handshake.ts';
+import type { SiteLinkOffer } from '../../src/federation/sites/handshake.ts';
 import type { Handle } from '../handle.ts';
 import type { RouteShape } from './shape.ts';
 
@@ -9,7 +9,7 @@ export interface SiteMessages {
   'site.proven': {
     readonly name: string;
     readonly key: string;
-    readonly offer: Handle<LinkOffer>;
+    readonly offer: Handle<SiteLinkOffer>;
     readonly address: string;
   };
 }

@@ -14,7 +14,7 @@ const RETRY = { firstMs: 5 * SECOND_MS, maxMs: HOUR_MS };
 const FAILURES_UNTIL_WARNING = 3;
 
 /** What the history of this server lacks. */
-export interface Lack {
+export interface HistoryGaps {
   /** Counts the Raft logs that the history has recorded. */
   readonly log: number;
   /** The index at which the last hole ends; 0 if there is none. */
@@ -35,17 +35,17 @@ export interface CopyOutcome {
 /** `lack` is `null` if nothing is missing, or if it is too early to tell. */
 export interface CopierEvent {
   readonly type: 'history.examined';
-  readonly lack: Lack | null;
+  readonly lack: HistoryGaps | null;
   readonly nowMs: number;
 }
 
 /** A server has given all that it has of the writes up to `through`, or has failed to. */
 type Attempt =
-  | Pick<Lack, 'log' | 'through'>
+  | Pick<HistoryGaps, 'log' | 'through'>
   | { readonly failures: number; readonly nextMs: number };
 
 interface CopierContext {
-  readonly lack: Lack | null;
+  readonly lack: HistoryGaps | null;
   readonly nowMs: number;
   /** The last one with each server, by its name. */
   readonly attempts: ReadonlyMap<string, Attempt>;

@@ -12,8 +12,8 @@ import {
   offlineFault,
   rivalFault,
 } from '../../src/federation/sites/faults.ts';
-import type { LinkOffer } from '../../src/federation/sites/handshake.ts';
-import type { LinkReport } from '../../src/federation/sites/view.ts';
+import type { SiteLinkOffer } from '../../src/federation/sites/handshake.ts';
+import type { SiteLinkReport } from '../../src/federation/sites/view.ts';
 import type { LinkRefusal, SiteReport } from '../../src/model/federation/site.ts';
 import type { Handle } from '../handle.ts';
 import { outputOf } from '../invoked.ts';
@@ -36,7 +36,7 @@ const RIVALS_MIN = 7;
 /** The first dials after an election or a restart of the hub are expected to fail. */
 const FAILURES_MIN = 3;
 
-export interface LinkRow {
+export interface SiteLinkRow {
   /** The name of the other end. */
   readonly name: string;
   /** Whether this is the site, and the other end its hub. */
@@ -46,12 +46,12 @@ export interface LinkRow {
 }
 
 export interface Offer {
-  readonly offer: Handle<LinkOffer>;
+  readonly offer: Handle<SiteLinkOffer>;
   readonly address: string;
 }
 
 export interface SiteLinkContext {
-  readonly row: LinkRow;
+  readonly row: SiteLinkRow;
   /** The connection of the open link, or of the last one. */
   readonly current: Offer | null;
   readonly fault: LinkFault | null;
@@ -87,7 +87,7 @@ function reportOf(
 }
 
 const s = setup({
-  types: { context: {} as SiteLinkContext, events: {} as SiteLinkEvent, input: {} as LinkRow },
+  types: { context: {} as SiteLinkContext, events: {} as SiteLinkEvent, input: {} as SiteLinkRow },
   actors: {
     /** Tries each gateway of the hub once. Its input is the number of failed rounds. */
     dial: fromPromise<DialOutcome, number>(() => new Promise(() => {})),
@@ -95,8 +95,11 @@ const s = setup({
     session: fromCallback<SessionRequest, SiteLinkContext>(() => {}),
   },
   actions: {
-    publish: (_, _params: { readonly report: LinkReport }) => {},
-    refuse: (_, _params: { readonly offer: Handle<LinkOffer>; readonly why: LinkRefusal }) => {},
+    publish: (_, _params: { readonly report: SiteLinkReport }) => {},
+    refuse: (
+      _,
+      _params: { readonly offer: Handle<SiteLinkOffer>; readonly why: LinkRefusal },
+    ) => {},
   },
   guards: {
     dials: ({ context }) => context.row.dials,

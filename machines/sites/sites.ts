@@ -6,10 +6,10 @@
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { SECOND_MS } from '../../src/base/time.ts';
-import type { LinkOffer } from '../../src/federation/sites/handshake.ts';
+import type { SiteLinkOffer } from '../../src/federation/sites/handshake.ts';
 import type { Handle } from '../handle.ts';
 import type { Message } from '../messages.ts';
-import { type LinkRow, type SiteLinkEvent, siteLinkMachine } from './site-link.ts';
+import { type SiteLinkEvent, type SiteLinkRow, siteLinkMachine } from './site-link.ts';
 
 const SETTLE_AGAIN_MS = 5 * SECOND_MS;
 /** The least time between two new links. After an election, 500 sites are back within 20 seconds. */
@@ -27,17 +27,21 @@ export type SitesEvent =
   /** The report of a site has changed or ended. `askers` have asked for that site as their partner. */
   | { readonly type: 'partner.changed'; readonly askers: readonly string[] }
   /** `differs`: a peering is missing or outdated. */
-  | { readonly type: 'rows.changed'; readonly rows: readonly LinkRow[]; readonly differs: boolean };
+  | {
+      readonly type: 'rows.changed';
+      readonly rows: readonly SiteLinkRow[];
+      readonly differs: boolean;
+    };
 
 interface SitesContext {
-  readonly rows: readonly LinkRow[];
+  readonly rows: readonly SiteLinkRow[];
   readonly differs: boolean;
   /** The sites that have proved their names, and wait for their turn. */
   readonly waiting: readonly Proven[];
 }
 
-const childOf = ({ name }: LinkRow): string => `site-link.${name}`;
-const identityOf = ({ name, key }: LinkRow): string => `${name} ${key}`;
+const childOf = ({ name }: SiteLinkRow): string => `site-link.${name}`;
+const identityOf = ({ name, key }: SiteLinkRow): string => `${name} ${key}`;
 
 const s = setup({
   types: { context: {} as SitesContext, events: {} as SitesEvent },
@@ -48,7 +52,7 @@ const s = setup({
   },
   actions: {
     forget: (_, _params: { readonly name: string }) => {},
-    refuse: (_, _params: { readonly offer: Handle<LinkOffer> }) => {},
+    refuse: (_, _params: { readonly offer: Handle<SiteLinkOffer> }) => {},
     askForReports: () => {},
     announceFailure: (_, _params: { readonly error: unknown }) => {},
   },
@@ -84,7 +88,7 @@ const probeHub = s.enqueueActions(({ context, enqueue }) => {
     enqueue.sendTo(childOf(row), { type: 'line.changed' } satisfies SiteLinkEvent);
 });
 
-function rowOf({ rows }: SitesContext, { name, key }: Proven): LinkRow | undefined {
+function rowOf({ rows }: SitesContext, { name, key }: Proven): SiteLinkRow | undefined {
   return rows.find((one) => !one.dials && one.name === name && one.key === key);
 }
 

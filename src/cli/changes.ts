@@ -59,14 +59,14 @@ export async function removeUnless(
 }
 
 /** Fields that change with every write. */
-const BOOKKEEPING = ['CreateIndex', 'ModifyIndex', 'Hash', 'ContentHash'];
+const CHANGED_BY_EACH_WRITE = ['CreateIndex', 'ModifyIndex', 'Hash', 'ContentHash'];
 
 /** The change from the object `before`, which is `undefined` if there was none, to `after`. */
 export function difference(before: object | undefined, after: object): Change {
   if (before === undefined) return CHANGED;
   const [old, now] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
   const names = [...new Set([...old.keys(), ...now.keys()])].filter(
-    (name) => !BOOKKEEPING.includes(name) && !sameValue(old.get(name), now.get(name)),
+    (name) => !CHANGED_BY_EACH_WRITE.includes(name) && !sameValue(old.get(name), now.get(name)),
   );
   if (names.length === 0) return UNCHANGED;
   const replaced = Object.fromEntries(names.map((name) => [name, old.get(name) ?? null]));

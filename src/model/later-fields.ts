@@ -16,7 +16,7 @@ export type LaterFields = UnknownFields;
 type WithLater = { readonly later?: LaterFields };
 
 /** Set by servers of later versions for internal use. */
-export const BOOKKEEPING: ReadonlySet<string> = new Set(['Hash', 'CreateIndex', 'ModifyIndex']);
+export const INTERNAL_FIELDS: ReadonlySet<string> = new Set(['Hash', 'CreateIndex', 'ModifyIndex']);
 
 /** The same record; its msgpack keeps unknown fields in `later`. All other forms lack them. */
 export function keepingLater<T extends object>(
@@ -32,7 +32,8 @@ export function keepingLater<T extends object>(
       reader.unknown = names;
       const value = known.decode(reader);
       reader.unknown = outer;
-      for (const name of names) if (!BOOKKEEPING.has(name.replace(/^.*\./s, ''))) outer?.add(name);
+      for (const name of names)
+        if (!INTERNAL_FIELDS.has(name.replace(/^.*\./s, ''))) outer?.add(name);
       return names.size === 0 ? value : withLater(value);
     },
     encode(writer, value) {
@@ -54,7 +55,7 @@ export function openRecord<F extends BoundedFields>(
 
 function withLater<T extends object>(value: T): T & WithLater {
   const { [UNKNOWN]: fields = {}, ...own } = value as { readonly [UNKNOWN]?: LaterFields };
-  const later = Object.entries(fields).filter(([name]) => !BOOKKEEPING.has(name));
+  const later = Object.entries(fields).filter(([name]) => !INTERNAL_FIELDS.has(name));
   return (later.length === 0 ? own : { ...own, later: Object.fromEntries(later) }) as T & WithLater;
 }
 

@@ -8,6 +8,7 @@ const ROW: PeeringRow = { id: '1', name: 'to-a', dials: true, stage: 'ready', ge
 const STREAM = { link: {}, address: '10.0.0.1:8503', isFirst: true };
 const FAULT = silentFault('to-a', STREAM.address);
 
+const BARRIER_OUTCOMES = ['done', 'error'].map((end) => ({ type: `xstate.${end}.actor.barrier` }));
 const OUTCOMES: Readonly<Record<string, readonly { readonly type: string }[]>> = {
   dialing: [STREAM, FAULT].map((output) => ({ type: 'xstate.done.actor.dial', output })),
   terminating: [{ type: 'xstate.error.actor.terminate' }],
@@ -31,6 +32,8 @@ it('a peering that has ended has no stream, and only the side with the token dia
       { type: 'peer.heard' },
       { type: 'peer.rested' },
       { type: 'peer.terminated' },
+      { type: 'barrier.needed' },
+      ...(JSON.stringify(value).includes('passing') ? BARRIER_OUTCOMES : []),
       ...(OUTCOMES[String(value)] ?? []),
     ],
     invariant: ({ snapshot }) => {

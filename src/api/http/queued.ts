@@ -8,7 +8,7 @@ import { type HttpAnswer, type HttpRequest, textAnswer } from './message.ts';
 import { readSentToken } from './metered.ts';
 import { onDisconnect } from './wait.ts';
 
-export interface Queueing {
+export interface TurnRules {
   /** Absent for a request that the agent makes itself, as a part of other work. */
   readonly world?: { readonly clock: Clock };
   /** Whether a token has turns of its own. Other requests share those of their address. */
@@ -26,7 +26,7 @@ type Client = Pick<HttpRequest, 'headers' | 'remoteAddress' | 'signal' | 'onDisc
 
 /** Calls `answer` in the turn of the client. Rejects instead if the client has left by then. */
 export function answerInTurn(
-  { world, hasOwnTurns }: Queueing,
+  { world, hasOwnTurns }: TurnRules,
   client: Client,
   search: string,
   meter: JobMeter | undefined,

@@ -44,7 +44,7 @@ import {
   percentDecode,
   type Query,
 } from './query.ts';
-import { answerInTurn, type Queueing, type TokenListener } from './queued.ts';
+import { answerInTurn, type TokenListener, type TurnRules } from './queued.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
 import { refuseOtherScopes } from './scopes.ts';
 import { onDisconnect } from './wait.ts';
@@ -57,7 +57,7 @@ export interface RawRequest
   readonly target: string;
 }
 
-export interface ServeOptions extends Queueing {
+export interface ServeOptions extends TurnRules {
   /** Default policy of the ACL system, sent in a header of each API response. */
   readonly aclDefaultPolicy: 'allow' | 'deny';
   /** Settings of the operator; absent: none. */

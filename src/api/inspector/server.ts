@@ -74,7 +74,7 @@ export async function listenConsole(options: ConsoleServerOptions): Promise<Cons
   const sockets = new WebSocketServer({ noServer: true, maxPayload: INCOMING_BYTES_MAX });
   const viewers = new Viewers(options);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    const refusal = refusalOf(request, viewers.count);
+    const refusal = findViewerRefusal(request, viewers.count);
     if (refusal !== null) {
       socket.end(`HTTP/1.1 ${refusal}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
       return;
@@ -158,7 +158,7 @@ function sendText(response: ServerResponse, status: number, text: string): void 
 }
 
 /** The demo's page reads the inspectors of its processes, so a page of this host may open a WebSocket. */
-function refusalOf(request: IncomingMessage, viewers: number): string | null {
+function findViewerRefusal(request: IncomingMessage, viewers: number): string | null {
   const { origin = '' } = request.headers;
   const isKnown = pathBehindSecret(request) !== undefined;
   if (!isKnown || isForeign(request, isLocal(origin) ? [origin] : [])) return '403 Forbidden';

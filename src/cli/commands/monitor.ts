@@ -9,7 +9,7 @@ import { SITE_FLAG, serverFlag, withAgentOrSite } from '../in-site.ts';
 
 const LEVEL_COLOURS: Readonly<Record<string, Colour>> = { '[WARN]': 'yellow', '[ERROR]': 'red' };
 
-/** `onInterrupt`: calls `stop` at an interrupt. */
+/** Follows the log of an agent. `onInterrupt` registers the function that ends the command at Ctrl-C. */
 export function monitorCommand(disk: Disk, onInterrupt: (stop: () => void) => void): Command {
   return {
     path: ['monitor'],

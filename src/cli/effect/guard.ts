@@ -17,7 +17,7 @@ import { type Command, CommandError, type Terminal } from '../command.ts';
 import type { AgentReader, Foreseen } from './foresight.ts';
 import { findMistake } from './line.ts';
 import { agrees } from './question.ts';
-import { refusalOf } from './refusal.ts';
+import { makeRefusalError } from './refusal.ts';
 
 /** Throws if the line is mistaken. Returns the terminal with which the command is run. */
 export function guardChange(
@@ -27,7 +27,7 @@ export function guardChange(
   hasEnd: boolean,
 ): Terminal {
   const mistake = findMistake(command, flags, hasEnd);
-  if (mistake !== undefined) throw refusalOf(command, flags, mistake);
+  if (mistake !== undefined) throw makeRefusalError(command, flags, mistake);
   const { foresee } = command;
   if (foresee === undefined) return terminal;
   let judged: Promise<void> | undefined;
@@ -44,7 +44,7 @@ async function judge(
   terminal: Terminal,
   { doubt, loss, notes }: Foreseen,
 ): Promise<void> {
-  if (doubt !== undefined) throw refusalOf(command, flags, doubt);
+  if (doubt !== undefined) throw makeRefusalError(command, flags, doubt);
   if (notes) terminal.err(notes);
   if (loss === undefined) return;
   // A script is not asked: it has a way back.
@@ -54,6 +54,6 @@ async function judge(
   }
   const wayBack = await loss.saveWayBack?.();
   if (wayBack === undefined) return;
-  if ('says' in wayBack) throw refusalOf(command, flags, wayBack);
+  if ('says' in wayBack) throw makeRefusalError(command, flags, wayBack);
   terminal.err(`Saved the present state. To go back: ${printable(commandLine(wayBack))}\n`);
 }

@@ -8,7 +8,11 @@ import type { Doubt, Reading } from './foresight.ts';
 
 const NOTHING_CHANGED = 'Nothing was changed.';
 
-export function refusalOf(command: Command, flags: Flags, { says, readings }: Doubt): CommandError {
+export function makeRefusalError(
+  command: Command,
+  flags: Flags,
+  { says, readings }: Doubt,
+): CommandError {
   const lines = readings.map(
     (reading) => `  ${retyped(command, flags, reading)}  # ${reading.means}`,
   );

@@ -15,8 +15,8 @@ import {
   type AwsWorld,
   awsVariable,
   endpointOf,
+  expandHome,
   fileText,
-  inHome,
   keySource,
 } from './s3-files.ts';
 import { isS3Endpoint, type S3Settings } from './s3-settings.ts';
@@ -158,7 +158,7 @@ async function webIdentityRole(search: CredentialSearch): Promise<Found> {
   if (path === '' || arn === '') {
     throw new Error('AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN must be set');
   }
-  const token = (await fileText(world.disk, inHome(world, path))).trim();
+  const token = (await fileText(world.disk, expandHome(world, path))).trim();
   return roles.assumeWithToken(world, stsRole(search, arn, value('ROLE_SESSION_NAME')), token);
 }
 

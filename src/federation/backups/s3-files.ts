@@ -48,7 +48,7 @@ export async function readAwsFiles(world: AwsWorld, settings: S3Settings): Promi
   const areMeant = areNeeded || namedProfile !== '' || namedConfig !== '';
   const paths: string[] = [];
   const read = async (given: string, need: 'required' | 'if it exists' | 'if it is usable') => {
-    const path = inHome(world, given);
+    const path = expandHome(world, given);
     try {
       if (need !== 'required' && !(await world.disk.exists(path))) return new Map();
       const sections: Sections = readSections(await fileText(world.disk, path), path);
@@ -85,7 +85,7 @@ export async function readAwsFiles(world: AwsWorld, settings: S3Settings): Promi
  * Expands a leading `~/` to the home directory. No shell does that for a path in a configuration
  * file or a systemd unit.
  */
-export function inHome({ homeDirectory }: AwsWorld, path: string): string {
+export function expandHome({ homeDirectory }: AwsWorld, path: string): string {
   return homeDirectory && path.startsWith('~/') ? homeDirectory + path.slice(1) : path;
 }
 

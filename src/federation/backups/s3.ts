@@ -16,8 +16,8 @@ import {
   type AwsWorld,
   awsVariable,
   endpointOf,
+  expandHome,
   fileText,
-  inHome,
   readAwsFiles,
 } from './s3-files.ts';
 import { isS3Endpoint, readS3Url, type S3Settings } from './s3-settings.ts';
@@ -142,7 +142,7 @@ async function openBucket(world: AwsWorld, settings: S3Settings, prefix: string)
   const caFile =
     settings.caFile || awsVariable(world, 'CA_BUNDLE') || files.setting('s3', 'ca_bundle');
   const caPem = caFile
-    ? [await fileText(world.disk, inHome(world, caFile))]
+    ? [await fileText(world.disk, expandHome(world, caFile))]
     : await readSystemRoots(world.disk);
   const regionIs = settings.region === '' ? 'assumed' : 'set';
   const credentials = () => credentialsOf({ world, settings, files, region, caPem });

@@ -163,8 +163,7 @@ function cutOffFinding({ Self, To, Probes }: Survey, connectedServer: string): F
 }
 
 /**
- * Whether a datacenter that can make no survey, such as one of Consul, has at least forwarded a
- * call back.
+ * The findings for a datacenter that can make no survey, such as one of Consul. They say whether it has forwarded a call back.
  */
 function heardOf(from: string, opposite: Side): readonly Finding[] {
   const survey = surveyOf(opposite);

@@ -27,7 +27,7 @@ import { fieldOf } from '../problems/declaration.ts';
 import { type Found, found } from '../problems/found.ts';
 import { failingKey } from '../problems/kinds/calls.ts';
 import { firstFew } from '../problems/words.ts';
-import { incomingCalls, qualifyService, refusalOf, registeredName } from '../sites/calls.ts';
+import { findCallRefusal, incomingCalls, qualifyService, registeredName } from '../sites/calls.ts';
 import { claimedProblems } from '../sites/claims.ts';
 import { listExpectedSites } from '../sites/expected.ts';
 import { hubIn, isLinked } from '../sites/records.ts';
@@ -282,7 +282,7 @@ function* fromLinks({
   for (const call of incomingCalls(reader, siteLinks, datacenter)) {
     yield;
     all.push(...judgeUnexported(reader, datacenter, call));
-    if (refusalOf(reader, call, byDefault) !== 'intention') continue;
+    if (findCallRefusal(reader, call, byDefault) !== 'intention') continue;
     const { Source: caller, Service: service, Peer: peer } = call;
     const intentions = matchingIntentions(
       reader,

@@ -22,7 +22,7 @@ import { createPortsJudge, type PortsVerdict } from '../sites/fleet.ts';
 import { outsideKind } from '../sites/places.ts';
 import { hubIn, isLinked, siteNamed } from '../sites/records.ts';
 import { findTunnelFailure } from '../sites/tunnels/stored.ts';
-import type { LinkEnd, SiteLinksView } from '../sites/view.ts';
+import type { SiteLinkEnd, SiteLinksView } from '../sites/view.ts';
 import type { ReadDecisions } from '../status/decisions.ts';
 import { optionalTime } from '../status/findings.ts';
 import type { Warning } from '../status/warnings.ts';
@@ -164,7 +164,7 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
  * reports, and either end by whether the exchange of reports that follows the handshake has completed.
  */
 function isTooOld(
-  { link, told, isOnline, sinceMs }: LinkEnd,
+  { link, told, isOnline, sinceMs }: SiteLinkEnd,
   isSite: boolean,
   nowMs: number,
 ): boolean {

@@ -1,17 +1,17 @@
 /** The overview of an agent that no server answers. All that it knows is that. */
 
 import { type Overview, type Problem, Site } from '../../model/federation/overview.ts';
+import { TlsError } from '../../world/errors.ts';
 import { timeText } from '../links/faults.ts';
 import { found } from '../problems/found.ts';
 import { problemOf } from './problems.ts';
 
 export function unansweredOverview(
   { datacenter, node }: { readonly datacenter: string; readonly node: string },
-  reason: string,
+  { reason, cause }: { readonly reason: string; readonly cause: unknown },
   nowMs: number,
 ): Overview {
-  // The failure of a call arrives as text, in Go's words.
-  const isOutOfTime = reason.includes('has expired or is not yet valid');
+  const isOutOfTime = hasExpiredCertificate(cause);
   const problem = problemOf(
     found('agent.cut-off', { datacenter, node, error: reason, isOutOfTime }),
   );
@@ -20,6 +20,11 @@ export function unansweredOverview(
     `No server of ${datacenter} answers, so nothing else is known.`,
     nowMs,
   );
+}
+
+function hasExpiredCertificate(error: unknown): boolean {
+  if (error instanceof TlsError) return error.failure === 'expired';
+  return error instanceof Error && hasExpiredCertificate(error.cause);
 }
 
 /** What an expelled node remembers is outdated, and would lead to remedies that do harm. */

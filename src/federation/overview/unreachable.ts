@@ -16,7 +16,7 @@ import { matchingIntentions } from '../../state/store/read/intentions.ts';
 import type { Steps } from '../../world/turns.ts';
 import { found } from '../problems/found.ts';
 import { type CallObstacle, failingKey } from '../problems/kinds/calls.ts';
-import { incomingCalls, refusalOf } from '../sites/calls.ts';
+import { findCallRefusal, incomingCalls } from '../sites/calls.ts';
 import { listCalledServices } from '../sites/fleet.ts';
 import { hubIn, siteNamed } from '../sites/records.ts';
 import type { SiteLinksView } from '../sites/view.ts';
@@ -210,7 +210,7 @@ function judgeLinkCall(
   { isExported, isServed }: { readonly isExported: boolean; readonly isServed: boolean },
 ): Outcome {
   const { Source, Service, Peer } = call;
-  const refusal = refusalOf(reader, call, byDefault);
+  const refusal = findCallRefusal(reader, call, byDefault);
   if (isExported && isServed && refusal === '') return 'may-pass';
   // The warning of a missing instance is a claim of the site, and has the key of one.
   const keys = [

@@ -19,7 +19,13 @@ import { judgeHistory } from '../lineage/judge.ts';
 import { findLastCommonMs } from '../lineage/seen.ts';
 import { timeText } from '../links/faults.ts';
 import type { Applicant, Circumstances, Remote } from './admission.types.ts';
-import { type Claimant, COPY_REMEDY, OLD_IMAGE_REFUSAL, prevails, rivalryOf } from './rivals.ts';
+import {
+  type Claimant,
+  COPY_REMEDY,
+  OLD_IMAGE_REFUSAL,
+  rivalryOf,
+  winsOverRival,
+} from './rivals.ts';
 import type { Greeting, Objection } from './tunnel.ts';
 
 /**
@@ -85,7 +91,7 @@ export function judgeHost(
   if (run === undefined) return { remote, objection: 'this gateway has no record of the dial' };
   const [lost] = answering(remote).flatMap(({ tunnel, run: rival }) => {
     const rivalry = rivalryOf(run, rival, listed);
-    return rivalry && prevails(rival, run, listed) ? { tunnel, rival, rivalry } : [];
+    return rivalry && winsOverRival(rival, run, listed) ? { tunnel, rival, rivalry } : [];
   });
   const rule = (change: Pick<Run, 'verdict' | 'contest' | 'gap'>): Ruling => {
     const { gap } = change;
@@ -204,7 +210,7 @@ function isOldImage({ runs }: Remote, run: Run, listed: ReadonlySet<string> | un
       other.verdict === undefined &&
       other.contest === undefined &&
       lacksWrites(run.host?.progress, other.host?.progress) &&
-      prevails(other, run, listed),
+      winsOverRival(other, run, listed),
   );
 }
 

@@ -116,7 +116,7 @@ function knows({ host }: Claimant, other: Claimant): boolean {
  * registered gateways) wins. After that their own reports of take-over, restore and start time
  * decide, so that all gateways decide alike; without reports, the earlier dial does.
  */
-export function prevails(
+export function winsOverRival(
   a: Claimant,
   b: Claimant,
   listed: ReadonlySet<string> | undefined,

@@ -134,10 +134,10 @@ export async function dialTunnel(
     ...tlsOptions(material, owner.protocol),
     servername: `server.${endpoint.datacenter}.${owner.domain}`,
     // TLS checks only the chain, because a server's name and a gateway's name both count.
-    // `refusalOf` checks the name before anything is sent.
+    // `findCertificateRefusal` checks the name before anything is sent.
     verify: 'chain',
   });
-  const refusal = refusalOf(owner, secure.tls, endpoint.datacenter);
+  const refusal = findCertificateRefusal(owner, secure.tls, endpoint.datacenter);
   if (refusal === undefined) return greet(owner, secure, { endpoint, from: endpoint.address.host });
   secure.destroy();
   throw new Error(refusal);
@@ -181,7 +181,7 @@ function refusalOfCaller(owner: TunnelOwner, tls: TlsHandshake | undefined): str
     .filter((labels) => labels.length === 2);
   const [, datacenter = 'DATACENTER'] =
     places.find(([role = '']) => ROLES.includes(role)) ?? places[0] ?? [];
-  return refusalOf(owner, tls, datacenter);
+  return findCertificateRefusal(owner, tls, datacenter);
 }
 
 /**
@@ -219,7 +219,11 @@ export function tlsOptions(
  * Why the certificate may not speak for `datacenter`. It must be that of a server or a gateway, not
  * of a client agent or a service.
  */
-function refusalOf(owner: TunnelOwner, tls: TlsHandshake | undefined, datacenter: string) {
+function findCertificateRefusal(
+  owner: TunnelOwner,
+  tls: TlsHandshake | undefined,
+  datacenter: string,
+) {
   const wanted = ROLES.map((role) => `${role}.${datacenter}.${owner.domain}`);
   const names = tls?.peer?.dnsNames ?? [];
   const isNamed = names.some((name) =>
@@ -358,7 +362,7 @@ export class Tunnel {
 
   /** Closes the tunnel if the certificate of its other end no longer counts. */
   checkCertificate(): void {
-    const refusal = this.#refusalOf(this.datacenter);
+    const refusal = this.#findCertificateRefusal(this.datacenter);
     if (refusal !== undefined) this.close(refusal);
   }
 
@@ -399,8 +403,9 @@ export class Tunnel {
     else this.#timer = clock.setTimeout(look, resting.afterMs);
   }
 
-  #refusalOf(datacenter: string): string | undefined {
-    if (this.#proven === undefined) return refusalOf(this.#owner, this.#tls, datacenter);
+  #findCertificateRefusal(datacenter: string): string | undefined {
+    if (this.#proven === undefined)
+      return findCertificateRefusal(this.#owner, this.#tls, datacenter);
     return this.#proven === datacenter ? undefined : `it has proved the name ${this.#proven}`;
   }
 
@@ -426,7 +431,7 @@ export class Tunnel {
     const dialed = this.endpoint?.datacenter ?? datacenter;
     const refusal =
       dialed === datacenter
-        ? (this.#refusalOf(datacenter) ?? owner.objection?.(peer))
+        ? (this.#findCertificateRefusal(datacenter) ?? owner.objection?.(peer))
         : `the gateway there is one of ${datacenter}, not of ${dialed}`;
     if (refusal !== undefined) this.refuse(refusal);
     else if (owner.greeted === undefined) this.admit();

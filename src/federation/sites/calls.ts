@@ -71,7 +71,7 @@ export function registeredName(reader: StoreReader, service: string): string {
 }
 
 /** Why an incoming call would be refused; '' if it would not, or if its service is not exported. */
-export function refusalOf(
+export function findCallRefusal(
   reader: StoreReader,
   { Source: Name, Service, Peer }: LinkCall,
   byDefault: IntentionPolicy,
@@ -104,7 +104,7 @@ export function callsForSite(
       return Refusal ? { ...call, Service: qualifyService(call.Service, call.Peer), Refusal } : [];
     }
     if (call.Peer !== hub) return [];
-    const Refusal = refusalOf(reader, { ...call, Peer: site.name }, byDefault);
+    const Refusal = findCallRefusal(reader, { ...call, Peer: site.name }, byDefault);
     const isShutOut =
       Refusal === 'intention' ||
       !consumersOf(reader, call.Service).has(site.name) ||

@@ -16,7 +16,7 @@ import { kvGet } from '../../state/store/read/kv.ts';
 import { compoundKey } from '../../state/store/table.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { LinkEnd } from './view.ts';
+import type { SiteLinkEnd } from './view.ts';
 
 /** Returns `undefined` if there is no such key. */
 export function readKeyText(reader: StoreReader, key: string): string | undefined {
@@ -96,7 +96,7 @@ export function createPortsJudge(reader: StoreReader) {
     sites: new Set(sites),
     ports: parsePortList(readKeyText(reader, portListKey(name)) ?? '')?.map(describePort),
   }));
-  return (site: string, end: LinkEnd | undefined): PortsVerdict => {
+  return (site: string, end: SiteLinkEnd | undefined): PortsVerdict => {
     const own = all.filter(({ sites }) => sites.has(site));
     const groups = own.map(({ name }) => name);
     if (own.length === 0) return { state: '', groups };

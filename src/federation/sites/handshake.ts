@@ -59,7 +59,7 @@ function limits(clock: Clock) {
 }
 
 /** A connection whose other end has proved its name, and that is no link yet. */
-export interface LinkOffer {
+export interface SiteLinkOffer {
   /** The address of the other end. */
   readonly address: string;
   /** The protocol number of the other end. */
@@ -120,7 +120,7 @@ export async function dialHub(
   place: HubPlace,
   address: string,
   alpn: readonly string[] = [SITE_ALPN],
-): Promise<LinkOffer> {
+): Promise<SiteLinkOffer> {
   const { clock } = world;
   const stream = await connectToHub(world, place, address, alpn);
   try {
@@ -186,7 +186,7 @@ export async function challenge(
 }
 
 /** The hub's end of a connection that waits for its verdict. Without one, it is closed. */
-export class AcceptedOffer implements LinkOffer {
+export class AcceptedOffer implements SiteLinkOffer {
   readonly address: string;
   readonly protocol: number;
   readonly #stream: ByteStream;

@@ -5,7 +5,7 @@ import type { LinkFault } from './faults.ts';
 import type { SiteLink } from './link.ts';
 
 /** What the chart of one link reports. */
-export interface LinkReport {
+export interface SiteLinkReport {
   readonly isOnline: boolean;
   /** The address of the other end of the open link, or of the last one. */
   readonly address: string;
@@ -17,7 +17,7 @@ export interface LinkReport {
   readonly told: SiteReport | null;
 }
 
-export interface LinkEnd extends LinkReport {
+export interface SiteLinkEnd extends SiteLinkReport {
   /** When `isOnline` last changed, in Unix milliseconds. */
   readonly sinceMs: number;
   /** Present while a link is open, even if it is silent. */
@@ -25,4 +25,4 @@ export interface LinkEnd extends LinkReport {
 }
 
 /** By the name of the other end. */
-export type SiteLinksView = ReadonlyMap<string, LinkEnd>;
+export type SiteLinksView = ReadonlyMap<string, SiteLinkEnd>;

@@ -57,7 +57,7 @@ export interface GatewayWatchOptions {
   readonly reads: GatewayReads;
   /** The snapshot waits for these reads. */
   readonly services?: ServiceReads;
-  /** In place of `services`: the traffic of servers waits for none of these reads. */
+  /** The reads for services, given in place of `services` if the snapshot must not wait for them. */
   readonly mesh?: MeshReads;
   /** Only a gateway with tunnels needs it. */
   readonly shape?: Follow<Shape> | undefined;

@@ -17,7 +17,7 @@ import { ServiceIntentions } from '../intention/intention.ts';
 import { requirementViolation } from '../intention/jwt.ts';
 import { normalizedSources, sourcesViolation } from '../intention/rules.ts';
 import { isDefaultTenancy } from '../json/default-tenancy.ts';
-import { BOOKKEEPING, isMap, laterPaths, saysNothing } from '../later-fields.ts';
+import { INTERNAL_FIELDS, isMap, laterPaths, saysNothing } from '../later-fields.ts';
 import type { Limited } from '../limits/limit.ts';
 import { type ConfigEntryRow, configEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
 import { decodedEntryBody } from './decoded.ts';
@@ -158,6 +158,6 @@ function unknownSettings(given: MsgpackAny, known: MsgpackAny, path = ''): reado
     const at = path === '' ? key : `${path}.${key}`;
     if (Object.hasOwn(known, key)) return unknownSettings(value, known[key] ?? null, at);
     if (isDefaultTenancy(key, value, given['Name'])) return [];
-    return BOOKKEEPING.has(key) || saysNothing(value) ? [] : [at];
+    return INTERNAL_FIELDS.has(key) || saysNothing(value) ? [] : [at];
   });
 }

@@ -125,7 +125,7 @@ export const HubNews = struct(
 export type HubNews = TypeOf<typeof HubNews>;
 
 /** A call for a site, on its way to the leader of the hub. `Body` is the request without a token. */
-export const SiteCall = struct({
+export const SiteRequest = struct({
   Datacenter: str,
   Site: str,
   Method: str,
@@ -135,7 +135,7 @@ export const SiteCall = struct({
   MaxQueryTime: u64,
   ...WriteRequest.fields,
 });
-export type SiteCall = TypeOf<typeof SiteCall>;
+export type SiteRequest = TypeOf<typeof SiteRequest>;
 
 /** One site as its hub sees it; at a site, its link to the hub. */
 export const SiteStatus = record('SiteStatus', {

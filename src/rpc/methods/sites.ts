@@ -2,7 +2,7 @@
 
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { KeeperReply, KeeperRequest } from '../../model/federation/backup.ts';
-import { HubNews, SiteCall, SiteReport, SiteStatus } from '../../model/federation/site.ts';
+import { HubNews, SiteReport, SiteRequest, SiteStatus } from '../../model/federation/site.ts';
 import { bool, bytes, list, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
@@ -13,9 +13,9 @@ import { type ChangeMethod, OPERATOR_REMOVE } from './federation-change.ts';
 const SiteAnswer = struct({ Body: bytes });
 
 /** The site carries the call out with all rights, so the caller needs those that invite a site. */
-export const SITE_CALL: RpcMethod<SiteCall, TypeOf<typeof SiteAnswer>> = {
+export const SITE_CALL: RpcMethod<SiteRequest, TypeOf<typeof SiteAnswer>> = {
   name: 'Site.Call',
-  request: SiteCall,
+  request: SiteRequest,
   reply: SiteAnswer,
   // The records of the hub follow the effect of the method that is passed on, if they know it.
   effect: { does: 'change', object: ({ Site, Method }) => `${Site}: ${Method}` },

@@ -4,7 +4,7 @@
  * other end would hold all of those half finished. Short responses never wait here.
  */
 
-/** Each has a window of 256 KiB, so together they still move 40 MB a second at a round trip of 200 ms. */
+/** The most at once. Each response has a window of 256 KiB, so together they still move 40 MB a second at a round trip of 200 ms. */
 export const LONG_RESPONSES_MAX = 32;
 
 /**

@@ -172,7 +172,7 @@ function statusOf({
 async function takeOrder(deps: BackupEndpointDeps, order: BackupOrder): Promise<BackupStatus> {
   await deps.barrier();
   const [add, remove] = [order.AddKeeper.toLowerCase(), order.RemoveKeeper.toLowerCase()];
-  const refusal = await refusalOf(deps, { ...order, AddKeeper: add, RemoveKeeper: remove });
+  const refusal = await findOrderRefusal(deps, { ...order, AddKeeper: add, RemoveKeeper: remove });
   if (refusal !== undefined) throw new RpcError(`${REFUSED_ORDER}: ${refusal}`);
   const view = deps.store.view();
   const before = storedOrdersIn(view);
@@ -189,7 +189,7 @@ async function takeProofKeys(deps: BackupEndpointDeps, { Keys }: ProofKeysReques
   await deps.barrier();
   const keys = Keys ?? {};
   const refusal = Object.values(keys).every((key) => /^[0-9a-f]{64}$/.test(key))
-    ? await refusalOf(deps, BackupOrder.of({ Recipients: Object.keys(keys) }))
+    ? await findOrderRefusal(deps, BackupOrder.of({ Recipients: Object.keys(keys) }))
     : 'a proof key has 64 hexadecimal digits';
   if (refusal !== undefined) throw new RpcError(`${REFUSED_ORDER}: ${refusal}`);
   const view = deps.store.view();
@@ -197,7 +197,10 @@ async function takeProofKeys(deps: BackupEndpointDeps, { Keys }: ProofKeysReques
   return statusOf(deps);
 }
 
-async function refusalOf(deps: BackupDeps, { Recipients, AddKeeper, RemoveKeeper }: BackupOrder) {
+async function findOrderRefusal(
+  deps: BackupDeps,
+  { Recipients, AddKeeper, RemoveKeeper }: BackupOrder,
+) {
   const { settings, datacenter, node } = deps;
   const orders = ordersIn(deps.store.view());
   if (!settings.enabled) return `the leader ${node} makes none: set backup.enabled on all servers`;

@@ -111,7 +111,7 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
 
     serve(method.CONFIG_ENTRY_DRY_RUN, async (request) => {
       await leadingCurrent(deps);
-      const Refusal = await refusalOf(deps, request);
+      const Refusal = await findWriteRefusal(deps, request);
       const { index, result } = configEntry(deps.store.view(), request.Kind, request.Entry.Name);
       return { Refusal, Current: { Entry: result, ...queryMeta(deps, index) } };
     }),
@@ -187,7 +187,10 @@ async function deleteCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
 }
 
 /** Takes the way of a write up to the store. Empty if nothing refuses it. */
-async function refusalOf(deps: ConfigEntryDeps, request: ConfigEntryRequest): Promise<string> {
+async function findWriteRefusal(
+  deps: ConfigEntryDeps,
+  request: ConfigEntryRequest,
+): Promise<string> {
   const { store } = deps;
   if (store.dryRun === undefined) {
     throw new RpcError(unknownMethodText(method.CONFIG_ENTRY_DRY_RUN.name));

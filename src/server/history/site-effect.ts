@@ -3,7 +3,7 @@
  * The site's own records cannot name the operator. Only the request counts: a site may lie in its reply.
  */
 
-import type { SiteCall } from '../../model/federation/site.ts';
+import type { SiteRequest } from '../../model/federation/site.ts';
 import { type Effect, isRoutine, kindOfCall, namesOfCall, phrase } from '../../rpc/effect.ts';
 import type { RpcRegistry } from '../../rpc/server/registry.ts';
 import { tryDecode } from '../../wire/msgpack/schema.ts';
@@ -17,18 +17,18 @@ interface Inside {
 /** A site of a later release may have a method that is unknown here, so that may change anything. */
 const UNKNOWN: Inside = { effect: { does: 'change', object: () => '' }, request: null };
 
-export function effectAtSite(registry: () => RpcRegistry): Effect<SiteCall, unknown> {
-  const decoded = new WeakMap<SiteCall, Inside>();
-  const inside = (call: SiteCall): Inside => {
+export function effectAtSite(registry: () => RpcRegistry): Effect<SiteRequest, unknown> {
+  const decoded = new WeakMap<SiteRequest, Inside>();
+  const inside = (call: SiteRequest): Inside => {
     const found = decoded.get(call) ?? insideOf(registry(), call);
     decoded.set(call, found);
     return found;
   };
-  const namesOf = (call: SiteCall) => {
+  const namesOf = (call: SiteRequest) => {
     const { effect, request } = inside(call);
     return namesOfCall(effect, request, undefined);
   };
-  const kindOf = (call: SiteCall) => {
+  const kindOf = (call: SiteRequest) => {
     const { effect, request } = inside(call);
     return isRoutine(effect) ? 'read' : kindOfCall(effect, request, undefined);
   };
@@ -50,7 +50,7 @@ export function effectAtSite(registry: () => RpcRegistry): Effect<SiteCall, unkn
   };
 }
 
-function insideOf(registry: RpcRegistry, { Method, Body }: SiteCall): Inside {
+function insideOf(registry: RpcRegistry, { Method, Body }: SiteRequest): Inside {
   const found = registry.lookup(Method);
   if (!found.found) return UNKNOWN;
   const { effect, request } = found.served.method;

@@ -267,7 +267,7 @@ export function stepFor(
  * The earlier version of an entry of intentions has the intentions that were changed before it as that
  * change has left them. So the entry is put back only if each of those is put back afterwards.
  */
-export function withEntriesHeldBack(steps: readonly Step[]): readonly Step[] {
+export function holdBackUnsafeEntries(steps: readonly Step[]): readonly Step[] {
   const left = steps.filter((step) => step.kind === 'intention' && !isDue(step));
   const byEntry = new Map(left.map((step) => [entryNameOf(step), step]));
   return steps.map((step) => {

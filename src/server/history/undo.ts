@@ -33,6 +33,7 @@ import { type HistoryReadDeps, readHistory } from './read.ts';
 import {
   earlierEntry,
   entryNameOf,
+  holdBackUnsafeEntries,
   isAsInEntry,
   isDue,
   pastOf,
@@ -40,7 +41,6 @@ import {
   type Step,
   stepFor,
   UNDONE_KINDS,
-  withEntriesHeldBack,
 } from './undo-plan.ts';
 import { isWhollyExcluded, warningsOf } from './undo-warnings.ts';
 
@@ -99,7 +99,7 @@ export async function undo(
     each.push(stepFor(one, request, stored, primary));
     if (turns.over) await turns.next();
   }
-  const steps = withEntriesHeldBack(each);
+  const steps = holdBackUnsafeEntries(each);
   const reader = { may, accessor: (await authorOf(deps, request, origin)).Token };
   const about = { Index, Warnings: warningsOf(stored, request, past, reader) };
   const planned = planOf(steps, about);

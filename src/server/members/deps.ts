@@ -44,7 +44,7 @@ export interface MembersDeps {
   /** Rejects if that server of this datacenter does not answer. */
   readonly ping: (server: Member, signal: AbortSignal) => Promise<unknown>;
   /** Why the server port would refuse this certificate (DER); `undefined` if it would accept it. */
-  readonly refusalOf: (certificate: Uint8Array) => string | undefined;
+  readonly findBan: (certificate: Uint8Array) => string | undefined;
 }
 
 /**

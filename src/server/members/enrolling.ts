@@ -38,7 +38,7 @@ export async function enrol(deps: MembersDeps, request: Enrolment): Promise<void
   // Enrolment waits while a node is being expelled: until that is complete, an expelled server
   // could use the CA's key to sign itself a certificate under a new name.
   if (runningExpelling(view) !== undefined) throw refused('a node is being expelled');
-  const refusal = deps.refusalOf(certificate.raw);
+  const refusal = deps.findBan(certificate.raw);
   if (refusal !== undefined) throw refused(refusal);
   const holder = memberWithKey(view, key);
   if (holder !== undefined) throw refused(`it has the key of ${holder.name}`);

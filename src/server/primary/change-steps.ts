@@ -46,7 +46,7 @@ type Step = (deps: StepDeps, attempt: Attempt) => Promise<Partial<Change>>;
 const STEPS: Readonly<Record<Attempt['phase'], Step>> = {
   preparing,
   draining,
-  released,
+  released: awaitTakeOver,
   taking,
   removing,
   spreading,
@@ -132,7 +132,7 @@ async function draining(deps: StepDeps, attempt: Attempt): Promise<Partial<Chang
  * Waits until the future primary has taken over. The move cannot be called off now, since the offer
  * may have been taken although no answer arrived.
  */
-async function released(deps: StepDeps, attempt: Attempt): Promise<Partial<Change>> {
+async function awaitTakeOver(deps: StepDeps, attempt: Attempt): Promise<Partial<Change>> {
   const { store } = deps;
   if (departureIn(store.view()) !== null) await consider(deps, await nudge(deps, attempt));
   if (departureIn(store.view()) !== null)

@@ -52,7 +52,7 @@ export interface SourceDeps extends FeedDeps {
   readonly confirmLeader: () => Promise<void>;
   /** The other datacenters and the untrusted sites that may be replicas. */
   readonly others: () => readonly string[];
-  /** Why one of them is not heard from; empty if no cause is known. */
+  /** Why this replica has not pulled; empty if no cause is known. */
   readonly silenceCause: (replica: string) => string;
   readonly change: RequestChange<ShareChanges>;
   /** Says where this datacenter stands in its history, if it keeps a lineage. */

@@ -13,7 +13,7 @@ import { LINK_LIMITS } from '../../federation/sites/limits.ts';
 import { AnsweredError } from '../../federation/sites/link.ts';
 import { hubIn, type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
-import { SiteCall } from '../../model/federation/site.ts';
+import { SiteRequest } from '../../model/federation/site.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
 import {
   isAboutSite,
@@ -102,7 +102,7 @@ async function toSite(
   if (!FOR_OPERATORS.test(method.name) || AMONG_SERVERS.includes(method.name)) {
     throw new RpcError(`${method.name} ${NOT_FOR_SITES}: run this on a host of ${name}`);
   }
-  const { Token = '', MinQueryIndex = 0, MaxQueryTime = 0 } = request as Partial<SiteCall>;
+  const { Token = '', MinQueryIndex = 0, MaxQueryTime = 0 } = request as Partial<SiteRequest>;
   const Body = Buffer.from(encode(method.request, { ...request, Datacenter: name, Token: '' }));
   if (Token !== '' && Body.includes(Token)) {
     throw new RpcError(
@@ -110,7 +110,7 @@ async function toSite(
     );
   }
   const waits = { MinQueryIndex, MaxQueryTime };
-  const call = SiteCall.of({
+  const call = SiteRequest.of({
     Datacenter: hub,
     Site: name,
     Method: method.name,
@@ -137,7 +137,7 @@ async function toSite(
 }
 
 /** Answers `Site.Call` on the leader of the hub, after the caller's rights were checked. */
-export async function callSite(links: SiteLinksView, call: SiteCall, signal: AbortSignal) {
+export async function callSite(links: SiteLinksView, call: SiteRequest, signal: AbortSignal) {
   const { Site: name, Method, Body } = call;
   const waitMs = routeOf(SITE_CALL, call).blockingMs ?? 0;
   const far = `the site ${name}`;

@@ -10,9 +10,9 @@ import { type ProxyLogin, withProxy } from '../../federation/paths/far-dial.ts';
 import { dialFault, type LinkFault, refusalFault } from '../../federation/sites/faults.ts';
 import {
   dialHub,
-  type LinkOffer,
   LinkRefused,
   SITE_ALPN,
+  type SiteLinkOffer,
 } from '../../federation/sites/handshake.ts';
 import { givenAddressIn, type Hub, hubIn, writeHub } from '../../federation/sites/records.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -38,7 +38,7 @@ export async function dialRound(
   deps: HubDialDeps,
   failures: number,
   signal: AbortSignal,
-): Promise<LinkOffer | LinkFault> {
+): Promise<SiteLinkOffer | LinkFault> {
   const { store, datacenter: site, random } = deps;
   const hub = hubIn(store.view());
   const place = hub?.places.find(({ datacenter }) => datacenter === hub.name);

@@ -32,7 +32,7 @@ export interface EndDeps extends MeshDeps, Needs<'datacenter' | 'raftApply' | 'r
 }
 
 /** Serves the streams that the other end of one link opens. */
-export interface LinkServer {
+export interface SiteLinkServer {
   opened(stream: ByteStream, kind: StreamKind, party: string | undefined): void;
 }
 

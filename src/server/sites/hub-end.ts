@@ -30,7 +30,7 @@ import type { StreamKind } from '../../federation/sites/link.ts';
 import { markOf, type Site, siteNamed } from '../../federation/sites/records.ts';
 import { isSuspended, watchSuspension } from '../../federation/sites/suspensions.ts';
 import { admitGateways, listTunnelAddresses } from '../../federation/sites/tunnels/stored.ts';
-import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
+import type { SiteLinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
 import { TOLD_TO_PROTOCOL_1 } from '../../model/cluster/protocol.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
 import { HubNews, type LinkDetails, type SiteReport } from '../../model/federation/site.ts';
@@ -46,7 +46,7 @@ import { pause } from '../../world/pause.ts';
 import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { ByteStream } from '../../world/world.ts';
 import { excerpt } from '../peering/faults.ts';
-import { type EndDeps, type LinkServer, PeeringStreams } from './end.ts';
+import { type EndDeps, PeeringStreams, type SiteLinkServer } from './end.ts';
 import { passToGateway } from './link-calls/exports.ts';
 
 /** Further calls wait, so that one site cannot take the leader's time. */
@@ -70,7 +70,7 @@ interface HubState {
   readonly hub: string;
 }
 
-export class HubEnd implements LinkServer {
+export class HubEnd implements SiteLinkServer {
   readonly #deps: EndDeps;
   readonly #site: string;
   readonly #registry: RpcRegistry;
@@ -298,7 +298,7 @@ function wakePartners({ links }: EndDeps, site: string, partners: HubNews['Partn
 }
 
 /** Makes a site report at once, so that it gets what is new. One without a link reports when it has one. */
-export function askForReport(end: Pick<LinkEnd, 'link'> | undefined): void {
+export function askForReport(end: Pick<SiteLinkEnd, 'link'> | undefined): void {
   const news = end?.link?.open('news');
   if (news && !(news instanceof Error)) turnAway(news);
 }

@@ -12,8 +12,8 @@ import {
   AcceptedOffer,
   challenge,
   HANDSHAKE_MS,
-  type LinkOffer,
   SITE_ALPN,
+  type SiteLinkOffer,
 } from '../../federation/sites/handshake.ts';
 import { STRANGERS_MAX } from '../../federation/sites/limits.ts';
 import { siteNamed } from '../../federation/sites/records.ts';
@@ -36,7 +36,7 @@ export interface SitePortDeps
   readonly listServers: UnknownSitesDeps['listServers'];
   readonly links: () => SiteLinksView;
   /** Called with the connection of a site of this hub that has proved its key. */
-  readonly proven: (site: string, key: string, offer: LinkOffer) => void;
+  readonly proven: (site: string, key: string, offer: SiteLinkOffer) => void;
 }
 
 export interface SitePort {

@@ -10,7 +10,7 @@ import { recipientsOf } from '../../federation/backups/settings.ts';
 import { ticketFor } from '../../federation/backups/tickets.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { BackupOrder, ProofKeysRequest, REFUSED_ORDER } from '../../model/federation/backup.ts';
-import type { SiteCall } from '../../model/federation/site.ts';
+import type { SiteRequest } from '../../model/federation/site.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { BACKUP_ORDER, BACKUP_SET_PROOF_KEYS } from '../../rpc/methods/backup.ts';
 import { REQUEST_LIMITS } from '../../wire/msgpack/limits.ts';
@@ -24,7 +24,7 @@ const NAME_ANOTHER = 'Name a new file with -recovery-key';
  * Throws if the call would give a site the recovery key of this hub, of another owner whose backups it
  * keeps, or of a removed site of the same name.
  */
-export async function refuseForeignKey(deps: BackupDeps, call: SiteCall): Promise<void> {
+export async function refuseForeignKey(deps: BackupDeps, call: SiteRequest): Promise<void> {
   const keys = keysIn(call);
   if (keys.length === 0) return;
   const ofGroup = groupKeyRefusal(deps, keys);
@@ -63,7 +63,7 @@ function groupKeyRefusal({ store }: BackupDeps, keys: readonly string[]): string
   return found && `that is the recovery key of a group of sites, in ${found.key}. ${NAME_ANOTHER}`;
 }
 
-function keysIn({ Method, Body }: SiteCall): readonly string[] {
+function keysIn({ Method, Body }: SiteRequest): readonly string[] {
   if (Body === null) return [];
   if (Method === BACKUP_ORDER.name) return decode(BackupOrder, Body, 0, REQUEST_LIMITS).Recipients;
   if (Method !== BACKUP_SET_PROOF_KEYS.name) return [];

@@ -38,7 +38,7 @@ import { decode, encode } from '../../wire/msgpack/schema.ts';
 import { turnAway } from '../../world/join.ts';
 import type { ByteStream } from '../../world/world.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
-import { type EndDeps, type LinkServer, PeeringStreams } from './end.ts';
+import { type EndDeps, PeeringStreams, type SiteLinkServer } from './end.ts';
 import { passToGateway } from './link-calls/exports.ts';
 import { OwnProblems } from './own-problems.ts';
 import { linkedPeering } from './peerings.ts';
@@ -57,7 +57,7 @@ export interface SiteEndListener {
   streamEnded?(peer: string, ageMs: number): void;
 }
 
-export class SiteEnd implements LinkServer {
+export class SiteEnd implements SiteLinkServer {
   /** Whether the hub has asked for a report since the last one began. */
   #isAsked = false;
   readonly #deps: EndDeps;

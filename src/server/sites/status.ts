@@ -6,7 +6,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import { timeText } from '../../federation/links/faults.ts';
 import { found } from '../../federation/problems/found.ts';
 import { hubIn, isLinked, siteNamed } from '../../federation/sites/records.ts';
-import type { LinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
+import type { SiteLinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
 import { warning, warningOf } from '../../federation/status/warnings.ts';
 import { SiteStatus } from '../../model/federation/site.ts';
@@ -19,7 +19,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 const FIRST_REPORT_MS = 45 * SECOND_MS;
 
 /** A site as its hub sees it. Until the site has reported, it is not known to be healthy. */
-export function siteStatus(Name: string, Hub: string, end: LinkEnd | undefined): SiteStatus {
+export function siteStatus(Name: string, Hub: string, end: SiteLinkEnd | undefined): SiteStatus {
   const status = linkStatus(Name, Hub, end);
   if (!end?.isOnline || end.told !== null) return status;
   return {
@@ -30,7 +30,7 @@ export function siteStatus(Name: string, Hub: string, end: LinkEnd | undefined):
 }
 
 /** The link alone, which is all that a site shows of itself. */
-export function linkStatus(Name: string, Hub: string, end: LinkEnd | undefined): SiteStatus {
+export function linkStatus(Name: string, Hub: string, end: SiteLinkEnd | undefined): SiteStatus {
   const Problems = end?.told?.Problems ?? [];
   return SiteStatus.of({
     ...{ Name, Hub, Problems },

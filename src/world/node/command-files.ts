@@ -25,6 +25,6 @@ export function shortFileOf(word: string): string {
 }
 
 /** Why the commands of this word cannot run on this system; `undefined` if they can. */
-export function refusalOf(word: string): string | undefined {
+export function findSystemRefusal(word: string): string | undefined {
   return unsupported(process, KEEP_DATA.includes(word) ? 'agent' : 'other');
 }

@@ -24,7 +24,7 @@ import {
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
-import { firstWord, refusalOf, shortFileOf } from './command-files.ts';
+import { findSystemRefusal, firstWord, shortFileOf } from './command-files.ts';
 import { fitHeapToContainer } from './container-heap.ts';
 import { setOptimizer, tuneForRequests, tuneForStart } from './engine.ts';
 import { prepareProcess } from './process-start.ts';
@@ -50,7 +50,7 @@ const lazyModules: (() => unknown)[] = [];
 const word = firstWord();
 prepareProcess(word);
 const short = join(__dirname, shortFileOf(word));
-const refusal = refusalOf(word);
+const refusal = findSystemRefusal(word);
 if (refusal !== undefined) {
   process.stderr.write(`${refusal}\n`);
   process.exitCode = 1;

@@ -25,7 +25,7 @@ const TCP_GIVE_UP_MS = 60_000;
 const KEEPALIVE = { idleMs: 15_000, probeMs: 5_000, probes: 9 } as const;
 
 /** The host and address of one end of a connection. */
-export interface TcpPlace {
+export interface TcpEndAddress {
   /** Host name, for links and cuts. */
   readonly host: string;
   readonly endpoint: Endpoint;
@@ -58,8 +58,8 @@ type Segment = Uint8Array | 'end' | 'reset';
 /** Creates the two ends of an established connection. */
 export function createTcpPair(
   fabric: TcpFabric,
-  client: TcpPlace,
-  server: TcpPlace,
+  client: TcpEndAddress,
+  server: TcpEndAddress,
 ): { client: SimulatedStream; server: SimulatedStream } {
   const a = new SimulatedStream(fabric, client, server);
   const b = new SimulatedStream(fabric, server, client);
@@ -71,8 +71,8 @@ export function createTcpPair(
 export class SimulatedStream implements ByteStream {
   readonly local: Endpoint;
   readonly remote: Endpoint;
-  readonly here: TcpPlace;
-  readonly there: TcpPlace;
+  readonly here: TcpEndAddress;
+  readonly there: TcpEndAddress;
   /** Whether it was dialed with that option. The probes of TCP are not simulated, but a tap may count them. */
   hasHeartbeat = false;
   readonly #fabric: TcpFabric;
@@ -117,7 +117,7 @@ export class SimulatedStream implements ByteStream {
   #closedTold = false;
   #turnScheduled = false;
 
-  constructor(fabric: TcpFabric, here: TcpPlace, there: TcpPlace) {
+  constructor(fabric: TcpFabric, here: TcpEndAddress, there: TcpEndAddress) {
     this.#fabric = fabric;
     this.here = here;
     this.there = there;

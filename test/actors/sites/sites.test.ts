@@ -8,10 +8,10 @@ import { ROUTINE } from '../../../machines/routes/routine.ts';
 import { ROUTES } from '../../../machines/routes.ts';
 import { Reader } from '../../../src/api/inspector/reader.ts';
 import { Recorder } from '../../../src/api/inspector/recorder.ts';
-import type { LinkOffer } from '../../../src/federation/sites/handshake.ts';
+import type { SiteLinkOffer } from '../../../src/federation/sites/handshake.ts';
 import { hubIn } from '../../../src/federation/sites/records.ts';
 import { REACH_AS, REACH_META, REACH_PEER_META } from '../../../src/model/catalog/own-sidecar.ts';
-import { SiteCall } from '../../../src/model/federation/site.ts';
+import { SiteRequest } from '../../../src/model/federation/site.ts';
 import { callSite } from '../../../src/server/sites/calls.ts';
 import { HubEnd } from '../../../src/server/sites/hub-end.ts';
 import { TunnelSession } from '../../../src/wire/tunnel/session.ts';
@@ -34,8 +34,8 @@ function start(leader: Leader) {
 }
 
 /**
- * The link opens after 200 ms. The site reports at once, and a second later with the details for which
- * the hub has asked. The time is 1,300 ms when this resolves, and `reportsAtMs` lists the later reports.
+ * The link opens after 200 ms. The site reports at once. The time is 1,300 ms when this resolves, and
+ * `reportsAtMs` lists the later reports.
  */
 async function linked() {
   const hub = new Leader().sites({ far: { hub: 'west' }, shop: { key: SHOP_KEY } });
@@ -58,7 +58,7 @@ async function linked() {
     return call(method, ...rest);
   };
   await clock.advance(1300);
-  expect(reportsAtMs.splice(0)).toEqual([200, 200]);
+  expect(reportsAtMs.splice(0)).toEqual([200]);
   /** Connects a sidecar of the hub with the gateway of the site. */
   const connect = async () => {
     const accepted = shop.gateway();
@@ -171,12 +171,12 @@ describe('a link', () => {
     expect(hub.ends.get('shop')).toMatchObject({ sinceMs: NOON_MS + 200, told: { Servers: 0 } });
   });
 
-  test('carries one within a second when the site wants another, or the hub has news', async () => {
+  test('carries one at once when the site wants another, or the hub has news', async () => {
     const { hub, shop, clock, reportsAtMs } = await linked();
     await shop.exports({ web: 'plant' }).clock.advance(3000);
     hub.ends.get('shop')?.link?.open('news');
     await clock.advance(3000);
-    expect([reportsAtMs, hub.ends.get('shop')?.told?.Wanted]).toEqual([[2200, 5200], ['plant']]);
+    expect([reportsAtMs, hub.ends.get('shop')?.told?.Wanted]).toEqual([[1300, 4300], ['plant']]);
   });
 
   test('carries one when the places of the hub change, and not for other changes', async () => {
@@ -184,14 +184,14 @@ describe('a link', () => {
     await hub.sites({ shop: { key: SHOP_KEY } }).clock.advance(3000);
     hub.trusts('hub', HUB_CA.certPem);
     await clock.advance(3000);
-    expect(reportsAtMs).toEqual([5200]);
+    expect(reportsAtMs).toEqual([4300]);
   });
 
   test('carries one when the places change while another hub has sites too', async () => {
     const { hub, clock, reportsAtMs } = await linked();
     hub.trusts('hub', HUB_CA.certPem);
     await clock.advance(3000);
-    expect(reportsAtMs).toEqual([2200]);
+    expect(reportsAtMs).toEqual([1300]);
   });
 
   test('stays online if the site only answers, because the hub sends pings too', async () => {
@@ -204,7 +204,7 @@ describe('a link', () => {
       ...{ connection: near, side: 'dialer', clock: new ManualClock() },
       listener: { opened: ignore, message: ignore, silenceChanged: ignore, closed: ignore },
     });
-    const offer = handleOf<LinkOffer>({
+    const offer = handleOf<SiteLinkOffer>({
       address: '',
       protocol: 2,
       take: () => far,
@@ -220,11 +220,11 @@ describe('a link', () => {
     const { call } = shop.forwarder;
     const error = new Error('busy');
     shop.forwarder.call = () => Promise.reject(error);
-    await shop.exports({ web: 'plant' }).clock.advance(1000);
+    await shop.exports({ web: 'plant' }).clock.advance(500);
     shop.forwarder.call = call;
     await clock.advance(1000);
     expect([reportsAtMs, shop.lines().slice(1)]).toEqual([
-      [3200],
+      [2300],
       [['debug', 'cannot report to the hub', { error }]],
     ]);
   });
@@ -313,7 +313,7 @@ describe('a link', () => {
   test('of a removed site ends a call in progress, whose error has the cause', async () => {
     const { hub, connections } = await linked();
     connections[0]?.pause();
-    const call = SiteCall.of({ Site: 'shop', Method: 'KVS.Get' });
+    const call = SiteRequest.of({ Site: 'shop', Method: 'KVS.Get' });
     const outcome = callSite(hub.ends, call, NEVER).catch((error: unknown) => error);
     await hub.sites({}).clock.advance(0);
     expect(await outcome).toMatchObject({
@@ -355,7 +355,7 @@ test('the inspector names the duty, the link of each site and its session', asyn
   const actor = createActor(createSitesActor(hub), { clock, inspect: recorder.inspect }).start();
   running.push(actor);
   await clock.advance(200);
-  const offer = handleOf<LinkOffer>({
+  const offer = handleOf<SiteLinkOffer>({
     address: '',
     protocol: 2,
     take: () => streamPair()[0],
@@ -375,7 +375,7 @@ describe('a connection', () => {
   ])('of %s beside the link of shop is refused as "%s"', async (name, why) => {
     const { atHub } = await linked();
     const refusals: string[] = [];
-    const offer = handleOf({ refuse: (one) => void refusals.push(one) } as LinkOffer);
+    const offer = handleOf({ refuse: (one) => void refusals.push(one) } as SiteLinkOffer);
     atHub.send({ type: 'site.proven', name, key: SHOP_KEY, offer, address: '' });
     expect(refusals).toEqual([why]);
   });

@@ -11,7 +11,7 @@ import {
 } from '../../../src/federation/backups/s3-credentials.ts';
 import {
   endpointOf,
-  inHome,
+  expandHome,
   keySource,
   readAwsFiles,
 } from '../../../src/federation/backups/s3-files.ts';
@@ -186,8 +186,8 @@ describe('the files of AWS', () => {
 
   test('need neither a home directory nor variables', () => {
     const { world } = hostInMemory();
-    expect([inHome(world, '~/a'), keySource(world, NO_S3_SETTINGS)]).toEqual(['~/a', 'files']);
-    expect(inHome({ ...world, homeDirectory: '/home' }, '~b/a')).toBe('~b/a');
+    expect([expandHome(world, '~/a'), keySource(world, NO_S3_SETTINGS)]).toEqual(['~/a', 'files']);
+    expect(expandHome({ ...world, homeDirectory: '/home' }, '~b/a')).toBe('~b/a');
   });
 });
 

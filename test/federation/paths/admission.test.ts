@@ -18,8 +18,8 @@ import { copyReports, judgeHost, withDial } from '../../../src/federation/paths/
 import {
   type Claimant,
   COPY_REFUSAL,
-  prevails,
   rivalryOf,
+  winsOverRival,
 } from '../../../src/federation/paths/rivals.ts';
 import type { Site, Topology } from '../../../src/federation/paths/topology.ts';
 import { DEFAULT_SHAPE, type Shape } from '../../../src/model/federation/shape.ts';
@@ -355,20 +355,20 @@ describe('two hosts', () => {
     ],
     ['has started first', reporting({ startedAtMs: 5 }), {}, reporting({ startedAtMs: 6 }), {}],
     ['has dialed first, without reports', plain, { firstSeenMs: 5 }, started, { firstSeenMs: 6 }],
-  ])('the one prevails that %s', (_, winner, ofWinner, loser, ofLoser) => {
+  ])('the one winsOverRival that %s', (_, winner, ofWinner, loser, ofLoser) => {
     const [a, b] = [claimant('2', winner, ofWinner), claimant('1', loser, ofLoser)];
-    expect([prevails(a, b, listed), prevails(b, a, listed)]).toEqual([true, false]);
+    expect([winsOverRival(a, b, listed), winsOverRival(b, a, listed)]).toEqual([true, false]);
   });
 
   test('only the difference of two times counts', () => {
     const at = (run: string, host: Host, firstSeenMs: number) =>
       claimant(run, host, { firstSeenMs });
-    expect(prevails(at('2', stranger, 50_000), at('1', started, 70_000), listed)).toBe(true);
-    expect(prevails(at('2', stranger, 50_000), at('1', started, 60_000), listed)).toBe(false);
+    expect(winsOverRival(at('2', stranger, 50_000), at('1', started, 70_000), listed)).toBe(true);
+    expect(winsOverRival(at('2', stranger, 50_000), at('1', started, 60_000), listed)).toBe(false);
   });
 
-  test('among equals, the lower name prevails', () => {
+  test('among equals, the lower name winsOverRival', () => {
     const [a, b] = [claimant('1', started), claimant('2', started)];
-    expect([prevails(a, b, undefined), prevails(b, a, undefined)]).toEqual([true, false]);
+    expect([winsOverRival(a, b, undefined), winsOverRival(b, a, undefined)]).toEqual([true, false]);
   });
 });

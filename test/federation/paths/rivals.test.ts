@@ -6,7 +6,7 @@ import { judgeGreeting } from '../../../src/federation/paths/admission.ts';
 import type { Remote } from '../../../src/federation/paths/admission.types.ts';
 import { withProgress } from '../../../src/federation/paths/copies.ts';
 import { Destinations } from '../../../src/federation/paths/destinations.ts';
-import { type Claimant, prevails, rivalryOf } from '../../../src/federation/paths/rivals.ts';
+import { type Claimant, rivalryOf, winsOverRival } from '../../../src/federation/paths/rivals.ts';
 import {
   apartRules,
   areApart,
@@ -61,15 +61,15 @@ describe('two hosts of one datacenter', () => {
     expect(rivalryOf(claimant('one', 'a', null), earlier, undefined)).toBeUndefined();
   });
 
-  test('exactly one prevails: who was there first, else who has run longer, whatever its clock says', () => {
+  test('exactly one winsOverRival: who was there first, else who has run longer, whatever its clock says', () => {
     const boaster = { ...claimant('one', 'a'), firstSeenMs: 60_000, startedMs: -1e9 };
     const behind = { ...claimant('one', 'a', { startedAtMs: -1e9 }), startedMs: 60_000 };
     const foundOut = { ...claimant('one', 'a', { refusedBy: 'c' }), startedMs: -1e9 };
     for (const other of [boaster, behind, foundOut, claimant('one', 'b', { restoredAtMs: 5 })]) {
-      expect([prevails(original, other, listed), prevails(other, original, listed)]).toEqual([
-        true,
-        false,
-      ]);
+      expect([
+        winsOverRival(original, other, listed),
+        winsOverRival(other, original, listed),
+      ]).toEqual([true, false]);
     }
   });
 
@@ -78,14 +78,14 @@ describe('two hosts of one datacenter', () => {
       claimant('one', 'a', { progress: { began: 1, committed: 1, tookOverAtMs }, ...report });
     const givenUp = { ...tookOverAt(5), startedMs: -60_000 };
     const outcome = (one: Claimant) => [
-      prevails(one, givenUp, listed),
-      prevails(givenUp, one, listed),
+      winsOverRival(one, givenUp, listed),
+      winsOverRival(givenUp, one, listed),
     ];
 
     test.each([
       ['an image', tookOverAt(9)],
       ['a restored server', { ...tookOverAt(9, { restoredAtMs: 7 }), key: 'b' }],
-    ])('%s that was chosen last prevails at a hub that has just started', (_, chosen) => {
+    ])('%s that was chosen last winsOverRival at a hub that has just started', (_, chosen) => {
       expect(outcome(chosen)).toEqual([true, false]);
     });
 

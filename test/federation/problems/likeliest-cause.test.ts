@@ -7,7 +7,7 @@ import { fitted } from '../../../src/federation/diagnosis/start-remedies.ts';
 import { connectResultOf } from '../../../src/federation/gateway/connect-result.ts';
 import { found } from '../../../src/federation/problems/found.ts';
 import { createPortsJudge } from '../../../src/federation/sites/fleet.ts';
-import type { LinkEnd } from '../../../src/federation/sites/view.ts';
+import type { SiteLinkEnd } from '../../../src/federation/sites/view.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
 
 it.each([true, false])(
@@ -57,7 +57,7 @@ it.each([
     Summary: { Releases: [], Backup: null, Ports },
   };
   const told = { Servers: 1, Problems: [], Wanted: [], Known: [], IsQuiet: false, Details };
-  const end: LinkEnd = {
+  const end: SiteLinkEnd = {
     isOnline: true,
     address: '',
     fault: null,

@@ -258,11 +258,17 @@ describe('queries (3.7, 3.8)', () => {
 
   test('values that the wire format cannot carry are rejected', () => {
     const member = new LoneMember();
-    const refusalOf = (more: object) => ask(member, 'q', Buffer.alloc(0), more).error;
-    expect(refusalOf({ relayFactor: 256 })).toBe('relay factor 256 is not within 0 and 255');
-    expect(refusalOf({ relayFactor: -1 })).toBe('relay factor -1 is not within 0 and 255');
-    expect(refusalOf({ timeoutMs: 1e15 })).toBe('a query lasts for 86400000 ms at most');
-    expect(refusalOf({ payload: Buffer.alloc(1_024) })).toBe('query exceeds limit of 1024 bytes');
+    const findAdmissionRefusal = (more: object) => ask(member, 'q', Buffer.alloc(0), more).error;
+    expect(findAdmissionRefusal({ relayFactor: 256 })).toBe(
+      'relay factor 256 is not within 0 and 255',
+    );
+    expect(findAdmissionRefusal({ relayFactor: -1 })).toBe(
+      'relay factor -1 is not within 0 and 255',
+    );
+    expect(findAdmissionRefusal({ timeoutMs: 1e15 })).toBe('a query lasts for 86400000 ms at most');
+    expect(findAdmissionRefusal({ payload: Buffer.alloc(1_024) })).toBe(
+      'query exceeds limit of 1024 bytes',
+    );
     expect(member.state.queries.size).toBe(0);
   });
 

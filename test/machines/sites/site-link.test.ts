@@ -4,26 +4,26 @@ import { describe, expect, test } from 'vitest';
 import { createActor, fromCallback, fromPromise } from 'xstate';
 import {
   type DialOutcome,
-  type LinkRow,
   type SessionRequest,
   type SiteLinkContext,
+  type SiteLinkRow,
   siteLinkMachine,
 } from '../../../machines/sites/site-link.ts';
 import { sitesMachine } from '../../../machines/sites/sites.ts';
 import { refusalFault } from '../../../src/federation/sites/faults.ts';
-import type { LinkReport } from '../../../src/federation/sites/view.ts';
+import type { SiteLinkReport } from '../../../src/federation/sites/view.ts';
 import { SiteReport } from '../../../src/model/federation/site.ts';
 import { ManualClock } from '../../support/world/manual-clock.ts';
 
-const SHOP: LinkRow = { name: 'shop', dials: false, key: 'one' };
-const HUB: LinkRow = { name: 'hub', dials: true, key: '' };
+const SHOP: SiteLinkRow = { name: 'shop', dials: false, key: 'one' };
+const HUB: SiteLinkRow = { name: 'hub', dials: true, key: '' };
 const offerOf = (handle: number) => ({ offer: { handle }, address: `10.0.0.${handle}` });
 const LATER = refusalFault('shop', 'hub', 'later');
 const told = SiteReport.of({ Servers: 3 });
 
-function linkOf(row: LinkRow, ...outcomes: readonly DialOutcome[]) {
+function linkOf(row: SiteLinkRow, ...outcomes: readonly DialOutcome[]) {
   const clock = new ManualClock();
-  const [effects, reports]: [string[], LinkReport[]] = [[], []];
+  const [effects, reports]: [string[], SiteLinkReport[]] = [[], []];
   const requests: string[] = [];
   let dials = 0;
   const machine = siteLinkMachine.provide({
@@ -251,7 +251,7 @@ describe('the duty', () => {
       },
     });
     const actor = createActor(machine, { clock }).start();
-    const rows = (all: readonly LinkRow[], differs = false) =>
+    const rows = (all: readonly SiteLinkRow[], differs = false) =>
       actor.send({ type: 'rows.changed', rows: all, differs });
     return { clock, actor, effects, rows };
   }

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { type LinkRow, siteLinkMachine } from '../../../machines/sites/site-link.ts';
+import { type SiteLinkRow, siteLinkMachine } from '../../../machines/sites/site-link.ts';
 import { sitesMachine } from '../../../machines/sites/sites.ts';
 import { refusalFault } from '../../../src/federation/sites/faults.ts';
 import { did, started } from '../../support/invariants.ts';
 import { resultsOf } from '../../support/invoked-events.ts';
 import { modelTest } from '../../support/model-test.ts';
 
-const SHOP: LinkRow = { name: 'shop', dials: false, key: 'one' };
-const HUB: LinkRow = { name: 'hub', dials: true, key: '' };
+const SHOP: SiteLinkRow = { name: 'shop', dials: false, key: 'one' };
+const HUB: SiteLinkRow = { name: 'hub', dials: true, key: '' };
 const OFFER = { offer: { handle: 1 }, address: '10.0.0.1' };
 const DIALED = [OFFER, refusalFault('shop', 'hub', 'removed'), refusalFault('shop', 'hub', 'busy')];
 
@@ -48,7 +48,7 @@ it('only the stored sites have links, and only with their stored keys', () => {
     ],
     invariant: (step) => {
       const { children, context } = step.snapshot;
-      const rows: readonly LinkRow[] = context.rows;
+      const rows: readonly SiteLinkRow[] = context.rows;
       const links = Object.keys(children).filter((id) => id.startsWith('site-link.'));
       expect(links).toEqual(rows.map(({ name }) => `site-link.${name}`));
       expect(did(step, 'askForReports')).toBe(step.event.type === 'places.changed');

@@ -84,7 +84,7 @@ describe('enrolment', () => {
 
   test('is refused for a certificate that the server port refuses', async () => {
     const east = leader();
-    expect(await enrolling(east, {}, east.members({ refusalOf: () => 'forged' }))).toBe(
+    expect(await enrolling(east, {}, east.members({ findBan: () => 'forged' }))).toBe(
       refused('forged'),
     );
   });

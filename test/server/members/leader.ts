@@ -81,7 +81,7 @@ export class Leader extends Stored {
       ping: async ({ name }) => {
         if (this.silent.includes(name)) throw new Error('connection refused');
       },
-      refusalOf: () => undefined,
+      findBan: () => undefined,
       changeMembers: this.ask,
       ...differences,
     };

@@ -4,7 +4,7 @@ import { CallStream } from '../../../src/rpc/client/call-stream.ts';
 import { ONLY_READS } from '../../../src/rpc/effect.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
 import { NOTHING } from '../../../src/rpc/needs.ts';
-import type { LinkServer } from '../../../src/server/sites/end.ts';
+import type { SiteLinkServer } from '../../../src/server/sites/end.ts';
 import { decode, encode, str, struct, type TypeOf, u64 } from '../../../src/wire/msgpack/schema.ts';
 import { encodeRequest } from '../../../src/wire/rpc/headers.ts';
 import { streamPair } from '../../support/world/stream-pair.ts';
@@ -25,8 +25,8 @@ export function methodNamed(name: string, more: Partial<Asking> = {}): Asking {
 
 /** Opens a stream, and returns both of its ends. */
 export function opening(
-  end: LinkServer,
-  ...[kind, party]: [Parameters<LinkServer['opened']>[1], string?]
+  end: SiteLinkServer,
+  ...[kind, party]: [Parameters<SiteLinkServer['opened']>[1], string?]
 ) {
   const [near, far] = streamPair();
   end.opened(far, kind, party);
@@ -35,7 +35,7 @@ export function opening(
 
 /** Resolves with the reply, or with the text of the error. The stream is closed afterwards. */
 export async function callAt<Request, Reply>(
-  end: LinkServer,
+  end: SiteLinkServer,
   method: RpcMethod<Request, Reply>,
   request: Partial<Request> = {},
   { near } = opening(end, 'calls'),

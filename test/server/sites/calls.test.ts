@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { AnsweredError, type SiteLink } from '../../../src/federation/sites/link.ts';
-import { SiteCall } from '../../../src/model/federation/site.ts';
+import { SiteRequest } from '../../../src/model/federation/site.ts';
 import { type RpcOrigin, serve } from '../../../src/rpc/method.ts';
 import { STATUS_PING } from '../../../src/rpc/methods/status.ts';
 import { callSite, type SiteCallDeps, siteRouting } from '../../../src/server/sites/calls.ts';
@@ -57,7 +57,7 @@ describe('a call for a site', () => {
     expect(
       await call('Shop', GET, { Datacenter: 'Shop', Token: 'secret', Text: 'key', ...WAITS }),
     ).toBe('reply');
-    const [method, { Body, ...rest }] = sent[0] as [Asking, SiteCall];
+    const [method, { Body, ...rest }] = sent[0] as [Asking, SiteRequest];
     expect([method.name, rest]).toEqual([
       'Site.Call',
       { Datacenter: 'west', Site: 'shop', Method: 'KVS.Get', Token: 'secret', ...WAITS },
@@ -120,12 +120,15 @@ describe('a call for a site', () => {
 });
 
 describe('the leader of the hub', () => {
-  const through = (more: Parameters<typeof notingLink>[0] | null, call: Partial<SiteCall> = {}) => {
+  const through = (
+    more: Parameters<typeof notingLink>[0] | null,
+    call: Partial<SiteRequest> = {},
+  ) => {
     const hub =
       more === null ? new Leader() : new Leader().end('shop', { link: notingLink(more).link });
     return callSite(
       hub.ends,
-      SiteCall.of({ Site: 'shop', Method: 'KVS.Get', Token: 'secret', ...call }),
+      SiteRequest.of({ Site: 'shop', Method: 'KVS.Get', Token: 'secret', ...call }),
       NEVER,
     );
   };

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { KeeperAccess } from '../../../src/federation/backups/keeper.ts';
 import { ticketFor, ticketHash } from '../../../src/federation/backups/tickets.ts';
 import { BackupOrder, ProofKeysRequest } from '../../../src/model/federation/backup.ts';
-import { SiteCall } from '../../../src/model/federation/site.ts';
+import { SiteRequest } from '../../../src/model/federation/site.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import type { BackupDeps } from '../../../src/server/backups/stores.ts';
 import { keeperAccess } from '../../../src/server/sites/keeper.ts';
@@ -95,7 +95,7 @@ describe('a recovery key', () => {
     [{ ...order(), Body: null }, undefined],
   ])('of another datacenter or site is not given to a site (%#)', async (call, owner) => {
     const { simulation, deps } = await keeping(new Leader());
-    const refusing = refuseForeignKey(deps, SiteCall.of({ Site: 'shop', ...call }));
+    const refusing = refuseForeignKey(deps, SiteRequest.of({ Site: 'shop', ...call }));
     expect(await outcomeOf(simulation.settle(refusing))).toBe(
       owner &&
         `cannot order a backup: that is the recovery key of ${owner}, and the untrusted site shop needs one of its own. Name a new file with -recovery-key`,
@@ -124,7 +124,7 @@ describe('a recovery key', () => {
     ];
     expect(await siteKeyRefusal(alone, ['age-shop'])).toBeUndefined();
     expect(await siteKeyRefusal(withSite, [])).toBeUndefined();
-    await refuseForeignKey(withSite, SiteCall.of({ Method: 'KVS.Get', Body: Buffer.of(0xc0) }));
-    await refuseForeignKey(withSite, SiteCall.of({ Method: 'Backup.Order', Body: null }));
+    await refuseForeignKey(withSite, SiteRequest.of({ Method: 'KVS.Get', Body: Buffer.of(0xc0) }));
+    await refuseForeignKey(withSite, SiteRequest.of({ Method: 'Backup.Order', Body: null }));
   });
 });

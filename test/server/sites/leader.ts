@@ -6,7 +6,7 @@ import { createAuthority } from '../../../src/federation/joining/authority.ts';
 import { createCommandLogin } from '../../../src/federation/paths/far-dial.ts';
 import type { SiteLink } from '../../../src/federation/sites/link.ts';
 import type { Hub } from '../../../src/federation/sites/records.ts';
-import type { LinkEnd, SiteLinksView } from '../../../src/federation/sites/view.ts';
+import type { SiteLinkEnd, SiteLinksView } from '../../../src/federation/sites/view.ts';
 import { ACLPolicy, ACLPolicyBatchSetRequest } from '../../../src/model/acl/acl.ts';
 import { CAConfiguration, CARequest } from '../../../src/model/ca/connect-ca.ts';
 import {
@@ -202,7 +202,7 @@ export class Leader extends Datacenter {
     } as unknown as SitePortDeps);
   }
 
-  end(name: string, more: Partial<LinkEnd> = {}): this {
+  end(name: string, more: Partial<SiteLinkEnd> = {}): this {
     this.ends = new Map(this.ends).set(name, endOf(more));
     return this;
   }
@@ -212,7 +212,7 @@ export class Leader extends Datacenter {
   }
 }
 
-export function endOf(more: Partial<LinkEnd> = {}): LinkEnd {
+export function endOf(more: Partial<SiteLinkEnd> = {}): SiteLinkEnd {
   const usual = { isOnline: true, address: '10.0.0.2', fault: null, told: SiteReport.zero() };
   return { ...usual, sinceMs: NOON_MS, link: undefined, ...more };
 }

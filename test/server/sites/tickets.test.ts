@@ -8,7 +8,7 @@ import {
   ticketHash,
 } from '../../../src/federation/backups/tickets.ts';
 import { BackupOrder, TicketRequest } from '../../../src/model/federation/backup.ts';
-import { SiteCall } from '../../../src/model/federation/site.ts';
+import { SiteRequest } from '../../../src/model/federation/site.ts';
 import { BACKUP_BY_TICKET, BACKUP_KEEP } from '../../../src/rpc/methods/backup.ts';
 import { SITE_KEEP } from '../../../src/rpc/methods/sites.ts';
 import { hashOf } from '../../../src/server/joining/maker.ts';
@@ -83,7 +83,7 @@ test.each(['this release', 'an earlier release'])(
 
     const order = (key: string) => {
       const Body = encode(BackupOrder, BackupOrder.of({ Recipients: [key] }));
-      const call = SiteCall.of({ Site: 'west', Method: 'Backup.Order', Body });
+      const call = SiteRequest.of({ Site: 'west', Method: 'Backup.Order', Body });
       return errorOf(refuseForeignKey(scene.on('a').deps, call));
     };
     expect([await order('age-old'), await order('age-new')]).toEqual([

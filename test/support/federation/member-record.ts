@@ -44,7 +44,7 @@ export class MemberRecord {
     lan: () => new Map(),
     gossipKeys: () => [],
     foreign: () => [],
-    refusalOf: (der: Uint8Array) => this.refusal(der),
+    findBan: (der: Uint8Array) => this.refusal(der),
   } as unknown as MembersDeps;
 
   static async found(): Promise<MemberRecord> {

@@ -102,7 +102,11 @@ async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAn
     const may = await rights();
     if (may === null && context.lostAddress?.()) throw new HttpError(500, ADDRESS_IS_LOST);
     if (may === null || may?.allows('operator:read') === false) throw error;
-    const alone = unansweredOverview(agent.own, reasonOf(error), clock.now());
+    const alone = unansweredOverview(
+      agent.own,
+      { reason: reasonOf(error), cause: error },
+      clock.now(),
+    );
     return jsonAnswer(overviewJson.text(withOwn(alone, context, may)));
   } finally {
     answered.abort();

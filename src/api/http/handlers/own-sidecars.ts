@@ -476,12 +476,12 @@ async function troubleshoot(
   );
   const call = { Source: As, Service, Place: Datacenter };
   const known =
-    peer && hops.at(-1)?.OK === false ? await refusalOf(context, caller, call) : undefined;
+    peer && hops.at(-1)?.OK === false ? await askWhyRefused(context, caller, call) : undefined;
   return jsonAnswer(hopsJson.text(known ? [...hops.slice(0, -1), known] : hops));
 }
 
 /** Asks the leader why a call across a site's link is refused. The closed connection gives no reason. */
-async function refusalOf(
+async function askWhyRefused(
   { rpc, agent }: HttpContext,
   { token: Token }: SidecarCaller,
   call: CallEnds,

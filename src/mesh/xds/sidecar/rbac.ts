@@ -50,7 +50,7 @@ export function requestAccess(rules: AccessRules): Extension {
 }
 
 /** The intentions that deny from some permission on, because Envoy would refuse that one. */
-export function accessOmissions(intentions: readonly Intention[]): readonly Omission[] {
+export function listOmittedIntentions(intentions: readonly Intention[]): readonly Omission[] {
   return intentions.flatMap(({ SourceName, DestinationName, Permissions }) => {
     const violation = aboutEach('Permissions', Permissions, violationOf);
     if (violation === null) return [];

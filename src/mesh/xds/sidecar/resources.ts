@@ -10,7 +10,7 @@ import { sidecarEndpoints } from './endpoints.ts';
 import { keyClusters, tokenOmissions } from './jwt.ts';
 import { sidecarListeners } from './listeners.ts';
 import { readSidecarOptions } from './options.ts';
-import { accessOmissions } from './rbac.ts';
+import { listOmittedIntentions } from './rbac.ts';
 import { sidecarRoutes } from './routes.ts';
 import { servableUpstreams } from './servable.ts';
 import type { CallerState, SidecarState } from './state.ts';
@@ -59,7 +59,7 @@ export function lastingResources(wanted: SidecarState): LastingResources {
     omissions: [
       ...(outbound?.omissions ?? []),
       ...omissions,
-      ...accessOmissions(state.intentions),
+      ...listOmittedIntentions(state.intentions),
       ...tokenOmissions(state.intentions, options.protocol),
       ...logOmissions(state.proxy.accessLogs),
     ],

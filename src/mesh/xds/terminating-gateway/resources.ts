@@ -5,7 +5,7 @@ import type { ProxyResources } from '../envoy.ts';
 import { readGatewayOptions } from '../gateway/options.ts';
 import { withHostNames } from '../host-names.ts';
 import { keyClusters, tokenOmissions } from '../sidecar/jwt.ts';
-import { accessOmissions } from '../sidecar/rbac.ts';
+import { listOmittedIntentions } from '../sidecar/rbac.ts';
 import type { LastingResources } from '../sidecar/resources.ts';
 import { externalCluster, externalEndpoints } from './clusters.ts';
 import { terminatingListeners, terminatingRoutes } from './listeners.ts';
@@ -24,7 +24,7 @@ export function lastingTerminatingResources(state: TerminatingState): LastingRes
     routes: destinations.flatMap(terminatingRoutes),
     omissions: [
       ...omissions,
-      ...state.services.flatMap(({ intentions }) => accessOmissions(intentions)),
+      ...state.services.flatMap(({ intentions }) => listOmittedIntentions(intentions)),
       ...state.services.flatMap(({ intentions, protocol }) => tokenOmissions(intentions, protocol)),
       ...logOmissions(state.accessLogs),
     ],
