@@ -7,6 +7,8 @@ import { listFailingOwners } from '../../src/agent/local/held-removals.ts';
 import type { SyncWrite, TriedWrite } from '../../src/agent/local/sync.ts';
 import { invalidInputStatus } from '../../src/api/http/invalid-input.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
+import type { RegisterRequest } from '../../src/model/catalog/catalog.ts';
+import { HEALTH_PASSING } from '../../src/model/catalog/health-check.ts';
 import { STORE_FULL } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { CATALOG_DEREGISTER, CATALOG_REGISTER } from '../../src/rpc/methods/catalog.ts';
@@ -63,8 +65,10 @@ export async function writeAll(
           return { written, error: toError(error) };
         }
       } else if (write.kind === 'register' && awaited.has(key)) refused.add(awaited.get(key));
-      else if (refusal.cause === 'denied') await deps.blocked.blocked(what, fields, token);
-      else deps.blocked.refused(what, fields, refusal);
+      else if (refusal.cause === 'denied') {
+        await deps.blocked.blocked(what, fields, token);
+        if (write.kind === 'register') await reportFailures(deps, write.request, token);
+      } else deps.blocked.refused(what, fields, refusal);
       written.push(refusal === undefined ? write : { refusal, ...write });
       if (refusal !== undefined && write.kind === 'register') {
         for (const owner of listFailingOwners(write.checks)) heldOwners.add(owner);
@@ -105,6 +109,21 @@ async function send({ rpc, tokens }: CatalogWritesDeps, write: SyncWrite, Token:
     const own = tokens.own();
     if (!isBlocked(error) || own === Token) throw error;
     await rpc.call(CATALOG_DEREGISTER, { ...request, Token: own });
+  }
+}
+
+/**
+ * Writes the failing checks of a refused registration with the agent's own token. A service whose token
+ * was deleted would otherwise stay "passing" for ever.
+ */
+async function reportFailures(deps: CatalogWritesDeps, request: RegisterRequest, refused: string) {
+  const Token = deps.tokens.own();
+  if (Token === refused) return;
+  for (const Check of request.Checks ?? [request.Check]) {
+    if (Check === null || Check.Status === HEALTH_PASSING) continue;
+    const alone = { Service: null, Checks: null, SkipNodeUpdate: true, Check, Token };
+    // The refusal is reported already, and each full comparison tries this again.
+    await deps.rpc.call(CATALOG_REGISTER, { ...request, ...alone }).catch(() => {});
   }
 }
 

@@ -5,7 +5,11 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { DeregisterRequest, Node, RegisterRequest } from '../../model/catalog/catalog.ts';
-import type { HealthCheck } from '../../model/catalog/health-check.ts';
+import {
+  HEALTH_CRITICAL,
+  HEALTH_WARNING,
+  type HealthCheck,
+} from '../../model/catalog/health-check.ts';
 import { nodeByName } from '../../state/store/read/catalog.ts';
 import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
 import { same } from '../../state/store/same.ts';
@@ -66,7 +70,20 @@ function mayRegisterCheck(
   if (other === undefined) {
     throw new RpcError(`Unknown service '${check.ServiceID}' for check '${id}'`);
   }
-  return may.allows('service:write', other.Service);
+  if (may.allows('service:write', other.Service)) return true;
+  return onlyFails(check, checkOn(stored, node, id)) && mayWriteNode(node, may, stored);
+}
+
+/**
+ * Whether the write only reports that a stored check fails. The right to write a node includes that, as
+ * it includes removing the service: an agent needs it once the service's own token is gone.
+ */
+function onlyFails(check: HealthCheck, known: HealthCheck | undefined): boolean {
+  if (known?.ServiceID !== check.ServiceID) return false;
+  return (
+    check.Status === HEALTH_CRITICAL ||
+    (check.Status === HEALTH_WARNING && known.Status !== HEALTH_CRITICAL)
+  );
 }
 
 /**

@@ -62,6 +62,34 @@ test('a rejected write is logged once, and repeated when the token has the right
   expect(agent.running.context.acls?.tokens.own()).toBe(NODE_TOKEN);
 });
 
+test("a check whose token is deleted fails by the agent's token, but never passes by it", async () => {
+  agent = await startAclAgent(`acl { tokens { agent = "${NODE_TOKEN}" } }`);
+  const { ask, simulation } = agent;
+  const put = async (path: string, body: object, token = ROOT) => {
+    const { status, text } = await ask('PUT', path, { token, body });
+    expect(status, text).toBe(200);
+    await simulation.run(5_000);
+    return text;
+  };
+  const NodeIdentities = [{ NodeName: 'one', Datacenter: 'dc1' }];
+  await put('/v1/acl/token', { SecretID: NODE_TOKEN, NodeIdentities });
+  const ServiceIdentities = [{ ServiceName: 'web' }];
+  const made = await put('/v1/acl/token', { SecretID: WEB_TOKEN, ServiceIdentities });
+  const Check = { TTL: '1h', Status: 'passing' };
+  await put('/v1/agent/service/register', { Name: 'web', Check }, WEB_TOKEN);
+  await ask('DELETE', `/v1/acl/token/${JSON.parse(made).AccessorID}`, { token: ROOT });
+  const shown: string[] = [];
+  for (const Status of ['passing', 'warning', 'critical', 'warning', 'passing']) {
+    await put('/v1/agent/check/update/service:web', { Status });
+    const { text } = await ask('GET', '/v1/health/checks/web', { token: ROOT });
+    shown.push(JSON.parse(text)[0].Status);
+  }
+  expect(shown).toEqual(['passing', 'warning', 'critical', 'critical', 'critical']);
+  const body = { Node: 'one', SkipNodeUpdate: true, Check: { Name: 'new', ServiceID: 'web' } };
+  const added = await ask('PUT', '/v1/catalog/register', { token: NODE_TOKEN, body });
+  expect(added.status).toBe(403);
+});
+
 test('a stored token has precedence over the one in the configuration', async () => {
   agent = await startAclAgent(`acl { enable_token_persistence = true tokens { agent = "given" } }`);
   const body = { Token: NODE_TOKEN };
