@@ -8,6 +8,7 @@ import { sitesIn } from '../../src/federation/sites/records.ts';
 import { RefusedClaims } from '../../src/federation/status/claims.ts';
 import { namesOf, type StatusSources } from '../../src/federation/status/server-report.ts';
 import { setupOf } from '../../src/federation/status/setups.ts';
+import { soleHostWarnings } from '../../src/federation/status/sole-hosts.ts';
 import { spareWarnings } from '../../src/federation/status/spares.ts';
 import {
   agentTokenWarning,
@@ -36,6 +37,16 @@ export function addServerWarnings(
       autopilot: sources.leading() ? views.autopilot : null,
       alive: namesOf(sources.servers('lan').filter(({ status }) => status === 'alive')),
     }),
+  );
+  // With fewer servers, `spare.server` says that the datacenter outlives no failure.
+  const hasSpares = () => Object.keys(views.autopilot?.Servers ?? {}).length >= 3;
+  warnings.derive(
+    'sole hosts',
+    () =>
+      sources.renews && hasSpares()
+        ? soleHostWarnings(sources.store.view(), sources.datacenter)
+        : [],
+    'leader',
   );
   warnings.derive(
     'tokens of agents',

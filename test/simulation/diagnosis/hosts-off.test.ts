@@ -18,7 +18,9 @@ const LONG = { timeout: 600_000 };
 
 async function readStatus(scene: MemberScene, at: InvitedHost) {
   const overview = await scene.json<Overview>(at, 'GET', '/v1/overview');
-  const Problems = overview.Problems.filter(({ Kind }) => !/^(backup|spare)\./.test(Kind));
+  const Problems = overview.Problems.filter(
+    ({ Kind }) => !/^(backup\.|spare\.(server|gateway))/.test(Kind),
+  );
   return { ...overview, Problems };
 }
 
@@ -114,6 +116,64 @@ test('two of five servers after a power cut lack a leader, and nothing else', LO
   expect((await second.ask(token, 'GET', '/v1/federation/status')).text).not.toMatch(
     /allow TCP from/,
   );
+});
+
+test(
+  'a replaced client is warned of, also after the warning of another host was accepted',
+  LONG,
+  async () => {
+    const { scene, first } = await startThreeServers();
+    const replace = async (name: string) => {
+      (await scene.add(first, 'client', name)).crash();
+      await scene.simulation.run(MINUTE_MS);
+      await scene.add(first, 'client', name, `spare-${name}`);
+      await scene.simulation.run(MINUTE_MS);
+      return (await readStatus(scene, first)).Problems;
+    };
+    const [erased] = await replace('erased');
+    await scene.json(first, 'PUT', `/v1/overview/accepted?key=${erased?.Key}`);
+    expect(await replace('app')).toMatchObject([
+      {
+        Kind: 'expelled.secrets',
+        Cause: expect.stringContaining('A new host has replaced app'),
+        Remedy: expect.stringContaining('"mobius federation rotate -gossip-key"'),
+      },
+    ]);
+  },
+);
+
+test('a service that one host of three forwards to is warned of', LONG, async () => {
+  const { scene, first, third } = await startThreeServers();
+  const expose = async (host: typeof first, name: string, Host: string) => {
+    await scene.json(
+      host,
+      'PUT',
+      `/v1/agent/expose/${name}`,
+      JSON.stringify({ Host, Port: 7000, Check: 'none' }),
+    );
+    await scene.simulation.run(MINUTE_MS);
+    return (await readStatus(scene, first)).Problems;
+  };
+  expect(await expose(third, 'local', '')).toEqual([]);
+  expect(await expose(third, 'records', '10.9.0.50')).toMatchObject([
+    {
+      Key: 'spare.service:east:records',
+      Kind: 'spare.service',
+      Cause: expect.stringContaining('records lose it if east-3 fails'),
+    },
+  ]);
+  expect(await expose(first, 'records', '10.9.0.50')).toEqual([]);
+  const Services = [{ Name: 'local', Consumers: [{ Peer: 'shop' }] }];
+  await scene.json(
+    first,
+    'PUT',
+    '/v1/config',
+    JSON.stringify({ Kind: 'exported-services', Name: 'default', Services }),
+  );
+  await scene.simulation.run(MINUTE_MS);
+  expect((await readStatus(scene, first)).Problems).toMatchObject([
+    { Kind: 'spare.service', Remedy: expect.stringContaining('accept this warning') },
+  ]);
 });
 
 test('a replaced server is warned of until all that it knows is rotated', LONG, async () => {

@@ -228,7 +228,7 @@ describe('a hub with a client agent and a spoke', () => {
       { Node: 'app-1', Output: 'Agent not seen since the restart of the servers' },
     ]);
     await scene.expel(hub, 'app-1');
-    await shows(hub, ['expelled.secrets:hub']);
+    await shows(hub, ['expelled.secrets:hub:app-1']);
     expect((await hub.ask(token, 'GET', OVERVIEW)).status).toBe(403);
   });
 });

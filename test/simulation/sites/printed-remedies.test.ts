@@ -55,7 +55,7 @@ test('a service and a node in maintenance, the node when it is stopped, and the 
   await cure(scene, 'node.maintenance:hub:app-1', { on: app });
   await app.stop();
   await cure(scene, 'node.stopped:hub:app-1', { confirms: true });
-  await cure(scene, 'expelled.secrets:hub', { confirms: true });
+  await cure(scene, 'expelled.secrets:hub:app-1', { confirms: true });
 });
 
 test('a node that is gone for good', async () => {

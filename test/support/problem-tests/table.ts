@@ -69,7 +69,7 @@ export const PRODUCED_IN: KindsBy = {
     copy.stopped copy.stopped.consent copy.stopped.identity primary.other-cluster
     primary.rolled-back`,
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
-  'simulation/diagnosis/hosts-off.test.ts': 'server.left-out',
+  'simulation/diagnosis/hosts-off.test.ts': 'server.left-out spare.service',
   'simulation/sites/tunnels.test.ts': 'site.no-tunnel',
   'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable site.let-in',
   'simulation/diagnosis/running-hosts.test.ts': 'node.expelled node.isolated',
