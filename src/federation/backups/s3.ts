@@ -68,8 +68,8 @@ export function s3History(world: AwsWorld, settings: S3Settings): BackupSource {
   };
 }
 
-function stored({ name, bytes }: s3.S3Object) {
-  return { Name: name, Bytes: bytes, Node: '' };
+function stored({ name, bytes, isArchived }: s3.S3Object) {
+  return { Name: name, Bytes: bytes, Node: '', ...(isArchived && { isArchived }) };
 }
 
 function denied(error: unknown): never {

@@ -8,9 +8,12 @@ import { DecodeError } from '../../state/fsm/errors.ts';
 import { AgeDamage } from '../../wire/age.ts';
 import type { S3Content } from '../../wire/s3/client.ts';
 
+/** `isArchived`: a rule of its bucket has moved it to where it cannot be read for hours. */
+type ListedBackup = StoredBackup & { readonly isArchived?: true };
+
 /** The list of a store that is spread over several servers, of which some may be off. */
 export interface Listing {
-  readonly backups: readonly StoredBackup[];
+  readonly backups: readonly ListedBackup[];
   /** Names each server that has not answered, and may have other backups. */
   readonly unasked: readonly string[];
 }
@@ -20,7 +23,7 @@ export interface BackupSource {
    * Lists the files, which may include some that are not backups. Rejects if the list is
    * incomplete.
    */
-  list(): Promise<readonly StoredBackup[]>;
+  list(): Promise<readonly ListedBackup[]>;
   /**
    * Lists the backups on those servers that answer, and rejects only if none does. Only a source
    * that consists of several servers has this method.

@@ -22,7 +22,7 @@ import type { Finding, PlannedStore } from './plan.ts';
 const RENEW_BEFORE_RULE_MS = 12 * HOUR_MS;
 /**
  * The same for the other stores that only list their copy: S3, and a keeper with a server of Consul. A list
- * does not show that a copy is damaged, or that a rule has moved it to an archive.
+ * does not show that a copy is damaged.
  */
 const RENEW_LISTED_MS = 7 * DAY_MS;
 
@@ -112,6 +112,7 @@ async function checkListed(deps: StepDeps, checked: Checked): Promise<Outcome> {
   // A new leader has the backups of its own earlier terms at most.
   if (backup === undefined && Store === LOCAL) return RENEWAL;
   if (backup === undefined) return { kind: 'fault', reason: `${Name} is missing or cut short` };
+  if (backup.isArchived) return RENEWAL;
   const verdict = isRemote ? undefined : await readBack(deps, client, { backup, hash: held.hash });
   if (verdict?.error) return { kind: 'fault', reason: verdict.error };
   // With a list alone, it is not known whether the keeper's other servers have caught up.

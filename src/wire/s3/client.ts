@@ -47,6 +47,8 @@ export interface S3Object {
   /** The key of the object without the prefix. */
   readonly name: string;
   readonly bytes: number;
+  /** Set if its storage class lets nobody read it before a restore, which takes hours. */
+  readonly isArchived?: true;
   /** Set if this is not the current version of its key. */
   readonly versionId?: string;
 }
@@ -223,12 +225,17 @@ export async function listFirstVersions(
   return [...found.values()];
 }
 
+/** Not `GLACIER_IR`, whose objects can be read at once. */
+const ARCHIVE_CLASSES = ['GLACIER', 'DEEP_ARCHIVE'];
+
 function objectIn(entry: string, prefix: string): readonly S3Object[] {
   const parts = element(entry, 'Key').split('/');
   const name = parts.at(-1) ?? '';
   // A store that ignores the delimiter also lists what is further down.
   const isBelow = parts.length === prefix.split('/').length;
-  return isBelow && name !== '' ? [{ name, bytes: Number(element(entry, 'Size')) || 0 }] : [];
+  if (!isBelow || name === '') return [];
+  const isArchived = ARCHIVE_CLASSES.includes(element(entry, 'StorageClass'));
+  return [{ name, bytes: Number(element(entry, 'Size')) || 0, ...(isArchived && { isArchived }) }];
 }
 
 /**

@@ -91,6 +91,12 @@ describe('the check of an unchanged backup', () => {
     [KEEPER, 'of release 1.0 after a week', { afterMs: 7 * DAY_MS }, 'renewed'],
     ['s3', 'that is listed', { ...noDownload, afterMs: 6 * DAY_MS }, 'current'],
     ['s3', 'after a week', { afterMs: 7 * DAY_MS }, 'renewed'],
+    [
+      's3',
+      'that is archived',
+      { list: async () => [{ ...fileAt(NOW), isArchived: true }] },
+      'renewed',
+    ],
     ['s3', 'that is gone', { list: async () => [] }, 'replaced'],
     ['s3', 'that is cut short', { list: async () => [{ ...fileAt(NOW), Bytes: 1 }] }, 'replaced'],
     ['s3', 'behind a later one', { list: async () => [NOW, NOW + 1000].map(fileAt) }, 'renewed'],
