@@ -202,6 +202,9 @@ function prefixViolation(prefix: string): string | undefined {
   if (/["“”„‟«»]|^['‘’‚]|['‘’]$|\/['‘’]? ?[,;]|, |\/ /.test(prefix)) {
     return `this looks like a list or has quotes in it: give each prefix its own straight double quotes, as in ["prices/", "menus/"]. ${IF_MEANT}`;
   }
+  if (/\$[{(a-z_]|%\{|\{\{|\{\w+\}|<\w+>/i.test(prefix)) {
+    return `a prefix of keys has no variables, and is the same for all sites of its group: give a site with keys of its own a group of its own. ${IF_MEANT}`;
+  }
   if (prefix.endsWith('*')) return 'a prefix of keys is no pattern: leave out the "*"';
   if (prefix.startsWith(FLEET_PREFIX) || FLEET_PREFIX.startsWith(prefix)) {
     return `the keys under ${FLEET_PREFIX} belong to "mobius apply": choose another prefix`;

@@ -97,6 +97,11 @@ test.each([
   ['prices/', 'prices/, menus/', /^f:5:.* looks like a list/],
   ['prices/', 'prices/,menus/', /^f:5:.* looks like a list/],
   ['prices/', 'prices\u200b/', /^f:5:.* invisible character U\+200B/],
+  ...[`$\{site}`, '$site', '{{site}}', '{site}', '<site>'].map((name): [string, string, RegExp] => [
+    'prices/',
+    `prices/${name}/`,
+    /^f:5:.* has no variables/,
+  ]),
   ['"shop-51"', '0042', /^f:3:.* 0042 is read as the number 42/],
   ['prices/', 'fleet', /belong to "mobius apply"/],
   ['"hq"', '“hq”', /^f:1:7: .* straight double quotes/],
