@@ -23,12 +23,13 @@ export async function tryInstalledProgram({
   nextStart,
 }: Pick<World, 'programs' | 'nextStart'>): Promise<'accepted' | 'untried'> {
   if (nextStart === undefined) return 'untried';
-  const { program, args } = await nextStart();
+  const { program, args, environment = {}, removed = [] } = await nextStart();
+  const unset = removed.length === 0 ? [] : ['env', ...removed.flatMap((name) => ['-u', name])];
   // Flags end at the first other word, so this one comes first.
   const [command = 'start', ...flags] = args;
-  const request = { outputBytesMax: OUTPUT_BYTES_MAX, timeoutMs: TRIAL_MS };
+  const request = { outputBytesMax: OUTPUT_BYTES_MAX, timeoutMs: TRIAL_MS, environment };
   const end = await programs
-    .run({ args: [...program, command, '-plan', ...flags], ...request })
+    .run({ args: [...unset, ...program, command, '-plan', ...flags], ...request })
     .catch((cause: unknown) => {
       throw new Error(`the installed program cannot be run: ${textOf(cause)}`, { cause });
     });

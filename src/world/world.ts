@@ -381,5 +381,13 @@ export interface World {
   /** `MOBIUS_SUPERVISED=true`: a service manager starts this program again when it fails. */
   readonly isSupervised?: boolean;
   /** How that service manager would start it: the program as it is installed now, and its arguments. */
-  readonly nextStart?: () => Promise<Record<'program' | 'args', readonly string[]>>;
+  readonly nextStart?: () => Promise<NextStart>;
+}
+
+interface NextStart {
+  readonly program: readonly string[];
+  readonly args: readonly string[];
+  /** The variables that it would get anew, and those of this process that it would lack. */
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly removed?: readonly string[];
 }

@@ -5,6 +5,7 @@
  */
 
 import { dirname } from 'node:path';
+import { ENVIRONMENT_FILE } from '../../base/service-files.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { ManagedNode, NodeFolder, type NodeRecord } from '../../federation/joining/node-folder.ts';
@@ -30,7 +31,6 @@ import {
   untilReady,
 } from './systemd.ts';
 import {
-  ENVIRONMENT_FILE,
   environmentText,
   isHiddenFromService,
   otherCommandText,
@@ -112,6 +112,7 @@ export async function install(surroundings: ServiceSurroundings, asked: Installa
   const before =
     wasRunning && earlier ? { text: earlierText, remembered: earlier, record } : undefined;
   await write(world, { text, remembered });
+  await shareEnvironmentFile(world);
   await systemctl(world, 'enable', '--quiet');
   if (!isUnchanged) await restart(world, once.length === 0 ? undefined : [...command, ...once]);
   await awaitNode(surroundings, asked, before).finally(() => forgetOneStart(world));
@@ -175,6 +176,13 @@ async function keepProxies({ world: { disk, proxies } }: ServiceSurroundings, te
   terminal.out(
     `Saved the proxy variables of this shell in ${ENVIRONMENT_FILE}. The service reads them at each start.\n`,
   );
+}
+
+/** The node reads the file to try an edit before a restart. It has the file's values anyway. */
+async function shareEnvironmentFile(host: Host): Promise<void> {
+  if (!(await host.disk.exists(ENVIRONMENT_FILE))) return;
+  await runProgram(host, 'chgrp', USER, ENVIRONMENT_FILE);
+  await runProgram(host, 'chmod', 'g=r', ENVIRONMENT_FILE);
 }
 
 async function write(host: Host, { text, remembered }: Service): Promise<void> {

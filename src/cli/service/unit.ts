@@ -1,12 +1,12 @@
 /** The systemd unit that `service install` writes, and what an agent and that unit agree on. */
 
+import { ENVIRONMENT_FILE } from '../../base/service-files.ts';
+
 export const UNIT_NAME = 'mobius.service';
 export const UNIT_FILE = `/etc/systemd/system/${UNIT_NAME}`;
 export const USER = 'mobius';
 /** The home of that user, and the data directory unless another is named. */
 export const STATE_DIRECTORY = '/var/lib/mobius';
-/** For variables such as `HTTPS_PROXY` and `AWS_SECRET_ACCESS_KEY`. Only root can read it. */
-export const ENVIRONMENT_FILE = '/etc/mobius/environment';
 /** The first line of the unit. A unit without it is an operator's own, and is never touched. */
 export const UNIT_MARK = '# Written by "mobius service install".';
 

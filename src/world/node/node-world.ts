@@ -1,5 +1,6 @@
 /** The real world: this machine's clock, random generator, sockets, files and programs. */
 
+import { ENVIRONMENT_FILE } from '../../base/service-files.ts';
 import type { Disk, Network, Programs, World } from '../world.ts';
 import { nodeClock } from './clock.ts';
 import type { WorkerSettings } from './direct/spreading.ts';
@@ -11,6 +12,11 @@ import { createNodeRandom } from './random.ts';
 export function createNodeWorld(workers?: WorkerSettings): World {
   let disk: Promise<Disk> | undefined;
   let raftDisk: Promise<Disk> | undefined;
+  const isSupervised = process.env['MOBIUS_SUPERVISED'] === 'true';
+  const isOfSystemd = isSupervised && process.env['INVOCATION_ID'] !== undefined;
+  const environmentChange = isOfSystemd
+    ? import('./environment-file.ts').then((file) => file.followEnvironmentFile(ENVIRONMENT_FILE))
+    : undefined;
   return {
     clock: nodeClock,
     random: createNodeRandom(),
@@ -45,8 +51,13 @@ export function createNodeWorld(workers?: WorkerSettings): World {
     vaultVariables: variablesWith('VAULT_'),
     awsVariables: variablesWith('AWS_'),
     homeDirectory: process.env['HOME'] ?? '',
-    isSupervised: process.env['MOBIUS_SUPERVISED'] === 'true',
-    nextStart: async () => (await import('./own-program.ts')).nextStart(),
+    isSupervised,
+    nextStart: async () => ({
+      ...(await import('./own-program.ts')).nextStart(),
+      ...(await (
+        await environmentChange
+      )?.()),
+    }),
   };
 }
 
