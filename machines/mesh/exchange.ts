@@ -8,7 +8,8 @@
  *
  * Envoy may refuse a whole response for one resource. Its resources are then sent in ever smaller
  * groups, until each is accepted or refused by itself. One that was refused is sent again when
- * resources of its type have changed, and alone, so that it holds up no other.
+ * resources of its type have changed, and alone, so that it holds up no other. Envoy keeps the former
+ * version meanwhile, so a refused listener is removed if that version has other intentions.
  *
  * An Envoy asks for listeners once its clusters are ready. It never does if a cluster that is not
  * ready is replaced by one that finds its endpoints in another way, so such a change waits.
@@ -22,7 +23,12 @@ import {
   ROUTE_TYPE,
   SECRET_TYPE,
 } from '../../src/mesh/xds/envoy.ts';
-import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
+import {
+  accessVersionOf,
+  type ExchangeForm,
+  type ProxyRequest,
+  type ProxyResponse,
+} from '../../src/mesh/xds/protocol.ts';
 import { shortReason } from '../../src/mesh/xds/refusal-reason.ts';
 
 /** The name that subscribes to all resources of a type. */
@@ -156,7 +162,7 @@ function settle(
   }
   // Envoy may have taken some of these resources, and dropped earlier versions of others.
   const accepted = new Map(state.accepted);
-  for (const name of names) accepted.set(name, '');
+  for (const name of names) accepted.set(name, accessVersionOf(accepted.get(name)));
   if (isDivided(form, names)) {
     const [suspects, suspectsMax] = [union(state.suspects, names), Math.ceil(names.length / 2)];
     return { ...state, pending: null, accepted, suspects, suspectsMax };
@@ -240,7 +246,7 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
     const available = resources.get(type) ?? NONE;
     const next =
       state.form === 'changes'
-        ? nextGroup(known, changes(known, available, part))
+        ? withoutOutdated(known, available, nextGroup(known, changes(known, available, part)))
         : whole(known, available, part);
     const isFirst =
       known.nonce === '' && (type === CLUSTER_TYPE || wanted(known, available).size > 0);
@@ -297,6 +303,17 @@ function nextGroup(known: TypeState, content: Content): Content {
   if (plain.length > 0) return { resources: plain, removed };
   const group = unrefused.slice(0, known.suspectsMax);
   return { resources: group.length > 0 ? group : resources.slice(0, 1), removed };
+}
+
+/** Adds the removal of refused listeners that would go on admitting callers by former intentions. */
+function withoutOutdated(known: TypeState, available: ResourcesOfType, content: Content): Content {
+  if (known.refused.size === 0) return content;
+  const outdated = [...known.refused.keys()].filter((name) => {
+    const [held, due] = [known.accepted.get(name), accessVersionOf(available.get(name)?.version)];
+    const isUntried = known.due.has(name) || known.refused.get(name)?.among !== available;
+    return !isUntried && due !== '' && held !== undefined && accessVersionOf(held) !== due;
+  });
+  return { resources: content.resources, removed: [...content.removed, ...outdated] };
 }
 
 /** The resources that Envoy has begun with, as long as the current ones would stop its start. */

@@ -91,9 +91,14 @@ it('gives IPv6 the same rules, with the addresses of its own family', async () =
   expect(stderr).toContain('IPv6 is redirected too');
 });
 
-it('warns if IPv6 stays open, by choice or because ip6tables fails', async () => {
+it('fails if IPv6 stays open, unless that is the choice', async () => {
   const warned = { exit: 0, stderr: expect.stringContaining('IPv6 pass the proxy by') };
-  expect(await redirect(IN_NAMESPACE, 1, 'fails')).toMatchObject(warned);
+  expect(await redirect(IN_NAMESPACE, 1, 'fails')).toMatchObject({
+    ...warned,
+    exit: 1,
+    stdout: '',
+  });
+  expect(await redirect(`${IN_NAMESPACE} -exclude-ipv6`, 1, 'fails')).toMatchObject(warned);
   const excluded = await redirect(`${IN_NAMESPACE} -exclude-ipv6`, 0);
   expect(excluded).toMatchObject(warned);
   expect(excluded.rules6.map((rule) => rule.slice(0, 2)).join('')).toBe('*n-D-D-D-DCO');

@@ -162,7 +162,7 @@ async function registeredPorts(api: AgentApi, id: string, node: string): Promise
 
 /**
  * Returns what the user must know about IPv6; '' on a host that has none. The rules are written
- * there too, since an address may come later. A kernel without them does not fail the command.
+ * there too, since an address may come later. Throws if IPv6 stays open although it is not excluded.
  */
 async function redirectIpv6(world: World, flags: Flags, wanted: Redirection): Promise<string> {
   const isExcluded = flags.bool('exclude-ipv6');
@@ -173,9 +173,13 @@ async function redirectIpv6(world: World, flags: Flags, wanted: Redirection): Pr
     Boolean(flags.string('netns')) ||
     world.network.interfaces().some(({ address, internal }) => !internal && address.includes(':'));
   if (!mayHaveIpv6) return '';
-  const open = 'Warning: connections over IPv6 pass the proxy by, and no intention applies to them';
-  if (isExcluded) return `${open}.`;
-  if (failure !== '') return `${open}. Make ip6tables work, or turn IPv6 off. It said: ${failure}`;
+  const open = 'connections over IPv6 pass the proxy by, and no intention applies to them';
+  if (isExcluded) return `Warning: ${open}.`;
+  if (failure !== '') {
+    throw refusal(
+      `IPv4 is redirected, but ${open}. Make ip6tables work, turn IPv6 off, or accept that with -exclude-ipv6. It said: ${failure}`,
+    );
+  }
   return 'IPv6 is redirected too. Outgoing connections over IPv6 are refused, unless they are excluded.';
 }
 

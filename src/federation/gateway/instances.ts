@@ -30,6 +30,7 @@ export interface ServiceInstance {
       | null
       | undefined;
     readonly Connect?: { readonly PeerMeta?: ExporterMeta | null | undefined } | null | undefined;
+    readonly CreateIndex?: number | undefined;
     readonly ModifyIndex?: number | undefined;
   };
   readonly Checks?: readonly InstanceCheck[] | null | undefined;

@@ -13,10 +13,12 @@ import {
   ROUTE_TYPE,
   SECRET_TYPE,
 } from './envoy.ts';
+import { ACCESS_MARK } from './protocol.ts';
+import { recordOf } from './settings.ts';
 
 export interface EncodedResource {
   readonly name: string;
-  /** Equal content has an equal version, even after a restart. */
+  /** Equal content has an equal version, even after a restart. See also `accessVersionOf`. */
   readonly version: string;
   readonly bytes: Uint8Array;
   /** It does not replace another version that the proxy has. */
@@ -39,11 +41,24 @@ const CONFIGURATION_BYTES_MAX = 64 * 1024 * 1024;
 
 const ENCODED = new Memo<object, EncodedResource>();
 
+function hashOf(content: Uint8Array | string): string {
+  return createHash('sha256').update(content).digest().toString('hex', 0, VERSION_BYTES);
+}
+
+/** The filters of a listener that enforce intentions, for connections and for requests. */
+function accessRulesIn(part: unknown): readonly unknown[] {
+  if (Array.isArray(part)) return part.flatMap(accessRulesIn);
+  const { name, filterChains, filters, typedConfig, httpFilters } = recordOf(part);
+  if (typeof name === 'string' && name.endsWith('.rbac')) return [typedConfig];
+  return [filterChains, filters, typedConfig, httpFilters].filter(Boolean).flatMap(accessRulesIn);
+}
+
 function encode(type: string, name: string, resource: object): EncodedResource {
   return ENCODED.from(resource, type, () => {
     const bytes = unpooled(encodeResource(type, resource));
-    const digest = createHash('sha256').update(bytes).digest();
-    const version = digest.toString('hex', 0, VERSION_BYTES);
+    const rules = type === LISTENER_TYPE ? accessRulesIn(resource) : [];
+    const access = rules.length === 0 ? '' : `${ACCESS_MARK}${hashOf(JSON.stringify(rules))}`;
+    const version = hashOf(bytes) + access;
     return {
       name,
       version,

@@ -134,11 +134,11 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     app.closeAllConnections();
   });
 
-  test('normalizes paths by default, and leaves slashes as they are', async () => {
+  test('normalizes paths by default, also their slashes where a path is denied', async () => {
     await expectAdminDenied();
     expect(await ask('/x/../open')).toBe('200 /open');
-    expect(await ask('//admin')).toBe('200 //admin');
-    expect(await ask('/x/..%2fadmin')).toMatch(/^200 \/x\/\.\.%2fadmin$/i);
+    expect(await ask('//admin')).toBe(DENIED);
+    expect(await ask('/x/..%2fadmin')).toMatch(/^400/);
   });
 
   test('matches parts of headers, and headers in any case', async () => {
@@ -174,6 +174,19 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     open.agent.destroy();
   });
 
+  test('takes no calls while it refuses a listener with stricter intentions', async () => {
+    const JSONWebKeySet = { Local: { Filename: '/no/such/keys.json' } };
+    await put('config', { Kind: 'jwt-provider', Name: 'login', Issuer: 'login', JSONWebKeySet });
+    const entry = await (
+      await fetch(`http://${AGENT}:8500/v1/config/service-intentions/api`)
+    ).json();
+    const { Kind, Name, Sources } = entry as Record<string, unknown>;
+    await put('config', { Kind, Name, Sources, JWT: { Providers: [{ Name: 'login' }] } });
+    await becomes('/open', 'failed');
+    await put('config', { Kind, Name, Sources });
+    await becomes('/open', '200 /open');
+  });
+
   test('follows the mesh entry', async () => {
     const RequestNormalization = {
       MergeSlashes: true,
@@ -183,9 +196,9 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     const TLS = { Incoming: { TLSMinVersion: 'TLSv1_3' } };
     expect(await ask('/', {}, { maxVersion: 'TLSv1.2' })).toBe('200 /');
     await put('config', { Kind: 'mesh', TLS, HTTP: { Incoming: { RequestNormalization } } });
-    await becomes('//admin', DENIED);
+    await expect.poll(() => ask('/', { x_role: 'guest' }), { timeout: 20_000 }).toMatch(/^400/);
+    expect(await ask('//admin')).toBe(DENIED);
     expect(await ask('/x/..%2fadmin')).toMatch(/^400/);
-    expect(await ask('/', { x_role: 'guest' })).toMatch(/^400/);
     expect(await ask('/', {}, { maxVersion: 'TLSv1.2' })).toBe('failed');
     const insecure = { RequestNormalization: { InsecureDisablePathNormalization: true } };
     await put('config', { Kind: 'mesh', HTTP: { Incoming: insecure } });

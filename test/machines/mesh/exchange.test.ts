@@ -23,7 +23,7 @@ const NO_BYTES = new Uint8Array();
 function ofType(...texts: readonly string[]): ReadonlyMap<string, EncodedResource> {
   return new Map(
     texts.map((text) => {
-      const [name = '', version = ''] = text;
+      const [name, version] = [text.slice(0, 1), text.slice(1)];
       return [name, { name, version, bytes: NO_BYTES }];
     }),
   );
@@ -376,4 +376,18 @@ it.each([
   };
   const state = takeRequest(startExchange('changes'), request);
   expect(respond(state, resources).responses.flatMap((one) => one.resources)).toHaveLength(sent);
+});
+
+it('removes a refused listener only if Envoy would keep it with former intentions', () => {
+  const stream = new Stream(setOf({ listeners: ['p1.a'] }));
+  expect(stream.request(LISTENER_TYPE)).toEqual(['listeners p1.a']);
+  stream.accept(LISTENER_TYPE);
+  const refuse = (listener: string) => {
+    expect(stream.change(setOf({ listeners: [listener] }))).toEqual([`listeners ${listener}`]);
+    return stream.refuse(LISTENER_TYPE);
+  };
+  expect([refuse('p2.a'), refuse('p3.a'), refuse('p4.b')]).toEqual([[], [], ['listeners -p']]);
+  expect([stream.accept(LISTENER_TYPE), stream.refused()]).toEqual([[], ['p']]);
+  expect(stream.change(setOf({ listeners: ['p5.b'] }))).toEqual(['listeners p5.b']);
+  expect([stream.accept(LISTENER_TYPE), stream.refused()]).toEqual([[], []]);
 });

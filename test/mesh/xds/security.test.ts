@@ -71,6 +71,19 @@ describe('CVE-2024-10005: paths are normalized before intentions are checked', (
     expect(all(outbound, 'normalizePath')).toEqual([]);
   });
 
+  it('with merged and without escaped slashes where a path is denied', () => {
+    const slashes = (Action: string, more: Partial<SidecarState> = {}) => {
+      const intentions = [fromWeb({ Permissions: [{ Action, HTTP: { PathPrefix: '/admin' } }] })];
+      const { inbound } = sent({ intentions, ...more });
+      return [...all(inbound, 'mergeSlashes'), ...all(inbound, 'pathWithEscapedSlashesAction')];
+    };
+    expect(slashes('deny')).toEqual([true, 'REJECT_REQUEST']);
+    expect(slashes('deny', withOwn({ filter_chains: [ownChain()] }))).toEqual(slashes('deny'));
+    expect(slashes('allow')).toEqual([]);
+    const mesh = normalizing({ PathWithEscapedSlashesAction: 'KEEP_UNCHANGED' });
+    expect(slashes('deny', { mesh })).toEqual([true, 'KEEP_UNCHANGED']);
+  });
+
   it('as the mesh entry says', () => {
     const mesh = normalizing({
       InsecureDisablePathNormalization: true,

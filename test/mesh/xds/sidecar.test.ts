@@ -8,6 +8,7 @@ import { sidecarResources } from '../../../src/mesh/xds/sidecar/resources.ts';
 import type { SidecarProxy, SidecarState } from '../../../src/mesh/xds/sidecar/state.ts';
 import { AccessLogs } from '../../../src/model/config-entry/access-logs.ts';
 import { gateway, instance } from '../../support/federation/instances.ts';
+import { strictSlashesOf } from '../../support/mesh/gateway-resources.ts';
 import { resourceJson } from '../../support/mesh/proto-json.ts';
 import { asConsul } from './as-consul.ts';
 import { chain, intention, sidecar, upstream } from './sidecar-state.ts';
@@ -109,6 +110,7 @@ function inNewerFields(value: unknown): unknown {
       return [
         [key, inNewerFields(one)],
         ['normalizePath', true],
+        ...Object.entries(strictSlashesOf(value as Json)),
       ];
     }
     if (key === 'safeRegexMatch') return [['stringMatch', { safeRegex: inNewerFields(one) }]];

@@ -75,7 +75,7 @@ it('warns of that, and lets no registration take an address that was assigned', 
   expect(clustersFor('10.96.0.9')).toEqual(['old']);
 });
 
-it('gives the address of a replaced service to the later one, while the former is down', async () => {
+it('gives no other service the address of one that is down, until that is deregistered', async () => {
   const reportFormer = (Status: string) =>
     write('catalog/register', {
       Node: 'retired',
@@ -91,11 +91,27 @@ it('gives the address of a replaced service to the later one, while the former i
     });
   await reportFormer('critical');
   await pod('successor', '10.1.0.21', '10.96.0.20');
-  expect(clustersFor('10.96.0.20')).toEqual(['successor']);
+  expect(clustersFor('10.96.0.20')).toEqual([]);
   await reportFormer('passing');
   expect(clustersFor('10.96.0.20')).toEqual([]);
-  await reportFormer('critical');
+  await write('catalog/deregister', { Node: 'retired' });
   expect(clustersFor('10.96.0.20')).toEqual(['successor']);
+});
+
+it('leaves the address of a pod to its first holder, while that is healthy', async () => {
+  const report = (name: string, Status: string) =>
+    write('catalog/register', {
+      ...{ Node: name, Address: '10.1.0.30', Check: { Name: 'host', Status } },
+      Service: {
+        ...{ Kind: 'connect-proxy', Service: `${name}-proxy`, Port: 20_000 },
+        Proxy: { DestinationServiceName: name, TransparentProxy: { DialedDirectly: true } },
+      },
+    });
+  await report('first', 'passing');
+  await report('second', 'passing');
+  expect(clustersFor('10.1.0.30')).toEqual(['passthrough~first']);
+  await report('first', 'critical');
+  expect(clustersFor('10.1.0.30')).toEqual(['passthrough~second']);
 });
 
 it('follows a new address of an instance, and a denial', async () => {

@@ -91,6 +91,12 @@ function withoutSlips(message: Json): Json {
   };
 }
 
+/** What mobius adds to an HTTP filter whose intentions deny a path. Each set-up that names a path denies one. */
+export function strictSlashesOf({ httpFilters }: Json): Json {
+  const namesPath = JSON.stringify(httpFilters ?? []).includes('"urlPath"');
+  return namesPath ? { mergeSlashes: true, pathWithEscapedSlashesAction: 'REJECT_REQUEST' } : {};
+}
+
 function saferThanConsul(message: Json): Json {
   const { '@type': type, filters, httpFilters, domains, statPrefix } = message;
   if (String(statPrefix).startsWith('ingress_upstream_')) {
@@ -100,7 +106,7 @@ function saferThanConsul(message: Json): Json {
     return { ...message, domains: domains.filter((one) => !/^\*:/.test(one)) };
   if (String(type).endsWith('.TcpProxy')) return { ...message, maxConnectAttempts: 3 };
   if (JSON.stringify(httpFilters ?? []).includes('http.rbac')) {
-    return { ...message, normalizePath: true };
+    return { ...message, normalizePath: true, ...strictSlashesOf(message) };
   }
   if (!Array.isArray(filters)) return message;
   return { ...message, filters: filters.filter(({ name }) => !name.endsWith('.sni_cluster')) };

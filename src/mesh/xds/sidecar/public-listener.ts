@@ -115,7 +115,7 @@ function toServiceByHttp(state: SidecarState, options: SidecarOptions): Extensio
     forwardsCertificate: tellsCaller,
     ...httpSettings(options),
   });
-  return normalized(filter, state.mesh);
+  return normalized(filter, state.mesh, state.intentions);
 }
 
 export function httpSettings({ tracingJson, requestHeadersKb }: SidecarOptions): HttpSettings {
@@ -163,7 +163,7 @@ function guardedFilter(state: SidecarState, filter: Extension): Extension {
     ...filter,
     typedConfig: {
       ...filter.typedConfig,
-      ...normalizing(manager, state.mesh),
+      ...normalizing(manager, state.mesh, state.intentions),
       httpFilters: [...tokenFilters(state.intentions), requestAccess(state), ...others],
     },
   };

@@ -72,7 +72,7 @@ function filtersOf(
     forwardsCertificate: !mesh?.HTTP?.SanitizeXForwardedClientCert,
     ...http,
   });
-  return [normalized(filter, mesh)];
+  return [normalized(filter, mesh, intentions)];
 }
 
 export function terminatingRoutes(to: Destination): readonly RouteConfiguration[] {

@@ -37,13 +37,10 @@ interface Bid {
   readonly rank: number;
   readonly service: string;
   readonly isVirtual: boolean;
-  /** All instances of that service. */
-  readonly instances: readonly ServiceInstance[];
 }
 
 /**
- * Addresses with their ranks. Of several claims the highest rank wins; for an instance that is its
- * Raft index, so the newer registration wins.
+ * Addresses with their ranks. Of several claims the highest rank wins.
  */
 type Ranked = ReadonlyMap<string, number>;
 /**
@@ -63,16 +60,11 @@ export function addressClaims({ upstreams, transparent, datacenter }: SidecarSta
   const owners = new Map<string, Bid>();
   const outbid: (readonly [address: string, loser: Bid])[] = [];
   const claims = new Map<string, Omit<Claim, 'addresses'> & { addresses: string[] }>();
-  const claim = (
-    key: string,
-    owner: Omit<Claim, 'addresses'>,
-    ranked: Ranked,
-    instances = NO_INSTANCES,
-  ): void => {
+  const claim = (key: string, owner: Omit<Claim, 'addresses'>, ranked: Ranked): void => {
     if (!claims.has(key)) claims.set(key, { ...owner, addresses: [] });
     const service = owner.direct?.Service ?? owner.upstream.chain.ServiceName;
     for (const [address, rank] of ranked) {
-      const bid = { key, rank, service, isVirtual: owner.direct === undefined, instances };
+      const bid = { key, rank, service, isVirtual: owner.direct === undefined };
       const known = owners.get(address);
       const wins = known === undefined || rank > known.rank;
       if (wins) owners.set(address, bid);
@@ -86,20 +78,20 @@ export function addressClaims({ upstreams, transparent, datacenter }: SidecarSta
       const assigned = [...(chain.AutoVirtualIPs ?? []), ...(chain.ManualVirtualIPs ?? [])];
       claim(`virtual ${id}`, { upstream }, rankedOf(assigned.map((one) => [one, ASSIGNED])));
       const own = transparent?.instances.get(chain.ServiceName) ?? NO_INSTANCES;
-      claim(`virtual ${id}`, { upstream }, taggedAddresses(own, chain.ServiceName), own);
+      claim(`virtual ${id}`, { upstream }, taggedAddresses(own, chain.ServiceName));
     }
     for (const [targetId, direct] of Object.entries(chain.Targets ?? {})) {
       if (direct.Datacenter !== datacenter) continue;
       const all = direct.TransparentProxy?.DialedDirectly === true;
       const dialed = instances.get(targetId) ?? NO_INSTANCES;
       const ranked = directAddresses(dialed, all ? 'all' : 'some');
-      if (ranked.size > 0) claim(`direct ${direct.Service}`, { upstream, direct }, ranked, dialed);
+      if (ranked.size > 0) claim(`direct ${direct.Service}`, { upstream, direct }, ranked);
     }
   }
   const disputes = outbid.flatMap(([address, loser]) =>
     judgeDispute(address, loser, owners.get(address)),
   );
-  for (const { address, isOpen } of disputes) if (isOpen) owners.delete(address);
+  for (const { address } of disputes) owners.delete(address);
   for (const address of [...owners.keys()].sort()) {
     claims.get(owners.get(address)?.key ?? '')?.addresses.push(address);
   }
@@ -111,27 +103,20 @@ export function addressClaims({ upstreams, transparent, datacenter }: SidecarSta
 
 interface Dispute {
   readonly address: string;
-  /** Whether the address leads to neither service. */
-  readonly isOpen: boolean;
   readonly omission: Omission;
 }
 
 /**
  * Reports a virtual address that two services claim. Neither gets it: any service can register any
- * address, and would so get the calls of another one. It is no dispute if a new pod has the address
- * of a former one. A service without a healthy instance gives way, because a replaced one can stay
- * in the catalog for days after its host was switched off.
+ * address, and would so get the calls of another one, also while that is down. It is no dispute if a
+ * new pod has the address of a former one.
  */
 function judgeDispute(address: string, loser: Bid, winner = loser): readonly Dispute[] {
   const isUsual = winner.rank === ASSIGNED || !(winner.isVirtual || loser.isVirtual);
   if (isUsual || winner.service === loser.service) return [];
-  const isOpen = loser.instances.some(isHealthy);
-  const outcome = isOpen
-    ? 'so it leads to neither of them'
-    : 'and takes precedence while this service has no healthy instance';
-  const reason = `${shown(winner.service)} has registered the same address later, ${outcome}: remove the wrong registration, or assign the address with PUT /v1/internal/service-virtual-ip`;
+  const reason = `${shown(winner.service)} has registered the same address, so it leads to neither of them: remove the wrong registration, or assign the address with PUT /v1/internal/service-virtual-ip`;
   const part = `the address ${address} of service ${shown(loser.service)}`;
-  return [{ address, isOpen, omission: { part, reason } }];
+  return [{ address, omission: { part, reason } }];
 }
 
 /**
@@ -170,10 +155,14 @@ function directAddresses(instances: readonly ServiceInstance[], which: 'all' | '
     Service.Kind !== 'terminating-gateway' &&
     (which === 'all' || Service.Proxy?.TransparentProxy?.DialedDirectly === true);
   return RANKED.from(instances, which, () =>
-    rankedOf(
-      instances.filter(isDirect).map((one) => [lanAddress(one).host, one.Service.ModifyIndex ?? 0]),
-    ),
+    rankedOf(instances.filter(isDirect).map((one) => [lanAddress(one).host, rankOfInstance(one)])),
   );
+}
+
+/** The first healthy holder keeps an address. Of holders that all fail, the latest is the pod that has it now. */
+function rankOfInstance(instance: ServiceInstance): number {
+  const { CreateIndex = 0 } = instance.Service;
+  return isHealthy(instance) ? Number.MAX_SAFE_INTEGER - CreateIndex : CreateIndex;
 }
 
 function rankedOf(pairs: readonly (readonly [address: string, rank: number])[]): Ranked {
