@@ -7,14 +7,11 @@ import { textOfFile } from '../../base/text/file.ts';
 import { htmlSafe } from '../../base/text/json-escape.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
-import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
 import {
   configEntryOf,
   type DecodedEntry,
   entryTextAsJson,
 } from '../../model/json/config-entry-input.ts';
-import { any, decode, encode } from '../../wire/msgpack/schema.ts';
 import type { Disk } from '../../world/world.ts';
 import { watchAccess } from '../access-effect.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
@@ -187,9 +184,6 @@ for the whole mesh and for gateways need mesh = "write".`,
         throw new CommandError(`Config entry not updated: ${name}`);
       }
       terminal.out(`Config entry written: ${name}\n`);
-      const warning =
-        entry.Kind === JWT_PROVIDER && keySetWarning(decode(JwtProviderEntry, encode(any, entry)));
-      if (warning) terminal.err(`Warning: ${warning}.\n`);
       terminal.err(await describeEffect());
       terminal.err(await cutOffWarnings(api, written));
       return judged(before, (found) => difference(found?.current, found?.wanted ?? {}));

@@ -23,6 +23,7 @@ const AUTHORS: Readonly<Record<string, string>> = {
 const WITHHELD: Readonly<Record<string, string>> = {
   secret: '(a secret, which is not stored)',
   erased: '(erased)',
+  earlier: '(hidden: it is older than the rights of your token, which may not write the key)',
   skipped: '(not stored: too many large values were written)',
 };
 

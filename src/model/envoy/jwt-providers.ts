@@ -100,8 +100,8 @@ function localViolation({ JWKS, Filename }: { JWKS: string; Filename: string }):
   return aboutEach('JWKS: keys', keys, keyViolation);
 }
 
-/** Why the key set of the provider is a risk; `null` if it is not known to be one. */
-export function keySetWarning({ JSONWebKeySet: keys }: JwtProviderEntry): string | null {
+/** Why the key set of the provider must not be stored; `null` if it has no secret that is known. */
+export function secretKeyViolation({ JSONWebKeySet: keys }: JwtProviderEntry): string | null {
   const text = keySetText(keys?.Local?.JWKS ?? '') ?? '';
   if (!keysIn(text).some((key) => key?.kty === 'oct' || key?.d !== undefined)) return null;
   return 'Local.JWKS has a symmetric or private key, with which JWTs can be made. Every ACL token that may write a service, or read the mesh, can read it. Use a public key, or Local.Filename';

@@ -70,7 +70,7 @@ export const Version = struct({
   Flags: bigU64,
   /** The Raft index at which this version was written; 0 if that is not known. */
   Index: u64,
-  /** Why `Bytes` is missing: `secret`, `erased`, or `skipped` in a flood of large values. */
+  /** Why `Bytes` is missing: `secret`, `erased`, `skipped` in a flood of large values, or `earlier` than the reader's rights. */
   Withheld: str,
 });
 export type Version = TypeOf<typeof Version>;

@@ -13,7 +13,7 @@ import {
   olderServersViolation,
 } from '../../model/config-entry/server-versions.ts';
 import { checkedEntry } from '../../model/envoy/entries.ts';
-import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
+import { secretKeyViolation } from '../../model/envoy/jwt-providers.ts';
 import type { Caller } from '../../model/intention/caller.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { providersOfEntry } from '../../model/intention/jwt.ts';
@@ -71,10 +71,11 @@ export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): vo
   log.warn(text, { kind: row.Kind, name: row.Name });
 }
 
-export function warnOfSecretKeys({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
+/** Only for a new write: stored and replicated entries keep working. */
+export function refuseSecretKeys(row: ConfigEntryRow): void {
   const text =
-    row.Kind === JWT_PROVIDER && keySetWarning(decodedEntryBody(JwtProviderEntry, row.body));
-  if (text) log.warn(text, { kind: row.Kind, name: row.Name });
+    row.Kind === JWT_PROVIDER && secretKeyViolation(decodedEntryBody(JwtProviderEntry, row.body));
+  if (text) throw new RpcError(`Bad request: ${text}`);
 }
 
 export function callersOf({ Kind, body }: ConfigEntryRow): readonly Caller[] {

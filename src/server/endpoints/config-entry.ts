@@ -41,18 +41,18 @@ import {
   callersOf,
   jwtProvidersOf,
   preparedEntry,
+  refuseSecretKeys,
   refuseUsedProvider,
   requireFeature,
   requireJwtProviders,
   requirePeersKnown,
   warnOfForeign,
-  warnOfSecretKeys,
 } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
 import { collected } from './list.ts';
 import { sendableDefaults } from './merged-settings.ts';
-import { refusePermit } from './permits.ts';
+import { refuseServiceToken } from './permits.ts';
 import { answerRead, leadingCurrent, queryMeta, withSteps } from './read.ts';
 import { UnchangedEntries } from './unchanged-entries.ts';
 
@@ -94,7 +94,6 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
         isSkipped ||
         (await unchanged.track(raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command)));
       if (response === true) warnOfForeign(deps, command.Entry);
-      if (response === true) warnOfSecretKeys(deps, command.Entry);
       await bindGateways(deps, request.Kind);
       return response === true;
     }),
@@ -156,13 +155,14 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
 /** The command for the log. Rejects with an `RpcError` for a request that must not get there. */
 async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest) {
   requireKind(request);
-  refusePermit(deps.store.view(), request.Token);
+  refuseServiceToken(deps.store.view(), request.Token);
   const findStored = ({ Kind, Name }: ConfigEntryRow) =>
     configEntry(deps.store.view(), Kind, Name).result;
   const prepared = preparedEntry(request.Entry, findStored(request.Entry));
   const Entry = withStoredStatus(prepared, findStored(prepared));
   requireFeature(deps, featureOfEntry(Entry));
   requirePeersKnown(deps, Entry);
+  refuseSecretKeys(Entry);
   const changed = { kind: Entry.Kind, name: Entry.Name, row: Entry };
   await inTurns(requireSmallChains(deps.store.view(), changed), deps.clock);
   if (Entry.Kind === SERVICE_INTENTIONS)
@@ -176,7 +176,7 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
 
 async function deleteCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest) {
   requireKind(request);
-  refusePermit(deps.store.view(), request.Token);
+  refuseServiceToken(deps.store.view(), request.Token);
   if (request.Kind === 'jwt-provider') refuseUsedProvider(deps, request.Entry.Name);
   if (request.Op === 'delete-cas') requireFeature(deps, DELETE_CAS);
   if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);

@@ -48,30 +48,45 @@ export function kvsEndpoints(deps: KvDeps): readonly ServedMethod[] {
       return answerRead(deps, request, origin, read, { question, bytesOf: entriesBytes });
     }),
 
-    serve(method.KVS_LIST, async (request, origin) =>
-      answerRead(deps, request, origin, (reader) => {
+    serve(method.KVS_LIST, async (request, origin) => {
+      const indexOf = await listIndexFor(deps, request.Token, request.Key);
+      return answerRead(deps, request, origin, (reader) => {
         const { index, result } = kvList(reader, request.Key);
-        return { index, result: { Entries: result.length === 0 ? null : result } };
-      }),
-    ),
+        return {
+          index: indexOf(reader, index),
+          result: { Entries: result.length === 0 ? null : result },
+        };
+      });
+    }),
 
-    serve(method.KVS_LIST_KEYS, async (request, origin) =>
-      answerRead(deps, request, origin, (reader) => {
+    serve(method.KVS_LIST_KEYS, async (request, origin) => {
+      const indexOf = await listIndexFor(deps, request.Token, request.Prefix);
+      return answerRead(deps, request, origin, (reader) => {
         const { index, result } = kvKeys(reader, request.Prefix, request.Seperator);
-        return { index, result: { Keys: isEmpty(result) ? null : result } };
-      }),
-    ),
+        return { index: indexOf(reader, index), result: { Keys: isEmpty(result) ? null : result } };
+      });
+    }),
 
     serve(method.KVS_SEARCH_KEYS, async (request, origin) => {
+      const indexOf = await listIndexFor(deps, request.Token, request.Prefix);
       const all = await answerRead(deps, request, origin, (reader) => {
         const { index, result } = kvKeys(reader, request.Prefix, request.Seperator, request.After);
-        return { index, result: { Keys: result } };
+        return { index: indexOf(reader, index), result: { Keys: result } };
       });
       const may = await deps.acls?.resolve(request.Token);
       const found = searchedKeys(all.Keys, request, (key) => !may || showsItem(may, all.Keys, key));
       return { ...all, Keys: await inTurns(found, deps.clock, origin.signal) };
     }),
   ];
+}
+
+/**
+ * The index of a list tells whether there are keys under its prefix, and by trying prefixes a caller could
+ * spell out their names. So a token that may read none of them gets the index of all keys.
+ */
+async function listIndexFor({ acls }: KvDeps, token: string, prefix: string) {
+  const isHidden = (await acls?.resolve(token))?.readsNoKeyUnder?.(prefix) === true;
+  return (reader: StoreReader, index: number) => (isHidden ? kvList(reader, '').index : index);
 }
 
 /** Copies the value: it is part of a large buffer, which a cached response would keep in memory. */

@@ -46,8 +46,15 @@ import {
   HOST_REVOKE,
   HOST_TOKEN,
 } from '../../rpc/methods/permits.ts';
+import { isStarted } from '../../rpc/permits/gateway.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
-import { policyById, policyByName, tokenBySecret, tokens } from '../../state/store/read/acl.ts';
+import {
+  policyById,
+  policyByName,
+  roleById,
+  tokenBySecret,
+  tokens,
+} from '../../state/store/read/acl.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { serveWrite } from '../history/authors.ts';
 import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
@@ -103,24 +110,33 @@ function policyOf(use: HostUse): PolicyContent {
 }
 
 /**
- * A permit is for one name in one datacenter, but its `service:write` would also let it write the
- * config entries of that name, which apply in all. Throws for a token that has only such rights.
+ * The token of one instance has `service:write` to register it, but that right would also let it write
+ * the config entries of its name, which apply in all datacenters. Throws for a token that has only
+ * permits, or in a datacenter of `start` only permits and service identities.
  */
-export function refusePermit(reader: StoreReader, secret: string): void {
+export function refuseServiceToken(reader: StoreReader, secret: string): void {
   const token = tokenBySecret(reader, secret).result;
   if (token === null) return;
-  const { Roles, ServiceIdentities, TemplatedPolicies, Policies } = token;
-  if ([Roles, ServiceIdentities, TemplatedPolicies].some((links) => links?.length)) return;
-  const own = (Policies ?? [])
+  const holders = [
+    token,
+    ...(token.Roles ?? []).flatMap(({ ID }) => roleById(reader, ID).result ?? []),
+  ];
+  const hasIdentity = holders.some(
+    (one) => !!(one.ServiceIdentities?.length || one.TemplatedPolicies?.length),
+  );
+  if (hasIdentity && !isStarted(reader)) return;
+  const own = holders
+    .flatMap(({ Policies }) => Policies ?? [])
     .flatMap(({ ID }) => policyById(reader, ID).result ?? [])
     .filter(({ Name }) => Name !== DISCOVERY_POLICY.Name);
   const isPermit = ({ Name, Description, Rules }: (typeof own)[number]): boolean => {
     const use = hostUseOf(Description);
     return use !== undefined && Name === policyName(use) && Rules === policyOf(use).Rules;
   };
-  if (own.length === 0 || !own.every(isPermit)) return;
+  if ((own.length === 0 && !hasIdentity) || !own.every(isPermit)) return;
+  const what = hasIdentity ? 'an identity is for instances' : 'a permit is for one datacenter';
   throw new RpcError(
-    `${PERMISSION_DENIED}: a permit is for one datacenter, and config entries apply in all: use a token with "write" for the service`,
+    `${PERMISSION_DENIED}: ${what}, and config entries apply in all datacenters: use a token whose policy has "write" for the service`,
   );
 }
 

@@ -17,7 +17,7 @@ import type { HealthCheck } from '../../model/catalog/health-check.ts';
 import { type ConfigEntryRow, configEntryBody } from '../../model/config-entry/config-entry.ts';
 import { decodedEntryBody } from '../../model/config-entry/decoded.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
-import { keySetWarning } from '../../model/envoy/jwt-providers.ts';
+import { secretKeyViolation } from '../../model/envoy/jwt-providers.ts';
 import type { StoredChange, Version } from '../../model/history/change.ts';
 import { recordedIntention } from '../../model/intention/caller.ts';
 import { ServiceIntentions, SourceIntention } from '../../model/intention/intention.ts';
@@ -140,7 +140,7 @@ export function entryVersion(row: ConfigEntryRow | null | undefined): Version | 
     row.Kind === 'inline-certificate' ||
     bufferOf(row.body).includes(PRIVATE_KEY) ||
     (row.Kind === JWT_PROVIDER &&
-      keySetWarning(decodedEntryBody(JwtProviderEntry, row.body)) !== null);
+      secretKeyViolation(decodedEntryBody(JwtProviderEntry, row.body)) !== null);
   if (isSecretEntry) return secretOf(row.ModifyIndex);
   return versionOf(configEntryBody({ ...row, CreateIndex: 0, ModifyIndex: 0 }), row.ModifyIndex);
 }

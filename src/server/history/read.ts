@@ -20,6 +20,8 @@ import { isUnknownMethod } from '../../rpc/errors.ts';
 import type { RpcOrigin } from '../../rpc/method.ts';
 import { HISTORY_READ } from '../../rpc/methods/history.ts';
 import type { RouterView, RpcServerEntry } from '../../rpc/router-view.ts';
+import { kvGet, type StoreReader } from '../../state/store/index.ts';
+import { policyById, roleById, tokenByAccessor } from '../../state/store/read/acl.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import { anySignal } from '../../world/signals.ts';
 import type { Needs, ReadDeps } from '../endpoints/deps.ts';
@@ -29,7 +31,7 @@ import { ownPage } from './own-page.ts';
 import { erasedThrough, type Rule, rulesIn, unlessErased } from './rules.ts';
 import { withoutFlaps } from './selection.ts';
 import { gapsIn, joined } from './spans.ts';
-import { type Reader, seesChange, shownAuthor } from './visible.ts';
+import { type Reader, seesChange, shownAuthor, shownValues } from './visible.ts';
 
 const LIMIT_MAX = 10_000;
 /** Each server gives so many more than are asked for, because several lines of one event become one. */
@@ -151,7 +153,7 @@ function shownServers({ may }: Reader, servers: readonly string[]): readonly str
 
 /** Rejects if the token is not known. */
 export async function readerOf(
-  deps: Needs<'acls'>,
+  deps: Needs<'acls'> & Pick<ReadDeps, 'store'>,
   query: Pick<HistoryQuery, 'Token' | 'Name'>,
   origin: RpcOrigin,
 ): Promise<Reader> {
@@ -159,7 +161,21 @@ export async function readerOf(
   if (acls === null) return { may: null, accessor: '', mustList: false };
   const may = await acls.resolve(query.Token);
   const { Token: accessor } = await authorOf(deps, query, origin);
-  return { may, accessor, mustList: acls.settings.keyListPolicy && query.Name === '' };
+  const view = deps.store.view();
+  const past = {
+    rightsIndex: rightsIndexOf(view, accessor),
+    indexOfKey: (key: string) => kvGet(view, key).result?.ModifyIndex,
+  };
+  return { may, accessor, mustList: acls.settings.keyListPolicy && query.Name === '', past };
+}
+
+/** Not known for a token that this server does not store, or that has lost a policy, which may have denied. */
+function rightsIndexOf(view: StoreReader, accessor: string): number {
+  const token = tokenByAccessor(view, accessor).result;
+  const roles = (token?.Roles ?? []).map(({ ID }) => roleById(view, ID).result);
+  const links = [token, ...roles].flatMap((one) => one?.Policies ?? []);
+  const all = [token, ...roles, ...links.map(({ ID }) => policyById(view, ID).result)];
+  return Math.max(...all.map((one) => one?.ModifyIndex ?? Number.POSITIVE_INFINITY));
 }
 
 /** Another server may be behind, and not know yet of a right that was taken, or of an erasure. */
@@ -171,7 +187,11 @@ function checked(page: HistoryPage, reader: Reader, rules: readonly Rule[]): His
   const Changes = page.Changes.filter(isSeen).map((change) => {
     const through = erasedThrough(rules, change.Kind, change.Name);
     const [Old, New] = [unlessErased(change.Old, through), unlessErased(change.New, through)];
-    return { ...change, Old, New, Author: shownAuthor(reader, change.Author) };
+    return {
+      ...change,
+      ...shownValues(reader, change, { Old, New }),
+      Author: shownAuthor(reader, change.Author),
+    };
   });
   return { ...page, Changes };
 }

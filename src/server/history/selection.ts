@@ -17,7 +17,7 @@ import { NO_AUTHOR } from '../../state/fsm/trailer.ts';
 import { BlockReader, type Extent } from './blocks.ts';
 import type { Draft } from './describe.ts';
 import { erasedThrough, type Rule, unlessErased } from './rules.ts';
-import { type Reader, seesChange, seesKey, shownAuthor } from './visible.ts';
+import { type Reader, seesChange, seesKey, shownAuthor, shownValues } from './visible.ts';
 import { type Correction, listedTime } from './write-times.ts';
 
 /** The kinds of changes that come and go all day, and are listed only when they are asked for. */
@@ -173,8 +173,12 @@ export class Selection {
     }
     const through = erasedThrough(this.#rules, Kind, draft.Name);
     const erased = IsOfFormerLog && through >= 0 ? Infinity : through;
-    const Old = this.#shown(unlessErased(draft.Old, erased));
-    const New = this.#shown(unlessErased(draft.New, erased));
+    const values = shownValues(
+      this.#reader,
+      { Kind, Name: draft.Name, Index, IsOfFormerLog },
+      { Old: unlessErased(draft.Old, erased), New: unlessErased(draft.New, erased) },
+    );
+    const [Old, New] = [this.#shown(values.Old), this.#shown(values.New)];
     const TimeIsApproximate = record.isApproximate;
     const known = { TimeMs, Index, Part, TimeIsApproximate, IsOfFormerLog, Author, SeenBy };
     // Not a literal with spreads, which is slow, and one write may have thousands of changes.

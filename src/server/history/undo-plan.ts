@@ -215,6 +215,7 @@ function isSame(past: Past, a: Version | null, b: Version | null): boolean {
 const WITHHELD: Readonly<Record<string, string>> = {
   secret: 'its earlier value is a secret, which the history does not store',
   erased: 'its earlier value was erased',
+  earlier: 'your token may not write it',
 };
 
 /**

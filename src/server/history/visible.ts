@@ -1,8 +1,8 @@
-/** What a token may see of the history: the same as it may read of the store today. */
+/** What a token may see of the history: the objects that it may read of the store today. */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
-import type { Author } from '../../model/history/change.ts';
+import type { Author, StoredChange, Version } from '../../model/history/change.ts';
 import { entryNamed } from '../../model/history/names.ts';
 import { mayReadEntry } from '../../rpc/permits/config-entry.ts';
 import { seesOnNode, seesService } from '../../rpc/visible.ts';
@@ -18,6 +18,39 @@ export interface Reader {
   readonly accessor: string;
   /** `acl.enable_key_list_policy` is on, and the reader has not named the key itself. */
   readonly mustList: boolean;
+  /** Absent: it sees every value of the keys that it may read. */
+  readonly past?: {
+    /** The Raft index since which the token, its roles and its policies are unchanged. */
+    readonly rightsIndex: number;
+    /** The Raft index of a key's present value. */
+    indexOfKey(key: string): number | undefined;
+  };
+}
+
+type Values = Pick<StoredChange, 'Old' | 'New'>;
+
+/**
+ * Withholds the values of a key that the reader may not have been allowed to read while they applied.
+ * A password that was deleted must not reach a later token. One that may write the key sees all, to undo.
+ */
+export function shownValues(
+  { may, past }: Reader,
+  {
+    Kind,
+    Name,
+    Index,
+    IsOfFormerLog,
+  }: Pick<StoredChange, 'Kind' | 'Name' | 'Index' | 'IsOfFormerLog'>,
+  values: Values,
+): Values {
+  if (past === undefined || (Kind !== 'key' && Kind !== 'lock')) return values;
+  if ((!IsOfFormerLog && Index > past.rightsIndex) || may?.allows('key:write', Name)) return values;
+  const present = IsOfFormerLog ? undefined : past.indexOfKey(Name);
+  const shown = (version: Version | null): Version | null =>
+    version === null || version.Withheld !== '' || version.Index === present
+      ? version
+      : { ...version, Bytes: null, Withheld: 'earlier' };
+  return { Old: shown(values.Old), New: shown(values.New) };
 }
 
 export function seesKey({ may, mustList }: Reader, key: string): boolean {

@@ -32,23 +32,37 @@ test('the token of a permit that is given after a rotation stays', LIMIT, async 
   expect(await described(scene, 'tokens', 'api on app')).toEqual([]);
 });
 
-test('a permit writes no config entry, which would apply in all datacenters', LIMIT, async () => {
-  const scene = await RotationScene.of(1, ['east-1']);
-  const east = scene.host('east-1');
-  await scene.json(east, 'PUT', '/v1/operator/permits?node=app&service=api');
-  const [{ SecretID = '' } = {}] = await described(scene, 'tokens', 'api on app');
-  const write = (token: string, Kind: string) =>
-    east.ask(token, 'PUT', '/v1/config', JSON.stringify({ Kind, Name: 'api' }));
-  const refused = { status: 403, text: expect.stringContaining('a permit is for one datacenter') };
-  const ServiceIdentities = [{ ServiceName: 'api' }];
-  const body = JSON.stringify({ ServiceIdentities });
-  const other = await scene.json<{ SecretID: string }>(east, 'PUT', '/v1/acl/token', body);
-  for (const kind of ['service-resolver', 'service-defaults']) {
-    expect(await write(SecretID, kind)).toMatchObject(refused);
-    expect(await write(other.SecretID, kind)).toMatchObject({ status: 200 });
-    expect(await east.ask(SecretID, 'DELETE', `/v1/config/${kind}/api`)).toMatchObject(refused);
-  }
-});
+test(
+  'a permit or an identity writes no config entry, which applies everywhere',
+  LIMIT,
+  async () => {
+    const scene = await RotationScene.of(1, ['east-1']);
+    const east = scene.host('east-1');
+    await scene.json(east, 'PUT', '/v1/operator/permits?node=app&service=api');
+    const [{ SecretID = '' } = {}] = await described(scene, 'tokens', 'api on app');
+    const write = (token: string, Kind: string) =>
+      east.ask(token, 'PUT', '/v1/config', JSON.stringify({ Kind, Name: 'api' }));
+    const refused = {
+      status: 403,
+      text: expect.stringContaining('a permit is for one datacenter'),
+    };
+    const ServiceIdentities = [{ ServiceName: 'api' }];
+    const make = (what: string, body: object) =>
+      scene.json<{ SecretID: string }>(east, 'PUT', `/v1/acl/${what}`, JSON.stringify(body));
+    await make('policy', { Name: 'api', Rules: 'service "api" { policy = "write" }' });
+    await make('role', { Name: 'api', ServiceIdentities });
+    const other = await make('token', { ServiceIdentities, Policies: [{ Name: 'api' }] });
+    for (const links of [{ ServiceIdentities }, { Roles: [{ Name: 'api' }] }]) {
+      const { SecretID: ofInstance } = await make('token', links);
+      expect((await write(ofInstance, 'service-resolver')).text).toContain('an identity is for');
+    }
+    for (const kind of ['service-resolver', 'service-defaults']) {
+      expect(await write(SecretID, kind)).toMatchObject(refused);
+      expect(await write(other.SecretID, kind)).toMatchObject({ status: 200 });
+      expect(await east.ask(SecretID, 'DELETE', `/v1/config/${kind}/api`)).toMatchObject(refused);
+    }
+  },
+);
 
 async function withRemovedWest(): Promise<RotationScene> {
   const scene = await RotationScene.of(1, ['east-1', 'west-1']);

@@ -234,12 +234,10 @@ it('a JWT is checked for requests, and denies where there are only connections',
   ]);
 });
 
-it('warns of a key with which every reader of the provider can make JWTs', async () => {
-  const warnings = () => agent.log.lines.filter(({ text }) => text.includes('symmetric'));
-  expect(warnings()).toEqual([]);
+it('refuses a key with which every reader of the provider can make JWTs', async () => {
   const JWKS = btoa(JSON.stringify({ keys: [{ kty: 'oct', k: 'c2VjcmV0' }] }));
-  await write(login.provider('shared', { JSONWebKeySet: { Local: { JWKS } } }));
-  expect(warnings()).toMatchObject([{ level: 'warn', fields: { name: 'shared' } }]);
+  const entry = login.provider('shared', { JSONWebKeySet: { Local: { JWKS } } });
+  await expect(write(entry)).rejects.toThrow('symmetric or private key');
 });
 
 const rule = (fields: object) => httpRoute('bad', '', [{ Services: to('blue'), ...fields }]);

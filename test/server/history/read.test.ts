@@ -139,11 +139,15 @@ describe('the page of another server', () => {
       change(2, { Name: '', Count: 11 }),
       change(1, { Name: 'closed/', Kind: 'service', Count: 11 }),
     );
-    const { Changes } = await reading(
-      server,
-      { answers: { two } },
-      { Token: 'key_prefix "open/" { policy = "read" }' },
-    ).page;
+    const pageWith = (policy: string) =>
+      reading(
+        server,
+        { answers: { two } },
+        { Token: `key_prefix "open/" { policy = "${policy}" }` },
+      ).page;
+    // This server does not store the token, so it cannot tell since when that may read.
+    expect(textIn((await pageWith('read')).Changes[0]?.New)).toBe('<earlier>');
+    const { Changes } = await pageWith('write');
     expect(Changes.map(({ Index }) => Index)).toEqual([6, 5, 2, 1]);
     const [last, first] = Changes;
     expect([last?.Old, last?.New, first?.New].map(textIn)).toEqual(['<erased>', 'new', '<erased>']);

@@ -221,6 +221,10 @@ function withSecretKeys({ call, questions: { plain, truthful }, caller }: Trial)
   };
 }
 
+function listedPrefixOf({ rights }: ServedMethod['method']['needs'], call: object) {
+  return rights?.(call, { keyListPolicy: true })?.find(([right]) => right === 'key:list')?.[1];
+}
+
 async function isRefused(
   deps: ExplainDeps,
   { settings }: ServerAcls,
@@ -241,7 +245,10 @@ async function isRefused(
   const isRead = 'AllowStale' in call;
   if (!isRead || needs.shown === undefined) return false;
   const read = { ...unfilteredFor(caller, call), MinQueryIndex: 0 };
-  const may = settings.keyListPolicy ? withSecretKeys(trial) : truthful;
+  const may = withSecretKeys(trial);
+  // The rule for the prefix says why keys are left out, whether or not there are any.
+  const prefix = settings.keyListPolicy ? undefined : listedPrefixOf(needs, call);
+  if (prefix !== undefined) truthful.allows('key:read', prefix);
   const shown = needs.shown(await handle(read, origin), may, read);
   if (typeof shown === 'object' && shown !== null && 'next' in shown) {
     await inTurns(shown as Steps<unknown>, deps.clock);

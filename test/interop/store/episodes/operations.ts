@@ -86,9 +86,9 @@ const SINCE_1_8: readonly Draw[] = [
 
 const exact = (pick: Pick) =>
   `connect/intentions/exact?source=${pick(...SERVICES)}&destination=${pick(...SERVICES)}`;
-const KEY_SET = Buffer.from('{"keys":[{"kty":"oct","alg":"HS256","k":"c2VjcmV0"}]}').toString(
-  'base64',
-);
+const KEY_SET = Buffer.from(
+  '{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}',
+).toString('base64');
 
 const SINCE_1_16: readonly Draw[] = [
   (pick) => put(exact(pick), { Action: pick('allow', 'deny') }),

@@ -41,11 +41,12 @@ const Read = struct({ ...WRITE, AllowStale: bool, MinQueryIndex: i64 });
 type Call = ReturnType<typeof Write.zero>;
 type Reply = { readonly Keys: readonly string[] };
 
-const RULES = 'key_prefix "a" { policy = "read" } service "web" { policy = "read" }';
-const ADMIN = 'acl = "read" key "hidden" { policy = "read" }';
+const RULES =
+  'key_prefix "a" { policy = "read" } event_prefix "a" { policy = "read" } service "web" { policy = "read" }';
+const ADMIN = 'acl = "read" key "hidden" { policy = "read" } event "hidden" { policy = "read" }';
 const CATALOG = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 const filtering = (): Needs<Call, Reply> => ({
-  shown: rowsOf('Keys', (may, key) => may.allows('key:read', key)),
+  shown: rowsOf('Keys', (may, name) => may.allows('event:read', name)),
 });
 
 /** Serves `Test.Read` and `Test.Write` with these needs. The token `s1` has `RULES`, by a role. */
@@ -249,11 +250,15 @@ describe('`acl.enable_key_list_policy`', () => {
     ['a tree in a transaction', transaction('get-tree', 'sec'), 'allowed 0'],
     ['a list of another token', { ...keys('sec'), ...OF_ANOTHER }, 'allowed +sec 0'],
   ])('keeps %s from telling whether there are hidden keys', async (_, asked, answer) => {
-    expect(await ask(asked, false, ['secret'])).not.toBe(await ask(asked, false, []));
+    expect(await ask(asked, false, ['secret'])).toBe(await ask(asked, false, []));
     expect([await ask(asked, true, ['secret']), await ask(asked, true, [])]).toEqual([
       answer,
       answer,
     ]);
+  });
+
+  it('is not needed to say why a list is empty', async () => {
+    expect(await ask(list('sec'), false, ['secret'])).toBe('allowed -sec 0');
   });
 
   it('leaves the checks of other rights, with a name or without', async () => {

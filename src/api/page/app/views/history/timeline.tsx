@@ -48,6 +48,7 @@ const AUTHORS: ReadonlyMap<string, string> = new Map([
 const WITHHELD: ReadonlyMap<string, string> = new Map([
   ['secret', 'It is a secret, which the history never stores.'],
   ['erased', 'An operator has erased it.'],
+  ['earlier', 'It is older than the rights of your token, which may not write the key.'],
   ['skipped', 'It was not kept, because too many large values were written.'],
 ]);
 
