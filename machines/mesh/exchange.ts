@@ -15,6 +15,7 @@
  * ready is replaced by one that finds its endpoints in another way, so such a change waits.
  */
 
+import { accessVersionOf } from '../../src/mesh/xds/access-version.ts';
 import type { EncodedResource, ResourceSet, ResourcesOfType } from '../../src/mesh/xds/encoded.ts';
 import {
   CLUSTER_TYPE,
@@ -23,12 +24,7 @@ import {
   ROUTE_TYPE,
   SECRET_TYPE,
 } from '../../src/mesh/xds/envoy.ts';
-import {
-  accessVersionOf,
-  type ExchangeForm,
-  type ProxyRequest,
-  type ProxyResponse,
-} from '../../src/mesh/xds/protocol.ts';
+import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
 import { shortReason } from '../../src/mesh/xds/refusal-reason.ts';
 
 /** The name that subscribes to all resources of a type. */

@@ -29,6 +29,10 @@ const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^src\/world\/((node|simulated)\/|world\.ts)/, 'this is the door'],
   [/^src\/api\/(inspector\/page|page\/app)\//, 'this runs in a browser'],
   [
+    /^src\/world\/inspector-secret\.ts$/,
+    'an inspector has a real port, so no seed may give its secret',
+  ],
+  [
     /^src\/wire\/http\/(client|watch)\.ts$/,
     'the client side of the command line: a process of its own',
   ],

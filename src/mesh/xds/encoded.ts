@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { Memo } from '../../base/memoize.ts';
 import { bytesText } from '../../base/text/bytes.ts';
 import type { Steps } from '../../world/turns.ts';
+import { ACCESS_MARK } from './access-version.ts';
 import { encodeResource, unpooled } from './codec.ts';
 import {
   CLUSTER_TYPE,
@@ -13,7 +14,6 @@ import {
   ROUTE_TYPE,
   SECRET_TYPE,
 } from './envoy.ts';
-import { ACCESS_MARK } from './protocol.ts';
 import { recordOf } from './settings.ts';
 
 export interface EncodedResource {

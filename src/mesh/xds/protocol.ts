@@ -28,11 +28,3 @@ export interface ProxyResponse {
   readonly resources: readonly EncodedResource[];
   readonly removed: readonly string[];
 }
-
-/** Begins the end of a listener's version that changes only with its intentions. */
-export const ACCESS_MARK = '.';
-
-/** That end of a version; '' for a resource that enforces no intentions. */
-export function accessVersionOf(version = ''): string {
-  return version.includes(ACCESS_MARK) ? version.slice(version.indexOf(ACCESS_MARK)) : '';
-}
