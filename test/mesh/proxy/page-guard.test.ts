@@ -39,11 +39,12 @@ function end(stream: ByteStream) {
 function dialed(pages: Partial<PortPages> = {}) {
   const [[client, near], [far, server]] = [streamPair(), streamPair()];
   const seen = { isDirect: false, closings: 0 };
+  const clock = new ManualClock();
   const join: Network['join'] = (one, other, listener) => {
     seen.isDirect = one === near;
-    return new JoinedStreams(one, other, listener);
+    return new JoinedStreams(clock, one, other, listener);
   };
-  const world = { network: { join } as Network, clock: new ManualClock() };
+  const world = { network: { join } as Network, clock };
   const guard = new PageGuard(world, near, { hosts: [], ...pages });
   const listener = {
     forward: () => {},
